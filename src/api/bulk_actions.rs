@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use tonic::Status;
 
 use super::{
+    audit::{counts, target},
     context::{check_count, read_page_size},
     errors, messages,
     operator_service::OperatorApi,
@@ -14,7 +15,7 @@ use super::{
 use crate::{
     delivery,
     message::{EmailAddress, MessageId},
-    outbox::{ErasureMode, Filter, PageCursor, RetryOptions},
+    outbox::{Actor, AuditAction, AuditTarget, ErasureMode, Filter, PageCursor, RetryOptions},
     policy::Violations,
     proto::{v1 as pb, v1::message_selection::Selection},
 };
@@ -31,21 +32,50 @@ enum SelectedMessages {
 
 impl OperatorApi {
     /// Erases the content of all messages that name an address. A dry run only counts them.
-    pub(super) async fn erase(&self, request: pb::EraseMessagesRequest) -> Result<pb::EraseMessagesResponse, Status> {
+    pub(super) async fn erase(
+        &self,
+        actor: &Actor,
+        request: pb::EraseMessagesRequest,
+    ) -> Result<pb::EraseMessagesResponse, Status> {
         let address = EmailAddress::parse(&request.address)
             .map_err(|error| errors::invalid_field("address", error.to_string()))?;
         let limit = read_page_size(request.page_size)?.unwrap_or(usize::MAX);
         // A page token is valid for the same address only.
         let list = pb::MessageFilter { recipient: request.address, ..Default::default() };
-        let mut from = messages::read_token(Some(&list), &request.page_token)?;
-        let erasure = if request.dry_run { ErasureMode::DryRun } else { ErasureMode::Erase };
+        let from = messages::read_token(Some(&list), &request.page_token)?;
+        if request.dry_run {
+            return self.erase_page(&address, &list, from, limit, ErasureMode::DryRun).await;
+        }
+        let words = if from.is_none() { "messages of one address" } else { "messages of one address, continued" };
+        let entry = self.open_entry(actor, AuditAction::EraseMessages, target::words(words)).await?;
+        let erased = self.erase_page(&address, &list, from, limit, ErasureMode::Erase).await;
+        // An erasure in a large outbox has thousands of pages, and most of them find nothing.
+        if from.is_some() && erased.as_ref().is_ok_and(|page| page.count + page.still_on_their_way == 0) {
+            entry.discard().await;
+            return erased;
+        }
+        entry
+            .close(erased, |page| counts(&[(page.count, "erased"), (page.still_on_their_way, "still to be sent")]))
+            .await
+    }
+
+    /// Examines about `limit` messages. The token for the rest is valid for `list`.
+    async fn erase_page(
+        &self,
+        address: &EmailAddress,
+        list: &pb::MessageFilter,
+        mut from: Option<PageCursor>,
+        limit: usize,
+        erasure: ErasureMode,
+    ) -> Result<pb::EraseMessagesResponse, Status> {
         if erasure == ErasureMode::Erase && from.is_none() {
-            self.context.outbox.erase_suppression_details(&address).await?;
+            self.context.outbox.erase_suppression_details(address).await?;
+            self.context.outbox.erase_from_audit_log(address).await?;
         }
 
         let (mut response, mut examined) = (pb::EraseMessagesResponse::default(), 0);
         let rest: Option<PageCursor> = loop {
-            let erased = self.context.outbox.erase(&address, from, erasure).await?;
+            let erased = self.context.outbox.erase(address, from, erasure).await?;
             response.count += erased.count;
             response.still_on_their_way += erased.to_be_sent;
             examined += erased.examined;
@@ -54,7 +84,7 @@ impl OperatorApi {
                 break from;
             }
         };
-        response.next_page_token = rest.map(|cursor| messages::write_token(Some(&list), cursor)).unwrap_or_default();
+        response.next_page_token = rest.map(|cursor| messages::write_token(Some(list), cursor)).unwrap_or_default();
         if erasure == ErasureMode::Erase {
             let pb::EraseMessagesResponse { count, still_on_their_way, .. } = response;
             tracing::info!(count, still_on_their_way, "messages that name an address were erased");
@@ -63,10 +93,30 @@ impl OperatorApi {
     }
 
     /// Retries messages. A dry run only counts them.
-    pub(super) async fn retry(&self, request: pb::RetryMessagesRequest) -> Result<pb::RetryMessagesResponse, Status> {
+    pub(super) async fn retry(
+        &self,
+        actor: &Actor,
+        request: pb::RetryMessagesRequest,
+    ) -> Result<pb::RetryMessagesResponse, Status> {
         let pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown } = request;
-        let mut selected = SelectedMessages::read(selection, delivery::Status::is_failed)?;
+        let (selected, mut target) = self.select(selection, delivery::Status::is_failed).await?;
         let retry = RetryOptions { include_outcome_unknown, longest_wait: self.context.longest_wait, dry_run };
+        if dry_run {
+            return self.retry_selected(selected, retry).await;
+        }
+        if include_outcome_unknown {
+            target.words += ", including unknown outcomes";
+        }
+        let entry = self.open_entry(actor, AuditAction::RetryMessages, target).await?;
+        entry.close(self.retry_selected(selected, retry).await, |done| format!("{} retried", done.count)).await
+    }
+
+    async fn retry_selected(
+        &self,
+        mut selected: SelectedMessages,
+        retry: RetryOptions,
+    ) -> Result<pb::RetryMessagesResponse, Status> {
+        let RetryOptions { include_outcome_unknown, dry_run, .. } = retry;
         let mut count = 0;
         while let Some(ids) = self.next_batch(&mut selected).await? {
             let lanes = self.context.outbox.retry(&ids, retry).await?;
@@ -85,34 +135,64 @@ impl OperatorApi {
     /// Cancels messages. A dry run only counts them.
     pub(super) async fn cancel(
         &self,
+        actor: &Actor,
         request: pb::CancelMessagesRequest,
     ) -> Result<pb::CancelMessagesResponse, Status> {
         let pb::CancelMessagesRequest { selection, dry_run } = request;
-        let mut selected = SelectedMessages::read(selection, |status| !status.is_finished())?;
-        let mut response = pb::CancelMessagesResponse::default();
-        while let Some(ids) = self.next_batch(&mut selected).await? {
-            let outbox = &self.context.outbox;
-            let canceled = if dry_run { outbox.count_cancelable(&ids).await } else { outbox.cancel_many(&ids).await };
-            for status in canceled? {
-                response.count += 1;
-                response.may_have_been_sent += u64::from(status != delivery::Status::Canceled);
+        let (mut selected, target) = self.select(selection, |status| !status.is_finished()).await?;
+        let cancel = async {
+            let (outbox, mut response) = (&self.context.outbox, pb::CancelMessagesResponse::default());
+            while let Some(ids) = self.next_batch(&mut selected).await? {
+                let canceled =
+                    if dry_run { outbox.count_cancelable(&ids).await } else { outbox.cancel_many(&ids).await };
+                for status in canceled? {
+                    response.count += 1;
+                    response.may_have_been_sent += u64::from(status != delivery::Status::Canceled);
+                }
+            }
+            Ok(response)
+        };
+        if dry_run {
+            return cancel.await;
+        }
+        let entry = self.open_entry(actor, AuditAction::CancelMessages, target).await?;
+        let canceled = cancel.await.inspect(|done| tracing::info!(count = done.count, "messages were canceled"));
+        entry
+            .close(canceled, |done| {
+                counts(&[(done.count, "canceled"), (done.may_have_been_sent, "may have been sent")])
+            })
+            .await
+    }
+
+    /// Reads a selection, and describes it for the audit log.
+    async fn select(
+        &self,
+        selection: Option<pb::MessageSelection>,
+        concerned: fn(delivery::Status) -> bool,
+    ) -> Result<(SelectedMessages, AuditTarget), Status> {
+        match selection.and_then(|selection| selection.selection) {
+            None => Err(errors::invalid_field("selection", "names neither ids nor a filter")),
+            Some(Selection::Ids(pb::MessageIds { message_ids })) => {
+                let ids = read_ids(&message_ids)?;
+                let originals = self.context.outbox.originals_of(&ids).await?;
+                let ids: BTreeSet<MessageId> = ids.iter().map(|id| *originals.get(id).unwrap_or(id)).collect();
+                let ids = Vec::from_iter(ids);
+                let target = target::ids(&ids);
+                Ok((SelectedMessages::Ids(ids), target))
+            }
+            Some(Selection::Filter(filter)) => {
+                let filter = messages::parse_filter("selection.filter", Some(filter))?;
+                let target = target::messages(&filter);
+                Ok((SelectedMessages::matching(filter, concerned), target))
             }
         }
-        if !dry_run {
-            tracing::info!(count = response.count, "messages were canceled");
-        }
-        Ok(response)
     }
 
     /// The next batch; `None` at the end.
     async fn next_batch(&self, selected: &mut SelectedMessages) -> Result<Option<Vec<MessageId>>, Status> {
         match std::mem::replace(selected, SelectedMessages::Nothing) {
             SelectedMessages::Nothing => Ok(None),
-            SelectedMessages::Ids(ids) => {
-                let originals = self.context.outbox.originals_of(&ids).await?;
-                let ids: BTreeSet<MessageId> = ids.iter().map(|id| *originals.get(id).unwrap_or(id)).collect();
-                Ok(Some(ids.into_iter().collect()))
-            }
+            SelectedMessages::Ids(ids) => Ok(Some(ids)),
             SelectedMessages::Matching { filter, from } => {
                 let page = self.context.outbox.list(&filter, from, BATCH).await?;
                 if page.next.is_some() {
@@ -125,20 +205,13 @@ impl OperatorApi {
 }
 
 impl SelectedMessages {
-    /// Reads a selection. Of the messages that match a filter, only those with a `concerned` status are selected.
-    fn read(selection: Option<pb::MessageSelection>, concerned: fn(delivery::Status) -> bool) -> Result<Self, Status> {
-        match selection.and_then(|selection| selection.selection) {
-            None => Err(errors::invalid_field("selection", "names neither ids nor a filter")),
-            Some(Selection::Ids(pb::MessageIds { message_ids })) => read_ids(&message_ids).map(Self::Ids),
-            Some(Selection::Filter(filter)) => {
-                let mut filter = messages::parse_filter("selection.filter", Some(filter))?;
-                let is_wanted = |status: &delivery::Status| {
-                    concerned(*status) && (filter.statuses.is_empty() || filter.statuses.contains(status))
-                };
-                filter.statuses = delivery::Status::ALL.into_iter().filter(is_wanted).collect();
-                Ok(if filter.statuses.is_empty() { Self::Nothing } else { Self::Matching { filter, from: None } })
-            }
-        }
+    /// The messages that match a filter and have a `concerned` status.
+    fn matching(mut filter: Filter, concerned: fn(delivery::Status) -> bool) -> Self {
+        let is_wanted = |status: &delivery::Status| {
+            concerned(*status) && (filter.statuses.is_empty() || filter.statuses.contains(status))
+        };
+        filter.statuses = delivery::Status::ALL.into_iter().filter(is_wanted).collect();
+        if filter.statuses.is_empty() { Self::Nothing } else { Self::Matching { filter, from: None } }
     }
 }
 

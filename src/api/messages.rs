@@ -18,7 +18,7 @@ use crate::{
     delivery::{self, OutcomeClass, ProviderName},
     intake::LARGE_BYTES,
     message::{Attachment, ClientId, Email, EmailAddress, Mailbox, Message, mime},
-    outbox::{Filter, OutboxError, PageCursor, Summary},
+    outbox::{Actor, Filter, OutboxError, PageCursor, Summary},
     policy::{Violations, filled},
     proto::v1 as pb,
 };
@@ -36,7 +36,7 @@ impl OperatorApi {
         })
     }
 
-    pub(super) async fn message(&self, message_id: &str) -> Result<pb::GetMessageResponse, Status> {
+    pub(super) async fn message(&self, actor: &Actor, message_id: &str) -> Result<pb::GetMessageResponse, Status> {
         let id = read_id(message_id)?;
         let outbox = &self.context.outbox;
         let found = self.context.find(id, None).await?.ok_or_else(|| self.context.missing(id, "any client"))?;
@@ -47,6 +47,9 @@ impl OperatorApi {
             Err(OutboxError::Erased) => (None, Bytes::new()),
             Err(error) => return Err(error.into()),
         };
+        if request.is_some() {
+            self.record_view(actor, found.id).await;
+        }
         Ok(pb::GetMessageResponse {
             client: found.client.as_str().to_owned(),
             status: Some(self.context.status_response(id, found, outbox.clock().now())),

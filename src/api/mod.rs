@@ -2,6 +2,7 @@
 //!
 //! [`crate::intake`] accepts emails. No call waits for a provider.
 
+mod audit;
 mod bulk_actions;
 mod codec;
 mod connections;
@@ -27,4 +28,5 @@ pub(crate) use connections::unauthenticated::{UnauthenticatedConnection, Unauthe
 pub use context::{ApiContext, CLIENT_ID, DEFAULT_CLIENT};
 pub use errors::{DOMAIN, ErrorReason};
 pub use health::{DatabaseState, GrpcHealth, Readiness};
+pub(crate) use operator_service::OperatorApi;
 pub use server::{Api, ServeError};

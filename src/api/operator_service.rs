@@ -4,19 +4,21 @@ use time::OffsetDateTime;
 use tonic::{Request, Response, Status};
 
 use super::{
+    audit::{actor, target},
     context::{ApiContext, Reply},
     errors, from_proto, to_proto, webhooks,
 };
 use crate::{
     delivery::ProviderName,
     health::{ProviderMode, ProviderStatus, UnavailableReason, registry::rfc3339_rounded_up, with_cause},
-    outbox::LaneMode,
+    outbox::{AuditAction, LaneMode},
     proto::{v1 as pb, v1::operator_service_server::OperatorService},
 };
 
 /// The implementation of `OperatorService`.
-pub(super) struct OperatorApi {
-    pub(super) context: ApiContext,
+#[derive(Clone)]
+pub(crate) struct OperatorApi {
+    pub(crate) context: ApiContext,
 }
 
 #[tonic::async_trait]
@@ -26,19 +28,19 @@ impl OperatorService for OperatorApi {
     }
 
     async fn get_message(&self, request: Request<pb::GetMessageRequest>) -> Reply<pb::GetMessageResponse> {
-        self.message(&request.into_inner().message_id).await.map(Response::new)
+        self.message(&actor(&request), &request.into_inner().message_id).await.map(Response::new)
     }
 
     async fn retry_messages(&self, request: Request<pb::RetryMessagesRequest>) -> Reply<pb::RetryMessagesResponse> {
-        self.retry(request.into_inner()).await.map(Response::new)
+        self.retry(&actor(&request), request.into_inner()).await.map(Response::new)
     }
 
     async fn cancel_messages(&self, request: Request<pb::CancelMessagesRequest>) -> Reply<pb::CancelMessagesResponse> {
-        self.cancel(request.into_inner()).await.map(Response::new)
+        self.cancel(&actor(&request), request.into_inner()).await.map(Response::new)
     }
 
     async fn erase_messages(&self, request: Request<pb::EraseMessagesRequest>) -> Reply<pb::EraseMessagesResponse> {
-        self.erase(request.into_inner()).await.map(Response::new)
+        self.erase(&actor(&request), request.into_inner()).await.map(Response::new)
     }
 
     async fn list_failed_webhooks(
@@ -49,7 +51,7 @@ impl OperatorService for OperatorApi {
     }
 
     async fn retry_webhooks(&self, request: Request<pb::RetryWebhooksRequest>) -> Reply<pb::RetryWebhooksResponse> {
-        webhooks::retry(&self.context.outbox, request.into_inner()).await.map(Response::new)
+        webhooks::retry(self, &actor(&request), request.into_inner()).await.map(Response::new)
     }
 
     async fn list_suppressions(
@@ -60,28 +62,28 @@ impl OperatorService for OperatorApi {
     }
 
     async fn add_suppression(&self, request: Request<pb::AddSuppressionRequest>) -> Reply<pb::AddSuppressionResponse> {
-        self.add_entry(request.into_inner()).await.map(Response::new)
+        self.add_entry(&actor(&request), request.into_inner()).await.map(Response::new)
     }
 
     async fn remove_suppression(
         &self,
         request: Request<pb::RemoveSuppressionRequest>,
     ) -> Reply<pb::RemoveSuppressionResponse> {
-        self.remove_entry(request.into_inner()).await.map(Response::new)
+        self.remove_entry(&actor(&request), request.into_inner()).await.map(Response::new)
     }
 
     async fn import_suppressions(
         &self,
         request: Request<pb::ImportSuppressionsRequest>,
     ) -> Reply<pb::ImportSuppressionsResponse> {
-        self.import_entries(request.into_inner()).await.map(Response::new)
+        self.import_entries(&actor(&request), request.into_inner()).await.map(Response::new)
     }
 
     async fn export_suppressions(
         &self,
         request: Request<pb::ExportSuppressionsRequest>,
     ) -> Reply<pb::ExportSuppressionsResponse> {
-        self.export_entries(request.into_inner()).await.map(Response::new)
+        self.export_entries(&actor(&request), request.into_inner()).await.map(Response::new)
     }
 
     async fn get_overview(&self, _: Request<pb::GetOverviewRequest>) -> Reply<pb::GetOverviewResponse> {
@@ -100,15 +102,23 @@ impl OperatorService for OperatorApi {
         &self,
         request: Request<pb::SetProviderModeRequest>,
     ) -> Reply<pb::SetProviderModeResponse> {
+        let (actor, outbox) = (actor(&request), &self.context.outbox);
         let pb::SetProviderModeRequest { provider, mode } = request.into_inner();
         let mode = parse_mode(mode)?;
-        let set = self.context.outbox.set_provider_mode(&ProviderName::new(&provider), mode).await;
-        let Some(state) = set? else {
-            return Err(errors::invalid_field("provider", "is not a provider of any process"));
+        let name = ProviderName::new(&provider);
+        let unknown = || errors::invalid_field("provider", "is not a provider of any process");
+        let before =
+            outbox.provider_states().await?.into_iter().find(|state| state.provider == name).ok_or_else(unknown)?;
+        let target = target::words(format!("provider {provider}: {}", mode.as_str()));
+        let entry = self.open_entry(&actor, AuditAction::SetProviderMode, target).await?;
+        let set = async {
+            let state = outbox.set_provider_mode(&name, mode).await?.ok_or_else(unknown)?;
+            tracing::info!(provider, mode = mode.as_str(), "a provider's mode was set");
+            self.context.notifier.provider_modes_changed();
+            Ok::<_, Status>(state)
         };
-        tracing::info!(provider, mode = mode.as_str(), "a provider's mode was set");
-        self.context.notifier.provider_modes_changed();
-        let provider = provider_status(&state, self.context.outbox.clock().now());
+        let state = entry.close(set.await, |_| format!("{}, was {}", mode.as_str(), before.mode.as_str())).await?;
+        let provider = provider_status(&state, outbox.clock().now());
         Ok(Response::new(pb::SetProviderModeResponse { provider: Some(provider) }))
     }
 
@@ -118,15 +128,32 @@ impl OperatorService for OperatorApi {
     }
 
     async fn set_lane_mode(&self, request: Request<pb::SetLaneModeRequest>) -> Reply<pb::SetLaneModeResponse> {
+        let (actor, outbox) = (actor(&request), &self.context.outbox);
         let pb::SetLaneModeRequest { chain, priority, client, paused } = request.into_inner();
         let (priority, client) = from_proto::lane(priority, &client)?;
-        let mode = if paused { LaneMode::Paused } else { LaneMode::Open };
-        let set = self.context.outbox.set_lane_mode(&chain, priority, &client, mode).await;
-        if !set? {
-            return Err(errors::invalid_field("chain", "is not the chain of any message or process"));
+        let (mode, verb, done) =
+            if paused { (LaneMode::Paused, "pause", "paused") } else { (LaneMode::Open, "resume", "resumed") };
+        let unknown = || errors::invalid_field("chain", "is not the chain of any message or process");
+        if chain.contains('\0') || !outbox.knows_chain(&chain).await? {
+            return Err(unknown());
         }
-        tracing::info!(chain, priority = priority.as_str(), client = client.as_str(), paused, "a lane's mode was set");
-        self.context.notifier.lanes_changed();
+        let words = format!("chain {chain}, priority {}, client {client}: {verb}", priority.as_str());
+        let entry = self.open_entry(&actor, AuditAction::SetLaneMode, target::words(words)).await?;
+        let set = async {
+            if !outbox.set_lane_mode(&chain, priority, &client, mode).await? {
+                return Err(unknown());
+            }
+            tracing::info!(
+                chain,
+                priority = priority.as_str(),
+                client = client.as_str(),
+                paused,
+                "a lane's mode was set"
+            );
+            self.context.notifier.lanes_changed();
+            Ok(())
+        };
+        entry.close(set.await, |()| done.to_owned()).await?;
         Ok(Response::new(pb::SetLaneModeResponse { paused }))
     }
 }

@@ -9,13 +9,13 @@ use tonic::{Code, Status, body::Body, codec::CompressionEncoding, service::Route
 use tower::ServiceBuilder;
 
 use super::{
+    OperatorApi,
     connections::Listener,
     context::ApiContext,
     email_service::EmailApi,
     errors,
     health::GrpcHealth,
     layers::{auth::Auth, deadline::Deadline, memory_limit::MemoryLimit, span::Traced, wire_check::Requests},
-    operator_service::OperatorApi,
     stream_events::EventStreams,
     watch_status::StatusPoller,
 };

@@ -3,12 +3,18 @@
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use tonic::Status;
 
-use super::{context::read_page_size, errors, from_proto, operator_service::OperatorApi, to_proto};
+use super::{
+    audit::{counts, target},
+    context::read_page_size,
+    errors, from_proto,
+    operator_service::OperatorApi,
+    to_proto,
+};
 use crate::{
     config::is_client_name,
     delivery::{ProviderName, SuppressionEntry, SuppressionReason, Verdict},
     message::{ClientId, EmailAddress},
-    outbox::{SuppressionCursor, SuppressionFilter},
+    outbox::{Actor, AuditAction, SuppressionCursor, SuppressionFilter},
     policy::Violations,
     proto::v1 as pb,
     suppression::{CSV_HEADER, DateOrder, Import, ImportOptions, Removal, csv_rows},
@@ -30,15 +36,21 @@ impl OperatorApi {
         request: pb::ListSuppressionsRequest,
     ) -> Result<pb::ListSuppressionsResponse, Status> {
         let limit = read_page_size(request.page_size)?.unwrap_or(PAGE).min(PAGE_LIMIT);
-        let (entries, next_page_token) = self.page_of_entries(request.filter, &request.page_token, limit).await?;
+        let filter = read_filter(request.filter.unwrap_or_default())?;
+        let (entries, next_page_token) = self.page_of_entries(&filter, &request.page_token, limit).await?;
         Ok(pb::ListSuppressionsResponse { suppressions: entries.into_iter().map(entry).collect(), next_page_token })
     }
 
     pub(super) async fn export_entries(
         &self,
+        actor: &Actor,
         request: pb::ExportSuppressionsRequest,
     ) -> Result<pb::ExportSuppressionsResponse, Status> {
-        let (entries, next_page_token) = self.page_of_entries(request.filter, &request.page_token, PAGE_LIMIT).await?;
+        let filter = read_filter(request.filter.unwrap_or_default())?;
+        let (entries, next_page_token) = self.page_of_entries(&filter, &request.page_token, PAGE_LIMIT).await?;
+        if request.page_token.is_empty() {
+            self.record_export(actor, target::suppressions(&filter)).await;
+        }
         let header = if request.page_token.is_empty() { CSV_HEADER } else { "" };
         let csv = [header.as_bytes(), &csv_rows(&entries)].concat().into();
         Ok(pb::ExportSuppressionsResponse { csv, next_page_token })
@@ -46,6 +58,7 @@ impl OperatorApi {
 
     pub(super) async fn add_entry(
         &self,
+        actor: &Actor,
         request: pb::AddSuppressionRequest,
     ) -> Result<pb::AddSuppressionResponse, Status> {
         let outbox = &self.context.outbox;
@@ -56,34 +69,49 @@ impl OperatorApi {
             let cause = format!("is not one line of at most {} characters", Verdict::DETAIL_LIMIT);
             return Err(errors::invalid_field("detail", cause));
         }
+        let mut target = target::suppression(&address, client.as_ref());
+        target.words += &format!(", reason {}", reason.as_str());
+        let audit = self.open_entry(actor, AuditAction::AddSuppression, target).await?;
         let entry =
             SuppressionEntry { client, detail, ..SuppressionEntry::new(&address, reason, outbox.clock().now()) };
-        let added = outbox.suppress(&[entry]).await? > 0;
+        let added = outbox.suppress(&[entry]).await.map(|count| count > 0);
+        let added = audit.close(added, |&added| if added { "added" } else { "already listed" }.to_owned()).await?;
         tracing::info!(added, reason = reason.as_str(), "an operator suppressed an address");
         Ok(pb::AddSuppressionResponse { added })
     }
 
     pub(super) async fn remove_entry(
         &self,
+        actor: &Actor,
         request: pb::RemoveSuppressionRequest,
     ) -> Result<pb::RemoveSuppressionResponse, Status> {
         let address = read_address("address", &request.address)?;
         let client = read_client("client", &request.client)?;
         let sender_domain = read_domain("sender_domain", &request.sender_domain)?;
-        let removed = self.context.outbox.unsuppress(&address, client.as_ref()).await?;
-        tracing::info!(removed, "an operator removed an address from the suppression list");
-        // The lists of providers apply to all clients, so they keep an address that still has an entry here.
-        let filter = SuppressionFilter { address: Some(address.clone()), ..Default::default() };
-        let left = self.context.outbox.suppressions(&filter, &SuppressionCursor::default(), 1).await?;
-        let providers = match request.local_only || !left.is_empty() {
-            true => Vec::new(),
-            false => self.context.provider_lists.remove(&address, sender_domain.as_deref()).await,
+        let mut target = target::suppression(&address, client.as_ref());
+        if request.local_only {
+            target.words += ", not at providers";
+        }
+        let audit = self.open_entry(actor, AuditAction::RemoveSuppression, target).await?;
+        let remove = async {
+            let removed = self.context.outbox.unsuppress(&address, client.as_ref()).await?;
+            tracing::info!(removed, "an operator removed an address from the suppression list");
+            // The lists of providers apply to all clients, so they keep an address that still has an entry here.
+            let filter = SuppressionFilter { address: Some(address.clone()), ..Default::default() };
+            let left = self.context.outbox.suppressions(&filter, &SuppressionCursor::default(), 1).await?;
+            let providers = match request.local_only || !left.is_empty() {
+                true => Vec::new(),
+                false => self.context.provider_lists.remove(&address, sender_domain.as_deref()).await,
+            };
+            let providers = providers.into_iter().map(removal).collect();
+            Ok::<_, Status>(pb::RemoveSuppressionResponse { removed, providers })
         };
-        Ok(pb::RemoveSuppressionResponse { removed, providers: providers.into_iter().map(removal).collect() })
+        audit.close(remove.await, describe_removal).await
     }
 
     pub(super) async fn import_entries(
         &self,
+        actor: &Actor,
         request: pb::ImportSuppressionsRequest,
     ) -> Result<pb::ImportSuppressionsResponse, Status> {
         let (options, outbox) = (read_options(&request)?, &self.context.outbox);
@@ -102,28 +130,51 @@ impl OperatorApi {
         }
         let mut added = 0;
         if !request.dry_run {
-            for part in entries.chunks(PAGE_LIMIT) {
-                added += outbox.suppress(part).await?;
+            let noun = if entries.len() == 1 { "address" } else { "addresses" };
+            let mut target = target::words(format!("a file with {} {noun}", entries.len()));
+            if !request.client.is_empty() {
+                target.words += &format!(", for client {}", request.client);
             }
+            let audit = self.open_entry(actor, AuditAction::ImportSuppressions, target).await?;
+            let describe = |&added: &u64| counts(&[(added, "added"), (skipped, "skipped"), (invalid, "invalid")]);
+            added = audit.close(self.add_all(&entries).await, describe).await?;
             tracing::info!(added, skipped, invalid, "an operator imported suppressions");
         }
         Ok(pb::ImportSuppressionsResponse { found: entries.len() as u64, added, skipped, invalid, problems })
     }
 
+    /// Returns how many were not on the list before.
+    async fn add_all(&self, entries: &[SuppressionEntry]) -> Result<u64, Status> {
+        let mut added = 0;
+        for part in entries.chunks(PAGE_LIMIT) {
+            added += self.context.outbox.suppress(part).await?;
+        }
+        Ok(added)
+    }
+
     /// The entries of a page, and the token of the next one.
     async fn page_of_entries(
         &self,
-        filter: Option<pb::SuppressionFilter>,
+        filter: &SuppressionFilter,
         token: &str,
         limit: usize,
     ) -> Result<(Vec<SuppressionEntry>, String), Status> {
-        let (filter, after) = (read_filter(filter.unwrap_or_default())?, read_token(token)?);
-        let mut entries = self.context.outbox.suppressions(&filter, &after, limit + 1).await?;
+        let mut entries = self.context.outbox.suppressions(filter, &read_token(token)?, limit + 1).await?;
         let has_more = entries.len() > limit;
         entries.truncate(limit);
         let token = entries.last().filter(|_| has_more).map(write_token).unwrap_or_default();
         Ok((entries, token))
     }
+}
+
+/// The result for the audit log. The texts of providers are left out, since they may quote the address.
+fn describe_removal(response: &pb::RemoveSuppressionResponse) -> String {
+    let at_providers = response.providers.iter().filter_map(|each| match each.result() {
+        pb::RemovalResult::Removed => Some(format!(", removed at {}", each.provider)),
+        pb::RemovalResult::Failed => Some(format!(", failed at {}", each.provider)),
+        pb::RemovalResult::NotListed | pb::RemovalResult::Unspecified => None,
+    });
+    format!("{} removed{}", response.removed, at_providers.collect::<String>())
 }
 
 fn write_token(last: &SuppressionEntry) -> String {

@@ -3,13 +3,16 @@
 use tonic::Status;
 
 use super::{
+    audit::target,
     context::{PAGE, PAGE_LIMIT, read_page_size},
-    errors, to_proto,
+    errors,
+    operator_service::OperatorApi,
+    to_proto,
 };
 use crate::{
     config::is_client_name,
-    message::ClientId,
-    outbox::{EventId, FailedWebhook, Outbox},
+    message::{ClientId, MessageId},
+    outbox::{Actor, AuditAction, EventId, FailedWebhook, Outbox},
     proto::v1 as pb,
 };
 
@@ -29,13 +32,22 @@ pub(super) async fn list(
 }
 
 pub(super) async fn retry(
-    outbox: &Outbox,
+    api: &OperatorApi,
+    actor: &Actor,
     request: pb::RetryWebhooksRequest,
 ) -> Result<pb::RetryWebhooksResponse, Status> {
     let client = read_client(&request.client)?.ok_or_else(|| errors::invalid_field("client", "is missing"))?;
     let invalid = || errors::invalid_field("event_id", "is not an event ID: \"evt_\" and 48 hexadecimal digits");
     let event = (!request.event_id.is_empty()).then(|| EventId::parse(&request.event_id).ok_or_else(invalid));
-    let count = outbox.retry_webhooks(&client, event.transpose()?).await?;
+    let event = event.transpose()?;
+    let mut target = target::words(format!("failed webhooks of client {client}"));
+    if let Some(event) = &event {
+        target.words += &format!(": event {event}");
+        target.messages.extend(MessageId::from_uuid(event.message_id).ok());
+    }
+    let entry = api.open_entry(actor, AuditAction::RetryWebhooks, target).await?;
+    let queued = api.context.outbox.retry_webhooks(&client, event).await;
+    let count = entry.close(queued, |count| format!("{count} queued")).await?;
     tracing::info!(client = client.as_str(), count, "failed webhooks were queued again");
     Ok(pb::RetryWebhooksResponse { count: count.try_into().unwrap_or(i64::MAX) })
 }

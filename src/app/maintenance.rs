@@ -15,8 +15,8 @@ use super::faults::Faults;
 use crate::{
     config::{Events, Retention, Role, Roles, SentContent},
     outbox::{
-        EventRetention, Outbox, OutboxError, PartitionStatus, ReportCheck, RetentionBacklog, RetentionJob,
-        SentContentPurge,
+        AuditRetention, EventRetention, Outbox, OutboxError, PartitionStatus, ReportCheck, RetentionBacklog,
+        RetentionJob, SentContentPurge,
     },
     telemetry::{self, OutboxGauges},
 };
@@ -142,6 +142,7 @@ impl Maintenance {
     async fn run_retention(&self) {
         let mut retention = RetentionJob::new(self.outbox.clone(), self.settings.clone());
         let mut events = EventRetention::new(self.outbox.clone(), &self.events, self.settings.clone());
+        let mut audit_log = AuditRetention::new(self.outbox.clone(), self.settings.clone());
         let mut ticks = tokio::time::interval(self.settings.interval);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
@@ -161,6 +162,7 @@ impl Maintenance {
                 tracing::info!(messages = removed.finished, "messages past their retention were removed");
             }
             self.log_failure("remove old delivery events", events.run_once()).await;
+            self.log_failure("remove old entries of the audit log", audit_log.run_once()).await;
         }
     }
 

@@ -37,6 +37,10 @@ pub enum ClientScope {
     Read,
     /// Every call of OperatorService, on the messages of all clients.
     Operate,
+    /// The reading calls of OperatorService, with addresses and content.
+    Inspect,
+    /// The reading calls of OperatorService that neither return nor search for addresses or content.
+    Monitor,
     /// Send to addresses on the suppression list, with `ignore_suppression` in the request.
     IgnoreSuppression,
 }
@@ -46,6 +50,12 @@ impl ClientScope {
     pub fn as_str(self) -> &'static str {
         self.word()
     }
+
+    /// Whether this scope allows all that `other` does.
+    pub fn includes(self, other: Self) -> bool {
+        self == other
+            || matches!((self, other), (Self::Operate, Self::Inspect | Self::Monitor) | (Self::Inspect, Self::Monitor))
+    }
 }
 
 impl EnumValue for ClientScope {
@@ -53,6 +63,8 @@ impl EnumValue for ClientScope {
         (Self::Send, "send"),
         (Self::Read, "read"),
         (Self::Operate, "operate"),
+        (Self::Inspect, "inspect"),
+        (Self::Monitor, "monitor"),
         (Self::IgnoreSuppression, "ignore_suppression"),
     ];
 }

@@ -115,6 +115,8 @@ pub struct Retention {
     pub finished: Duration,
     /// How long a failed message that needs manual action is kept, 90 days by default.
     pub unresolved: Duration,
+    /// How long an entry of the audit log is kept, 365 days by default.
+    pub audit_log: Duration,
     /// Whether the content of a sent message (`SUCCESS_SENT`) is kept; it is by default.
     pub content_after_success: SentContent,
     /// For how many days ahead partitions are created, 7 by default and at least 2.
@@ -144,6 +146,7 @@ impl Default for Retention {
         Self {
             finished: 7 * DAY,
             unresolved: 90 * DAY,
+            audit_log: 365 * DAY,
             content_after_success: SentContent::default(),
             days_ahead: 7,
             interval: Duration::from_secs(60),
@@ -157,6 +160,7 @@ impl Section for Retention {
         Self {
             finished: v.within("finished", self.finished, SECOND..=10 * YEAR),
             unresolved: v.within("unresolved", self.unresolved, SECOND..=10 * YEAR),
+            audit_log: v.within("audit_log", self.audit_log, DAY..=10 * YEAR),
             content_after_success: v.any("content_after_success", self.content_after_success),
             days_ahead: v.within("days_ahead", self.days_ahead, 2..=60),
             interval: v.within("interval", self.interval, millis(100)..=DAY),

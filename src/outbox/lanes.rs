@@ -60,6 +60,21 @@ impl LaneCache {
 }
 
 impl Outbox {
+    /// Whether any message or process knows the chain. One statement.
+    pub(crate) async fn knows_chain(&self, chain: &str) -> Result<bool, OutboxError> {
+        let statement = || {
+            sqlx::query_scalar!(
+                r#"
+                select exists (select from lane where chain = $1)
+                    or exists (select from dispatcher where $1 = any (chains)) as "known!"
+                "#,
+                chain
+            )
+            .fetch_one(&self.database)
+        };
+        self.database.repeat("lanes", statement).await
+    }
+
     /// Pauses or resumes a lane, which is created if it does not exist. From then on no claim takes anything from a
     /// paused lane; a process that has not scanned its lanes since may still send at once what it accepts itself.
     /// Returns `false`, and does nothing, if no message and no process knows the chain. One statement.

@@ -5,6 +5,7 @@
 
 mod accept;
 mod aliases;
+mod audit;
 mod cluster;
 mod content;
 mod database;
@@ -32,6 +33,8 @@ use lanes::LaneCache;
 use write_probe::WriteHealth;
 
 pub(crate) use accept::{CommitError, NewRow, StoredMessages};
+pub use audit::{Actor, AuditAction, AuditEntry, AuditFilter, AuditSource, remove::AuditRetention};
+pub(crate) use audit::{AuditKey, AuditTarget};
 pub use cluster::notifier::{DueWork, Notifier, PeerEvents};
 pub use cluster::pg_notify::PeerListener;
 pub use cluster::{Member, Membership};

@@ -91,10 +91,8 @@ impl<S> Auth<S> {
         }
         let client = self.client(request)?;
         check_name(request.headers(), client)?;
-        if let RequiredAccess::Scope(scope) = needs
-            && !client.scopes.contains(&scope)
-        {
-            return Err(errors::scope_missing(scope));
+        if let RequiredAccess::Scope(scope) = needs {
+            check_scope(client, scope)?;
         }
         client.count_call()?;
         let name =
@@ -156,6 +154,16 @@ fn check_name(headers: &HeaderMap, client: &KnownClient) -> Result<(), Status> {
     if is_another { Err(errors::client_mismatch()) } else { Ok(()) }
 }
 
+/// A client without any access to `OperatorService` is told that it lacks `operate`, whichever of the calls it makes.
+fn check_scope(client: &KnownClient, needed: ClientScope) -> Result<(), Status> {
+    let has = |wanted| client.scopes.iter().any(|scope| scope.includes(wanted));
+    if has(needed) {
+        return Ok(());
+    }
+    let lacks_all = ClientScope::Operate.includes(needed) && !has(ClientScope::Monitor);
+    Err(errors::scope_missing(if lacks_all { ClientScope::Operate } else { needed }))
+}
+
 /// A response body that holds a permit until it has been sent or dropped.
 struct PermitBody {
     body: Body,
@@ -186,7 +194,7 @@ pub(super) enum RequiredAccess {
     Nothing,
     /// A known client.
     Client,
-    /// A client with that scope.
+    /// A client with that scope, or one that includes it.
     Scope(ClientScope),
 }
 
@@ -201,7 +209,13 @@ impl RequiredAccess {
             ("postrider.v1.EmailService", "GetStatus" | "BatchGetStatus" | "WatchStatus" | "StreamEvents") => {
                 Self::Scope(ClientScope::Read)
             }
-            ("postrider.v1.OperatorService", _) => Self::Scope(ClientScope::Operate),
+            ("postrider.v1.OperatorService", _) => Self::Scope(match method {
+                "GetOverview" | "ListProviders" | "ListLanes" => ClientScope::Monitor,
+                "ListMessages" | "GetMessage" | "ListFailedWebhooks" | "ListSuppressions" | "ExportSuppressions" => {
+                    ClientScope::Inspect
+                }
+                _ => ClientScope::Operate,
+            }),
             ("grpc.health.v1.Health", _) => Self::Nothing,
             ("grpc.reflection.v1.ServerReflection" | "grpc.reflection.v1alpha.ServerReflection", _) => Self::Nothing,
             _ => Self::Client,

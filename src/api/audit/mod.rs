@@ -1,0 +1,105 @@
+//! Records the calls of operators in the audit log.
+//!
+//! A change is recorded before it begins, so that an interrupted one is on record too. If that fails, the change is
+//! not made. A reading call is answered even if it cannot be recorded.
+
+pub(super) mod target;
+
+use std::time::Duration;
+
+use tonic::{Request, Status};
+
+use super::{
+    context::{DEFAULT_CLIENT, client_id},
+    operator_service::OperatorApi,
+};
+use crate::{
+    message::{ClientId, MessageId},
+    outbox::{Actor, AuditAction, AuditKey, AuditSource, AuditTarget, Outbox, OutboxError},
+};
+
+/// How long a reading call waits for its entry. A database may answer reads while its commits hang.
+const READ_ENTRY_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Who makes a call. Where callers name themselves, an invalid name is no reason to refuse an operator.
+pub(super) fn actor<T>(request: &Request<T>) -> Actor {
+    Actor {
+        client: client_id(request.metadata().as_ref()).unwrap_or_else(|_| ClientId::new(DEFAULT_CLIENT)),
+        source: request.extensions().get().copied().unwrap_or(AuditSource::Grpc),
+    }
+}
+
+/// The entry of a change that has begun. If it is dropped, the entry stays without a result.
+#[must_use]
+pub(super) struct OpenEntry<'a> {
+    outbox: &'a Outbox,
+    key: AuditKey,
+}
+
+impl OperatorApi {
+    /// Records that a change begins. The request must have been validated.
+    pub(super) async fn open_entry(
+        &self,
+        actor: &Actor,
+        action: AuditAction,
+        target: AuditTarget,
+    ) -> Result<OpenEntry<'_>, Status> {
+        let outbox = &self.context.outbox;
+        Ok(OpenEntry { outbox, key: outbox.add_audit_entry(actor, action, &target, None).await? })
+    }
+
+    /// Records that content is returned. The console records its own views, since not every page shows the content.
+    pub(super) async fn record_view(&self, actor: &Actor, id: MessageId) {
+        if actor.source != AuditSource::Console {
+            let action = AuditAction::ViewContent;
+            record_read(actor, action, self.context.outbox.audit(actor, action, Some(id))).await;
+        }
+    }
+
+    /// Records that an export of the suppression list begins.
+    pub(super) async fn record_export(&self, actor: &Actor, target: AuditTarget) {
+        let action = AuditAction::ExportSuppressions;
+        record_read(actor, action, self.context.outbox.add_audit_entry(actor, action, &target, Some(""))).await;
+    }
+}
+
+impl OpenEntry<'_> {
+    /// Adds the result of the change, and returns it. The change has been made, so a failure here is only logged.
+    pub(super) async fn close<T>(
+        self,
+        result: Result<T, impl Into<Status>>,
+        describe: impl FnOnce(&T) -> String,
+    ) -> Result<T, Status> {
+        let result: Result<T, Status> = result.map_err(Into::into);
+        let words = result.as_ref().map_or_else(|status| format!("failed: {}", status.message()), describe);
+        log_unfinished(self.outbox.set_audit_result(self.key, &words).await);
+        result
+    }
+
+    /// Removes the entry, for a step that found nothing to change.
+    pub(super) async fn discard(self) {
+        log_unfinished(self.outbox.discard_audit_entry(self.key).await);
+    }
+}
+
+/// A result such as "3 canceled, 1 may have been sent". Counts of zero are left out, except the first.
+pub(super) fn counts(counts: &[(u64, &str)]) -> String {
+    let shown = counts.iter().enumerate().filter(|(nth, (count, _))| *nth == 0 || *count > 0);
+    shown.map(|(_, (count, words))| format!("{count} {words}")).collect::<Vec<_>>().join(", ")
+}
+
+async fn record_read<T>(actor: &Actor, action: AuditAction, write: impl Future<Output = Result<T, OutboxError>>) {
+    let error = match tokio::time::timeout(READ_ENTRY_TIMEOUT, write).await {
+        Ok(Ok(_)) => return,
+        Ok(Err(error)) => error.to_string(),
+        Err(_) => "the database did not answer in time".to_owned(),
+    };
+    let (client, action) = (actor.client.as_str(), action.as_str());
+    tracing::warn!(client, action, error, "a reading call was not recorded in the audit log");
+}
+
+fn log_unfinished(written: Result<(), OutboxError>) {
+    if let Err(error) = written {
+        tracing::warn!(%error, "the result of a call was not recorded in the audit log");
+    }
+}

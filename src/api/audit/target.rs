@@ -1,0 +1,99 @@
+//! Describes for the audit log what a call applies to, and keeps personal data out of the words.
+
+use std::fmt::Display;
+
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+
+use crate::{
+    message::{ClientId, EmailAddress, MessageId},
+    outbox::{AuditTarget, Filter, SuppressionFilter},
+};
+
+/// A target without personal data.
+pub(in crate::api) fn words(words: impl Into<String>) -> AuditTarget {
+    AuditTarget { words: words.into(), ..AuditTarget::default() }
+}
+
+/// Messages that are named by id.
+pub(in crate::api) fn ids(ids: &[MessageId]) -> AuditTarget {
+    let noun = if ids.len() == 1 { "message" } else { "messages" };
+    AuditTarget { messages: ids.to_vec(), ..words(format!("{} {noun}", ids.len())) }
+}
+
+/// The messages that match a filter.
+pub(in crate::api) fn messages(filter: &Filter) -> AuditTarget {
+    let statuses: Vec<&str> = filter.statuses.iter().map(|status| status.as_str()).collect();
+    let recipient = filter.recipient.as_deref().and_then(|text| EmailAddress::parse(text).ok());
+    Conditions::default()
+        .public("status", (!statuses.is_empty()).then(|| statuses.join(" or ")))
+        .public("client", filter.client.as_ref())
+        .free_text("provider", filter.provider.as_ref().map(|name| name.as_str()))
+        .address("recipient", recipient)
+        .private("tag", filter.tag.as_deref())
+        .free_text("correlation ID", filter.correlation_id.as_deref())
+        .free_text("document type", filter.document_type.as_deref())
+        .public("last outcome", filter.last_outcome.map(|class| class.as_str()))
+        .time("accepted since", filter.accepted_after)
+        .time("accepted before", filter.accepted_before)
+        .of("messages")
+}
+
+/// The entries of the suppression list that match a filter.
+pub(in crate::api) fn suppressions(filter: &SuppressionFilter) -> AuditTarget {
+    Conditions::default()
+        .address("address", filter.address.clone())
+        .private("domain", filter.domain.as_deref())
+        .public("client", filter.client.as_ref())
+        .public("reason", filter.reason.map(|reason| reason.as_str()))
+        .time("created since", filter.since)
+        .of("suppressions")
+}
+
+/// One address on the suppression list.
+pub(in crate::api) fn suppression(address: &EmailAddress, client: Option<&ClientId>) -> AuditTarget {
+    let clients = client.map_or("all clients".to_owned(), |client| format!("client {client}"));
+    AuditTarget { address: Some(address.clone()), ..words(format!("an address, for {clients}")) }
+}
+
+/// The conditions of a filter. Each method does nothing for one that is not set.
+#[derive(Default)]
+struct Conditions {
+    words: Vec<String>,
+    address: Option<EmailAddress>,
+    terms: Vec<String>,
+}
+
+impl Conditions {
+    fn public(mut self, name: &str, value: Option<impl Display>) -> Self {
+        self.words.extend(value.map(|value| format!("{name} {value}")));
+        self
+    }
+
+    fn private(mut self, name: &str, value: Option<&str>) -> Self {
+        self.terms.extend(value.map(|value| format!("{name} {value}")));
+        self.public("one", value.map(|_| name))
+    }
+
+    /// A value that should not contain an address, but can.
+    fn free_text(self, name: &str, value: Option<&str>) -> Self {
+        if value.is_some_and(|text| text.contains('@')) { self.private(name, value) } else { self.public(name, value) }
+    }
+
+    fn address(self, name: &str, address: Option<EmailAddress>) -> Self {
+        let name = address.as_ref().map(|_| name);
+        Self { address, ..self.public("one", name) }
+    }
+
+    fn time(self, name: &str, time: Option<OffsetDateTime>) -> Self {
+        self.public(name, time.and_then(|time| time.format(&Rfc3339).ok()))
+    }
+
+    fn of(self, things: &str) -> AuditTarget {
+        let words = match self.words.is_empty() {
+            true => format!("all {things}"),
+            false => format!("{things}: {}", self.words.join(", ")),
+        };
+        let terms = (!self.terms.is_empty()).then(|| self.terms.join(", "));
+        AuditTarget { words, address: self.address, terms, messages: Vec::new() }
+    }
+}
