@@ -12,6 +12,7 @@ mod faults;
 mod maintenance;
 mod providers;
 mod readiness;
+mod statistics;
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -95,6 +96,7 @@ pub struct App {
     webhooks: JoinHandle<()>,
     maintenance: JoinHandle<()>,
     membership: JoinHandle<()>,
+    statistics: JoinHandle<()>,
     api: JoinHandle<()>,
     events: JoinHandle<()>,
     sql_intake: JoinHandle<()>,
@@ -170,6 +172,7 @@ impl App {
             events: spawn(events, &failed),
             sql_intake: spawn(sql_intake, &failed),
             membership: spawn(membership.run(leave.clone()), &failed),
+            statistics: spawn(statistics::run(cell.outbox.clone(), leave.clone()), &failed),
             providers: cell.registry,
             outbox: cell.outbox,
             intake,
@@ -225,7 +228,7 @@ impl App {
             tokio::join!(self.sending, self.maintenance, self.api, self.events, self.webhooks);
         let sql_intake = self.sql_intake.await;
         self.leave.cancel();
-        let membership = self.membership.await;
+        let (membership, statistics) = tokio::join!(self.membership, self.statistics);
         let parts = [
             ("dispatcher", sending),
             ("maintenance", maintenance),
@@ -234,6 +237,7 @@ impl App {
             ("webhooks", webhooks),
             ("sql_intake", sql_intake),
             ("membership", membership),
+            ("statistics", statistics),
         ];
         for (part, ended) in parts {
             if let Err(error) = ended {

@@ -138,6 +138,9 @@ impl AttemptLog for LeasedAttemptLog {
     fn after_attempt(&self, finished: &[Attempt]) {
         // The provider has capacity again, even if this message goes on to the next one.
         self.slots.notify();
+        if let Some(attempt) = finished.last() {
+            self.outbox.count_attempt(attempt);
+        }
         let mut steps = self.progress.0.lock();
         (steps.finished, steps.in_flight) = (finished.to_vec(), None);
     }

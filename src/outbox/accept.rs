@@ -159,11 +159,15 @@ impl Outbox {
     /// Inserts the messages whose keys are unused, and returns their ids. One statement; repeating it stores nothing
     /// twice.
     async fn insert(&self, rows: &[NewRow<'_>], terms: InsertOptions) -> sqlx::Result<StoredMessages> {
-        if let [row] = rows
-            && row.new.idempotency.is_none()
-        {
-            return self.insert_one(row, terms).await;
-        }
+        let stored = match rows {
+            [row] if row.new.idempotency.is_none() => self.insert_one(row, terms).await?,
+            _ => self.insert_many(rows, terms).await?,
+        };
+        self.count_accepted(stored.values().filter(|row| row.is_inserted).count());
+        Ok(stored)
+    }
+
+    async fn insert_many(&self, rows: &[NewRow<'_>], terms: InsertOptions) -> sqlx::Result<StoredMessages> {
         let bytes = rows.iter().map(|row| row.content.len()).sum();
         let mut columns = MessageColumns::default();
         for row in rows {

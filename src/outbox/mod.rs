@@ -18,6 +18,7 @@ mod manage;
 mod partitions;
 mod refuse;
 mod retention;
+mod statistics;
 mod suppression;
 mod tally;
 mod unreported;
@@ -30,6 +31,7 @@ use crate::message::Clock;
 use database::Database;
 use dispatch::{overdue::Overdue, unconfirmed::UnconfirmedClaims};
 use lanes::LaneCache;
+use statistics::Counters;
 use write_probe::WriteHealth;
 
 pub(crate) use accept::{CommitError, NewRow, StoredMessages};
@@ -37,6 +39,7 @@ pub use audit::{Actor, AuditAction, AuditEntry, AuditFilter, AuditSource, remove
 pub(crate) use audit::{AuditKey, AuditTarget};
 pub use cluster::notifier::{DueWork, Notifier, PeerEvents};
 pub use cluster::pg_notify::PeerListener;
+pub use cluster::provider_state::ProviderTimes;
 pub use cluster::{Member, Membership};
 pub(crate) use content::encode_message as encode_content;
 pub(crate) use database::Servers;
@@ -57,6 +60,7 @@ pub use partitions::PartitionStatus;
 pub(crate) use refuse::{RefusedRequest, SearchFields};
 pub use retention::purge::SentContentPurge;
 pub use retention::{RetentionBacklog, RetentionJob, RetentionResult};
+pub use statistics::{AttemptCounts, ProviderTotals, Statistics, StatisticsWriter, UnfinishedCounts};
 pub(crate) use suppression::read_suppressed;
 pub use suppression::{SuppressionCursor, SuppressionFilter};
 pub use tally::QuotaReservation;
@@ -81,4 +85,5 @@ pub struct Outbox {
     longest_wait: Option<Duration>,
     overdue: Overdue,
     unconfirmed: UnconfirmedClaims,
+    counters: Arc<Counters>,
 }

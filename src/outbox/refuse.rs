@@ -70,6 +70,8 @@ impl Outbox {
             )
             .execute(&database)
         };
-        Ok(database.repeat("accept", statement).await?.rows_affected() > 0)
+        let is_stored = database.repeat("accept", statement).await?.rows_affected() > 0;
+        self.note_status_changes(is_stored.into());
+        Ok(is_stored)
     }
 }

@@ -2,7 +2,7 @@
 
 pub(super) mod notifier;
 pub(super) mod pg_notify;
-mod provider_state;
+pub(super) mod provider_state;
 
 use std::{collections::BTreeMap, iter::zip, time::Duration};
 

@@ -16,6 +16,16 @@ use crate::{
     health::{Cooldown, HealthChange, OpenCircuit, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason},
 };
 
+/// Since when a provider has been in its state. A time is `None` if it is not known.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ProviderTimes {
+    /// Since when it has had its mode.
+    pub mode_since: Option<OffsetDateTime>,
+    /// Since when, without a break, its circuit has not been closed, its account has been misconfigured or a cooldown
+    /// has lasted. `None` if none of these is the case.
+    pub unavailable_since: Option<OffsetDateTime>,
+}
+
 struct ProviderRow {
     provider: String,
     kind: String,
@@ -65,6 +75,27 @@ impl Outbox {
             .fetch_all(&self.database)
         };
         self.database.repeat("provider_state", statement).await?.into_iter().map(read).collect()
+    }
+
+    /// The times of all providers, by name. One statement.
+    pub async fn provider_times(&self) -> Result<BTreeMap<String, ProviderTimes>, OutboxError> {
+        let statement = || {
+            sqlx::query!(
+                r#"
+                select
+                    provider,
+                    mode_since,
+                    case when is_unavailable(provider_state) then unavailable_since end as unavailable_since
+                from provider_state
+                "#
+            )
+            .fetch_all(&self.database)
+        };
+        let rows = self.database.repeat("provider_state", statement).await?;
+        let times = rows.into_iter().map(|row| {
+            (row.provider, ProviderTimes { mode_since: row.mode_since, unavailable_since: row.unavailable_since })
+        });
+        Ok(times.collect())
     }
 
     /// Saves a health change that this process observed, unless an operator has set the provider to `on` since. Returns

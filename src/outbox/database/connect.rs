@@ -68,6 +68,7 @@ impl Outbox {
             longest_wait: None,
             overdue: Overdue::default(),
             unconfirmed: UnconfirmedClaims::default(),
+            counters: Arc::default(),
         }
     }
 

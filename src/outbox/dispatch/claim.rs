@@ -239,6 +239,7 @@ impl Outbox {
             rows.inspect_err(|error| self.unconfirmed.note_lost(error, lanes.id.clone(), tokens, sent_at, lease))
         };
         let rows = self.database.repeat("recover", statement).await?;
+        self.note_status_changes(rows.len());
         let count = |has: fn(&ClaimRow) -> bool| rows.iter().filter(|row| has(row)).count();
         self.overdue.note(count(|row| row.waits_again), count(|row| row.is_given_up));
         Ok(rows)

@@ -96,6 +96,7 @@ impl Outbox {
                 .fetch_all(&self.database)
         };
         let rows = self.database.repeat("cancel", statement).await?;
+        self.note_status_changes(if is_dry_run { 0 } else { rows.len() });
         let read = |id: Uuid, status: &str, is_canceled: bool| {
             let status = Status::parse(status).ok_or_else(|| unreadable(format_args!("unknown status {status}")))?;
             Ok(CanceledMessage { id: MessageId::from_uuid(id).map_err(unreadable)?, status, is_canceled })

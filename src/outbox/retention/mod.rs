@@ -103,6 +103,7 @@ impl RetentionJob {
 
     async fn remove_unresolved(&self) -> Result<u64, OutboxError> {
         let removed = self.outbox.purge_failed(self.settings.unresolved, self.settings.batch).await?;
+        self.outbox.note_status_changes(removed as usize);
         if removed > 0 {
             tracing::warn!(messages = removed, "removed failed messages older than retention.unresolved");
         }

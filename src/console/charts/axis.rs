@@ -1,0 +1,108 @@
+//! Chooses round values for the axes, and writes numbers and times.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+
+/// The most gaps between the labels of an axis. More labels would not fit on a phone.
+const MAX_GAPS: u32 = 4;
+
+/// The vertical axis, with ticks at equal distances.
+#[derive(Clone, Copy)]
+pub(super) enum ValueAxis {
+    /// From zero.
+    Linear { step: f64, gaps: i32 },
+    /// Milliseconds, from ten to the power of `lowest`. On a linear axis one timeout would hide all usual durations.
+    Logarithmic { lowest: i32, gaps: i32 },
+}
+
+impl ValueAxis {
+    /// An axis whose step is 1, 2 or 5 times a power of ten. It has fractions only if all values are below 1.
+    pub(super) fn linear(values: impl Iterator<Item = f64>) -> Self {
+        let max = values.filter(|value| *value > 0.0).reduce(f64::max).unwrap_or(1.0);
+        let least = (max / f64::from(MAX_GAPS)).max(if max < 1.0 { 0.01 } else { 1.0 });
+        let power = 10f64.powi(least.log10().floor() as i32);
+        let step = power * [1.0, 2.0, 5.0].into_iter().find(|factor| factor * power >= least).unwrap_or(10.0);
+        Self::Linear { step, gaps: (max / step).ceil() as i32 }
+    }
+
+    pub(super) fn logarithmic(values: impl Iterator<Item = f64> + Clone) -> Self {
+        let lowest = values.clone().reduce(f64::min).unwrap_or(1.0).log10().floor() as i32;
+        let highest = values.fold(0.0, f64::max).log10().ceil() as i32;
+        Self::Logarithmic { lowest, gaps: highest.max(lowest + 1) - lowest }
+    }
+
+    /// The height of a value, from 0 to 1.
+    pub(super) fn height(self, value: f64) -> f64 {
+        match self {
+            Self::Linear { step, gaps } => value / step / f64::from(gaps),
+            Self::Logarithmic { lowest, gaps } => (value.log10() - f64::from(lowest)) / f64::from(gaps),
+        }
+    }
+
+    /// The height and label of each tick.
+    pub(super) fn ticks(self) -> impl Iterator<Item = (f64, String)> {
+        let (Self::Linear { gaps, .. } | Self::Logarithmic { gaps, .. }) = self;
+        let label = move |nth: i32| match self {
+            Self::Linear { step, .. } => abbreviated(step * f64::from(nth)),
+            Self::Logarithmic { lowest, .. } => milliseconds(10f64.powi(lowest + nth)),
+        };
+        (0..=gaps).map(move |nth| (f64::from(nth) / f64::from(gaps), label(nth)))
+    }
+}
+
+/// The horizontal axis, with a point for each interval.
+#[derive(Clone, Copy)]
+pub(super) struct TimeAxis {
+    pub(super) start: OffsetDateTime,
+    pub(super) step: Duration,
+    /// The index of the current interval.
+    pub(super) last: usize,
+    /// The part of it that has passed, from 0 to 1.
+    pub(super) elapsed: f64,
+}
+
+impl TimeAxis {
+    /// When an interval begins, in UTC: `09:05`.
+    pub(super) fn label(self, nth: usize) -> String {
+        let time = self.time(nth).to_utc();
+        format!("{:02}:{:02}", time.hour(), time.minute())
+    }
+
+    /// The intervals that begin at a round time.
+    pub(super) fn ticks(self) -> impl Iterator<Item = usize> {
+        let least = (self.time(self.last) - self.start).whole_minutes() / i64::from(MAX_GAPS);
+        let minutes = [15, 30, 60, 120, 180].into_iter().find(|minutes| *minutes >= least).unwrap_or(360);
+        (0..=self.last).filter(move |nth| self.time(*nth).unix_timestamp() % (minutes * 60) == 0)
+    }
+
+    fn time(self, nth: usize) -> OffsetDateTime {
+        self.start + self.step * nth as u32
+    }
+}
+
+/// `0.05`, `2.5`, `12,345`.
+pub(super) fn number(value: f64) -> String {
+    if value < 10.0 {
+        let scale = if value < 1.0 { 100.0 } else { 10.0 };
+        return ((value * scale).round() / scale).to_string();
+    }
+    let mut digits = value.round().to_string();
+    for position in (1..digits.len() - 1).rev().skip(1).step_by(3) {
+        digits.insert(position, ',');
+    }
+    digits
+}
+
+/// `85 ms`, `1.2 s`.
+pub(super) fn milliseconds(value: f64) -> String {
+    if value.round() < 1e3 { format!("{} ms", number(value)) } else { format!("{} s", number(value / 1e3)) }
+}
+
+fn abbreviated(value: f64) -> String {
+    match value {
+        1e6.. => format!("{}M", number(value / 1e6)),
+        1e3.. => format!("{}k", number(value / 1e3)),
+        _ => number(value),
+    }
+}

@@ -1,0 +1,206 @@
+//! Draws a line chart with its legend.
+//!
+//! The outer SVG has no `viewBox` and places labels by percentages, so text has the same size at any width. Only the
+//! inner one, with the lines, is stretched.
+
+use maud::{Markup, html};
+
+use super::axis::{TimeAxis, ValueAxis, milliseconds, number};
+
+/// The height of the inner SVG in its own units. An interval is one unit wide.
+const HEIGHT: f64 = 500.0;
+
+/// How many classes `charts.css` has of each. The numbers have no common divisor, which gives 42 combinations.
+const COLORS: usize = 7;
+const DASHES: usize = 6;
+
+pub(super) struct Figure<'a> {
+    pub(super) title: &'static str,
+    pub(super) quantity: Quantity,
+    /// Shown in place of the chart if no value is above zero.
+    pub(super) if_empty: &'static str,
+    pub(super) time: TimeAxis,
+    pub(super) series: Vec<Series<'a>>,
+}
+
+/// What the values of a chart are.
+#[derive(Clone, Copy)]
+pub(super) enum Quantity {
+    /// How often something happened in an interval. Drawn per minute.
+    Rate,
+    /// How many there were at the end of an interval.
+    Level,
+    /// Milliseconds.
+    Latency,
+}
+
+pub(super) struct Series<'a> {
+    pub(super) name: &'a str,
+    /// The CSS classes of its color and dashes.
+    pub(super) class: String,
+    /// One for each interval; `None` leaves a gap.
+    pub(super) values: Vec<Option<f64>>,
+    /// Its figure in the legend.
+    pub(super) summary: String,
+}
+
+pub(super) fn provider_class(nth: usize) -> String {
+    format!("color-{} dash-{}", nth % COLORS, nth % DASHES)
+}
+
+impl Figure<'_> {
+    pub(super) fn render(&self) -> Markup {
+        let has_data = self.series.iter().flat_map(|series| &series.values).any(|value| *value > Some(0.0));
+        let unit = match self.quantity {
+            Quantity::Rate => "per minute",
+            Quantity::Level => "unfinished",
+            Quantity::Latency => "log scale",
+        };
+        html! {
+            figure.card {
+                figcaption { (self.title) " " span.muted { (unit) } }
+                @if has_data {
+                    (self.plot())
+                    (self.legend())
+                } @else {
+                    p.no-data.muted { (self.if_empty) }
+                }
+            }
+        }
+    }
+
+    fn plot(&self) -> Markup {
+        let lines: Vec<_> = self.series.iter().map(|series| self.points(series)).collect();
+        let values = lines.iter().flatten().flatten().copied();
+        let axis = match self.quantity {
+            Quantity::Rate | Quantity::Level => ValueAxis::linear(values),
+            Quantity::Latency => ValueAxis::logarithmic(values),
+        };
+        html! {
+            svg.plot role="img" aria-label=(self.description()) {
+                (grid(self.time, axis))
+                svg viewBox={ "0 0 " (self.time.last) " " (HEIGHT) } preserveAspectRatio="none" {
+                    @for (series, points) in self.series.iter().zip(&lines) {
+                        @let (line, dots) = paths(points, axis);
+                        g class=(series.class) { path d=(line) {} path.dots d=(dots) {} }
+                    }
+                    g transform="translate(-.5)" {
+                        @for nth in 0..=self.time.last {
+                            @if let Some(text) = self.tooltip(nth) {
+                                rect x=(nth) width="1" height=(HEIGHT) { title { (text) } }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    fn legend(&self) -> Markup {
+        html! {
+            ul.legend {
+                @for series in &self.series {
+                    li {
+                        svg class=(series.class) aria-hidden="true" { path d="M0 5h30" {} }
+                        (series.name) " " span.muted { (series.summary) }
+                    }
+                }
+            }
+        }
+    }
+
+    /// The values as they are drawn.
+    ///
+    /// The count of the current interval would look like a drop, and extrapolating it would turn one email into many.
+    /// So its missing part is filled in at the rate of the interval before, as in a sliding window.
+    fn points(&self, series: &Series<'_>) -> Vec<Option<f64>> {
+        let mut points = series.values.clone();
+        if let Quantity::Rate = self.quantity {
+            if let [.., Some(previous), Some(current)] = points.as_mut_slice() {
+                *current += *previous * (1.0 - self.time.elapsed);
+            }
+            points.iter_mut().flatten().for_each(|count| *count /= self.time.step.as_secs_f64() / 60.0);
+        }
+        points
+    }
+
+    /// The values of an interval that are above zero, if there are any.
+    fn tooltip(&self, nth: usize) -> Option<String> {
+        let line = |series: &Series<'_>| {
+            let value = series.values.get(nth)?.filter(|value| *value > 0.0)?;
+            let text = match self.quantity {
+                Quantity::Rate if nth == self.time.last => format!("{} so far", number(value)),
+                Quantity::Rate => self.with_unit(value * 60.0 / self.time.step.as_secs_f64()),
+                Quantity::Level | Quantity::Latency => self.with_unit(value),
+            };
+            Some(format!("\n{}: {text}", series.name))
+        };
+        let lines: String = self.series.iter().filter_map(line).collect();
+        let end = if nth == self.time.last { "now".to_owned() } else { self.time.label(nth + 1) };
+        (!lines.is_empty()).then(|| format!("{}–{end}{lines}", self.time.label(nth)))
+    }
+
+    /// The text alternative: the highest and the latest value of each line.
+    fn description(&self) -> String {
+        let sentence = |series: &Series<'_>| {
+            let points = self.points(series).into_iter().enumerate();
+            let mut points = points.filter_map(|(nth, value)| Some((nth, value?)));
+            let highest = points.clone().reduce(|best, point| if point.1 > best.1 { point } else { best })?;
+            if highest.1 == 0.0 {
+                return Some(format!(" {}: none.", series.name));
+            }
+            let [highest, latest] = [highest, points.next_back()?]
+                .map(|(nth, value)| format!("{} at {}", self.with_unit(value), self.time.label(nth)));
+            Some(format!(" {}: highest {highest}, latest {latest}.", series.name))
+        };
+        format!("Line chart, times in UTC.{}", self.series.iter().filter_map(sentence).collect::<String>())
+    }
+
+    fn with_unit(&self, value: f64) -> String {
+        match self.quantity {
+            Quantity::Rate => format!("{}/min", number(value)),
+            Quantity::Level => number(value),
+            Quantity::Latency => milliseconds(value),
+        }
+    }
+}
+
+fn grid(time: TimeAxis, axis: ValueAxis) -> Markup {
+    let percent = |part: f64| format!("{:.1}%", part * 100.0);
+    html! {
+        g text-anchor="end" {
+            @for (height, label) in axis.ticks() {
+                @let y = percent(1.0 - height);
+                line x2="100%" y1=(y) y2=(y) {}
+                text x="-.5em" y=(y) dy=".35em" { (label) }
+            }
+            text x="-1.9em" y="100%" dy="1.6em" { "UTC" }
+        }
+        g text-anchor="middle" {
+            @for nth in time.ticks() {
+                @let x = percent(nth as f64 / time.last as f64);
+                line x1=(x) x2=(x) y2="100%" {}
+                text x=(x) y="100%" dy="1.6em" { (time.label(nth)) }
+            }
+        }
+    }
+}
+
+/// The path data of a line and of its dots. Points without neighbors get a dot, and so does the current one.
+pub(super) fn paths(points: &[Option<f64>], axis: ValueAxis) -> (String, String) {
+    let y_of = |nth: usize| points.get(nth)?.map(|value| ((1.0 - axis.height(value)) * HEIGHT).round() as i32);
+    let (mut line, mut dots) = (String::new(), String::new());
+    for (x, y) in (0..points.len()).filter_map(|x| Some((x, y_of(x)?))) {
+        let neighbors = (x.checked_sub(1).and_then(y_of), y_of(x + 1));
+        match neighbors {
+            (None, None) => {}
+            (None, Some(_)) => line += &format!("M{x} {y}"),
+            (Some(before), Some(after)) if before == y && after == y => {}
+            (Some(_), _) => line += &format!("L{x} {y}"),
+        }
+        if neighbors == (None, None) || x + 1 == points.len() {
+            dots += &format!("M{x} {y}h0");
+        }
+    }
+    (line, dots)
+}

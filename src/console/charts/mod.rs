@@ -1,0 +1,103 @@
+//! The charts of the overview, drawn as SVG. Their styles are in `assets/charts.css`.
+
+mod axis;
+mod figure;
+
+use std::time::Duration;
+
+use maud::{Markup, html};
+
+use crate::outbox::{AttemptCounts, ProviderTotals, Statistics, UnfinishedCounts};
+use axis::{TimeAxis, milliseconds, number};
+use figure::{Figure, Quantity, Series, provider_class};
+
+const NO_ATTEMPTS: &str = "No provider was called in this period.";
+
+/// Draws all charts.
+pub(super) fn render(statistics: &Statistics) -> Markup {
+    html! { div.charts { @for figure in figures(statistics) { (figure.render()) } } }
+}
+
+fn figures(statistics: &Statistics) -> [Figure<'_>; 6] {
+    let time = time_axis(statistics);
+    let providers = providers(statistics);
+    let sent = providers.iter().map(|one| one.counts(|counts| counts.sent)).collect();
+    let failures = providers.iter().map(|one| one.counts(|counts| counts.failures)).collect();
+    let median = providers.iter().map(|one| one.latency(50, one.totals.median)).collect();
+    let p95 = providers.iter().map(|one| one.latency(95, one.totals.p95)).collect();
+    [
+        ("Emails accepted and sent", Quantity::Rate, throughput(statistics), "No emails in this period."),
+        ("Messages by status", Quantity::Level, statuses(statistics), "No backlog and no failed messages."),
+        ("Sent by provider", Quantity::Rate, sent, "Nothing was sent in this period."),
+        ("Failed attempts by provider", Quantity::Rate, failures, "No attempt failed in this period."),
+        ("Latency, median", Quantity::Latency, median, NO_ATTEMPTS),
+        ("Latency, 95th percentile", Quantity::Latency, p95, NO_ATTEMPTS),
+    ]
+    .map(|(title, quantity, series, if_empty)| Figure { title, quantity, if_empty, time, series })
+}
+
+fn time_axis(statistics: &Statistics) -> TimeAxis {
+    let Statistics { start, step, now, .. } = *statistics;
+    TimeAxis { start, step, last: statistics.accepted.len().saturating_sub(1), elapsed: ((now - start) / step).fract() }
+}
+
+fn throughput(statistics: &Statistics) -> Vec<Series<'_>> {
+    let sent = |nth: usize| statistics.providers.values().filter_map(|all| all.get(nth)).map(|one| one.sent).sum();
+    vec![
+        counted("Accepted", "series-accepted", statistics.accepted.iter().copied()),
+        counted("Sent", "series-sent dash-1", (0..statistics.accepted.len()).map(sent)),
+    ]
+}
+
+fn statuses(statistics: &Statistics) -> Vec<Series<'_>> {
+    let series = |name, class: &str, count: fn(UnfinishedCounts) -> u64| {
+        let values: Vec<_> = statistics.unfinished.iter().map(|all| all.map(|all| count(all) as f64)).collect();
+        let summary = format!("{} now", number(values.last().copied().flatten().unwrap_or(0.0)));
+        Series { name, class: class.to_owned(), values, summary }
+    };
+    vec![
+        series("Waiting", "series-waiting", |counts| counts.waiting),
+        series("To be retried", "series-retrying dash-1", |counts| counts.retrying),
+        series("Failed", "series-failed dash-2", |counts| counts.failed),
+    ]
+}
+
+fn counted<'a>(name: &'a str, class: &str, counts: impl Iterator<Item = u64>) -> Series<'a> {
+    let values: Vec<_> = counts.map(|count| Some(count as f64)).collect();
+    let summary = format!("{} in total", number(values.iter().flatten().sum()));
+    Series { name, class: class.to_owned(), values, summary }
+}
+
+struct ProviderLines<'a> {
+    name: &'a str,
+    class: String,
+    intervals: &'a [AttemptCounts],
+    totals: ProviderTotals,
+}
+
+/// The providers that were called. Colors are assigned first, so that they do not depend on the period.
+fn providers(statistics: &Statistics) -> Vec<ProviderLines<'_>> {
+    let all = statistics.providers.iter().enumerate().map(|(nth, (name, intervals))| ProviderLines {
+        name,
+        class: provider_class(nth),
+        intervals,
+        totals: statistics.of_provider(name),
+    });
+    all.filter(|provider| provider.totals.attempts > 0).collect()
+}
+
+impl<'a> ProviderLines<'a> {
+    fn counts(&self, count: fn(&AttemptCounts) -> u64) -> Series<'a> {
+        counted(self.name, &self.class, self.intervals.iter().map(count))
+    }
+
+    fn latency(&self, percent: u64, overall: Option<Duration>) -> Series<'a> {
+        let in_ms = |duration: Duration| duration.as_secs_f64() * 1e3;
+        Series {
+            name: self.name,
+            class: self.class.clone(),
+            values: self.intervals.iter().map(|counts| counts.percentile(percent).map(in_ms)).collect(),
+            summary: format!("{} overall", milliseconds(in_ms(overall.unwrap_or_default()))),
+        }
+    }
+}

@@ -1,0 +1,94 @@
+-- Adds a batch of one process's counts, unless it was added before. Also counts the unfinished messages, and removes
+-- rows that no chart shows.
+--
+-- All processes lock rows in the same order, and none waits for a row that it only wants to remove.
+--
+--  $1, $2    the writer, and the number of its batch
+--  $3, $4    minutes, and the messages accepted in each
+--  $5 … $10  rows of statistics_provider, with each histogram as the text of an array
+--  $11       how many intervals of each length are kept
+--  $12       how many minutes are kept in the other tables
+with clock as (
+    select floor(extract(epoch from now()) / 60)::bigint as minute
+),
+new_batch as (
+    insert into statistics_writer as known (id, batch, minute)
+    select $1, $2, minute
+    from clock
+    on conflict (id) do update
+    set batch = excluded.batch, minute = excluded.minute
+    where known.batch < excluded.batch
+    returning id
+),
+accepted as (
+    insert into statistics_accepted as known (minute, messages)
+    select minute, messages
+    from unnest($3::bigint[], $4::bigint[]) as counted (minute, messages)
+    where exists (select from new_batch)
+        and minute > (select minute from clock) - $12::bigint
+    order by minute
+    on conflict (minute) do update
+    set messages = known.messages + excluded.messages
+),
+attempts as (
+    insert into statistics_provider as known (step, minute, provider, sent, failures, latency)
+    select step, minute, provider, sent, failures, latency::bigint[]
+    from unnest($5::bigint[], $6::bigint[], $7::text[], $8::bigint[], $9::bigint[], $10::text[])
+        as counted (step, minute, provider, sent, failures, latency)
+    where exists (select from new_batch)
+        and minute > (select minute from clock) - step * $11::bigint
+    order by step, minute, provider
+    on conflict (step, minute, provider) do update
+    set sent = known.sent + excluded.sent,
+        failures = known.failures + excluded.failures,
+        latency = array(
+            select coalesce(stored, 0) + coalesce(added, 0)
+            from unnest(known.latency, excluded.latency) with ordinality as bucket (stored, added, nth)
+            order by nth
+        )
+),
+old_accepted as (
+    delete from statistics_accepted
+    where minute = any (array(
+        select minute
+        from statistics_accepted
+        where minute < (select minute from clock) - $12
+        for update skip locked
+    ))
+),
+old_attempts as (
+    delete from statistics_provider
+    where ctid = any (array(
+        select ctid
+        from statistics_provider
+        where minute < (select minute from clock) - step * $11
+        for update skip locked
+    ))
+),
+-- The newest of the old counts stays: it holds at the beginning of the chart.
+old_statuses as (
+    delete from statistics_status
+    where minute = any (array(
+        select minute
+        from statistics_status
+        where minute < (select max(minute) from statistics_status where minute < (select minute from clock) - $12)
+        for update skip locked
+    ))
+),
+old_writers as (
+    delete from statistics_writer
+    where id = any (array(
+        select id
+        from statistics_writer
+        where minute < (select minute from clock) - $12
+            and id <> $1
+        for update skip locked
+    ))
+)
+insert into statistics_status as known (minute, counted_at, waiting, retrying, failed)
+select clock.minute, now(), counts.waiting, counts.retrying, counts.failed
+from clock
+cross join unfinished_counts() as counts
+on conflict (minute) do update
+set counted_at = excluded.counted_at, waiting = excluded.waiting, retrying = excluded.retrying, failed = excluded.failed
+where known.counted_at < excluded.counted_at
