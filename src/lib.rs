@@ -37,9 +37,10 @@
 //! | [`intake`] | accepts an email, whichever way it came in: client, quota, checks, route, idempotency, group commit | dispatcher, chain, outbox, policy, delivery, message |
 //! | [`api`] | the gRPC services, conversion between protobuf and domain types, status codes | intake, suppression, outbox, policy, delivery, message, health |
 //! | [`sql_intake`] | accepts emails that callers send by a SQL function in their own databases | api, intake, outbox, message |
-//! | [`web`] | metrics and health checks over HTTP; the listener for delivery events | api, outbox, provider, delivery |
+//! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | api, outbox, health, delivery, message |
+//! | [`web`] | the HTTP ports: one for metrics, health checks and the console, one for delivery events | console, api, outbox, provider, delivery |
 //! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | |
-//! | [`app`] | assembles the service; startup and shutdown order | message, delivery, outbox, provider, suppression, health, chain, dispatcher, webhooks, intake, api, sql_intake, web |
+//! | [`app`] | assembles the service; startup and shutdown order | message, delivery, outbox, provider, suppression, health, chain, dispatcher, webhooks, intake, api, sql_intake, console, web |
 //! | [`bench`] | load tests, baselines with SQL of their own, the table of results | app, sql_intake, sandbox, message, delivery, outbox, provider, health |
 //! | [`cli`] | the commands and their output | app, api, sql_intake, web, sandbox, bench, suppression, provider, delivery, message |
 //!
@@ -57,6 +58,7 @@ pub mod bench;
 pub mod chain;
 pub mod cli;
 pub mod config;
+pub mod console;
 pub mod delivery;
 pub mod dispatcher;
 pub mod health;

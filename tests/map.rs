@@ -52,9 +52,9 @@ fn types_of_dependencies_stay_in_their_modules() {
         ("sqlx", &["outbox", "sql_intake", "bench"]),
         ("reqwest", &["provider", "webhooks", "sandbox"]),
         ("lettre", &["provider", "message"]),
-        ("tonic", &["api", "cli", "bench", "telemetry", "lib"]),
-        ("prost", &["api", "cli", "bench", "outbox"]),
-        ("crate::proto::v1", &["api", "cli", "bench"]),
+        ("tonic", &["api", "cli", "console", "bench", "telemetry", "lib"]),
+        ("prost", &["api", "cli", "console", "bench", "outbox"]),
+        ("crate::proto::v1", &["api", "cli", "console", "bench"]),
     ];
     let mut violations = Vec::new();
     for file in rust_files(Path::new("src")) {
@@ -217,5 +217,5 @@ fn is_of_name(c: char) -> bool {
 
 /// Whether the module may use the generated protobuf code.
 fn is_generated_contract(module: &str, used: &str) -> bool {
-    used == "proto" && ["api", "cli", "outbox", "bench"].contains(&module)
+    used == "proto" && ["api", "cli", "console", "outbox", "bench"].contains(&module)
 }

@@ -142,7 +142,7 @@ impl ApiContext {
     }
 
     /// The same for one id.
-    pub(super) async fn find(
+    pub(crate) async fn find(
         &self,
         id: MessageId,
         client: Option<&ClientId>,
@@ -155,7 +155,7 @@ impl ApiContext {
     }
 
     /// The status of a message under the id that was `asked` for, which may be an alias.
-    pub(super) fn status_response(
+    pub(crate) fn status_response(
         &self,
         asked: MessageId,
         message: MessageStatus,
@@ -176,7 +176,7 @@ impl ApiContext {
     }
 
     /// `owner` is whose messages the caller sees: operators see those of "any client".
-    pub(super) fn missing(&self, id: MessageId, owner: &str) -> Status {
+    pub(crate) fn missing(&self, id: MessageId, owner: &str) -> Status {
         let retention = &self.retention;
         match self.outbox.retention_passed(id, retention) {
             true => errors::retention_passed(id, retention.finished),

@@ -91,6 +91,21 @@ pub struct Readiness {
     pub sql_intake: Option<&'static str>,
 }
 
+impl Readiness {
+    /// All problems in words, that of the database first.
+    pub fn problems(self) -> Vec<String> {
+        let Self { database, has_partition, has_partitions_ahead, providers, sql_intake } = self;
+        let reasons = [
+            (database == DatabaseState::Healthy, database.to_string()),
+            (has_partition, "there is no table for today, so no email is accepted: run `postrider migrate`".to_owned()),
+            (has_partitions_ahead || !has_partition, "tables for the coming days are missing".to_owned()),
+            (providers, "a chain has no available provider: its messages wait".to_owned()),
+            (sql_intake.is_none(), format!("SQL intake: {}", sql_intake.unwrap_or_default())),
+        ];
+        reasons.into_iter().filter(|(is_well, _)| !is_well).map(|(_, reason)| reason).collect()
+    }
+}
+
 /// Sets the answers of `grpc.health.v1`. Clones share them.
 #[derive(Clone, Debug)]
 pub struct GrpcHealth {

@@ -141,7 +141,7 @@ fn attachment(attachment: Attachment) -> pb::Attachment {
 const WORD_LIMIT: usize = 1_000;
 
 /// Reads a filter. Violations are named as fields of `at`.
-pub(super) fn parse_filter(at: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, Status> {
+pub(crate) fn parse_filter(at: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, Status> {
     let filter = filter.unwrap_or_default();
     if !filter.statuses.is_empty() {
         check_count(&format!("{at}.statuses"), filter.statuses.len())?;

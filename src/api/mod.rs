@@ -19,7 +19,7 @@ mod pending_reason;
 mod server;
 mod stream_events;
 mod suppressions;
-mod to_proto;
+pub(crate) mod to_proto;
 mod watch_status;
 mod webhooks;
 
@@ -28,5 +28,6 @@ pub(crate) use connections::unauthenticated::{UnauthenticatedConnection, Unauthe
 pub use context::{ApiContext, CLIENT_ID, DEFAULT_CLIENT};
 pub use errors::{DOMAIN, ErrorReason};
 pub use health::{DatabaseState, GrpcHealth, Readiness};
+pub(crate) use messages::parse_filter;
 pub(crate) use operator_service::OperatorApi;
 pub use server::{Api, ServeError};

@@ -80,14 +80,14 @@ macro_rules! same_names {
     };
 }
 
-same_names!(pub(super) fn priority(Priority -> Priority): High Normal Bulk);
-same_names!(pub(super) fn status(Status -> Status): NotYetSent InProcess RequiredResend FailedNotRetryable
+same_names!(pub(crate) fn priority(Priority -> Priority): High Normal Bulk);
+same_names!(pub(crate) fn status(Status -> Status): NotYetSent InProcess RequiredResend FailedNotRetryable
     FailedRetriesExhausted FailedOutcomeUnknown Expired Canceled SuccessSent);
-same_names!(pub(super) fn class(OutcomeClass -> OutcomeClass): Accepted RecipientRejected MessageRejected UnfitHere
+same_names!(pub(crate) fn class(OutcomeClass -> OutcomeClass): Accepted RecipientRejected MessageRejected UnfitHere
     Deferred Unavailable Throttled QuotaUsedUp Misconfigured OutcomeUnknown);
-same_names!(pub(super) fn suppression_reason(SuppressionReason -> SuppressionReason): Bounce Complaint Unsubscribe
+same_names!(pub(crate) fn suppression_reason(SuppressionReason -> SuppressionReason): Bounce Complaint Unsubscribe
     Manual);
-same_names!(pub(super) fn mode(ProviderMode -> ProviderMode): On Off Drain);
+same_names!(pub(crate) fn mode(ProviderMode -> ProviderMode): On Off Drain);
 same_names!(pub(super) fn circuit(CircuitState -> CircuitState): Closed Open HalfOpen);
 same_names!(pub(super) fn unknown_outcome(UnknownOutcome -> UnknownOutcomePolicy): Resend Hold);
 same_names!(fn scope(OutcomeScope -> OutcomeScope): Recipient RecipientAtProvider Message MessageAtProvider Provider
@@ -227,7 +227,7 @@ pub(super) fn name(provider: ProviderName) -> String {
     provider.as_str().to_owned()
 }
 
-pub(super) fn timestamp(time: OffsetDateTime) -> Timestamp {
+pub(crate) fn timestamp(time: OffsetDateTime) -> Timestamp {
     // Below 1,000,000,000, which an i32 holds.
     Timestamp { seconds: time.unix_timestamp(), nanos: i32::try_from(time.nanosecond()).unwrap_or_default() }
 }

@@ -18,7 +18,7 @@ use super::{
     while_it_runs,
 };
 use crate::{
-    api::{Api, ApiContext, DEFAULT_CLIENT, DatabaseState},
+    api::{ApiContext, DEFAULT_CLIENT, DatabaseState},
     chain::{Chain, ManagedProviders},
     config::{Role, Settings},
     delivery::RetryPolicy,
@@ -218,10 +218,9 @@ impl<'a> Cell<'a> {
         Ok(Readers::new(self.settings, intake, &self.outbox, self.source_warning.clone(), stop.clone())?.run().boxed())
     }
 
-    /// The API server. Without an intake, it answers only health checks.
-    pub(super) fn api(&self, intake: Option<Intake>) -> Api {
-        let Some(intake) = intake else { return Api::of_health() };
-        Api::new(ApiContext {
+    /// What the gRPC services and the console need.
+    pub(super) fn api_context(&self, intake: Intake) -> ApiContext {
+        ApiContext {
             outbox: self.outbox.clone(),
             intake,
             registry: self.registry.clone(),
@@ -230,6 +229,6 @@ impl<'a> Cell<'a> {
             longest_wait: self.settings.retry.longest_wait,
             retention: self.settings.retention.clone(),
             max_watchers: self.settings.server.max_watchers,
-        })
+        }
     }
 }

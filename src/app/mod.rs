@@ -20,8 +20,10 @@ use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::{
+    api::Api,
     chain::UnknownProvider,
     config::Settings,
+    console::Console,
     delivery::ProviderName,
     dispatcher::LAST_WRITES,
     health::registry::ProviderRegistry,
@@ -147,11 +149,16 @@ impl App {
         maintenance.check_partitions().await;
         let mut monitor = cell.database_monitor(&maintenance);
         monitor.check().await;
-        let inputs = cell.readiness(&monitor, &maintenance);
+        let mut inputs = cell.readiness(&monitor, &maintenance);
         readiness::observe_database(inputs.clone());
         let intake = cell.intake(express);
         let sql_intake = cell.sql_intake(intake.as_ref(), &stop)?;
-        let api = cell.api(intake.clone());
+        let context = intake.clone().map(|intake| cell.api_context(intake));
+        if let Some(context) = context.clone().filter(|_| web.is_some() && settings.has_console()) {
+            lifecycle.set_console(Console::new(settings, context));
+        }
+        let api = context.map_or_else(Api::of_health, Api::new);
+        lifecycle.set_running(inputs.current());
         let readiness = readiness::report(inputs, api.readiness(), lifecycle.clone());
         let watching = stop.clone().run_until_cancelled_owned(async { tokio::join!(monitor.run(), readiness) });
         let (settings, stopped) = (settings.clone(), stop.clone().cancelled_owned());

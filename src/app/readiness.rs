@@ -31,7 +31,7 @@ pub(super) struct ReadinessInputs {
 }
 
 impl ReadinessInputs {
-    fn current(&mut self) -> Readiness {
+    pub(super) fn current(&mut self) -> Readiness {
         let partitions = *self.partitions.borrow_and_update();
         Readiness {
             database: *self.database.borrow_and_update(),

@@ -10,6 +10,7 @@
 mod addresses;
 mod chains;
 mod clients;
+mod console;
 mod credentials;
 mod database;
 mod database_url;
@@ -36,6 +37,7 @@ use std::{collections::BTreeMap, ffi::OsString, path::Path};
 pub use addresses::{is_loopback, is_public};
 pub use chains::{Chain, Position, Route};
 pub use clients::{Client, ClientScope, is_client_name};
+pub use console::ConsoleSettings;
 pub use credentials::{
     CertificateError, KeyHash, read_authorities, read_certificates, read_identity, read_pem, read_private_key,
     trusted_roots,
@@ -87,6 +89,8 @@ pub struct Settings {
     pub telemetry: Telemetry,
     /// Metrics and probes over HTTP.
     pub web: Web,
+    /// The operator's console.
+    pub console: ConsoleSettings,
     /// Delivery events.
     pub events: Events,
     /// The suppression list.
@@ -120,6 +124,7 @@ impl Settings {
     fn check(&self, problems: &mut Problems) {
         server::check(self, problems);
         clients::check(self, problems);
+        console::check(self, problems);
         webhook::check(self, problems);
         database::check(self, problems);
         intake::check(self, problems);
@@ -144,6 +149,7 @@ impl Section for Settings {
             policy: v.section("policy", self.policy),
             telemetry: v.section("telemetry", self.telemetry),
             web: v.section("web", self.web),
+            console: v.section("console", self.console),
             events: v.section("events", self.events),
             suppression: v.section("suppression", self.suppression),
             intake: v.sections("intake", self.intake, IntakeSource::default),

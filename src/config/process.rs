@@ -132,7 +132,7 @@ pub(super) fn check_telemetry(telemetry: &Telemetry, problems: &mut Problems) {
 /// Metrics and probes over HTTP.
 #[derive(Clone, Debug, Default)]
 pub struct Web {
-    /// The address of `/metrics`, `/livez` and `/readyz`; port 0 takes any free port.
+    /// The address of `/metrics`, `/livez`, `/readyz` and `/console`; port 0 takes any free port.
     pub listen: Option<SocketAddr>,
 }
 

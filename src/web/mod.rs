@@ -1,7 +1,9 @@
-//! The HTTP port for operators: metrics for Prometheus, and health probes.
+//! The HTTP port for operators: metrics for Prometheus, health probes, and the console.
 //!
-//! It opens before the other parts start and closes after they have stopped. It needs no authentication, and shows no
-//! addresses and no secrets. Providers post delivery events to a port of its own: see [`serve_events`].
+//! It opens before the other parts start and closes after they have stopped. Metrics and probes need no
+//! authentication, and show no addresses and no secrets.
+//!
+//! Providers post delivery events to a port of its own: see [`serve_events`].
 //!
 //! | path | answer |
 //! | --- | --- |
@@ -9,6 +11,7 @@
 //! | `/livez` | 200 while the process can answer at all, even while it stops |
 //! | `/readyz` | 200 if the process is ready, else 503; with the reasons, and with warnings |
 //! | `/readyz?exclude=writes` | the same, but also 200 while the database only answers queries |
+//! | `/console/…` | the pages of [`Console`], while the process runs |
 
 mod events;
 mod probe;
@@ -17,17 +20,22 @@ use std::{io, net::SocketAddr, sync::Arc};
 
 use axum::{
     Router,
-    extract::{RawQuery, State},
-    http::{StatusCode, header::CONTENT_TYPE},
-    response::{IntoResponse, Response},
-    routing::get,
+    extract::{RawQuery, Request, State},
+    http::{
+        StatusCode,
+        header::{CONTENT_TYPE, REFRESH},
+    },
+    response::{IntoResponse, Redirect, Response},
+    routing::{any, get},
 };
 use parking_lot::Mutex;
+use time::OffsetDateTime;
 use tokio::net::TcpListener;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::{
     api::{DatabaseState, Readiness},
+    console::{Console, ProcessState},
     telemetry,
 };
 pub use events::{EventEndpoints, serve_events};
@@ -50,6 +58,10 @@ impl WebServer {
             .route("/metrics", get(metrics))
             .route("/livez", get(|| async { "alive\n" }))
             .route("/readyz", get(readiness))
+            // Relative, because a proxy may add a prefix.
+            .route("/console", get(Redirect::temporary("console/")))
+            .route("/console/", any(console))
+            .route("/console/{page}", any(console))
             .with_state(lifecycle.clone());
         // It ends only when the port is closed; broken connections are not errors.
         let serving = tokio::spawn(axum::serve(listener, router).into_future());
@@ -59,7 +71,7 @@ impl WebServer {
 
 /// The first line says whether the process is ready. Each further line names a problem.
 async fn readiness(State(health): State<LifecycleHandle>, RawQuery(query): RawQuery) -> (StatusCode, String) {
-    let health = *health.0.lock();
+    let health = health.0.lock().lifecycle;
     let is_ready = match query.as_deref() {
         Some("exclude=writes") => health.can_read_statuses(),
         _ => health.is_ready(),
@@ -77,6 +89,19 @@ async fn metrics() -> Response {
     }
 }
 
+async fn console(State(handle): State<LifecycleHandle>, request: Request) -> Response {
+    let WebState { lifecycle, database_since, console } = handle.0.lock().clone();
+    let (Lifecycle::Running(readiness), Some(database_since)) = (lifecycle, database_since) else {
+        let text = format!("This process is not ready: {}.\n", lifecycle.reasons().concat());
+        return (StatusCode::SERVICE_UNAVAILABLE, [(REFRESH, "5")], text).into_response();
+    };
+    let Some(console) = console else {
+        let text = "This process has no console: it needs the role api, and console.enabled.\n";
+        return (StatusCode::NOT_FOUND, text).into_response();
+    };
+    console.answer(request, ProcessState { readiness, database_since }).await
+}
+
 /// The phase of the process, and its readiness.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Lifecycle {
@@ -88,22 +113,39 @@ enum Lifecycle {
     Stopping,
 }
 
-/// Sets the answer of `/readyz`. Clones share it.
-#[derive(Clone, Debug, Default)]
-pub struct LifecycleHandle(Arc<Mutex<Lifecycle>>);
+/// What the port knows about the process.
+#[derive(Clone, Default)]
+struct WebState {
+    lifecycle: Lifecycle,
+    /// Since when the database has been in its present state.
+    database_since: Option<OffsetDateTime>,
+    console: Option<Arc<Console>>,
+}
+
+/// Tells the port about the process, for `/readyz` and the console. Clones share it.
+#[derive(Clone, Default)]
+pub struct LifecycleHandle(Arc<Mutex<WebState>>);
 
 impl LifecycleHandle {
+    /// Serves this console while the process runs.
+    pub fn set_console(&self, console: Console) {
+        self.0.lock().console = Some(Arc::new(console));
+    }
+
     /// Reports the readiness of the running process. This has no effect once it is stopping.
     pub fn set_running(&self, readiness: Readiness) {
-        let mut lifecycle = self.0.lock();
-        if *lifecycle != Lifecycle::Stopping {
-            *lifecycle = Lifecycle::Running(readiness);
+        let mut state = self.0.lock();
+        match state.lifecycle {
+            Lifecycle::Stopping => return,
+            Lifecycle::Running(before) if before.database == readiness.database => {}
+            _ => state.database_since = Some(OffsetDateTime::now_utc()),
         }
+        state.lifecycle = Lifecycle::Running(readiness);
     }
 
     /// Reports that the process is stopping.
     pub fn set_stopping(&self) {
-        *self.0.lock() = Lifecycle::Stopping;
+        *self.0.lock() = WebState { lifecycle: Lifecycle::Stopping, ..WebState::default() };
     }
 }
 
@@ -123,21 +165,13 @@ impl Lifecycle {
 
     /// All problems, in words.
     fn reasons(&self) -> Vec<String> {
-        let Readiness { database, has_partition, has_partitions_ahead, providers, sql_intake } = match self {
-            Lifecycle::Starting => return vec!["it is starting".to_owned()],
+        match self {
+            Lifecycle::Starting => vec!["it is starting".to_owned()],
             Lifecycle::Stopping => {
-                return vec!["it is stopping: it finishes work under way, and accepts nothing new".to_owned()];
+                vec!["it is stopping: it finishes work under way, and accepts nothing new".to_owned()]
             }
-            Lifecycle::Running(readiness) => *readiness,
-        };
-        let reasons = [
-            (database == DatabaseState::Healthy, database.to_string()),
-            (has_partition, "there is no table for today, so no email is accepted: run `postrider migrate`".to_owned()),
-            (has_partitions_ahead || !has_partition, "tables for the coming days are missing".to_owned()),
-            (providers, "a chain has no available provider: its messages wait".to_owned()),
-            (sql_intake.is_none(), format!("SQL intake: {}", sql_intake.unwrap_or_default())),
-        ];
-        reasons.into_iter().filter(|(is_well, _)| !is_well).map(|(_, reason)| reason).collect()
+            Lifecycle::Running(readiness) => readiness.problems(),
+        }
     }
 }
 

@@ -1,6 +1,8 @@
 //! Lists the messages that match a filter, newest first. It searches one day at a time, and a limited number of
 //! messages for each page.
 
+use std::collections::HashMap;
+
 use time::{Date, OffsetDateTime};
 use uuid::Uuid;
 
@@ -91,6 +93,11 @@ impl PageCursor {
         self.0.into_bytes()
     }
 
+    /// The message that was examined last.
+    pub(crate) fn message_id(self) -> Option<MessageId> {
+        MessageId::from_uuid(self.0).ok()
+    }
+
     /// The cursor of those bytes.
     pub fn from_bytes(bytes: [u8; 16]) -> Self {
         Self(Uuid::from_bytes(bytes))
@@ -137,6 +144,24 @@ impl Outbox {
             }
         }
         Ok(Page { messages, next: None })
+    }
+
+    /// The addresses in To, Cc and Bcc of each of these messages. One statement.
+    pub(crate) async fn recipients(&self, ids: &[MessageId]) -> Result<HashMap<MessageId, Vec<String>>, OutboxError> {
+        let ids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
+        let statement = || {
+            sqlx::query!(
+                r#"
+                select wanted.id as "id!", found.recipients as "recipients!"
+                from unnest($1::uuid[]) as wanted (id)
+                cross join lateral (select recipients from message where id = wanted.id limit 1) as found
+                "#,
+                &ids
+            )
+            .fetch_all(&self.frequent)
+        };
+        let rows = self.frequent.repeat("recipients", statement).await?;
+        rows.into_iter().map(|row| Ok((MessageId::from_uuid(row.id).map_err(unreadable)?, row.recipients))).collect()
     }
 
     /// The ranges of ids of the days with messages in one of these statuses, newest first, according to the tally.

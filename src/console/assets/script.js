@@ -1,0 +1,56 @@
+// Keeps the figures of a page current, and adds two conveniences to forms. Everything else works without it.
+"use strict";
+
+const INTERVAL_MS = 5000;
+const TIMEOUT_MS = 30000;
+
+const live = document.getElementById("live");
+const outdated = document.getElementById("outdated");
+
+// Changes only the nodes that differ, so that the others keep the focus and the selection. A link or form with another
+// target is replaced as a whole: the focus must not end up on another action.
+function update(shown, fresh) {
+  if (shown.isEqualNode(fresh)) return;
+  const isSameElement = shown.cloneNode().isEqualNode(fresh.cloneNode()) && shown.nodeName !== "FORM";
+  if (!isSameElement || shown.childNodes.length !== fresh.childNodes.length) return shown.replaceWith(fresh);
+  [...fresh.childNodes].forEach((child, nth) => update(shown.childNodes[nth], child));
+}
+
+function warn(reason) {
+  const text = `${reason}. This page shows the state of ${document.getElementById("updated").textContent} UTC.`;
+  if (outdated.textContent !== text) outdated.textContent = text;
+  outdated.hidden = false;
+}
+
+// Loads this page again, and takes over the parts that are marked with data-live.
+async function refresh() {
+  const options = { headers: { "x-live-update": "1" }, signal: AbortSignal.timeout(TIMEOUT_MS) };
+  const answer = await fetch(location.pathname + location.search, options);
+  // The session has ended.
+  if (answer.redirected) return location.reload();
+  const page = new DOMParser().parseFromString(await answer.text(), "text/html");
+  if (!answer.ok) return warn(page.querySelector("main h1")?.textContent ?? "Postrider does not answer");
+  const focused = document.activeElement;
+  for (const part of document.querySelectorAll("[data-live]")) update(part, page.getElementById(part.id));
+  if (!focused.isConnected) [...document.links].find((link) => link.href === focused.href)?.focus({ preventScroll: true });
+  document.title = page.title;
+  outdated.hidden = true;
+}
+
+async function keepCurrent() {
+  if (live.checked && !document.hidden) await refresh().catch(() => warn("Postrider does not answer"));
+  setTimeout(keepCurrent, INTERVAL_MS);
+}
+
+if (live) setTimeout(keepCurrent, INTERVAL_MS);
+
+for (const control of document.querySelectorAll("[data-needs-script]")) control.hidden = false;
+
+document.getElementById("select-all")?.addEventListener("change", ({ target }) => {
+  for (const box of target.form.querySelectorAll("[name=id]")) box.checked = target.checked;
+});
+
+// A double click posts once. The second post would find nothing to do, and its answer would replace that of the first.
+document.addEventListener("click", (event) => {
+  if (event.detail > 1 && event.target.matches("form[method=post] button")) event.preventDefault();
+});

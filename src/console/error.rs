@@ -1,0 +1,122 @@
+//! Why a page cannot be shown, and the page that says so.
+
+use http::StatusCode;
+use maud::{Markup, html};
+use tonic::Code;
+use tonic_types::StatusExt as _;
+
+use super::{ProcessState, format, layout::Page, session::Access};
+use crate::{api::DatabaseState, outbox::OutboxError};
+
+/// Why a request was not carried out.
+#[derive(Debug)]
+pub(super) enum PageError {
+    Invalid(InvalidField),
+    NotFound(String),
+    ScopeMissing(Access),
+    /// The form's token is wrong, or another site has posted it.
+    ForeignForm,
+    MethodNotAllowed,
+    DatabaseUnavailable,
+    TooSlow,
+    /// The cause has been logged.
+    Internal,
+}
+
+/// A parameter of the address bar or of a form, and what is wrong with it.
+#[derive(Debug)]
+pub(super) struct InvalidField {
+    pub name: String,
+    pub cause: String,
+}
+
+impl InvalidField {
+    pub fn notice(&self) -> Markup {
+        html! { p #invalid .notice.bad role="alert" { (self.name) ": " (self.cause) } }
+    }
+}
+
+impl PageError {
+    pub fn invalid(name: &str, cause: impl Into<String>) -> Self {
+        Self::Invalid(InvalidField { name: name.to_owned(), cause: cause.into() })
+    }
+
+    pub fn no_such_page() -> Self {
+        Self::NotFound("the console has no such page".to_owned())
+    }
+
+    /// The invalid field, for a page that shows it beside its form. Any other error is passed on.
+    pub fn into_field(self) -> Result<InvalidField, Self> {
+        match self {
+            Self::Invalid(field) => Ok(field),
+            other => Err(other),
+        }
+    }
+
+    pub fn page(self, process: ProcessState) -> Page {
+        let paragraph = |text: &str| html! { p { (format::capitalized(text)) "." } };
+        let (status, title, body) = match self {
+            Self::DatabaseUnavailable => return database_page(process),
+            Self::Internal if process.readiness.database != DatabaseState::Healthy => return database_page(process),
+            Self::Invalid(field) => (StatusCode::BAD_REQUEST, "The request is invalid", field.notice()),
+            Self::NotFound(what) => (StatusCode::NOT_FOUND, "Not found", paragraph(&what)),
+            Self::ScopeMissing(access) => {
+                let text = format!("this needs a key with the scope {}", access.scope().as_str());
+                (StatusCode::FORBIDDEN, "Not allowed", paragraph(&text))
+            }
+            Self::ForeignForm => {
+                let text = "it is from another session or another site, or cookies are blocked. Nothing was changed. \
+                            Open the page again";
+                (StatusCode::FORBIDDEN, "The form was refused", paragraph(text))
+            }
+            Self::MethodNotAllowed => {
+                (StatusCode::METHOD_NOT_ALLOWED, "The request is invalid", paragraph("use GET, HEAD or POST"))
+            }
+            Self::TooSlow => {
+                let text = "nothing was changed. Try again, or select fewer messages";
+                (StatusCode::GATEWAY_TIMEOUT, "The database took too long", paragraph(text))
+            }
+            Self::Internal => {
+                (StatusCode::INTERNAL_SERVER_ERROR, "Internal error", paragraph("the log of the process has the cause"))
+            }
+        };
+        error_page(status, title, body)
+    }
+}
+
+/// Shown without signing in, like `/readyz`: sessions are in the database.
+fn database_page(process: ProcessState) -> Page {
+    let is_known = process.readiness.database != DatabaseState::Healthy;
+    let state = if is_known { process.readiness.database } else { DatabaseState::Unreachable };
+    let body = html! {
+        @if is_known {
+            p.notice.bad { "Since " (format::time(process.database_since)) " UTC, this process cannot accept or send email." }
+        }
+        p { "Messages that were accepted before are sent when the database works again." }
+        p { "If you have just changed something, check in the audit log later whether it took effect." }
+    };
+    error_page(StatusCode::SERVICE_UNAVAILABLE, &format::capitalized(&state.to_string()), body)
+}
+
+fn error_page(status: StatusCode, title: &str, body: Markup) -> Page {
+    Page::dialog(title, html! { (body) p { a href="./" { "Go to the overview" } } }).with_status(status)
+}
+
+impl From<tonic::Status> for PageError {
+    fn from(status: tonic::Status) -> Self {
+        let violation = status.get_details_bad_request().and_then(|bad| bad.field_violations.into_iter().next());
+        match (status.code(), violation) {
+            // The parameters of pages have the names of the API's fields, without their path.
+            (_, Some(found)) => Self::invalid(found.field.rsplit('.').next().unwrap_or_default(), found.description),
+            (Code::NotFound, _) => Self::NotFound(status.message().to_owned()),
+            (Code::Unavailable, _) => Self::DatabaseUnavailable,
+            _ => Self::Internal,
+        }
+    }
+}
+
+impl From<OutboxError> for PageError {
+    fn from(error: OutboxError) -> Self {
+        tonic::Status::from(error).into()
+    }
+}

@@ -1,0 +1,143 @@
+//! How the pages write numbers, times, statuses and the other words of the API.
+
+use std::time::Duration;
+
+use maud::{Markup, html};
+use prost_types::Timestamp;
+use time::{OffsetDateTime, format_description::well_known::Rfc3339, macros::format_description};
+
+use super::request::link;
+use crate::delivery::Status;
+
+/// The color of a state. The text always says the same.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Tone {
+    Bad,
+    Warning,
+    Neutral,
+    Good,
+}
+
+impl Tone {
+    pub fn of(status: Status) -> Self {
+        match status {
+            Status::SuccessSent => Self::Good,
+            Status::RequiredResend => Self::Warning,
+            status if status.is_failed() => Self::Bad,
+            _ => Self::Neutral,
+        }
+    }
+
+    /// Its class in the style sheet.
+    pub fn class(self) -> &'static str {
+        match self {
+            Self::Bad => "bad",
+            Self::Warning => "warning",
+            Self::Neutral => "neutral",
+            Self::Good => "good",
+        }
+    }
+
+    pub fn badge(self, text: &str) -> Markup {
+        html! { span.badge.(self.class()) { (text) } }
+    }
+}
+
+/// `None` is a status that only a later version knows.
+pub(super) fn status(status: Option<Status>) -> Markup {
+    status.map_or_else(|| Tone::Neutral.badge("Unknown"), |status| Tone::of(status).badge(&label(status.as_str())))
+}
+
+/// A word of the API in ordinary letters: `NOT_YET_SENT` becomes "Not yet sent".
+pub(super) fn label(word: &str) -> String {
+    capitalized(&word.to_lowercase().replace("failed_", "failed: ").replace('_', " ").replace(',', ", "))
+}
+
+/// The same for the name of a protobuf value, which begins with the name of its type.
+pub(super) fn label_after(prefix: &str, name: &str) -> String {
+    label(name.trim_start_matches(prefix))
+}
+
+pub(super) fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
+}
+
+/// "1,234,567".
+pub(super) fn number(number: u64) -> String {
+    if number < 1_000 { number.to_string() } else { format!("{},{:03}", self::number(number / 1_000), number % 1_000) }
+}
+
+/// "1 message", "2 messages".
+pub(super) fn count(count: u64, noun: &str) -> String {
+    format!("{} {noun}{}", number(count), if count == 1 { "" } else { "s" })
+}
+
+/// A duration in its largest units.
+pub(super) fn duration(duration: Duration) -> String {
+    match duration.as_secs() {
+        0 => format!("{} ms", duration.as_micros().div_ceil(1_000)),
+        1..10 if duration.subsec_millis() > 0 => format!("{:.1} s", duration.as_secs_f64()),
+        seconds @ ..60 => format!("{seconds} s"),
+        seconds @ ..3_600 => format!("{} min", seconds / 60),
+        seconds @ ..172_800 => format!("{} h {} min", seconds / 3_600, seconds / 60 % 60),
+        seconds => format!("{} days", seconds / 86_400),
+    }
+}
+
+/// The time between two moments, at least a second.
+pub(super) fn age(time: OffsetDateTime, now: OffsetDateTime) -> String {
+    duration(Duration::from_secs((now - time).whole_seconds().unsigned_abs().max(1)))
+}
+
+/// Date and time, to the second.
+pub(super) fn time(time: OffsetDateTime) -> Markup {
+    let text = time.format(format_description!("[year]-[month]-[day] [hour]:[minute]:[second]"));
+    html! { time datetime=[time.truncate_to_millisecond().format(&Rfc3339).ok()] { (text.unwrap_or_default()) } }
+}
+
+/// Date and time, and how far that is from now.
+pub(super) fn time_and_age(at: OffsetDateTime, now: OffsetDateTime) -> Markup {
+    // `now` is when the request began, so something that has happened since can be a little later.
+    let is_ahead = at > now + time::Duration::SECOND;
+    html! { (time(at)) @if is_ahead { " (in " (age(at, now)) ")" } @else { " (" (age(at, now)) " ago)" } }
+}
+
+pub(super) fn from_timestamp(timestamp: Option<Timestamp>) -> Option<OffsetDateTime> {
+    let Timestamp { seconds, nanos } = timestamp?;
+    OffsetDateTime::from_unix_timestamp_nanos(i128::from(seconds) * 1_000_000_000 + i128::from(nanos)).ok()
+}
+
+/// A link to a message. It shows the end of the ID, since IDs of the same minute begin alike.
+pub(super) fn message_link(id: &str) -> Markup {
+    let end = id.rsplit('-').next().unwrap_or_default();
+    html! { a href=(link("message", &[("id", id)])) title=(id) { code { "…" (end) } } }
+}
+
+/// An entry of a description list; nothing if the value is empty.
+pub(super) fn fact(name: &str, value: &str) -> Markup {
+    html! { @if !value.is_empty() { dt { (name) } dd { (value) } } }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_have_groups_of_three_digits() {
+        assert_eq!([0, 999, 1_000, 1_002_030].map(number), ["0", "999", "1,000", "1,002,030"]);
+        assert_eq!([0, 1].map(|n| count(n, "message")), ["0 messages", "1 message"]);
+    }
+
+    #[test]
+    fn durations_are_written_in_their_largest_units() {
+        let texts = [12, 1_000, 1_500, 59_900, 60_000, 3_720_000, 259_200_000].map(Duration::from_millis).map(duration);
+        assert_eq!(texts, ["12 ms", "1 s", "1.5 s", "59 s", "1 min", "1 h 2 min", "3 days"]);
+    }
+
+    #[test]
+    fn labels_keep_the_words_of_the_api() {
+        let labels = ["NOT_YET_SENT", "FAILED_NOT_RETRYABLE", "EXPIRED,CANCELED", ""].map(label);
+        assert_eq!(labels, ["Not yet sent", "Failed: not retryable", "Expired, canceled", ""]);
+    }
+}

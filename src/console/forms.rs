@@ -1,0 +1,82 @@
+//! Forms and their fields.
+
+use maud::{Markup, html};
+
+use super::{error::InvalidField, format, request::Parameters, session::Session};
+
+/// A form that changes something. It has the session's token and the hidden values.
+pub(super) fn post(session: &Session, page: &str, hidden: &Parameters, content: Markup) -> Markup {
+    html! {
+        form method="post" action=(page) {
+            input type="hidden" name="token" value=(session.form_token());
+            @for (name, value) in hidden.pairs() { input type="hidden" name=(name) value=(value); }
+            (content)
+        }
+    }
+}
+
+/// The buttons of a page that asks before an action. `class` is `primary` or `danger`.
+pub(super) fn confirm_buttons(class: &str, text: &str, back: &str) -> Markup {
+    html! { div.buttons { button.(class) { (text) } a.button href=(back) { "Go back" } } }
+}
+
+/// The links to the first and the next page of a list. The parameter `page` says where a page begins.
+pub(super) fn page_links(list: &str, parameters: &Parameters, next: Option<String>) -> Markup {
+    let filter = parameters.without(&["page"]);
+    html! {
+        @if next.is_some() || parameters.has("page") {
+            div.buttons {
+                @if parameters.has("page") { a.button href=(filter.link(list)) { "First page" } }
+                @if let Some(next) = next {
+                    a.button rel="next" href=(filter.with("page", &next).link(list)) { "Next page" }
+                }
+            }
+        }
+    }
+}
+
+/// Draws fields with the values that were entered, and marks the invalid one.
+pub(super) struct Fields<'a> {
+    pub values: &'a Parameters,
+    pub invalid: Option<&'a InvalidField>,
+}
+
+impl Fields<'_> {
+    pub fn text(&self, name: &str, label: &str) -> Markup {
+        self.input("text", name, label, self.values.get(name))
+    }
+
+    pub fn input(&self, kind: &str, name: &str, label: &str, value: &str) -> Markup {
+        let is_invalid = self.invalid.is_some_and(|invalid| invalid.name == name);
+        html! {
+            div.field {
+                label for=(name) { (label) }
+                input id=(name) name=(name) type=(kind) value=(value) step=[(kind != "text").then_some("any")]
+                    autocapitalize="none" spellcheck="false"
+                    aria-invalid=[is_invalid.then_some("true")] aria-describedby=[is_invalid.then_some("invalid")];
+            }
+        }
+    }
+
+    /// A choice among words of the API, or none of them. Other values from the address bar are kept as one more option.
+    pub fn select(&self, name: &str, label: &str, words: &[&str]) -> Markup {
+        let given = self.values.all(name).collect::<Vec<_>>().join(",").to_ascii_uppercase();
+        let other = Some(given.as_str()).filter(|given| !given.is_empty() && !words.contains(given));
+        html! {
+            div.field {
+                label for=(name) { (label) }
+                select id=(name) name=(name) {
+                    option value="" { "Any" }
+                    @for word in words.iter().copied().chain(other) {
+                        option value=(word) selected[word == given] { (format::label(word)) }
+                    }
+                }
+            }
+        }
+    }
+
+    /// Says what is wrong, if anything.
+    pub fn error(&self) -> Markup {
+        self.invalid.map(InvalidField::notice).unwrap_or_default()
+    }
+}

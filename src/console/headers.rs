@@ -1,0 +1,103 @@
+//! Security headers, cookies, and the static files. The headers follow OWASP's HTTP Headers Cheat Sheet.
+
+use axum::response::{IntoResponse as _, Response};
+use http::{
+    HeaderMap, HeaderValue,
+    header::{CONTENT_TYPE, COOKIE, ORIGIN},
+};
+
+/// Pages load only the console's own files, and nothing inline.
+const PAGE_POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \
+                           frame-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
+
+/// The preview of an email is a document without an origin, which loads nothing and runs nothing. Only the email's own
+/// styles and embedded images apply.
+pub(super) const PREVIEW_HEADERS: [(&str, &str); 2] = [
+    (
+        "content-security-policy",
+        "sandbox; default-src 'none'; style-src 'unsafe-inline'; img-src data:; form-action 'none'; base-uri 'none'; \
+         frame-ancestors 'self'",
+    ),
+    ("x-frame-options", "SAMEORIGIN"),
+];
+
+const DEFAULT_HEADERS: [(&str, &str); 8] = [
+    ("content-security-policy", PAGE_POLICY),
+    ("x-frame-options", "DENY"),
+    ("x-content-type-options", "nosniff"),
+    ("x-dns-prefetch-control", "off"),
+    // With `no-referrer`, browsers would post forms with `Origin: null`.
+    ("referrer-policy", "same-origin"),
+    ("cross-origin-resource-policy", "same-origin"),
+    ("permissions-policy", "camera=(), geolocation=(), microphone=()"),
+    ("cache-control", "no-store"),
+];
+
+/// Adds each security header that the response does not set itself.
+pub(super) fn protect(mut response: Response) -> Response {
+    for (name, value) in DEFAULT_HEADERS {
+        response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
+    }
+    response
+}
+
+/// The static file at that path.
+pub(super) fn asset(path: &str) -> Option<Response> {
+    let (content_type, text) = match path {
+        "/console/style.css" => {
+            ("text/css; charset=utf-8", concat!(include_str!("assets/style.css"), include_str!("assets/charts.css")))
+        }
+        "/console/script.js" => ("text/javascript; charset=utf-8", include_str!("assets/script.js")),
+        "/console/icon.svg" => ("image/svg+xml", include_str!("assets/icon.svg")),
+        _ => return None,
+    };
+    Some(([(CONTENT_TYPE, content_type)], text).into_response())
+}
+
+/// Whether the script has made the request, and not a person.
+pub(super) fn is_live_update(request: &HeaderMap) -> bool {
+    request.contains_key("x-live-update")
+}
+
+/// Whether the browser uses HTTPS, up to a proxy. Browsers send `Origin` with every POST.
+pub(super) fn is_https(request: &HeaderMap) -> bool {
+    let says_https = |name: &str| request.get(name).is_some_and(|value| value.as_bytes().starts_with(b"https"));
+    says_https(ORIGIN.as_str()) || says_https("x-forwarded-proto")
+}
+
+/// A cookie of the console. None names a path, so the browser limits it to the console's folder, whatever its prefix
+/// (RFC 6265, section 5.1.4).
+#[derive(Clone, Copy)]
+pub(super) enum Cookie {
+    Session,
+    /// The token of the sign-in form, for which there is no session yet.
+    SignIn,
+    /// The result of an action, for the next page.
+    Notice,
+}
+
+impl Cookie {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Session => "postrider-session",
+            Self::SignIn => "postrider-sign-in",
+            Self::Notice => "postrider-notice",
+        }
+    }
+
+    /// Its value in a request. Cookies of other applications on the host may contain any bytes.
+    pub fn read(self, request: &HeaderMap) -> Option<&str> {
+        let pairs = request.get_all(COOKIE).iter().flat_map(|line| line.as_bytes().split(|&byte| byte == b';'));
+        let mut pairs = pairs.filter_map(|pair| str::from_utf8(pair).ok()?.trim().split_once('='));
+        pairs.find(|(name, value)| *name == self.name() && !value.is_empty()).map(|(_, value)| value)
+    }
+
+    /// The `Set-Cookie` header for the answer to that request. An empty value removes the cookie.
+    pub fn set(self, value: &str, request: &HeaderMap) -> HeaderValue {
+        let secure = if is_https(request) { "; Secure" } else { "" };
+        let age = if value.is_empty() { "; Max-Age=0" } else { "" };
+        // With `Strict`, a link in an alert would always lead to the sign-in page.
+        let header = format!("{}={value}; HttpOnly; SameSite=Lax{secure}{age}", self.name());
+        HeaderValue::try_from(header).expect("the values of cookies are encoded as ASCII")
+    }
+}

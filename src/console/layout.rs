@@ -1,0 +1,203 @@
+//! What a page returns, and the frame around it: head, navigation, the result of the last action, footer.
+
+use axum::{
+    extract::Request,
+    response::{Html, IntoResponse as _, Redirect, Response},
+};
+use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use http::{
+    HeaderMap, HeaderValue, Method, StatusCode,
+    header::{REFRESH, SET_COOKIE},
+};
+use maud::{DOCTYPE, Markup, html};
+use time::OffsetDateTime;
+
+use super::{
+    format::{self, Tone},
+    forms,
+    headers::{self, Cookie},
+    request::{Parameters, link, page_name},
+    session::{Access, Session},
+};
+
+/// The links of the navigation: text, who sees it, and the pages that belong to it. It leads to the first one.
+const NAVIGATION: [(&str, Access, &[&str]); 6] = [
+    ("Overview", Access::Monitor, &[""]),
+    ("Messages", Access::Monitor, &["messages", "message", "retry", "cancel"]),
+    ("Providers", Access::Monitor, &["providers", "provider-mode"]),
+    ("Lanes", Access::Monitor, &["lanes", "lane-mode"]),
+    ("Suppressions", Access::Inspect, &["suppressions", "add-suppression", "remove-suppression"]),
+    ("Audit log", Access::Monitor, &["audit"]),
+];
+
+/// A longer notice would not fit into a cookie, or into the header buffer of a proxy.
+const NOTICE_BYTES: usize = 1_500;
+
+/// The main part of a page.
+pub(super) struct Page {
+    title: String,
+    body: Markup,
+    status: StatusCode,
+    is_live: bool,
+}
+
+impl Page {
+    pub fn new(title: &str, body: Markup) -> Self {
+        Self { title: title.to_owned(), body, status: StatusCode::OK, is_live: false }
+    }
+
+    /// A page that the script keeps current: it updates each element that has `data-live` and an ID.
+    pub fn live(title: &str, body: Markup) -> Self {
+        Self { is_live: true, ..Self::new(title, body) }
+    }
+
+    /// A narrow page with one question or one statement.
+    pub fn dialog(title: &str, body: Markup) -> Self {
+        Self::new(title, html! { section.card.dialog { h1 { (title) } (body) } })
+    }
+
+    pub fn with_status(self, status: StatusCode) -> Self {
+        Self { status, ..self }
+    }
+}
+
+/// The answer to a request.
+pub(super) struct Reply {
+    body: ReplyBody,
+    cookies: Vec<(Cookie, String)>,
+}
+
+enum ReplyBody {
+    Page(Page),
+    /// Sent without the frame.
+    Complete(Response),
+}
+
+impl Reply {
+    /// Leads to a relative URL.
+    pub fn redirect(to: &str) -> Self {
+        Redirect::to(to).into_response().into()
+    }
+
+    /// Leads to a page, which shows the text once.
+    pub fn notice(to: &str, tone: Tone, text: &str) -> Self {
+        let text = URL_SAFE_NO_PAD.encode(&text[..text.floor_char_boundary(NOTICE_BYTES)]);
+        Self::redirect(to).with_cookie(Cookie::Notice, format!("{}.{text}", tone.class()))
+    }
+
+    pub fn with_cookie(mut self, cookie: Cookie, value: String) -> Self {
+        self.cookies.push((cookie, value));
+        self
+    }
+}
+
+impl From<Page> for Reply {
+    fn from(page: Page) -> Self {
+        Self { body: ReplyBody::Page(page), cookies: Vec::new() }
+    }
+}
+
+impl From<Response> for Reply {
+    fn from(response: Response) -> Self {
+        Self { body: ReplyBody::Complete(response), cookies: Vec::new() }
+    }
+}
+
+/// What surrounds the page of one request, also an error page.
+pub(super) struct Frame {
+    pub session: Option<Session>,
+    pub now: OffsetDateTime,
+    page: String,
+    method: Method,
+    request_headers: HeaderMap,
+}
+
+impl Frame {
+    pub fn new(request: &Request, now: OffsetDateTime) -> Self {
+        let (page, method) = (page_name(request).to_owned(), request.method().clone());
+        Self { session: None, now, page, method, request_headers: request.headers().clone() }
+    }
+
+    pub fn render(&self, reply: Reply) -> Response {
+        let Reply { body, mut cookies } = reply;
+        let mut response = match body {
+            ReplyBody::Complete(response) => response,
+            ReplyBody::Page(page) => {
+                let notice = self.notice();
+                cookies.extend(notice.is_some().then(|| (Cookie::Notice, String::new())));
+                (page.status, Html(self.document(&page, notice).into_string())).into_response()
+            }
+        };
+        // The browser tries again until the database is back, also without scripts.
+        if response.status() == StatusCode::SERVICE_UNAVAILABLE && self.method == Method::GET {
+            response.headers_mut().insert(REFRESH, HeaderValue::from_static("5"));
+        }
+        for (cookie, value) in cookies {
+            response.headers_mut().append(SET_COOKIE, cookie.set(&value, &self.request_headers));
+        }
+        response
+    }
+
+    fn notice(&self) -> Option<Markup> {
+        let cookie = Cookie::Notice.read(&self.request_headers);
+        let (class, text) = cookie.filter(|_| !headers::is_live_update(&self.request_headers))?.split_once('.')?;
+        let text = String::from_utf8(URL_SAFE_NO_PAD.decode(text).ok()?).ok()?;
+        Some(html! { p.notice.(class) role="status" { (text) } })
+    }
+
+    fn document(&self, page: &Page, notice: Option<Markup>) -> Markup {
+        html! {
+            (DOCTYPE)
+            html lang="en" {
+                head {
+                    meta charset="utf-8";
+                    meta name="viewport" content="width=device-width, initial-scale=1";
+                    title { (page.title) " · Postrider" }
+                    link rel="icon" href="icon.svg";
+                    link rel="stylesheet" href="style.css";
+                    script src="script.js" defer {}
+                }
+                body {
+                    a.skip href="#main" { "Skip to the content" }
+                    header.top {
+                        a.brand href="./" { "Postrider" }
+                        @if let Some(session) = &self.session { (self.navigation(session)) }
+                    }
+                    main #main tabindex="-1" {
+                        p #outdated .notice.bad role="alert" hidden {}
+                        (notice.unwrap_or_default())
+                        (page.body)
+                    }
+                    @if self.session.is_some() { (self.footer(page)) }
+                }
+            }
+        }
+    }
+
+    fn navigation(&self, session: &Session) -> Markup {
+        let sign_out = html! {
+            span.muted { (session.client) " (" (session.access.scope().as_str()) ")" }
+            button { "Sign out" }
+        };
+        html! {
+            nav aria-label="Pages" {
+                @for (text, _, pages) in NAVIGATION.iter().filter(|(_, access, _)| session.access >= *access) {
+                    @let is_current = pages.contains(&self.page.as_str());
+                    a href=(link(pages[0], &[])) aria-current=[is_current.then_some("page")] { (text) }
+                }
+            }
+            (forms::post(session, "sign-out", &Parameters::default(), sign_out))
+        }
+    }
+
+    fn footer(&self, page: &Page) -> Markup {
+        html! {
+            footer.heading {
+                span { "As of " span #updated data-live { (format::time(self.now)) } ". All times are UTC." }
+                @if page.is_live {
+                    label data-needs-script hidden { input #live type="checkbox" checked; " Update every 5 seconds" }
+                }
+            }
+        }
+    }
+}

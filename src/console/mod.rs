@@ -1,0 +1,159 @@
+//! The operator's console: web pages below `/console/`. This file routes requests and checks who may make them.
+//!
+//! The pages change things only through `OperatorService`, as the command line does, so both have the same validation
+//! and the same audit log. All pages are in one folder and all links are relative, so any path prefix works.
+//!
+//! To add a page: a function in `pages/`, a line in `show` or `change` below, and its link in `layout.rs`.
+
+mod charts;
+mod error;
+mod format;
+mod forms;
+mod headers;
+mod layout;
+mod pages;
+mod preview;
+mod request;
+mod session;
+
+use std::{sync::Arc, time::Duration};
+
+use axum::{extract::Request, response::Response};
+use http::Method;
+use time::OffsetDateTime;
+use tokio::{sync::Semaphore, time::timeout};
+
+use crate::{
+    api::{ApiContext, DatabaseState, OperatorApi, Readiness},
+    config::Settings,
+    outbox::{BacklogCache, Outbox},
+};
+use error::PageError;
+use format::Tone;
+use layout::{Frame, Reply};
+use pages::{bulk::BulkAction, sign_in};
+use request::{Input, PageContext};
+use session::{Access, Sessions};
+
+/// The longest time for a page. Common proxies wait for 30 s or more.
+const PAGE_TIMEOUT: Duration = Duration::from_secs(25);
+
+/// How many pages are built at once. They share the database connections and the memory of a process that sends.
+const PAGES_AT_ONCE: usize = 4;
+
+/// The console of one process.
+pub struct Console {
+    operator: OperatorApi,
+    settings: Settings,
+    sessions: Sessions,
+    backlog: BacklogCache,
+    page_permits: Semaphore,
+}
+
+/// What a running process knows about itself without asking the database.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ProcessState {
+    /// Its readiness.
+    pub readiness: Readiness,
+    /// Since when the database has been in its present state.
+    pub database_since: OffsetDateTime,
+}
+
+impl Console {
+    /// Creates the console. It does nothing until it gets a request.
+    pub fn new(settings: &Settings, context: ApiContext) -> Self {
+        Self {
+            sessions: Sessions::new(settings, context.outbox.clone()),
+            backlog: BacklogCache::new(context.outbox.clone()),
+            operator: OperatorApi { context },
+            settings: settings.clone(),
+            page_permits: Semaphore::new(PAGES_AT_ONCE),
+        }
+    }
+
+    /// Answers a request for `/console/` or a page in it.
+    pub async fn answer(self: Arc<Self>, request: Request, process: ProcessState) -> Response {
+        if let Some(asset) = headers::asset(request.uri().path()) {
+            return headers::protect(asset);
+        }
+        let mut frame = Frame::new(&request, self.outbox().clock().now());
+        let reply = self.route(request, process, &mut frame).await;
+        headers::protect(frame.render(reply.unwrap_or_else(|error| error.page(process).into())))
+    }
+
+    async fn route(
+        self: Arc<Self>,
+        request: Request,
+        process: ProcessState,
+        frame: &mut Frame,
+    ) -> Result<Reply, PageError> {
+        let input = Input::read(request).await?;
+        // Without this, each page would wait for a connection until it times out.
+        if process.readiness.database == DatabaseState::Unreachable {
+            return Err(PageError::DatabaseUnavailable);
+        }
+        if input.page == "sign-in" {
+            return sign_in::answer(&self, &input).await;
+        }
+        let Some(session) = self.sessions.find(&input).await? else { return Ok(sign_in::redirect(&input)) };
+        frame.session = Some(session.clone());
+        let context = PageContext { console: self, input, session, process, now: frame.now };
+        if context.input.method != Method::POST {
+            return timeout(PAGE_TIMEOUT, Box::pin(show(&context))).await.map_err(|_| PageError::TooSlow)?;
+        }
+        context.input.check_form_token(&context.session.form_token())?;
+        // In a task of its own, so that a closed browser does not stop it halfway.
+        match timeout(PAGE_TIMEOUT, tokio::spawn(async move { change(&context).await })).await {
+            Ok(ended) => ended.map_err(|_| PageError::Internal)?,
+            Err(_) => Ok(Reply::notice("audit", Tone::Warning, "This takes longer. Its result will appear here.")),
+        }
+    }
+
+    fn outbox(&self) -> &Outbox {
+        &self.operator.context.outbox
+    }
+}
+
+/// Answers a GET. The page of an action shows what it would do, and has the form that posts it.
+async fn show(context: &PageContext) -> Result<Reply, PageError> {
+    let _permit = context.console.page_permits.acquire().await;
+    let inspect = || context.require(Access::Inspect);
+    let operate = || context.require(Access::Operate);
+    match context.input.page.as_str() {
+        "" => pages::overview::show(context).await,
+        "providers" => pages::providers::show(context).await,
+        "messages" => pages::messages::show(context).await,
+        "message" => pages::message::show(context).await,
+        "lanes" => pages::lanes::show(context).await,
+        "audit" => pages::audit::show(context).await,
+        "preview" => pages::content::preview(inspect()?).await,
+        "download" => pages::content::download(inspect()?).await,
+        "suppressions" => pages::suppressions::show(inspect()?).await,
+        "retry" => pages::bulk::confirm(operate()?, BulkAction::Retry).await,
+        "cancel" => pages::bulk::confirm(operate()?, BulkAction::Cancel).await,
+        "provider-mode" => pages::providers::confirm(operate()?).await,
+        "lane-mode" => pages::lanes::confirm(operate()?).await,
+        "add-suppression" => Ok(pages::suppressions::add_form(operate()?, None).into()),
+        "remove-suppression" => pages::suppressions::confirm_removal(operate()?).await,
+        _ => Err(PageError::no_such_page()),
+    }
+}
+
+/// Answers a POST, whose form token has been checked.
+async fn change(context: &PageContext) -> Result<Reply, PageError> {
+    if context.input.page == "sign-out" {
+        return sign_in::sign_out(context).await;
+    }
+    context.require(Access::Operate)?;
+    let reply = match context.input.page.as_str() {
+        "retry" => pages::bulk::run(context, BulkAction::Retry).await,
+        "cancel" => pages::bulk::run(context, BulkAction::Cancel).await,
+        "provider-mode" => pages::providers::set_mode(context).await,
+        "lane-mode" => pages::lanes::set_mode(context).await,
+        "add-suppression" => pages::suppressions::add(context).await,
+        "remove-suppression" => pages::suppressions::remove(context).await,
+        _ => Err(PageError::no_such_page()),
+    };
+    context.console.backlog.clear();
+    reply
+}

@@ -1,0 +1,95 @@
+//! The audit log: who did what, in the console or over gRPC.
+
+use http::StatusCode;
+use maud::{Markup, html};
+
+use super::PAGE_SIZE;
+use crate::{
+    console::{
+        error::PageError,
+        format::{self, Tone},
+        forms::{self, Fields},
+        layout::{Page, Reply},
+        request::PageContext,
+    },
+    outbox::{AuditAction, AuditEntry, AuditFilter, AuditSource},
+};
+
+/// How many messages of an entry have a link.
+const LINKED: usize = 3;
+
+pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+    Ok(match results(context).await {
+        Ok(results) => {
+            let fields = Fields { values: context.parameters(), invalid: None };
+            Page::live("Audit log", html! { (form(&fields)) (results) }).into()
+        }
+        Err(error) => {
+            let fields = Fields { values: context.parameters(), invalid: Some(&error.into_field()?) };
+            Page::new("Audit log", form(&fields)).with_status(StatusCode::BAD_REQUEST).into()
+        }
+    })
+}
+
+fn form(fields: &Fields<'_>) -> Markup {
+    html! {
+        h1 { "Audit log" }
+        form.card action="audit" role="search" {
+            (fields.error())
+            div.fields {
+                (fields.text("client", "Who"))
+                (fields.select("action", "Action", &AuditAction::ALL.map(AuditAction::as_str)))
+                (fields.text("message", "Message ID"))
+                div.buttons { button.primary { "Search" } a.button href="audit" { "Clear" } }
+            }
+            @if fields.values.has("message") { small { "Actions that selected this message by a filter are not listed." } }
+        }
+    }
+}
+
+async fn results(context: &PageContext) -> Result<Markup, PageError> {
+    let given = context.parameters();
+    let filter = AuditFilter {
+        client: given.all("client").next().map(str::to_owned),
+        action: given.choice("action", &AuditAction::ALL, AuditAction::as_str)?,
+        message: given.message_ids("message")?.pop(),
+    };
+    let before = given.all("page").next().map(str::parse::<i64>).transpose();
+    let before = before.map_err(|_| PageError::invalid("page", "is not a number"))?;
+    // One more tells whether there is another page.
+    let entries = context.outbox().audit_log(&filter, before, PAGE_SIZE + 1).await?;
+    let next = (entries.len() > PAGE_SIZE).then(|| entries[PAGE_SIZE - 1].id.to_string());
+    Ok(html! {
+        section #entries .card data-live {
+            @if entries.is_empty() {
+                p { "No entry matches." }
+            } @else {
+                table.rows {
+                    thead { tr { th { "When" } th { "Who" } th { "Action" } th { "Target" } th { "Result" } } }
+                    tbody { @for entry in entries.iter().take(PAGE_SIZE) { (row(context, entry)) } }
+                }
+            }
+            (forms::page_links("audit", given, next))
+        }
+    })
+}
+
+fn row(context: &PageContext, entry: &AuditEntry) -> Markup {
+    let source = if entry.source == AuditSource::Console.as_str() { "console" } else { "gRPC" };
+    html! {
+        tr {
+            td data-label="When" { (format::time(entry.at)) }
+            td data-label="Who" { (entry.client) " " span.muted { "(" (source) ")" } }
+            td data-label="Action" { (format::label(&entry.action)) }
+            td data-label="Target" {
+                (context.without_address(&entry.target))
+                @if let Some(private) = &entry.private { p { (context.private(private)) } }
+                @for id in entry.messages.iter().take(LINKED) { " " (format::message_link(&id.to_string())) }
+                @if entry.messages.len() > LINKED { " and " (entry.messages.len() - LINKED) " more" }
+            }
+            td data-label="Result" {
+                @if let Some(result) = &entry.result { (result) } @else { (Tone::Warning.badge("Running or interrupted")) }
+            }
+        }
+    }
+}

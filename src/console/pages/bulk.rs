@@ -1,0 +1,200 @@
+//! Retries or cancels messages, after showing how many.
+//!
+//! A filter is limited to the messages that were accepted before they were counted. They are counted again when the
+//! operator confirms; if there are more by then, the page asks again.
+
+use http::StatusCode;
+use maud::{Markup, html};
+
+use super::filter;
+use crate::{
+    api::to_proto,
+    console::{
+        error::PageError,
+        format::{self, Tone},
+        forms,
+        layout::{Page, Reply},
+        request::{PageContext, Parameters, link},
+    },
+    proto::v1::{self as pb, message_selection, operator_service_server::OperatorService as _},
+};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum BulkAction {
+    Retry,
+    Cancel,
+}
+
+impl BulkAction {
+    /// Also the name of its page.
+    fn verb(self) -> &'static str {
+        match self {
+            Self::Retry => "retry",
+            Self::Cancel => "cancel",
+        }
+    }
+}
+
+/// An action and its messages.
+struct Plan {
+    action: BulkAction,
+    selection: message_selection::Selection,
+    /// The parameters that give the same plan again.
+    parameters: Parameters,
+    /// The page to return to.
+    back: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    Count,
+    Change,
+}
+
+#[derive(Clone, Copy)]
+struct Counts {
+    messages: u64,
+    /// Known only for canceling.
+    may_have_been_sent: u64,
+}
+
+pub async fn confirm(context: &PageContext, action: BulkAction) -> Result<Reply, PageError> {
+    let plan = Plan::read(context, action)?;
+    let counts = plan.call(context, Mode::Count).await?;
+    Ok(plan.question(context, counts, None).into())
+}
+
+pub async fn run(context: &PageContext, action: BulkAction) -> Result<Reply, PageError> {
+    let (plan, given) = (Plan::read(context, action)?, context.parameters());
+    let shown: u64 = given.get("count").parse().map_err(|_| PageError::invalid("count", "is not a number"))?;
+    if !given.has("allow_more") {
+        let counts = plan.call(context, Mode::Count).await?;
+        if counts.messages > shown {
+            return Ok(plan.question(context, counts, Some(shown)).with_status(StatusCode::CONFLICT).into());
+        }
+    }
+    let done = plan.call(context, Mode::Change).await?;
+    let verb = if action == BulkAction::Retry { "Retried" } else { "Canceled" };
+    let mut text = format!("{verb} {}.", format::count(done.messages, "message"));
+    if done.may_have_been_sent > 0 {
+        text += &format!(" {} of them may have been sent.", format::number(done.may_have_been_sent));
+    }
+    if done.messages < shown {
+        text += &format!(" The status of {} had changed meanwhile.", format::count(shown - done.messages, "message"));
+    }
+    let is_complete = done.messages >= shown && done.may_have_been_sent == 0;
+    Ok(Reply::notice(&plan.back, if is_complete { Tone::Good } else { Tone::Warning }, &text))
+}
+
+impl Plan {
+    /// Reads message IDs, or `all` and a filter. Without either, nothing is selected.
+    fn read(context: &PageContext, action: BulkAction) -> Result<Self, PageError> {
+        let parameters = context.parameters().without(&["token", "count", "allow_more"]);
+        parameters.choice("include_unknown", &["1"], |word| word)?;
+        if parameters.choice("all", &["1"], |word| word)?.is_some() {
+            return Self::of_filter(context, action, parameters);
+        }
+        let message_ids: Vec<String> = parameters.message_ids("id")?.iter().map(ToString::to_string).collect();
+        let back = match &message_ids[..] {
+            [] => return Err(PageError::invalid("selection", "is empty. Go back and select at least one message")),
+            [id] => link("message", &[("id", id)]),
+            _ => link("messages", &[]),
+        };
+        let selection = message_selection::Selection::Ids(pb::MessageIds { message_ids });
+        Ok(Self { action, selection, parameters, back })
+    }
+
+    fn of_filter(context: &PageContext, action: BulkAction, parameters: Parameters) -> Result<Self, PageError> {
+        let given = parameters.without(&["all", "include_unknown", "counted_at"]);
+        let counted_at = filter::time(&parameters, "counted_at")?.unwrap_or(context.now).truncate_to_millisecond();
+        let before = filter::time(&given, "accepted_before")?.map_or(counted_at, |before| before.min(counted_at));
+        let accepted_before = Some(to_proto::timestamp(before));
+        Ok(Self {
+            action,
+            selection: message_selection::Selection::Filter(pb::MessageFilter {
+                accepted_before,
+                ..filter::read(context, &given)?
+            }),
+            parameters: parameters.without(&["counted_at"]).with("counted_at", &filter::write_time(counted_at)),
+            back: given.link("messages"),
+        })
+    }
+
+    async fn call(&self, context: &PageContext, mode: Mode) -> Result<Counts, PageError> {
+        let selection = Some(pb::MessageSelection { selection: Some(self.selection.clone()) });
+        let dry_run = mode == Mode::Count;
+        if self.action == BulkAction::Cancel {
+            let request = context.call(pb::CancelMessagesRequest { selection, dry_run });
+            let answer = context.operator().cancel_messages(request).await?.into_inner();
+            return Ok(Counts { messages: answer.count, may_have_been_sent: answer.may_have_been_sent });
+        }
+        let include_outcome_unknown = self.parameters.has("include_unknown");
+        let request = context.call(pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown });
+        let answer = context.operator().retry_messages(request).await?.into_inner();
+        Ok(Counts { messages: answer.count, may_have_been_sent: 0 })
+    }
+
+    /// `shown_before` is the smaller count that the operator has confirmed, if this asks again.
+    fn question(&self, context: &PageContext, counts: Counts, shown_before: Option<u64>) -> Page {
+        let verb = self.action.verb();
+        let action = format!("{} {}", format::capitalized(verb), format::count(counts.messages, "message"));
+        let is_safe = self.action == BulkAction::Retry && !self.parameters.has("include_unknown");
+        let controls = html! {
+            div.stack {
+                @if shown_before.is_some() {
+                    label { input type="checkbox" name="allow_more"; " Continue even if the number grows again" }
+                }
+                (forms::confirm_buttons(if is_safe { "primary" } else { "danger" }, &action, &self.back))
+            }
+        };
+        let body = html! {
+            @if let Some(shown) = shown_before {
+                p.notice.warning role="alert" {
+                    "Nothing was changed: more messages match than the " (format::number(shown)) " that you confirmed."
+                }
+            }
+            @match &self.selection {
+                message_selection::Selection::Filter(_) => (filter::describe(&self.parameters)),
+                message_selection::Selection::Ids(ids) => {
+                    p { "You selected " (format::count(ids.message_ids.len() as u64, "message")) "." }
+                }
+            }
+            (self.consequences(counts))
+            @if counts.messages == 0 {
+                div.buttons { a.button href=(self.back) { "Go back" } }
+            } @else {
+                @let hidden = self.parameters.clone().with("count", &counts.messages.to_string());
+                (forms::post(&context.session, verb, &hidden, controls))
+            }
+        };
+        Page::dialog(&if counts.messages == 0 { format!("Nothing to {verb}") } else { format!("{action}?") }, body)
+    }
+
+    fn consequences(&self, counts: Counts) -> Markup {
+        let without_unknown = self.parameters.without(&["include_unknown"]);
+        html! {
+            @if self.action == BulkAction::Cancel {
+                p { "Only waiting and failed messages are canceled. They get no further attempt. This cannot be undone." }
+                @if counts.may_have_been_sent > 0 {
+                    p.notice.warning { (format::number(counts.may_have_been_sent)) " of them may have been sent already." }
+                }
+            } @else {
+                p {
+                    "Only failed messages are retried, unless they have expired or were canceled. Recipients that a "
+                    "provider has accepted do not get the email again."
+                }
+                @if self.parameters.has("include_unknown") {
+                    p.notice.warning {
+                        "Messages with the status “Failed: outcome unknown” are included. They may arrive twice. "
+                        a href=(without_unknown.link("retry")) { "Count without them" }
+                    }
+                } @else {
+                    p.muted {
+                        "Messages with the status “Failed: outcome unknown” are left out, since they may arrive twice. "
+                        a href=(without_unknown.with("include_unknown", "1").link("retry")) { "Count with them" }
+                    }
+                }
+            }
+        }
+    }
+}

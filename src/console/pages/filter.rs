@@ -1,0 +1,180 @@
+//! The filter of `ListMessages` as parameters of a page: reading it, its form, and its description.
+
+use maud::{Markup, html};
+use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc3339};
+
+use crate::{
+    api::to_proto,
+    console::{
+        error::PageError,
+        format,
+        forms::Fields,
+        request::{PageContext, Parameters, choose},
+        session::Access,
+    },
+    delivery::{OutcomeClass, Status},
+    proto::v1 as pb,
+};
+
+/// Name and label of each parameter, and who may use it. A search for an address would show whether it got email.
+const FIELDS: [(&str, &str, Access); 10] = [
+    ("status", "Status", Access::Monitor),
+    ("recipient", "Recipient", Access::Inspect),
+    ("client", "Client", Access::Monitor),
+    ("provider", "Last provider", Access::Monitor),
+    ("last_outcome", "Last outcome", Access::Monitor),
+    ("correlation_id", "Correlation ID", Access::Monitor),
+    ("tag", "Tag", Access::Inspect),
+    ("document_type", "Document type", Access::Monitor),
+    ("accepted_after", "Accepted from (UTC)", Access::Monitor),
+    ("accepted_before", "Accepted before (UTC)", Access::Monitor),
+];
+
+/// How many of the fields are shown before "More filters".
+const MAIN_FIELDS: usize = 4;
+
+/// Stands for the three statuses of failed messages.
+pub const FAILED: &str = "FAILED";
+
+/// Stands for the three statuses of messages that are still to be sent.
+pub const WAITING: &str = "WAITING";
+
+/// Reads a filter. Any other parameter is an error: a misspelled one would select too many messages.
+pub fn read(context: &PageContext, given: &Parameters) -> Result<pb::MessageFilter, PageError> {
+    for (name, value) in given.pairs() {
+        let (name, _, access) = FIELDS
+            .into_iter()
+            .find(|(known, ..)| *known == name)
+            .ok_or_else(|| PageError::invalid(name, "is not a filter"))?;
+        context.require(if value.contains('@') { Access::Inspect } else { access })?;
+        if name != "status" && given.all(name).count() > 1 {
+            return Err(PageError::invalid(name, "is given more than once"));
+        }
+    }
+    let outcome = given.choice("last_outcome", &OutcomeClass::ALL, OutcomeClass::as_str)?;
+    Ok(pb::MessageFilter {
+        statuses: statuses(given)?.into_iter().map(|status| to_proto::status(status).into()).collect(),
+        client: given.get("client").to_owned(),
+        provider: given.get("provider").to_owned(),
+        recipient: given.get("recipient").to_owned(),
+        tag: given.get("tag").to_owned(),
+        correlation_id: given.get("correlation_id").to_owned(),
+        document_type: given.get("document_type").to_owned(),
+        accepted_after: time(given, "accepted_after")?.map(to_proto::timestamp),
+        accepted_before: time(given, "accepted_before")?.map(to_proto::timestamp),
+        last_outcome: outcome.map_or(0, |class| to_proto::class(class).into()),
+    })
+}
+
+fn status_words() -> Vec<&'static str> {
+    [FAILED, WAITING].into_iter().chain(Status::ALL.map(Status::as_str)).collect()
+}
+
+fn statuses(given: &Parameters) -> Result<Vec<Status>, PageError> {
+    let known = status_words();
+    let words = given.all("status").flat_map(|list| list.split(','));
+    let words: Vec<&str> =
+        words.map(|word| choose("status", word.trim(), &known, |word| word)).collect::<Result<_, _>>()?;
+    let is_named = |status: &Status| {
+        let group = if status.is_failed() { FAILED } else { WAITING };
+        words.contains(&status.as_str()) || (!status.is_finished() && words.contains(&group))
+    };
+    Ok(Status::ALL.into_iter().filter(is_named).collect())
+}
+
+/// The time in a parameter, in UTC.
+pub fn time(given: &Parameters, name: &str) -> Result<Option<OffsetDateTime>, PageError> {
+    let invalid = || PageError::invalid(name, "is not a time such as 2026-12-24T18:30 (UTC)");
+    given.all(name).next().map(|text| parse_time(text).ok_or_else(invalid)).transpose()
+}
+
+/// Reads RFC 3339. The offset, the seconds and the time of day may be left out.
+fn parse_time(text: &str) -> Option<OffsetDateTime> {
+    // A plus that is typed into the address bar arrives as a space.
+    let (date, rest) = text.split_once(['T', ' ']).unwrap_or((text, "00:00"));
+    let rest = rest.replace(' ', "+");
+    let (clock, offset) = rest.find(['Z', '+', '-']).map_or((rest.as_str(), "Z"), |at| rest.split_at(at));
+    let seconds = if clock.len() == "00:00".len() { ":00" } else { "" };
+    OffsetDateTime::parse(&format!("{date}T{clock}{seconds}{offset}"), &Rfc3339).ok()?.checked_to_offset(UtcOffset::UTC)
+}
+
+/// A time as a field of type `datetime-local` has it.
+pub fn write_time(time: OffsetDateTime) -> String {
+    time.truncate_to_millisecond().format(&Rfc3339).unwrap_or_default().replace('Z', "")
+}
+
+pub fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
+    let field = |&(name, label, access): &(&str, &str, Access)| match name {
+        _ if !context.may(access) => Markup::default(),
+        "status" => fields.select(name, label, &status_words()),
+        "last_outcome" => fields.select(name, label, &OutcomeClass::ALL.map(OutcomeClass::as_str)),
+        "accepted_after" | "accepted_before" => match time(fields.values, name) {
+            Ok(time) => fields.input("datetime-local", name, label, &time.map(write_time).unwrap_or_default()),
+            Err(_) => fields.text(name, label),
+        },
+        _ => fields.text(name, label),
+    };
+    let (main, more) = FIELDS.split_at(MAIN_FIELDS);
+    html! {
+        form.card action="messages" role="search" {
+            (fields.error())
+            div.fields { @for each in main { (field(each)) } (fields.text("id", "Message ID")) }
+            details open[more.iter().any(|(name, ..)| fields.values.has(name))] {
+                summary { "More filters" }
+                div.fields { @for each in more { (field(each)) } }
+            }
+            div.buttons { button.primary { "Search" } a.button href="messages" { "Clear" } }
+        }
+    }
+}
+
+/// A valid filter as a description list.
+pub fn describe(given: &Parameters) -> Markup {
+    html! {
+        dl {
+            @for (name, label, _) in FIELDS {
+                @let value = given.all(name).collect::<Vec<_>>().join(",");
+                @match (name, parse_time(&value)) {
+                    ("status" | "last_outcome", _) => (format::fact(label, &format::label(&value))),
+                    ("accepted_after" | "accepted_before", Some(time)) => { dt { (label) } dd { (format::time(time)) } }
+                    ("client", _) if value.is_empty() => (format::fact(label, "All clients")),
+                    _ => (format::fact(label, &value)),
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use time::macros::datetime;
+
+    use super::*;
+
+    #[test]
+    fn times_are_read_as_browsers_and_people_write_them() {
+        for text in [
+            "2026-12-24",
+            "2026-12-24T00:00",
+            "2026-12-24 00:00:00",
+            "2026-12-24T00:00:00.000Z",
+            "2026-12-24T01:00:00+01:00",
+            "2026-12-24T01:00 01:00",
+            "2026-12-23T19:00-05:00",
+        ] {
+            assert_eq!(parse_time(text), Some(datetime!(2026-12-24 00:00 UTC)), "{text}");
+        }
+        for text in ["", "yesterday", "24.12.2026", "2026-02-30", "9999-12-31T23:00-05:00"] {
+            assert_eq!(parse_time(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn statuses_are_named_singly_or_as_groups() {
+        let read = |query: &str| statuses(&Parameters::parse(query.as_bytes()).unwrap());
+        assert_eq!(read("status=failed").unwrap(), Status::ALL[3..6]);
+        assert_eq!(read("status=WAITING").unwrap(), Status::ALL[..3]);
+        assert_eq!(read("status=canceled,+expired&status=SUCCESS_SENT").unwrap(), Status::ALL[6..]);
+        assert!(read("status=").unwrap().is_empty() && read("status=,").is_err() && read("status=sent").is_err());
+    }
+}

@@ -1,0 +1,143 @@
+//! The lanes: what waits in each, and pausing and resuming them.
+
+use std::cmp::Reverse;
+
+use maud::{Markup, html};
+
+use crate::{
+    api::to_proto,
+    console::{
+        error::PageError,
+        format::{self, Tone, fact},
+        forms,
+        layout::{Page, Reply},
+        request::{PageContext, Parameters},
+        session::Access,
+    },
+    outbox::{Backlog, Lane, LaneBacklog},
+    proto::v1::{self as pb, operator_service_server::OperatorService as _},
+};
+
+/// All lanes: first the paused ones, then by client, chain and priority.
+pub async fn list(context: &PageContext) -> Result<Vec<Lane>, PageError> {
+    let mut lanes: Vec<Lane> = context.outbox().list_lanes().await?.into_iter().map(|due| due.lane).collect();
+    lanes.sort_by_cached_key(|lane| (Reverse(lane.paused), lane.client.to_string(), lane.chain.clone(), lane.priority));
+    Ok(lanes)
+}
+
+/// "client shop (chain default, normal priority)".
+pub fn name(lane: &Lane) -> String {
+    format!("client {} (chain {}, {} priority)", lane.client, lane.chain, lane.priority.as_str().to_lowercase())
+}
+
+/// The button that leads to pausing or resuming, for those who may.
+pub fn switch(context: &PageContext, lane: &Lane) -> Markup {
+    let verb = if lane.paused { "resume" } else { "pause" };
+    html! {
+        @if context.may(Access::Operate) {
+            a.button href=(parameters(lane, verb).link("lane-mode")) { (format::capitalized(verb)) "…" }
+        }
+    }
+}
+
+/// Says when the messages were counted, if that was not for this page.
+pub fn count_time(context: &PageContext, backlog: &Backlog) -> Markup {
+    html! {
+        @if backlog.counted_at < context.now - time::Duration::SECOND {
+            small { "Waiting and failed messages were counted " (format::age(backlog.counted_at, context.now)) " ago." }
+        }
+    }
+}
+
+pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+    let (lanes, backlog) = (list(context).await?, context.console.backlog.get().await?);
+    let body = html! {
+        h1 { "Lanes" }
+        p.muted { "A lane is the queue of one client, chain and priority. A paused lane accepts messages, but sends none." }
+        section #lanes .card data-live {
+            @if lanes.is_empty() {
+                p { "There is no lane yet. A lane exists from its first message on." }
+            } @else {
+                table.rows {
+                    thead { tr {
+                        th { "Client" } th { "Chain" } th { "Priority" } th { "State" }
+                        th.number { "Waiting" } th.number { "Longest wait" } th.number { "Scheduled" } th.number { "Failed" }
+                        th { span.visually-hidden { "Action" } }
+                    } }
+                    tbody { @for lane in &lanes { (row(context, lane, backlog.of(lane.id))) } }
+                }
+            }
+            (count_time(context, &backlog))
+        }
+    };
+    Ok(Page::live("Lanes", body).into())
+}
+
+fn row(context: &PageContext, lane: &Lane, backlog: LaneBacklog) -> Markup {
+    html! {
+        tr {
+            td data-label="Client" { (lane.client) }
+            td data-label="Chain" { (lane.chain) }
+            td data-label="Priority" { (format::label(lane.priority.as_str())) }
+            td data-label="State" { @if lane.paused { (Tone::Warning.badge("Paused")) } @else { (Tone::Good.badge("Open")) } }
+            td.number data-label="Waiting" { (format::number(backlog.waiting)) }
+            td.number data-label="Longest wait" {
+                @if let Some(oldest) = backlog.oldest {
+                    a href={ "message?id=" (oldest.id) } { (format::age(oldest.since, context.now)) }
+                }
+            }
+            td.number data-label="Scheduled" { (format::number(backlog.scheduled)) }
+            td.number data-label="Failed" { (format::number(backlog.failed)) }
+            td.number { (switch(context, lane)) }
+        }
+    }
+}
+
+fn parameters(lane: &Lane, verb: &str) -> Parameters {
+    let (client, priority) = (lane.client.as_str(), lane.priority.as_str());
+    Parameters::of(&[("client", client), ("chain", &lane.chain), ("priority", priority), ("mode", verb)])
+}
+
+/// The lane that the parameters name, and "pause" or "resume".
+async fn read(context: &PageContext) -> Result<(Lane, &'static str), PageError> {
+    let given = context.parameters();
+    let verb = given.choice("mode", &["pause", "resume"], |word| word)?;
+    let verb = verb.ok_or_else(|| PageError::invalid("mode", "is missing"))?;
+    let is_named = |lane: &Lane| parameters(lane, "").pairs().all(|(name, value)| given.get(name) == value);
+    let lane = list(context).await?.into_iter().find(is_named);
+    Ok((lane.ok_or_else(|| PageError::NotFound("no lane has this client, chain and priority".to_owned()))?, verb))
+}
+
+pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
+    let ((lane, verb), backlog) = (read(context).await?, context.console.backlog.get().await?);
+    let action = format!("{} the lane", format::capitalized(verb));
+    let (class, effect) = match verb {
+        "pause" => ("danger", "Its messages are still accepted, but are not sent until somebody resumes it."),
+        _ => ("primary", "Its waiting messages will be sent. First cancel those that should not be."),
+    };
+    let body = html! {
+        dl {
+            (fact("Client", lane.client.as_str()))
+            (fact("Chain", &lane.chain))
+            (fact("Priority", &format::label(lane.priority.as_str())))
+            (fact("Waiting", &format::count(backlog.of(lane.id).waiting, "message")))
+        }
+        (count_time(context, &backlog))
+        p { (effect) }
+        (forms::post(&context.session, "lane-mode", &parameters(&lane, verb), forms::confirm_buttons(class, &action, "lanes")))
+    };
+    Ok(Page::dialog(&format!("{action}?"), body).into())
+}
+
+pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
+    let (lane, verb) = read(context).await?;
+    let request = pb::SetLaneModeRequest {
+        chain: lane.chain.clone(),
+        priority: to_proto::priority(lane.priority).into(),
+        client: lane.client.to_string(),
+        paused: verb == "pause",
+    };
+    let state = if request.paused { "paused" } else { "open" };
+    context.operator().set_lane_mode(context.call(request)).await?;
+    Ok(Reply::notice("lanes", Tone::Good, &format!("The lane of {} is {state}.", name(&lane))))
+}

@@ -1,0 +1,198 @@
+//! One message: its status, its history and its recipients. `content.rs` shows the email itself.
+
+use std::time::Duration;
+
+use maud::{Markup, html};
+
+use super::content;
+use crate::{
+    console::{
+        error::PageError,
+        format::{self, Tone, fact, from_timestamp, label_after},
+        headers,
+        layout::{Page, Reply},
+        request::{PageContext, link},
+        session::Access,
+    },
+    delivery::Status,
+    proto::v1 as pb,
+};
+
+pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+    let (id, api) = (content::message_id(context)?, &context.operator().context);
+    let found = api.find(id, None).await?.ok_or_else(|| api.missing(id, "any client"))?;
+    let (id, client, status) = (found.id, found.client.clone(), found.status);
+    let message = api.status_response(id, found, context.now);
+    // The content can be large, and does not change.
+    let is_update = headers::is_live_update(&context.input.headers);
+    let content = if is_update { Markup::default() } else { content::section(context, id).await };
+    let body = html! {
+        div #state .stack data-live {
+            div.heading {
+                div.buttons { h1 { "Message" } (format::status(Some(status))) }
+                (actions(context, &message.message_id, status))
+            }
+            @if !message.waiting_for.is_empty() {
+                p.notice.(Tone::of(status).class()) {
+                    strong { "Waiting for: " } (context.without_address(&message.waiting_for))
+                }
+            }
+            div.columns {
+                section.card { h2 { "History" } (history(context, &message)) }
+                section.card { h2 { "Details" } (details(context, client.as_str(), &message)) }
+            }
+            section.card { h2 { "Recipients" } (recipients(context, &message.recipients)) }
+        }
+        (content)
+    };
+    Ok(Page::live("Message", body).into())
+}
+
+fn actions(context: &PageContext, id: &str, status: Status) -> Markup {
+    let include_unknown = if status == Status::FailedOutcomeUnknown { "1" } else { "" };
+    html! {
+        @if context.may(Access::Operate) && !status.is_finished() {
+            div.buttons {
+                @if status.is_failed() {
+                    a.button href=(link("retry", &[("id", id), ("include_unknown", include_unknown)])) { "Retry…" }
+                }
+                a.button href=(link("cancel", &[("id", id)])) { "Cancel…" }
+            }
+        }
+    }
+}
+
+fn details(context: &PageContext, client: &str, message: &pb::GetStatusResponse) -> Markup {
+    let times = [
+        ("Accepted", message.accepted_at),
+        ("Next attempt", message.next_attempt_at),
+        ("Finished", message.finished_at),
+    ];
+    html! {
+        dl {
+            dt { "ID" } dd { code { (message.message_id) } }
+            dt { "Client" } dd { a href=(link("messages", &[("client", client)])) { (client) } }
+            (fact("Chain", &message.chain))
+            @for (name, time) in times {
+                @if let Some(time) = from_timestamp(time) { dt { (name) } dd { (format::time_and_age(time, context.now)) } }
+            }
+            (fact("Rounds", &message.rounds.to_string()))
+            (fact("Correlation ID", context.without_address(&message.correlation_id)))
+            (fact("Document type", context.without_address(&message.document_type)))
+        }
+        p { a href=(link("audit", &[("message", &message.message_id)])) { "This message in the audit log" } }
+    }
+}
+
+fn history(context: &PageContext, message: &pb::GetStatusResponse) -> Markup {
+    html! {
+        ol.timeline {
+            li.neutral {
+                strong { "Accepted by Postrider" }
+                @if let Some(time) = from_timestamp(message.accepted_at) { small { (format::time(time)) } }
+            }
+            @for each in &message.events { (skipped(context, &each.skipped)) (event(context, each)) }
+            (skipped(context, &message.skipped))
+        }
+    }
+}
+
+fn skipped(context: &PageContext, providers: &[pb::SkippedProvider]) -> Markup {
+    html! {
+        @for skip in providers {
+            li.neutral {
+                strong { (skip.provider) ": Skipped" }
+                p {
+                    (format::capitalized(context.without_address(&skip.reason)))
+                    @if let Some(until) = from_timestamp(skip.until) { " until " (format::time(until)) }
+                    @if !skip.cause.is_empty() { " (" (context.without_address(&skip.cause)) ")" }
+                }
+            }
+        }
+    }
+}
+
+fn event(context: &PageContext, event: &pb::Event) -> Markup {
+    let (tone, headline) = headline(event);
+    let (code, detail) = event.delivery.as_ref().map_or((&event.code, &event.detail), |d| (&d.code, &d.detail));
+    let duration = event.duration.and_then(|duration| Duration::try_from(duration).ok());
+    html! {
+        li.(tone.class()) {
+            strong { @if !event.provider.is_empty() { (event.provider) ": " } (headline) }
+            @if let Some(delivery) = &event.delivery { p { (context.private(&delivery.recipient)) } }
+            p { (answer(context, code, detail)) }
+            small {
+                @if let Some(time) = from_timestamp(event.started_at) { (format::time(time)) }
+                @if event.round > 0 { " · round " (event.round) }
+                @if let Some(duration) = duration { " · took " (format::duration(duration)) }
+            }
+            @if !event.provider_message_id.is_empty() {
+                small { "ID at the provider: " (context.private(&event.provider_message_id)) }
+            }
+        }
+    }
+}
+
+fn headline(event: &pb::Event) -> (Tone, String) {
+    let outcome = label_after("OUTCOME_CLASS_", event.outcome().as_str_name());
+    let tone = match event.outcome() {
+        pb::OutcomeClass::Accepted => Tone::Good,
+        pb::OutcomeClass::RecipientRejected | pb::OutcomeClass::MessageRejected => Tone::Bad,
+        _ => Tone::Warning,
+    };
+    match (event.kind(), &event.delivery) {
+        (_, Some(delivery)) => delivery_event(delivery),
+        (pb::EventKind::Attempt, _) => (tone, outcome),
+        (pb::EventKind::LateOutcome, _) => (tone, format!("{outcome} (late outcome)")),
+        (pb::EventKind::Takeover, _) if event.outcome() == pb::OutcomeClass::OutcomeUnknown => {
+            (tone, format!("{outcome}; taken over from a dispatcher whose lease had expired"))
+        }
+        (pb::EventKind::Takeover, _) => (tone, "Taken over from a dispatcher whose lease had expired".to_owned()),
+        (pb::EventKind::Retried, _) => (Tone::Neutral, "Retried by an operator".to_owned()),
+        (pb::EventKind::GaveUp, _) => (Tone::Bad, "Given up".to_owned()),
+        (kind, _) => (Tone::Neutral, label_after("EVENT_KIND_", kind.as_str_name())),
+    }
+}
+
+fn delivery_event(event: &pb::DeliveryEvent) -> (Tone, String) {
+    let kind = label_after("DELIVERY_EVENT_KIND_", event.kind().as_str_name());
+    match event.kind() {
+        pb::DeliveryEventKind::Delivered => (Tone::Good, kind),
+        pb::DeliveryEventKind::Bounced => {
+            let reason = label_after("BOUNCE_REASON_", event.bounce_reason().as_str_name());
+            (Tone::Bad, format!("{kind} ({})", reason.to_lowercase()))
+        }
+        _ => (Tone::Warning, kind),
+    }
+}
+
+/// A provider's code and text.
+fn answer(context: &PageContext, code: &str, detail: &str) -> Markup {
+    html! { @if !code.is_empty() { span.muted { (context.without_address(code)) } " " } (context.private(detail)) }
+}
+
+fn recipients(context: &PageContext, recipients: &[pb::RecipientStatus]) -> Markup {
+    let state = |recipient: &pb::RecipientStatus| match recipient.state() {
+        pb::RecipientState::Accepted => Tone::Good.badge("Accepted"),
+        pb::RecipientState::Rejected => Tone::Bad.badge("Rejected"),
+        _ => Tone::Neutral.badge("Open"),
+    };
+    html! {
+        table.rows {
+            thead { tr { th { "Address" } th { "State" } th { "Provider" } th { "Answer" } th { "Delivery" } } }
+            tbody {
+                @for recipient in recipients {
+                    tr {
+                        td data-label="Address" { (context.private(&recipient.address)) }
+                        td data-label="State" { (state(recipient)) }
+                        td data-label="Provider" { (recipient.provider) }
+                        td data-label="Answer" { (answer(context, &recipient.code, &recipient.detail)) }
+                        td data-label="Delivery" {
+                            @if let Some((tone, text)) = recipient.delivery.as_ref().map(delivery_event) { (tone.badge(&text)) }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,16 @@
+//! The pages. Each file has one page, or one part of a page, with the actions that belong to it.
+
+pub mod audit;
+pub mod bulk;
+pub mod content;
+mod filter;
+pub mod lanes;
+pub mod message;
+pub mod messages;
+pub mod overview;
+pub mod providers;
+pub mod sign_in;
+pub mod suppressions;
+
+/// The rows on one page of a list.
+const PAGE_SIZE: usize = 50;

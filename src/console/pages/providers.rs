@@ -1,0 +1,191 @@
+//! The providers: their state and limits, and turning them on and off.
+
+use maud::{Markup, html};
+use time::OffsetDateTime;
+
+use crate::{
+    api::to_proto,
+    config::{self, WhenBusy},
+    console::{
+        error::PageError,
+        format::{self, Tone, fact},
+        forms,
+        layout::{Page, Reply},
+        request::{PageContext, Parameters, link},
+        session::Access,
+    },
+    health::ProviderMode,
+    outbox::ProviderTotals,
+    proto::v1::{self as pb, operator_service_server::OperatorService as _},
+};
+
+/// A provider as the pages show it.
+pub struct ProviderView {
+    pub provider: pb::Provider,
+    pub tone: Tone,
+    /// Completes "the provider is …".
+    pub state: &'static str,
+    /// Since when it has not been fully available, if that is known.
+    pub since: Option<OffsetDateTime>,
+}
+
+impl ProviderView {
+    fn takes_messages(&self) -> bool {
+        self.provider.mode() == pb::ProviderMode::On && self.tone != Tone::Bad
+    }
+}
+
+pub async fn list(context: &PageContext) -> Result<Vec<ProviderView>, PageError> {
+    let providers = context.operator().list_providers(context.call(pb::ListProvidersRequest {})).await?;
+    let times = context.outbox().provider_times().await?;
+    let view = |provider: pb::Provider| {
+        let times = times.get(&provider.name).copied().unwrap_or_default();
+        let (tone, state, since) = match provider.mode() {
+            pb::ProviderMode::Off => (Tone::Warning, "off", times.mode_since),
+            pb::ProviderMode::Drain => (Tone::Warning, "draining", times.mode_since),
+            _ if provider.resting_until.is_some() => (Tone::Bad, "unavailable", times.unavailable_since),
+            _ if provider.circuit() == pb::CircuitState::HalfOpen => {
+                (Tone::Bad, "being tested", times.unavailable_since)
+            }
+            _ if !provider.reason.is_empty() => (Tone::Warning, "misconfigured", times.unavailable_since),
+            _ => (Tone::Good, "available", None),
+        };
+        ProviderView { provider, tone, state, since }
+    };
+    Ok(providers.into_inner().providers.into_iter().map(view).collect())
+}
+
+/// Each chain with that provider, and its other providers that take messages.
+pub fn alternatives<'a>(context: &'a PageContext, all: &[ProviderView], name: &str) -> Vec<(&'a str, Vec<&'a str>)> {
+    let is_alternative =
+        |other: &&str| *other != name && all.iter().any(|view| view.provider.name == *other && view.takes_messages());
+    let chains = context.console.settings.chains.iter().filter(|(_, chain)| chain.providers().any(|each| each == name));
+    chains
+        .map(|(chain_name, chain)| (chain_name.as_str(), chain.providers().filter(is_alternative).collect()))
+        .collect()
+}
+
+pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+    let (providers, statistics) = (list(context).await?, context.outbox().statistics(1).await?);
+    let body = html! {
+        h1 { "Providers" }
+        div #providers .columns data-live {
+            @if providers.is_empty() { p.notice.bad { "No process with the role dispatch has reported its providers." } }
+            @for view in &providers { (card(context, view, &statistics.of_provider(&view.provider.name))) }
+        }
+        section.card {
+            h2 { "Chains" }
+            dl { @for (name, chain) in &context.console.settings.chains { (fact(name, &order(chain))) } }
+        }
+    };
+    Ok(Page::live("Providers", body).into())
+}
+
+fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals) -> Markup {
+    let provider = &view.provider;
+    let attempts = format!("{}, {} failed", format::count(totals.attempts, "attempt"), format::number(totals.failures));
+    html! {
+        section.card aria-label=(provider.name) {
+            div.heading {
+                div.buttons { h2 { (provider.name) } (view.tone.badge(&format::capitalized(view.state))) }
+                @if context.may(Access::Operate) { (switches(context, view)) }
+            }
+            @if !provider.reason.is_empty() {
+                p.notice.(view.tone.class()) { (format::capitalized(context.without_address(&provider.reason))) "." }
+            }
+            dl {
+                @for (name, time) in [("Since", view.since), ("Cooldown ends", format::from_timestamp(provider.resting_until))] {
+                    @if let Some(time) = time { dt { (name) } dd { (format::time_and_age(time, context.now)) } }
+                }
+                (fact("Kind", &provider.kind))
+                (fact("Circuit", match provider.circuit() {
+                    pb::CircuitState::Open => "Open: it gets no calls",
+                    pb::CircuitState::HalfOpen => "Half-open: the next calls test it",
+                    _ => "Closed: calls are allowed",
+                }))
+                (fact("Last hour", &attempts))
+                @if let (Some(median), Some(p95)) = (totals.median, totals.p95) {
+                    dt { "Latency" } dd { "Median " (format::duration(median)) ", 95th percentile " (format::duration(p95)) }
+                }
+                @if let Some(settings) = context.console.settings.providers.get(&provider.name) { (limits(settings)) }
+            }
+            p { a href=(link("messages", &[("provider", &provider.name)])) { "Messages last tried here" } }
+        }
+    }
+}
+
+fn limits(settings: &config::Provider) -> Markup {
+    let rate = settings.rate_per_second.map_or("no rate limit".to_owned(), |rate| format!("{rate} per second"));
+    html! {
+        (fact("Limits", &format!("{} at once, {rate}", settings.concurrency)))
+        (fact("At a limit", match settings.when_busy {
+            WhenBusy::Wait => "Messages wait",
+            WhenBusy::Next => "Messages go to the next provider",
+        }))
+    }
+}
+
+/// "east (weight 3) or west (weight 1), then relay".
+fn order(chain: &config::Chain) -> String {
+    let position = |position: &config::Position| match position.weighted() {
+        [(only, _)] => only.clone(),
+        shared => {
+            shared.iter().map(|(name, weight)| format!("{name} (weight {weight})")).collect::<Vec<_>>().join(" or ")
+        }
+    };
+    chain.positions().iter().map(position).collect::<Vec<_>>().join(", then ")
+}
+
+fn switches(context: &PageContext, view: &ProviderView) -> Markup {
+    let mode = view.provider.mode();
+    let to = |mode: ProviderMode| Parameters::of(&[("provider", &view.provider.name), ("mode", mode.as_str())]);
+    let turn_on = html! { button.primary { @if mode == pb::ProviderMode::On { "Try it now" } @else { "Turn on" } } };
+    html! {
+        div.buttons {
+            @if view.tone != Tone::Good { (forms::post(&context.session, "provider-mode", &to(ProviderMode::On), turn_on)) }
+            @if mode != pb::ProviderMode::Drain { a.button href=(to(ProviderMode::Drain).link("provider-mode")) { "Drain…" } }
+            @if mode != pb::ProviderMode::Off { a.button href=(to(ProviderMode::Off).link("provider-mode")) { "Turn off…" } }
+        }
+    }
+}
+
+fn read_mode(context: &PageContext) -> Result<(&str, ProviderMode), PageError> {
+    let modes = [ProviderMode::On, ProviderMode::Off, ProviderMode::Drain];
+    let mode = context.parameters().choice("mode", &modes, ProviderMode::as_str)?;
+    Ok((context.parameters().get("provider"), mode.ok_or_else(|| PageError::invalid("mode", "is missing"))?))
+}
+
+/// Shows which providers would be left in each chain.
+pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
+    let ((name, mode), all) = (read_mode(context)?, list(context).await?);
+    if !all.iter().any(|view| view.provider.name == name) {
+        return Err(PageError::invalid("provider", "is not a provider of any process"));
+    }
+    let (verb, effect) = match mode {
+        ProviderMode::On => return Ok(Reply::redirect("providers")),
+        ProviderMode::Off => ("Turn off", "It gets no further calls. Calls in progress are completed."),
+        ProviderMode::Drain => ("Drain", "It gets only the messages that it has deferred or may have accepted."),
+    };
+    let action = format!("{verb} {name}");
+    let hidden = Parameters::of(&[("provider", name), ("mode", mode.as_str())]);
+    let body = html! {
+        p { (effect) " This applies to all processes, until somebody turns it on." }
+        @for (chain, others) in alternatives(context, &all, name) {
+            @if others.is_empty() {
+                p.notice.bad { "Chain " (chain) " has no other available provider. Its messages will wait." }
+            } @else {
+                p.notice.good { "Chain " (chain) " continues with " (others.join(", ")) "." }
+            }
+        }
+        (forms::post(&context.session, "provider-mode", &hidden, forms::confirm_buttons("danger", &action, "providers")))
+    };
+    Ok(Page::dialog(&format!("{action}?"), body).into())
+}
+
+pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
+    let (name, mode) = read_mode(context)?;
+    let request = pb::SetProviderModeRequest { provider: name.to_owned(), mode: to_proto::mode(mode).into() };
+    context.operator().set_provider_mode(context.call(request)).await?;
+    let state = if mode == ProviderMode::Drain { "draining" } else { mode.as_str() };
+    Ok(Reply::notice("providers", Tone::Good, &format!("Provider {name} is {state}.")))
+}

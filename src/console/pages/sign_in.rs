@@ -1,0 +1,99 @@
+//! Signing in and out.
+
+use http::{Method, StatusCode};
+use maud::html;
+
+use crate::console::{
+    Console,
+    error::PageError,
+    format::Tone,
+    headers::{self, Cookie},
+    layout::{Page, Reply},
+    request::{Input, PageContext, Parameters, link},
+    session::random_token,
+};
+
+/// Leads somebody without a session to the form, and afterwards to the page that they asked for.
+pub fn redirect(input: &Input) -> Reply {
+    match (&input.method, input.page.as_str()) {
+        (_, "sign-out") => Reply::redirect("sign-in"),
+        (&Method::POST, _) => Reply::notice("sign-in", Tone::Warning, "Your session has ended. Nothing was changed."),
+        (_, page) => {
+            Reply::redirect(&link("sign-in", &[("next", input.parameters.link(page).trim_start_matches("./"))]))
+        }
+    }
+}
+
+/// Shows the form, or checks the key.
+pub async fn answer(console: &Console, input: &Input) -> Result<Reply, PageError> {
+    let next = Reply::redirect(&own_page(input.parameters.get("next")));
+    if input.method == Method::POST {
+        input.check_form_token(Cookie::SignIn.read(&input.headers).ok_or(PageError::ForeignForm)?)?;
+    } else if console.sessions.find(input).await?.is_some() {
+        return Ok(next);
+    } else if !(console.settings.console.allows_key_in_link && input.parameters.has("key")) {
+        return Ok(form(console, input, StatusCode::OK));
+    }
+    Ok(match console.sessions.begin(input.parameters.get("key")).await? {
+        Some(session) => next.with_cookie(Cookie::Session, session.cookie),
+        None => form(console, input, StatusCode::FORBIDDEN),
+    })
+}
+
+pub async fn sign_out(context: &PageContext) -> Result<Reply, PageError> {
+    context.console.sessions.end(&context.session).await?;
+    Ok(Reply::notice("sign-in", Tone::Good, "You are signed out.").with_cookie(Cookie::Session, String::new()))
+}
+
+fn form(console: &Console, input: &Input, status: StatusCode) -> Reply {
+    // Forms in several tabs share one token.
+    let token = Cookie::SignIn.read(&input.headers).filter(|token| token.is_ascii());
+    let token = token.map_or_else(random_token, str::to_owned);
+    // Browsers send this header only over HTTPS and to their own machine.
+    let is_protected = input.headers.contains_key("sec-fetch-site") || headers::is_https(&input.headers);
+    let body = html! {
+        @if !console.sessions.has_keys() {
+            p.notice.warning {
+                "No key can sign in yet. Create one with " code { "postrider key" } ". Add it to a client with the scope "
+                code { "operate" } " or, if the settings have no clients, to " code { "console.keys" } "."
+            }
+        } @else if status != StatusCode::OK {
+            p.notice.bad role="alert" { "The key is unknown, or its client may not use the console." }
+        }
+        @if !is_protected { p.notice.warning { "This connection is not encrypted. Others in the network can read the key." } }
+        form.stack method="post" action="sign-in" {
+            input type="hidden" name="token" value=(token);
+            input type="hidden" name="next" value=(input.parameters.get("next"));
+            div.field {
+                label for="key" { "API key" }
+                input #key name="key" type="password" autocomplete="current-password" required autofocus;
+            }
+            p.muted { "Use the key of a client with the scope operate, inspect or monitor." }
+            div.buttons { button.primary { "Sign in" } }
+        }
+    };
+    Reply::from(Page::dialog("Sign in", body).with_status(status)).with_cookie(Cookie::SignIn, token)
+}
+
+/// The relative URL if it stays in the console, else the overview.
+fn own_page(url: &str) -> String {
+    let (page, query) = url.split_once('?').unwrap_or((url, ""));
+    match Parameters::parse(query.as_bytes()) {
+        Ok(parameters) if page.chars().all(|c| c.is_ascii_lowercase() || c == '-') => parameters.link(page),
+        _ => link("", &[]),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn signing_in_leads_only_to_pages_of_the_console() {
+        assert_eq!(own_page("messages?status=FAILED&tag=a\r\nb"), "messages?status=FAILED&tag=a%0D%0Ab");
+        assert_eq!(own_page("?hours=6"), "./?hours=6");
+        for other in ["", "//a.example", "https://a.example", "\\\\a.example", "../metrics", "javascript:x", "%2e%2e"] {
+            assert_eq!(own_page(other), "./", "{other}");
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//! The suppression list: searching it, adding an address and removing one.
+
+use http::StatusCode;
+use maud::{Markup, html};
+
+use crate::{
+    api::to_proto,
+    console::{
+        error::{InvalidField, PageError},
+        format::{self, Tone, fact},
+        forms::{self, Fields},
+        layout::{Page, Reply},
+        request::{PageContext, Parameters, link},
+        session::Access,
+    },
+    delivery::SuppressionReason,
+    proto::v1::{self as pb, operator_service_server::OperatorService as _},
+};
+
+pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+    let (status, invalid, results) = match search(context).await {
+        Ok(found) => (StatusCode::OK, None, table(context, found)),
+        Err(error) => (StatusCode::BAD_REQUEST, Some(error.into_field()?), Markup::default()),
+    };
+    let fields = Fields { values: context.parameters(), invalid: invalid.as_ref() };
+    let body = html! {
+        div.heading {
+            h1 { "Suppressions" }
+            @if context.may(Access::Operate) { a.button href="add-suppression" { "Add an address…" } }
+        }
+        form.card action="suppressions" role="search" {
+            (fields.error())
+            div.fields {
+                (fields.text("address", "Address"))
+                (fields.text("domain", "Domain"))
+                (fields.text("client", "Client"))
+                (fields.select("reason", "Reason", &SuppressionReason::ALL.map(SuppressionReason::as_str)))
+                div.buttons { button.primary { "Search" } a.button href="suppressions" { "Clear" } }
+            }
+        }
+        (results)
+    };
+    Ok(Page::new("Suppressions", body).with_status(status).into())
+}
+
+async fn search(context: &PageContext) -> Result<pb::ListSuppressionsResponse, PageError> {
+    let given = context.parameters();
+    let reason = given.choice("reason", &SuppressionReason::ALL, SuppressionReason::as_str)?;
+    let filter = pb::SuppressionFilter {
+        address: given.get("address").to_owned(),
+        domain: given.get("domain").to_owned(),
+        client: given.get("client").to_owned(),
+        reason: reason.map_or(0, |reason| to_proto::suppression_reason(reason).into()),
+        created_after: None,
+    };
+    let request =
+        pb::ListSuppressionsRequest { filter: Some(filter), page_size: 0, page_token: given.get("page").to_owned() };
+    Ok(context.operator().list_suppressions(context.call(request)).await?.into_inner())
+}
+
+fn table(context: &PageContext, found: pb::ListSuppressionsResponse) -> Markup {
+    let next = Some(found.next_page_token).filter(|token| !token.is_empty());
+    html! {
+        section.card {
+            @if found.suppressions.is_empty() {
+                p { "No suppressed address matches." }
+            } @else {
+                table.rows {
+                    thead { tr {
+                        th { "Address" } th { "Client" } th { "Reason" } th { "Since" } th { "Message" }
+                        th { span.visually-hidden { "Action" } }
+                    } }
+                    tbody { @for entry in &found.suppressions { (row(context, entry)) } }
+                }
+            }
+            (forms::page_links("suppressions", context.parameters(), next))
+        }
+    }
+}
+
+fn row(context: &PageContext, entry: &pb::Suppression) -> Markup {
+    let remove = link("remove-suppression", &[("address", &entry.address), ("client", &entry.client)]);
+    html! {
+        tr {
+            td data-label="Address" { (entry.address) }
+            td data-label="Client" { (client(entry)) }
+            td data-label="Reason" {
+                (reason(entry))
+                small { @if !entry.provider.is_empty() { (entry.provider) ": " } (entry.code) " " (entry.detail) }
+            }
+            td data-label="Since" { @if let Some(time) = format::from_timestamp(entry.created_at) { (format::time(time)) } }
+            td data-label="Message" { @if !entry.message_id.is_empty() { (format::message_link(&entry.message_id)) } }
+            td.number { @if context.may(Access::Operate) { a.button href=(remove) { "Remove…" } } }
+        }
+    }
+}
+
+fn client(entry: &pb::Suppression) -> &str {
+    if entry.client.is_empty() { "All clients" } else { &entry.client }
+}
+
+fn reason(entry: &pb::Suppression) -> String {
+    format::label_after("SUPPRESSION_REASON_", entry.reason().as_str_name())
+}
+
+pub fn add_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
+    let fields = Fields { values: context.parameters(), invalid };
+    let controls = html! {
+        div.stack {
+            (fields.error())
+            p { "The address gets no more email, also from messages that are already waiting." }
+            (fields.text("address", "Address"))
+            (fields.text("client", "Client (empty for all clients)"))
+            (fields.text("detail", "Note (optional)"))
+            (forms::confirm_buttons("primary", "Suppress the address", "suppressions"))
+        }
+    };
+    Page::dialog(
+        "Suppress an address",
+        forms::post(&context.session, "add-suppression", &Parameters::default(), controls),
+    )
+}
+
+pub async fn add(context: &PageContext) -> Result<Reply, PageError> {
+    let [address, client, detail] =
+        ["address", "client", "detail"].map(|name| context.parameters().get(name).to_owned());
+    let list = link("suppressions", &[("address", &address)]);
+    let request = pb::AddSuppressionRequest { address, client, detail, reason: pb::SuppressionReason::Manual.into() };
+    Ok(match context.operator().add_suppression(context.call(request)).await {
+        Ok(answer) if answer.get_ref().added => Reply::notice(&list, Tone::Good, "The address is suppressed."),
+        Ok(_) => Reply::notice(&list, Tone::Neutral, "The address was already suppressed."),
+        Err(error) => {
+            let invalid = PageError::from(error).into_field()?;
+            add_form(context, Some(&invalid)).with_status(StatusCode::BAD_REQUEST).into()
+        }
+    })
+}
+
+/// Shows the entries that would be removed: that of one client or, without a client, all of the address.
+pub async fn confirm_removal(context: &PageContext) -> Result<Reply, PageError> {
+    let (address, only) = (context.parameters().get("address"), context.parameters().get("client"));
+    let mut entries = search(context).await?.suppressions;
+    entries.retain(|entry| only.is_empty() || entry.client == only);
+    if address.is_empty() || entries.is_empty() {
+        return Err(PageError::NotFound("the suppression list has no such entry".to_owned()));
+    }
+    let controls = html! {
+        div.stack {
+            p { "These entries of " strong { (address) } " are removed:" }
+            dl { @for entry in &entries { (fact(client(entry), &reason(entry))) } }
+            p { "Email to an address that bounces or has complained harms your reputation as a sender." }
+            label { input type="checkbox" name="at_providers" checked; " Also remove it from the lists of the providers" }
+            (forms::confirm_buttons("danger", "Remove the address", "suppressions"))
+        }
+    };
+    let hidden = Parameters::of(&[("address", address), ("client", only)]);
+    Ok(Page::dialog("Remove the address?", forms::post(&context.session, "remove-suppression", &hidden, controls))
+        .into())
+}
+
+pub async fn remove(context: &PageContext) -> Result<Reply, PageError> {
+    let given = context.parameters();
+    let request = pb::RemoveSuppressionRequest {
+        address: given.get("address").to_owned(),
+        client: given.get("client").to_owned(),
+        local_only: !given.has("at_providers"),
+        sender_domain: String::new(),
+    };
+    let answer = context.operator().remove_suppression(context.call(request)).await?.into_inner();
+    let (mut tone, mut text) = (Tone::Good, format!("Removed {}.", format::count(answer.removed, "suppression")));
+    for removal in answer.providers.iter().filter(|removal| removal.result() == pb::RemovalResult::Failed) {
+        tone = Tone::Warning;
+        text += &format!(" Provider {} may still have the address: {}.", removal.provider, removal.detail);
+    }
+    Ok(Reply::notice(&link("suppressions", &[("address", given.get("address"))]), tone, &text))
+}

@@ -1,0 +1,143 @@
+//! Rewrites the HTML of an email for its preview: only listed elements and attributes, no links, no remote images.
+//!
+//! The preview's content security policy blocks scripts and requests, also those of style sheets. It does not block all
+//! connections: browsers open them early for links, frames and `<link rel=preconnect>`, which would tell the sender that
+//! the email was read.
+//!
+//! This builds no tree, because that can take quadratic time and memory. It writes each token anew, with all text
+//! escaped, so a browser cannot find an element in the result that is not listed here.
+
+use std::collections::HashMap;
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
+use maud::Render as _;
+use percent_encoding::percent_decode_str;
+
+use crate::proto::v1::Attachment;
+
+/// How much of the HTML is shown.
+pub(super) const HTML_BYTES: usize = 2 * 1024 * 1024;
+
+/// The most bytes of all embedded images together. An email can show one image many times.
+const IMAGE_BYTES: usize = 8 * 1024 * 1024;
+
+const ELEMENTS: &str = "a abbr address article aside b bdi bdo big blockquote body br caption center cite code col \
+    colgroup dd del div dl dt em figcaption figure font footer h1 h2 h3 h4 h5 h6 header hr html i img ins kbd li main mark \
+    nav ol p pre q rp rt ruby s section small span strike strong style sub sup table tbody td tfoot th thead tr tt u ul wbr";
+
+const ATTRIBUTES: &str = "align alt bgcolor border cellpadding cellspacing class color colspan dir face height hidden id \
+    lang media nowrap role rowspan size span start style text valign width";
+
+/// Elements whose text is not part of the email's body.
+const HIDDEN: &str = "iframe noembed noscript script textarea title";
+
+/// Links have no target, so browsers would not mark them.
+const START: &str = "<!doctype html><title>Email</title><style>a{color:#00e;text-decoration:underline}</style>";
+
+/// The document of the preview.
+pub(super) fn document(html: &str, attachments: &[Attachment]) -> String {
+    let images = attachments.iter().map(|attachment| (attachment.content_id.as_str(), attachment)).collect();
+    let mut writer = Writer { output: START.to_owned(), images, image_bytes_left: IMAGE_BYTES };
+    let mut emitter = DefaultEmitter::default();
+    emitter.naively_switch_states(true);
+    // The name of the last start tag, until any end tag. A style sheet or hidden element holds only text.
+    let mut open = String::new();
+    for Ok(token) in Tokenizer::new_with_emitter(&html[..html.floor_char_boundary(HTML_BYTES)], emitter) {
+        match token {
+            Token::StartTag(tag) => {
+                open = String::from_utf8_lossy(&tag.name).into_owned();
+                writer.start_tag(&tag);
+            }
+            Token::EndTag(tag) => {
+                open.clear();
+                writer.output.extend(listed(ELEMENTS, &tag.name).into_iter().flat_map(|name| ["</", name, ">"]));
+            }
+            // Entities mean nothing in a style sheet, so this is the escape of CSS.
+            Token::String(text) if open == "style" => {
+                writer.output += &String::from_utf8_lossy(&text).replace("<!--", "").replace('<', "\\3c ");
+            }
+            Token::String(text) if listed(HIDDEN, open.as_bytes()).is_none() => {
+                String::from_utf8_lossy(&text).render_to(&mut writer.output);
+            }
+            _ => {}
+        }
+    }
+    writer.output
+}
+
+fn listed(list: &'static str, name: &[u8]) -> Option<&'static str> {
+    list.split_ascii_whitespace().find(|known| known.as_bytes() == name)
+}
+
+struct Writer<'a> {
+    output: String,
+    /// By content ID.
+    images: HashMap<&'a str, &'a Attachment>,
+    image_bytes_left: usize,
+}
+
+impl Writer<'_> {
+    fn start_tag(&mut self, tag: &StartTag<()>) {
+        let Some(element) = listed(ELEMENTS, &tag.name) else { return };
+        self.output.extend(["<", element]);
+        for (name, value) in &tag.attributes {
+            let value = String::from_utf8_lossy(value);
+            let kept = match (element, name.as_slice()) {
+                ("a", b"href") => Some(("title", value.into_owned())),
+                ("img", b"src") => self.embedded_image(value.trim()).map(|url| ("src", url)),
+                _ => listed(ATTRIBUTES, name).map(|name| (name, value.into_owned())),
+            };
+            if let Some((name, value)) = kept {
+                self.output.extend([" ", name, "=\"", &value.render().0, "\""]);
+            }
+        }
+        self.output.push('>');
+    }
+
+    /// The `data:` URL of an image that is part of the email.
+    fn embedded_image(&mut self, url: &str) -> Option<String> {
+        let (scheme, rest) = url.split_once(':').filter(|(_, rest)| !rest.is_empty())?;
+        if !scheme.eq_ignore_ascii_case("cid") {
+            return scheme.eq_ignore_ascii_case("data").then(|| url.to_owned());
+        }
+        let image =
+            self.images.get(rest).or_else(|| self.images.get(&*percent_decode_str(rest).decode_utf8_lossy()))?;
+        self.image_bytes_left = self.image_bytes_left.checked_sub(image.content_type.len() + image.content.len())?;
+        Some(format!("data:{};base64,{}", image.content_type, STANDARD.encode(&image.content)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn logo(content: Vec<u8>) -> [Attachment; 1] {
+        let (content_type, content_id) = ("image/png".to_owned(), "logo@shop".to_owned());
+        [Attachment { content_type, content_id, content: content.into(), ..Default::default() }]
+    }
+
+    #[test]
+    fn the_layout_stays_and_everything_that_loads_or_runs_is_removed() {
+        for (html, expected) in [
+            ("<TD Width=5 onclick=x()>a &amp; b &lt;i></td>", r#"<td width="5">a &amp; b &lt;i&gt;</td>"#),
+            ("<a href='https://a.example/?\"' ping=x>go</a>", r#"<a title="https://a.example/?&quot;">go</a>"#),
+            ("<img src=https://a.example/ srcset=x alt=Logo>", r#"<img alt="Logo">"#),
+            ("<img src='CID:logo%40shop'><img src=cid:x>", r#"<img src="data:image/png;base64,AQID"><img>"#),
+            ("<title>a</title><script>b('<p>')</script><iframe src=x>c</iframe>d", "d"),
+            ("<link rel=preconnect href=x><meta http-equiv=refresh><base href=x><!-- <p> -->", ""),
+            ("<style><!-- p > b { color: red } --></style>", "<style> p > b { color: red } --></style>"),
+            ("<svg><style><img src=x></style></svg>", "<style>\\3c img src=x></style>"),
+            ("<style><<!--/style><link></style>", "<style>\\3c /style>\\3c link></style>"),
+            ("<xmp><link></xmp><p class='a", "&lt;link&gt;"),
+        ] {
+            assert_eq!(document(html, &logo(vec![1, 2, 3])).strip_prefix(START), Some(expected), "{html}");
+        }
+    }
+
+    #[test]
+    fn an_image_that_is_shown_many_times_is_embedded_up_to_the_limit() {
+        let preview = document(&"<img src=cid:logo@shop>".repeat(1_000), &logo(vec![0; IMAGE_BYTES / 3]));
+        assert_eq!((preview.matches("<img").count(), preview.matches("data:").count()), (1_000, 2));
+    }
+}

@@ -1,0 +1,168 @@
+//! Sessions: who may sign in, and who is signed in.
+//!
+//! The cookie is a random value, signed with the hash of the key that was used. So it names the client, ends when the key
+//! is removed from the settings, and costs no query if it is made up. The database has the hash of the whole cookie, so
+//! that all processes know the session and its end.
+
+use std::{num::NonZeroU32, time::Duration};
+
+use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
+use ring::hmac;
+use sha2::{Digest as _, Sha256};
+
+use super::{
+    headers::{self, Cookie},
+    request::Input,
+};
+use crate::{
+    api::DEFAULT_CLIENT,
+    config::{ClientScope, KeyHash, Settings},
+    message::ClientId,
+    outbox::{Actor, AuditAction, AuditSource, Outbox, OutboxError},
+};
+
+/// What a session may do. Each level includes those before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Access {
+    Monitor,
+    Inspect,
+    Operate,
+}
+
+impl Access {
+    pub fn scope(self) -> ClientScope {
+        match self {
+            Self::Monitor => ClientScope::Monitor,
+            Self::Inspect => ClientScope::Inspect,
+            Self::Operate => ClientScope::Operate,
+        }
+    }
+}
+
+/// Somebody who is signed in. No `Debug`: the cookie is a secret.
+#[derive(Clone)]
+pub(super) struct Session {
+    pub client: ClientId,
+    pub access: Access,
+    pub cookie: String,
+}
+
+impl Session {
+    /// The token in each form that changes something.
+    pub fn form_token(&self) -> String {
+        URL_SAFE_NO_PAD.encode(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, self.cookie.as_bytes()), b"form"))
+    }
+
+    pub fn actor(&self) -> Actor {
+        Actor { client: self.client.clone(), source: AuditSource::Console }
+    }
+
+    fn hash(&self) -> [u8; 32] {
+        Sha256::digest(&self.cookie).into()
+    }
+}
+
+/// Begins, finds and ends sessions.
+pub(super) struct Sessions {
+    keys: Vec<SignInKey>,
+    outbox: Outbox,
+    idle_timeout: Duration,
+    lifetime: Duration,
+    /// Limits log lines about wrong keys, so that guessing cannot fill the log.
+    log_lines: DefaultDirectRateLimiter,
+}
+
+/// A key that may sign in.
+struct SignInKey {
+    hash: KeyHash,
+    client: ClientId,
+    access: Access,
+}
+
+impl Sessions {
+    pub fn new(settings: &Settings, outbox: Outbox) -> Self {
+        let of_clients = settings.clients.iter().filter_map(|(name, client)| {
+            let mut levels = [Access::Operate, Access::Inspect, Access::Monitor].into_iter();
+            Some((name.as_str(), &client.keys, levels.find(|level| client.scopes.contains(&level.scope()))?))
+        });
+        let mut keys = Vec::new();
+        for (name, hashes, access) in of_clients.chain([(DEFAULT_CLIENT, &settings.console.keys, Access::Operate)]) {
+            keys.extend(hashes.iter().cloned().map(|hash| SignInKey { hash, client: ClientId::new(name), access }));
+        }
+        Self {
+            keys,
+            outbox,
+            idle_timeout: settings.console.idle_timeout,
+            lifetime: settings.console.session_lifetime,
+            log_lines: RateLimiter::direct(Quota::per_second(NonZeroU32::MIN)),
+        }
+    }
+
+    /// Whether anybody can sign in.
+    pub fn has_keys(&self) -> bool {
+        !self.keys.is_empty()
+    }
+
+    /// Signs in; `None` if the key is unknown, or its client has no scope for the console.
+    pub async fn begin(&self, key: &str) -> Result<Option<Session>, OutboxError> {
+        let hash = KeyHash::of(key.as_bytes());
+        let Some(known) = self.keys.iter().find(|known| known.hash.matches(&hash) && !key.is_empty()) else {
+            if self.log_lines.check().is_ok() {
+                tracing::warn!("a sign-in to the console was refused");
+            }
+            return Ok(None);
+        };
+        let random = random_token();
+        let signature = URL_SAFE_NO_PAD.encode(hmac::sign(&known.signing_key(), random.as_bytes()));
+        let session = known.session(format!("{random}.{signature}"));
+        self.outbox.begin_session(&session.hash(), self.lifetime).await?;
+        self.outbox.audit(&session.actor(), AuditAction::SignIn, None).await?;
+        Ok(Some(session))
+    }
+
+    /// The session of a request, unless it has ended. A request that a person made restarts the idle timeout.
+    pub async fn find(&self, input: &Input) -> Result<Option<Session>, OutboxError> {
+        let Some(session) = Cookie::Session.read(&input.headers).and_then(|cookie| self.verify(cookie)) else {
+            return Ok(None);
+        };
+        let idle = self.outbox.session_idle_time(&session.hash()).await?;
+        let Some(idle) = idle.filter(|idle| *idle < self.idle_timeout) else { return Ok(None) };
+        // Not every page causes a write, and pages can still be read if the write fails.
+        if idle > self.idle_timeout / 60
+            && !headers::is_live_update(&input.headers)
+            && let Err(error) = self.outbox.renew_session(&session.hash()).await
+        {
+            tracing::debug!(%error, "a session of the console could not be renewed");
+        }
+        Ok(Some(session))
+    }
+
+    /// Signs out, at all processes.
+    pub async fn end(&self, session: &Session) -> Result<(), OutboxError> {
+        self.outbox.end_session(&session.hash()).await?;
+        self.outbox.audit(&session.actor(), AuditAction::SignOut, None).await
+    }
+
+    fn verify(&self, cookie: &str) -> Option<Session> {
+        let (random, signature) = cookie.split_once('.')?;
+        let signature = URL_SAFE_NO_PAD.decode(signature).ok()?;
+        let has_signed = |key: &&SignInKey| hmac::verify(&key.signing_key(), random.as_bytes(), &signature).is_ok();
+        Some(self.keys.iter().find(has_signed)?.session(cookie.to_owned()))
+    }
+}
+
+impl SignInKey {
+    fn signing_key(&self) -> hmac::Key {
+        hmac::Key::new(hmac::HMAC_SHA256, self.hash.to_string().as_bytes())
+    }
+
+    fn session(&self, cookie: String) -> Session {
+        Session { client: self.client.clone(), access: self.access, cookie }
+    }
+}
+
+/// 256 bits from a cryptographically secure generator.
+pub(super) fn random_token() -> String {
+    URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>())
+}

@@ -1,0 +1,31 @@
+-- Counts the unfinished messages of each lane: those that wait, those that are scheduled, and the failed ones by their
+-- status and last attempt. It reads all of `pending`.
+with counted as (
+    select
+        lane,
+        status = 'NOT_YET_SENT' and due_at > now() and obstacle is null and skipped is null as is_scheduled,
+        case when failed_at is not null then status end as failed_status,
+        case when failed_at is not null then last_provider end as last_provider,
+        case when failed_at is not null then last_class end as last_class,
+        count(*) as count,
+        min(failed_at) as failed_at,
+        min(give_up_at) as give_up_at,
+        -- Finds the id of that row in the same pass. The bytes of times after 2000 sort as the times do.
+        min(array[timestamptz_send(give_up_at), uuid_send(id)]) filter (where failed_at is null) as oldest
+    from pending
+    group by 1, 2, 3, 4, 5
+)
+select
+    lane.id as "lane!",
+    lane.client as "client!",
+    counted.is_scheduled as "is_scheduled!",
+    counted.failed_status::text as "failed_status?",
+    counted.last_provider as "last_provider?",
+    counted.last_class::text as "last_class?",
+    counted.count as "count!",
+    counted.failed_at as "failed_at?",
+    counted.give_up_at as "give_up_at!",
+    encode(counted.oldest[2], 'hex')::uuid as "oldest?"
+from counted
+join lane on lane.id = counted.lane
+order by lane.client, counted.failed_status, counted.last_provider, counted.last_class
