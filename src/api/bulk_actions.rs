@@ -101,6 +101,11 @@ impl OperatorApi {
         let pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown } = request;
         let (selected, mut target) = self.select(selection, delivery::Status::is_failed).await?;
         let retry = RetryOptions { include_outcome_unknown, longest_wait: self.context.longest_wait, dry_run };
+        if dry_run && let SelectedMessages::Matching { filter, .. } = &selected {
+            let counts = self.context.outbox.count_matching(filter).await?;
+            let count = if include_outcome_unknown { counts.retryable_with_unknown } else { counts.retryable };
+            return Ok(pb::RetryMessagesResponse { count });
+        }
         if dry_run {
             return self.retry_selected(selected, retry).await;
         }
@@ -140,6 +145,13 @@ impl OperatorApi {
     ) -> Result<pb::CancelMessagesResponse, Status> {
         let pb::CancelMessagesRequest { selection, dry_run } = request;
         let (mut selected, target) = self.select(selection, |status| !status.is_finished()).await?;
+        if dry_run && let SelectedMessages::Matching { filter, .. } = &selected {
+            let counts = self.context.outbox.count_matching(filter).await?;
+            return Ok(pb::CancelMessagesResponse {
+                count: counts.cancelable,
+                may_have_been_sent: counts.cancelable_maybe_sent,
+            });
+        }
         let cancel = async {
             let (outbox, mut response) = (&self.context.outbox, pb::CancelMessagesResponse::default());
             while let Some(ids) = self.next_batch(&mut selected).await? {

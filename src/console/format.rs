@@ -92,8 +92,22 @@ pub(super) fn age(time: OffsetDateTime, now: OffsetDateTime) -> String {
 
 /// Date and time, to the second.
 pub(super) fn time(time: OffsetDateTime) -> Markup {
-    let text = time.format(format_description!("[year]-[month]-[day] [hour]:[minute]:[second]"));
-    html! { time datetime=[time.truncate_to_millisecond().format(&Rfc3339).ok()] { (text.unwrap_or_default()) } }
+    html! { time datetime=[time.truncate_to_millisecond().format(&Rfc3339).ok()] { (time_text(time)) } }
+}
+
+fn time_text(time: OffsetDateTime) -> String {
+    time.format(format_description!("[year]-[month]-[day] [hour]:[minute]:[second]")).unwrap_or_default()
+}
+
+/// A text of the API, with its RFC 3339 times written like all others.
+pub(super) fn plain_times(text: &str) -> String {
+    let separators = [' ', ',', ';'];
+    let rewrite = |part: &str| {
+        let word = part.trim_end_matches(separators);
+        OffsetDateTime::parse(word, &Rfc3339)
+            .map_or_else(|_| part.to_owned(), |time| part.replace(word, &time_text(time)))
+    };
+    text.split_inclusive(separators).map(rewrite).collect()
 }
 
 /// Date and time, and how far that is from now.
@@ -133,6 +147,12 @@ mod tests {
     fn durations_are_written_in_their_largest_units() {
         let texts = [12, 1_000, 1_500, 59_900, 60_000, 3_720_000, 259_200_000].map(Duration::from_millis).map(duration);
         assert_eq!(texts, ["12 ms", "1 s", "1.5 s", "59 s", "1 min", "1 h 2 min", "3 days"]);
+    }
+
+    #[test]
+    fn times_in_a_text_are_rewritten() {
+        let text = plain_times("open until 2026-12-01T12:00:01Z; round 2 at 2026-12-01T13:00:00Z");
+        assert_eq!(text, "open until 2026-12-01 12:00:01; round 2 at 2026-12-01 13:00:00");
     }
 
     #[test]

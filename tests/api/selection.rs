@@ -1,6 +1,6 @@
 //! `RetryMessages` and `CancelMessages`.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use postrider::{
     delivery::{self, OutcomeClass},
@@ -277,5 +277,53 @@ async fn empty_selections_and_invalid_ids_are_refused() {
         let status =
             operator.cancel_messages(CancelMessagesRequest { selection, dry_run: false }).await.expect_err("refused");
         assert_eq!(wrong_fields(&status), [field]);
+    }
+}
+
+/// The counts of the dry runs: retry without and with unknown outcomes, cancel, and those that may have been sent.
+async fn dry_runs(service: &Service, selection: Option<MessageSelection>) -> [u64; 4] {
+    let mut operator = operator(service).await;
+    let request = RetryMessagesRequest { selection: selection.clone(), dry_run: true, include_outcome_unknown: false };
+    let without = operator.retry_messages(request.clone()).await.unwrap().into_inner();
+    let request = RetryMessagesRequest { include_outcome_unknown: true, ..request };
+    let with = operator.retry_messages(request).await.unwrap().into_inner();
+    let cancel =
+        operator.cancel_messages(CancelMessagesRequest { selection, dry_run: true }).await.unwrap().into_inner();
+    [without.count, with.count, cancel.count, cancel.may_have_been_sent]
+}
+
+#[tokio::test]
+async fn a_filter_is_counted_like_the_ids_of_its_messages() {
+    let service = service().await;
+    let one = one_of_each(&service).await;
+    let columns = "client = 'x', correlation_id = 'c', document_type = 'd', tags = '{t}', recipients = '{R@b.example}'";
+    service.database.execute(&format!("update message set {columns} where id = '{}'", one.refused)).await;
+    service.database.execute(&format!("update pending set last_provider = 'p' where id = '{}'", one.refused)).await;
+    let accepted = format!("select accepted_at from message where id = '{}'", one.refused);
+    let accepted: SystemTime = service.database.scalar::<time::OffsetDateTime>(&accepted).await.into();
+    let (after, before) = (accepted.into(), (accepted + Duration::from_micros(1)).into());
+    let any = MessageFilter::default;
+    for filter in [
+        MessageFilter { statuses: vec![Status::FailedNotRetryable.into()], ..any() },
+        MessageFilter { client: "x".into(), ..any() },
+        MessageFilter { correlation_id: "c".into(), ..any() },
+        MessageFilter { document_type: "d".into(), ..any() },
+        MessageFilter { tag: "t".into(), ..any() },
+        MessageFilter { recipient: "r@b.example".into(), ..any() },
+        MessageFilter { provider: "p".into(), ..any() },
+        MessageFilter { last_outcome: postrider::proto::v1::OutcomeClass::MessageRejected.into(), ..any() },
+        MessageFilter { accepted_after: Some(after), accepted_before: Some(before), ..any() },
+    ] {
+        assert_eq!(dry_runs(&service, matching(filter.clone())).await, [1, 1, 1, 0], "{filter:?}");
+    }
+    for (id, change, expected) in [
+        (&one.again, "accepted_before = true", [2, 3, 5, 2]),
+        (&one.exhausted, "unknown_since = now()", [2, 3, 5, 3]),
+        (&one.refused, "expire_at = now()", [1, 2, 5, 3]),
+        (&one.unknown, "cancel_requested = true", [1, 1, 5, 3]),
+    ] {
+        service.database.execute(&format!("update pending set {change} where id = '{id}'")).await;
+        assert_eq!(dry_runs(&service, matching(any())).await, expected, "{change}");
+        assert_eq!(dry_runs(&service, ids(&one.all().map(|(id, _)| id))).await, expected, "{change}");
     }
 }

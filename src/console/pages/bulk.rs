@@ -3,8 +3,11 @@
 //! A filter is limited to the messages that were accepted before they were counted. They are counted again when the
 //! operator confirms; if there are more by then, the page asks again.
 
+use std::time::Duration;
+
 use http::StatusCode;
 use maud::{Markup, html};
+use tokio::time::timeout;
 
 use super::filter;
 use crate::{
@@ -18,6 +21,9 @@ use crate::{
     },
     proto::v1::{self as pb, message_selection, operator_service_server::OperatorService as _},
 };
+
+/// Shorter than the time for a page, so that the operator learns whether the action has begun.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum BulkAction {
@@ -60,7 +66,7 @@ struct Counts {
 
 pub async fn confirm(context: &PageContext, action: BulkAction) -> Result<Reply, PageError> {
     let plan = Plan::read(context, action)?;
-    let counts = plan.call(context, Mode::Count).await?;
+    let counts = plan.count(context).await?;
     Ok(plan.question(context, counts, None).into())
 }
 
@@ -68,7 +74,7 @@ pub async fn run(context: &PageContext, action: BulkAction) -> Result<Reply, Pag
     let (plan, given) = (Plan::read(context, action)?, context.parameters());
     let shown: u64 = given.get("count").parse().map_err(|_| PageError::invalid("count", "is not a number"))?;
     if !given.has("allow_more") {
-        let counts = plan.call(context, Mode::Count).await?;
+        let counts = plan.count(context).await?;
         if counts.messages > shown {
             return Ok(plan.question(context, counts, Some(shown)).with_status(StatusCode::CONFLICT).into());
         }
@@ -118,6 +124,10 @@ impl Plan {
             parameters: parameters.without(&["counted_at"]).with("counted_at", &filter::write_time(counted_at)),
             back: given.link("messages"),
         })
+    }
+
+    async fn count(&self, context: &PageContext) -> Result<Counts, PageError> {
+        timeout(COUNT_TIMEOUT, self.call(context, Mode::Count)).await.map_err(|_| PageError::TooSlow)?
     }
 
     async fn call(&self, context: &PageContext, mode: Mode) -> Result<Counts, PageError> {
@@ -174,7 +184,10 @@ impl Plan {
         let without_unknown = self.parameters.without(&["include_unknown"]);
         html! {
             @if self.action == BulkAction::Cancel {
-                p { "Only waiting and failed messages are canceled. They get no further attempt. This cannot be undone." }
+                p {
+                    "Waiting and failed messages are canceled, except those with the status “Failed: outcome unknown”. "
+                    "They get no further attempt. This cannot be undone."
+                }
                 @if counts.may_have_been_sent > 0 {
                     p.notice.warning { (format::number(counts.may_have_been_sent)) " of them may have been sent already." }
                 }

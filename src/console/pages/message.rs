@@ -34,7 +34,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
             }
             @if !message.waiting_for.is_empty() {
                 p.notice.(Tone::of(status).class()) {
-                    strong { "Waiting for: " } (context.without_address(&message.waiting_for))
+                    strong { "Waiting for: " } (format::plain_times(context.without_address(&message.waiting_for)))
                 }
             }
             div.columns {
@@ -56,7 +56,7 @@ fn actions(context: &PageContext, id: &str, status: Status) -> Markup {
                 @if status.is_failed() {
                     a.button href=(link("retry", &[("id", id), ("include_unknown", include_unknown)])) { "Retry…" }
                 }
-                a.button href=(link("cancel", &[("id", id)])) { "Cancel…" }
+                @if status != Status::FailedOutcomeUnknown { a.button href=(link("cancel", &[("id", id)])) { "Cancel…" } }
             }
         }
     }

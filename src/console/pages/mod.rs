@@ -8,6 +8,7 @@ pub mod lanes;
 pub mod message;
 pub mod messages;
 pub mod overview;
+mod problems;
 pub mod providers;
 pub mod sign_in;
 pub mod suppressions;

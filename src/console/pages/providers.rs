@@ -35,6 +35,7 @@ impl ProviderView {
     }
 }
 
+/// All providers, in the order of their chains.
 pub async fn list(context: &PageContext) -> Result<Vec<ProviderView>, PageError> {
     let providers = context.operator().list_providers(context.call(pb::ListProvidersRequest {})).await?;
     let times = context.outbox().provider_times().await?;
@@ -52,7 +53,10 @@ pub async fn list(context: &PageContext) -> Result<Vec<ProviderView>, PageError>
         };
         ProviderView { provider, tone, state, since }
     };
-    Ok(providers.into_inner().providers.into_iter().map(view).collect())
+    let mut views: Vec<ProviderView> = providers.into_inner().providers.into_iter().map(view).collect();
+    let in_chains = || context.console.settings.chains.values().flat_map(config::Chain::providers);
+    views.sort_by_key(|view| in_chains().take_while(|name| *name != view.provider.name).count());
+    Ok(views)
 }
 
 /// Each chain with that provider, and its other providers that take messages.
@@ -91,17 +95,20 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals) -> 
                 @if context.may(Access::Operate) { (switches(context, view)) }
             }
             @if !provider.reason.is_empty() {
-                p.notice.(view.tone.class()) { (format::capitalized(context.without_address(&provider.reason))) "." }
+                p.notice.(view.tone.class()) {
+                    (format::capitalized(&format::plain_times(context.without_address(&provider.reason)))) "."
+                }
             }
             dl {
-                @for (name, time) in [("Since", view.since), ("Cooldown ends", format::from_timestamp(provider.resting_until))] {
-                    @if let Some(time) = time { dt { (name) } dd { (format::time_and_age(time, context.now)) } }
+                @if let Some(since) = view.since { dt { "Since" } dd { (format::time_and_age(since, context.now)) } }
+                @if let Some(end) = format::from_timestamp(provider.resting_until) {
+                    dt { "Cooldown ends" } dd { "In " (format::age(end, context.now)) }
                 }
                 (fact("Kind", &provider.kind))
                 (fact("Circuit", match provider.circuit() {
                     pb::CircuitState::Open => "Open: it gets no calls",
                     pb::CircuitState::HalfOpen => "Half-open: the next calls test it",
-                    _ => "Closed: calls are allowed",
+                    _ => "Closed (normal)",
                 }))
                 (fact("Last hour", &attempts))
                 @if let (Some(median), Some(p95)) = (totals.median, totals.p95) {

@@ -86,7 +86,8 @@ fn row(context: &PageContext, entry: &pb::Suppression) -> Markup {
             td data-label="Client" { (client(entry)) }
             td data-label="Reason" {
                 (reason(entry))
-                small { @if !entry.provider.is_empty() { (entry.provider) ": " } (entry.code) " " (entry.detail) }
+                @if !entry.provider.is_empty() { " at " (entry.provider) }
+                small { (entry.code) " " (entry.detail) }
             }
             td data-label="Since" { @if let Some(time) = format::from_timestamp(entry.created_at) { (format::time(time)) } }
             td data-label="Message" { @if !entry.message_id.is_empty() { (format::message_link(&entry.message_id)) } }

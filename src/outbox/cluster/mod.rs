@@ -85,6 +85,20 @@ impl Outbox {
         Ok(Membership { others: count(&row.others), shares, states_version: row.states })
     }
 
+    /// Whether any process with the role `dispatch` is running. One statement.
+    pub(crate) async fn has_dispatcher(&self) -> Result<bool, OutboxError> {
+        let statement = || {
+            sqlx::query_scalar!(
+                r#"select exists (
+                    select from dispatcher where 'dispatch' = any (roles) and seen_at > now() - $1::interval
+                ) as "exists!""#,
+                interval(LIVES_FOR)
+            )
+            .fetch_one(&self.database)
+        };
+        self.database.repeat("presence", statement).await
+    }
+
     /// Records that this process has stopped. Its row is kept for a while, so that its chains still count as configured
     /// during a restart. One statement.
     pub async fn leave(&self, member: &Member) -> Result<(), OutboxError> {

@@ -2,6 +2,7 @@
 -- messages that are being sent, the request is recorded for the process that sends them.
 --
 -- The rules are those of the transition function in `delivery/transition.rs` for a canceled message.
+-- `count_matching.sql` depends on them too.
 --
 -- Rows are locked in the order of their ids, so that there are no deadlocks. Repeating the statement changes nothing.
 --

@@ -1,5 +1,5 @@
 //! Lists the messages that match a filter, newest first. It searches one day at a time, and a limited number of
-//! messages for each page.
+//! messages for each page. Also counts the unfinished ones that match.
 
 use std::collections::HashMap;
 
@@ -87,6 +87,17 @@ pub struct Summary {
     pub document_type: Option<String>,
 }
 
+/// How many of the messages that match a filter would be retried or canceled.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct MatchCounts {
+    pub retryable: u64,
+    /// The same, including those with an unknown outcome.
+    pub retryable_with_unknown: u64,
+    pub cancelable: u64,
+    /// Those of them that may have been sent.
+    pub cancelable_maybe_sent: u64,
+}
+
 impl PageCursor {
     /// Its bytes.
     pub fn into_bytes(self) -> [u8; 16] {
@@ -144,6 +155,36 @@ impl Outbox {
             }
         }
         Ok(Page { messages, next: None })
+    }
+
+    /// Counts the unfinished messages that match a filter, which must name their statuses. One statement.
+    pub(crate) async fn count_matching(&self, filter: &Filter) -> Result<MatchCounts, OutboxError> {
+        let statuses = words(&filter.statuses).unwrap_or_default();
+        let statement = || {
+            sqlx::query_file!(
+                "src/outbox/manage/count_matching.sql",
+                filter.accepted_after.map_or(Uuid::nil(), |time| first_id_at(time, 0)),
+                filter.accepted_before.map_or(Uuid::max(), |time| first_id_at(time, 1)),
+                &statuses,
+                filter.client.as_ref().map(ClientId::as_str),
+                filter.correlation_id.as_deref(),
+                filter.document_type.as_deref(),
+                filter.tag.as_deref(),
+                filter.recipient.as_deref(),
+                filter.accepted_after,
+                filter.accepted_before,
+                filter.provider.as_ref().map(ProviderName::as_str),
+                filter.last_outcome.map(OutcomeClass::as_str)
+            )
+            .fetch_one(&self.slow)
+        };
+        let row = self.slow.repeat("count_matching", statement).await?;
+        Ok(MatchCounts {
+            retryable: row.retryable.unsigned_abs(),
+            retryable_with_unknown: row.retryable_with_unknown.unsigned_abs(),
+            cancelable: row.cancelable.unsigned_abs(),
+            cancelable_maybe_sent: row.cancelable_maybe_sent.unsigned_abs(),
+        })
     }
 
     /// The addresses in To, Cc and Bcc of each of these messages. One statement.

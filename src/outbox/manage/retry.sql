@@ -2,7 +2,7 @@
 -- to those recipients that are not finished.
 --
 -- Left out are messages of unknown outcome unless they are asked for, canceled ones, and those whose `expire_at` has
--- passed: nothing may send them.
+-- passed: nothing may send them. `count_matching.sql` has the same conditions.
 --
 -- A message of unknown outcome goes first to the provider that may have it, which may recognize its key. Whoever retries it
 -- accepts a duplicate, so it is not held any more.

@@ -1,0 +1,211 @@
+//! Finds and lists what needs attention, for the overview.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+use time::{Duration, OffsetDateTime};
+
+use super::{
+    filter::{FAILED, WAITING},
+    lanes,
+    providers::{self, ProviderView},
+};
+use crate::{
+    api::{DatabaseState, Readiness},
+    console::{
+        error::PageError,
+        format::{self, Tone},
+        request::{PageContext, Parameters, link},
+        session::Access,
+    },
+    delivery::{OutcomeClass, Status},
+    outbox::{Backlog, FailedGroup, Lane, Statistics},
+};
+
+/// A lane needs attention if a message has waited in it for longer.
+const LONG_WAIT: Duration = Duration::minutes(5);
+
+/// An available provider needs attention if in this many minutes …
+const RECENT_MINUTES: usize = 5;
+/// … at least this many attempts have failed, …
+const MANY_FAILURES: u64 = 20;
+/// … and they are at least this percentage of its attempts.
+const FAILURE_PERCENT: u64 = 20;
+
+/// How many groups of failed messages, lanes and clients are named. The rest are counted.
+const NAMED: usize = 5;
+
+/// Something that needs attention.
+pub struct Problem {
+    tone: Tone,
+    title: String,
+    detail: String,
+    since: Option<OffsetDateTime>,
+    buttons: Markup,
+}
+
+impl Problem {
+    fn new(tone: Tone, title: String) -> Self {
+        Self { tone, title, detail: String::new(), since: None, buttons: Markup::default() }
+    }
+}
+
+pub fn list(context: &PageContext, problems: &[Problem]) -> Markup {
+    html! {
+        @if problems.is_empty() {
+            p.notice.good { strong { "Nothing needs attention." } " All providers are available, and no message has failed." }
+        } @else {
+            h2 { "Needs attention" }
+            ul.problems {
+                @for problem in problems {
+                    li.notice.heading.(problem.tone.class()) {
+                        div {
+                            strong { (problem.title) }
+                            p { (context.without_address(&problem.detail)) }
+                            @if let Some(since) = problem.since { small { "Since " (format::time_and_age(since, context.now)) } }
+                        }
+                        div.buttons { (problem.buttons) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Causes come before their effects: the process, providers, lanes, messages, webhooks.
+pub async fn find(context: &PageContext, backlog: &Backlog, last_hour: &Statistics) -> Result<Vec<Problem>, PageError> {
+    let (providers, lanes) = (providers::list(context).await?, lanes::list(context).await?);
+    let mut problems = of_process(context);
+    if !context.outbox().has_dispatcher().await? {
+        problems
+            .push(Problem::new(Tone::Bad, "Nothing is sent: no process with the role dispatch is running".to_owned()));
+    }
+    let impaired = providers.iter().filter(|view| view.tone != Tone::Good);
+    problems.extend(impaired.map(|view| of_provider(context, view, &providers, &lanes)));
+    let available = providers.iter().filter(|view| view.tone == Tone::Good);
+    problems.extend(available.filter_map(|view| of_attempts(&view.provider.name, last_hour)));
+    let of_lanes = lanes.iter().filter_map(|lane| of_lane(context, lane, backlog));
+    problems.extend(first_few(of_lanes.collect(), "more lane", "lanes"));
+    let of_messages = backlog.failed.iter().map(|group| of_failed(context, group));
+    problems.extend(first_few(of_messages.collect(), "more group", &link("messages", &[("status", FAILED)])));
+    if let Some(webhook) = context.outbox().failed_webhooks(None, ("", 0), 1).await?.pop() {
+        let detail =
+            format!("For example those of client {}. “postrider webhooks” lists and retries them.", webhook.client);
+        problems.push(Problem { detail, ..Problem::new(Tone::Warning, "Webhooks have failed".to_owned()) });
+    }
+    Ok(problems)
+}
+
+/// Replaces all but the first problems by one that counts them and links to a list.
+fn first_few(mut problems: Vec<Problem>, noun: &str, list: &str) -> Vec<Problem> {
+    if problems.len() > NAMED {
+        let rest = problems.split_off(NAMED);
+        let title = format!("And {}", format::count(rest.len() as u64, noun));
+        problems.push(Problem {
+            buttons: html! { a.button href=(list) { "Show all" } },
+            ..Problem::new(rest[0].tone, title)
+        });
+    }
+    problems
+}
+
+fn of_process(context: &PageContext) -> Vec<Problem> {
+    // The providers have entries of their own.
+    let readiness = Readiness { providers: true, ..context.process.readiness };
+    let problems = readiness.problems().into_iter().map(|text| Problem::new(Tone::Bad, format::capitalized(&text)));
+    let mut problems: Vec<Problem> = problems.collect();
+    if let Some(database) = problems.first_mut().filter(|_| readiness.database != DatabaseState::Healthy) {
+        database.since = Some(context.process.database_since);
+    }
+    problems
+}
+
+fn of_provider(context: &PageContext, view: &ProviderView, all: &[ProviderView], lanes: &[Lane]) -> Problem {
+    let provider = &view.provider;
+    let reason = if provider.reason.is_empty() { "its circuit is half-open" } else { &provider.reason };
+    let (mut tone, mut detail) = (view.tone, format!("{}.", format::capitalized(&format::plain_times(reason))));
+    for (chain, others) in providers::alternatives(context, all, &provider.name) {
+        if others.is_empty() {
+            tone = Tone::Bad;
+            detail += &format!(" Chain {chain} has no other available provider.{}", affected_clients(chain, lanes));
+        } else {
+            detail += &format!(" Chain {chain} continues with {}.", others.join(", "));
+        }
+    }
+    let buttons = html! { a.button href="providers" { "Show providers" } };
+    Problem { tone, title: format!("Provider {} is {}", provider.name, view.state), detail, since: view.since, buttons }
+}
+
+/// Many failures do not always open the circuit: rejections and deferrals never do.
+fn of_attempts(provider: &str, last_hour: &Statistics) -> Option<Problem> {
+    let recent = last_hour.providers.get(provider)?.iter().rev().take(RECENT_MINUTES);
+    let (failures, all) = recent
+        .fold((0, 0), |(failures, all), minute| (failures + minute.failures, all + minute.failures + minute.sent));
+    (failures >= MANY_FAILURES && failures * 100 >= all * FAILURE_PERCENT).then(|| Problem {
+        detail: format!(
+            "{} of {} in the last {RECENT_MINUTES} minutes.",
+            format::number(failures),
+            format::number(all)
+        ),
+        buttons: html! { a.button href=(link("messages", &[("provider", provider)])) { "Show messages" } },
+        ..Problem::new(Tone::Warning, format!("Many attempts have failed at provider {provider}"))
+    })
+}
+
+fn affected_clients(chain: &str, lanes: &[Lane]) -> String {
+    let clients: BTreeSet<&str> =
+        lanes.iter().filter(|lane| lane.chain == chain).map(|lane| lane.client.as_str()).collect();
+    let names = clients.iter().copied().take(NAMED).collect::<Vec<_>>().join(", ");
+    match clients.len() {
+        0 => String::new(),
+        1..=NAMED => format!(" Affected clients: {names}."),
+        count => format!(" Affected clients: {names} and {} more.", count - NAMED),
+    }
+}
+
+fn of_lane(context: &PageContext, lane: &Lane, backlog: &Backlog) -> Option<Problem> {
+    let backlog = backlog.of(lane.id);
+    if !lane.paused && backlog.oldest.is_none_or(|oldest| context.now - oldest.since < LONG_WAIT) {
+        return None;
+    }
+    let title = format!("The lane of {} is {}", lanes::name(lane), if lane.paused { "paused" } else { "delayed" });
+    let wait = backlog.oldest.map(|oldest| format!(", the oldest for {}", format::age(oldest.since, context.now)));
+    let detail = format!("{} waiting{}.", format::count(backlog.waiting, "message"), wait.unwrap_or_default());
+    let buttons = html! {
+        a.button href=(link("messages", &[("status", WAITING), ("client", lane.client.as_str())])) { "Show messages" }
+        @if lane.paused { (lanes::switch(context, lane)) }
+    };
+    Some(Problem { detail, buttons, ..Problem::new(Tone::Warning, title) })
+}
+
+fn of_failed(context: &PageContext, group: &FailedGroup) -> Problem {
+    let (status, outcome) = (group.status.as_str(), group.last_outcome.map_or("", OutcomeClass::as_str));
+    let provider = group.last_provider.as_str();
+    let filter = Parameters::of(&[
+        ("status", status),
+        ("client", &group.client),
+        ("provider", provider),
+        ("last_outcome", outcome),
+    ]);
+    let detail = match (provider, format::label(outcome).to_lowercase()) {
+        (_, outcome) if outcome.is_empty() => "No provider was tried.".to_owned(),
+        ("", outcome) => format!("Last outcome: {outcome}, before any provider was called."),
+        (provider, outcome) => format!("Last outcome: {outcome}, at provider {provider}."),
+    };
+    let all = filter.clone().with("all", "1");
+    let buttons = html! {
+        a.button href=(filter.link("messages")) { "Show messages" }
+        // No filter selects exactly the messages without a provider.
+        @if context.may(Access::Operate) && !provider.is_empty() {
+            @if group.status == Status::FailedOutcomeUnknown {
+                a.button href=(all.with("include_unknown", "1").link("retry")) { "Retry…" }
+            } @else {
+                a.button href=(all.link("retry")) { "Retry…" }
+                a.button href=(all.link("cancel")) { "Cancel…" }
+            }
+        }
+    };
+    let messages = format::count(group.count, "message");
+    let title = format!("{messages} of client {} {}", group.client, format::label(status).to_lowercase());
+    Problem { tone: Tone::Bad, title, detail, since: Some(group.since), buttons }
+}

@@ -1,0 +1,41 @@
+-- Counts how many of the messages that match a filter would be retried or canceled. It locks nothing.
+--
+-- The filter is that of `list_pending.sql`; the conditions of the counts are those of `retry.sql` and `cancel.sql`.
+--
+--  $1, $2  the first id, and the first that is too new
+--  $3      the statuses
+--  $4 …    what else they have to match; null: anything
+with matched as (
+    select
+        pending.status = 'FAILED_OUTCOME_UNKNOWN' as is_unknown,
+        pending.failed_at is not null
+            and not pending.cancel_requested
+            and (pending.expire_at is null or pending.expire_at > now()) as is_retryable,
+        pending.status = 'IN_PROCESS' or pending.unknown_since is not null or pending.accepted_before as may_be_sent
+    from pending
+    -- Finds each message by its id, however many finished ones there are.
+    cross join lateral (
+        select
+        from message
+        where message.id = pending.id
+            and ($4::text is null or client = $4)
+            and ($5::text is null or correlation_id = $5)
+            and ($6::text is null or document_type = $6)
+            and ($7::text is null or tags @> array[$7])
+            and ($8::text is null or lower($8) in (select lower(unnest(recipients))))
+            and ($9::timestamptz is null or accepted_at >= $9)
+            and ($10::timestamptz is null or accepted_at < $10)
+        limit 1
+    ) as message
+    where pending.id >= $1
+        and pending.id < $2
+        and pending.status::text = any ($3::text[])
+        and ($11::text is null or pending.last_provider = $11)
+        and ($12::text is null or pending.last_class::text = $12)
+)
+select
+    count(*) filter (where is_retryable and not is_unknown) as "retryable!",
+    count(*) filter (where is_retryable) as "retryable_with_unknown!",
+    count(*) filter (where not is_unknown) as "cancelable!",
+    count(*) filter (where not is_unknown and may_be_sent) as "cancelable_maybe_sent!"
+from matched
