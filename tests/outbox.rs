@@ -22,6 +22,7 @@ mod query;
 mod retention;
 mod retirement;
 mod settle;
+mod statistics;
 mod tally;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};

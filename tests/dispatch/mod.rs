@@ -19,6 +19,7 @@ mod pool;
 mod roles;
 mod schedule;
 mod side_by_side;
+mod statistics;
 mod waiting;
 mod watch;
 

@@ -6,7 +6,7 @@ use postrider::{
     config::Roles,
     delivery::{HealthCause, ProviderName},
     health::{Cooldown, HealthChange, OpenCircuit, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason},
-    outbox::{Member, Outbox},
+    outbox::{Member, Outbox, ProviderTimes},
 };
 use time::{Duration, OffsetDateTime};
 
@@ -192,4 +192,50 @@ async fn health_from_before_a_provider_was_turned_on_is_not_written() {
     assert_eq!(find_out(&db.outbox, findings(Some(before))).await, put_back);
     assert_eq!(only(&db.outbox).await, put_back);
     assert!(find_out(&db.outbox, findings(Some(put_back.version))).await.known.rest.is_some());
+}
+
+async fn times(db: &Database) -> ProviderTimes {
+    db.outbox.provider_times().await.unwrap()["gateway"]
+}
+
+async fn changed_at(db: &Database) -> Option<OffsetDateTime> {
+    Some(db.scalar("select changed_at from provider_state").await)
+}
+
+#[tokio::test]
+async fn a_provider_is_unavailable_since_its_first_problem_until_it_has_none() {
+    let db = Database::new().await;
+    is_there(&db.outbox, &["gateway"]).await;
+    let circuit = |state| HealthChange { circuit: Some(state), ..HealthChange::default() };
+    let open = |seconds| circuit(Some(OpenCircuit { until: later(seconds), reopened: 0 }));
+    let account = |until| HealthChange { misconfigured_until: Some(until), ..HealthChange::default() };
+    for _ in 0..2 {
+        assert_eq!(times(&db).await.unavailable_since, None);
+        find_out(&db.outbox, open(3600)).await;
+        let since = changed_at(&db).await;
+        let rest = Some(Cooldown { reason: UnavailableReason::Throttled, until: later(3600) });
+        let cooldown = HealthChange { rest, ..account(None) };
+        for change in [open(-1), open(3600), account(Some(later(-1))), circuit(None), cooldown] {
+            find_out(&db.outbox, change).await;
+            assert_eq!(times(&db).await.unavailable_since, since);
+        }
+        db.execute("update provider_state set resting_until = now()").await;
+    }
+}
+
+#[tokio::test]
+async fn the_time_of_a_mode_changes_only_with_the_mode_whichever_version_writes() {
+    let db = Database::new().await;
+    is_there(&db.outbox, &["gateway"]).await;
+    let created = changed_at(&db).await;
+    db.outbox.set_provider_mode(&ProviderName::new("gateway"), ProviderMode::On).await.unwrap();
+    assert_eq!(times(&db).await.mode_since, created);
+    db.execute("update provider_state set mode = 'off', open_until = now(), changed_at = now()").await;
+    let changed = changed_at(&db).await;
+    assert_eq!(times(&db).await, ProviderTimes { mode_since: changed, unavailable_since: changed });
+
+    // A state from before the migration does not get the time of a later write.
+    db.execute("update provider_state set mode_since = null, unavailable_since = null").await;
+    db.execute("update provider_state set mode = 'off', open_until = now()").await;
+    assert_eq!(times(&db).await, ProviderTimes::default());
 }

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use postrider::{
     config::{self, Pooling, Retention},
     delivery::OutcomeClass,
-    outbox::{Outbox, OutboxError, RetentionJob},
+    outbox::{Outbox, OutboxError, RetentionJob, StatisticsWriter},
     proto::v1::Status,
     sandbox::http::{Fault, HttpOptions, HttpServer},
 };
@@ -91,6 +91,17 @@ async fn under_disruptions(pooling: Pooling) {
     assert_eq!(counts.mails, ids.len() as u64);
     assert!(counts.repeats <= unknown as u64, "{} duplicates, {unknown} of unknown outcome", counts.repeats);
     app.finish().await;
+}
+
+#[tokio::test]
+async fn statistics_are_written_and_read_behind_a_transaction_pooler() {
+    let Some(pooled) = Pooled::new(Pooling::Transaction).await else { return };
+    let outbox = pooled.pgbouncer.in_front_of(&pooled.direct).await.outbox.clone();
+    Draft::default().accept(&outbox, 2).await;
+    outbox.count_attempt(&attempt("gateway", &[OutcomeClass::Accepted]));
+    StatisticsWriter::new(outbox.clone()).write().await.unwrap();
+    let statistics = outbox.statistics(1).await.unwrap();
+    assert_eq!((statistics.accepted.iter().sum::<u64>(), statistics.of_provider("gateway").attempts), (2, 1));
 }
 
 #[tokio::test]

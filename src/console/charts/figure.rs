@@ -101,8 +101,8 @@ impl Figure<'_> {
             ul.legend {
                 @for series in &self.series {
                     li {
-                        svg class=(series.class) aria-hidden="true" { path d="M0 5h30" {} }
-                        (series.name) " " span.muted { (series.summary) }
+                        svg class=(series.class) aria-hidden="true" { path d="M0 5h30" {} path.dots d="M30 5h0" {} }
+                        (series.name) ": " span.muted { (series.summary) }
                     }
                 }
             }

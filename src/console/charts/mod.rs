@@ -2,6 +2,8 @@
 
 mod axis;
 mod figure;
+#[cfg(test)]
+mod tests;
 
 use std::time::Duration;
 
@@ -38,7 +40,8 @@ fn figures(statistics: &Statistics) -> [Figure<'_>; 6] {
 
 fn time_axis(statistics: &Statistics) -> TimeAxis {
     let Statistics { start, step, now, .. } = *statistics;
-    TimeAxis { start, step, last: statistics.accepted.len().saturating_sub(1), elapsed: ((now - start) / step).fract() }
+    let last = statistics.accepted.len().saturating_sub(1);
+    TimeAxis { start, step, last, elapsed: (now - start - step * last as u32) / step }
 }
 
 fn throughput(statistics: &Statistics) -> Vec<Series<'_>> {

@@ -308,7 +308,9 @@ impl Outbox {
             )
             .execute(&self.database)
         };
-        self.database.repeat("claim", statement).await.map(drop)
+        self.database.repeat("claim", statement).await?;
+        self.note_status_changes(ids.len());
+        Ok(())
     }
 }
 

@@ -129,6 +129,7 @@ impl Outbox {
                 .fetch_one(&self.database)
         };
         let released = self.database.repeat("lease", statement).await?;
+        self.note_status_changes(leases.len());
         Ok(u64::try_from(released).unwrap_or(0))
     }
 }

@@ -1,0 +1,171 @@
+//! The counts behind the charts of the console.
+
+use std::time::Duration;
+
+use postrider::{
+    delivery::{
+        Attempt,
+        OutcomeClass::{self, Accepted, RecipientRejected, Unavailable},
+    },
+    outbox::{Outbox, ProviderTotals, RetryOptions, StatisticsWriter, UnfinishedCounts},
+};
+
+use super::{DAY, Draft, HOUR, SECOND, attempt, claim, settlement};
+use crate::support::{caller::until, postgres::Database, statements::StatementCounter};
+
+async fn write(outbox: &Outbox) {
+    StatisticsWriter::new(outbox.clone()).write().await.unwrap();
+}
+
+async fn accept_and_count_attempt(outbox: &Outbox) {
+    Draft::default().accept(outbox, 1).await;
+    outbox.count_attempt(&attempt("primary", &[Accepted]));
+}
+
+async fn accepted_and_attempts(db: &Database, hours: u32) -> (u64, u64) {
+    let statistics = db.outbox.statistics(hours).await.unwrap();
+    (statistics.accepted.iter().sum(), statistics.of_provider("primary").attempts)
+}
+
+async fn let_hours_pass(db: &Database, hours: u32) {
+    for table in ["accepted", "provider", "status", "writer"] {
+        db.execute(&format!("update statistics_{table} set minute = minute - 60 * {hours}")).await;
+    }
+}
+
+#[tokio::test]
+async fn counts_and_histograms_of_processes_are_added_up() {
+    let db = Database::new().await;
+    let other = db.another_process().await;
+    for outbox in [&db.outbox, &other] {
+        Draft::default().accept(outbox, 3).await;
+        // The second is a duplicate.
+        outbox.accept(&[Draft::keyed("key", "request").new_message(outbox)]).await.unwrap();
+        outbox.count_attempt(&attempt("primary", &[Accepted, RecipientRejected]));
+    }
+    other.count_attempt(&Attempt { duration: 2 * SECOND, ..earlier(2 * SECOND, Unavailable) });
+    tokio::join!(write(&db.outbox), write(&other));
+    for (hours, intervals, minutes) in [(0, 61, 1), (1, 61, 1), (6, 73, 5), (24, 73, 20), (u32::MAX, 73, 20)] {
+        let statistics = other.statistics(hours).await.unwrap();
+        assert_eq!((statistics.accepted.len(), statistics.step.as_secs()), (intervals, minutes * 60));
+        assert_eq!(statistics.accepted.iter().sum::<u64>(), 7);
+        let ProviderTotals { attempts, failures, median, p95 } = statistics.of_provider("primary");
+        assert_eq!((attempts, failures, median.unwrap().as_millis(), p95.unwrap().as_millis()), (3, 1, 12, 2124));
+        assert_eq!(statistics.of_provider("unknown"), ProviderTotals::default());
+    }
+}
+
+fn earlier(by: Duration, class: OutcomeClass) -> Attempt {
+    let attempt = attempt("primary", &[class]);
+    Attempt { started_at: attempt.started_at - by, ..attempt }
+}
+
+#[tokio::test]
+async fn an_attempt_that_is_written_late_is_in_the_interval_in_which_it_ended() {
+    let db = Database::new().await;
+    let attempt = earlier(3 * HOUR, Accepted);
+    db.outbox.count_attempt(&attempt);
+    write(&db.outbox).await;
+    for hours in [6, 24] {
+        let statistics = db.outbox.statistics(hours).await.unwrap();
+        let nth = (attempt.started_at + attempt.duration - statistics.start) / statistics.step;
+        assert_eq!(statistics.providers["primary"][nth as usize].sent, 1);
+    }
+    let statistics = db.outbox.statistics(1).await.unwrap();
+    assert!(statistics.providers["primary"].iter().all(|counts| counts.sent == 0));
+}
+
+#[tokio::test]
+async fn a_write_takes_one_statement_and_none_if_nothing_has_happened() {
+    let db = Database::new().await;
+    let mut writer = StatisticsWriter::new(db.outbox.clone());
+    accept_and_count_attempt(&db.outbox).await;
+    let statements = StatementCounter::start();
+    for expected in [1, 0] {
+        writer.write().await.unwrap();
+        assert_eq!(statements.take(), expected);
+    }
+}
+
+#[tokio::test]
+async fn counts_are_kept_while_writes_fail() {
+    let db = Database::new().await;
+    let mut writer = StatisticsWriter::new(db.outbox.clone());
+    db.execute("alter table statistics_provider add constraint refusal check (false)").await;
+    for _ in 0..3 {
+        accept_and_count_attempt(&db.outbox).await;
+        writer.write().await.unwrap_err();
+    }
+    db.execute("alter table statistics_provider drop constraint refusal").await;
+    writer.write().await.unwrap();
+    assert_eq!(accepted_and_attempts(&db, 1).await, (3, 3));
+}
+
+#[tokio::test]
+async fn a_batch_whose_answer_was_lost_is_not_added_twice() {
+    let db = Database::new().await;
+    let mut writer = StatisticsWriter::new(db.outbox.clone());
+    accept_and_count_attempt(&db.outbox).await;
+    writer.write().await.unwrap();
+
+    accept_and_count_attempt(&db.outbox).await;
+    let mut lock = db.sql.begin().await.unwrap();
+    sqlx::query("select from statistics_writer for update").execute(&mut *lock).await.unwrap();
+    let mut writing = Box::pin(writer.write());
+    let waiting = "pg_stat_activity where datname = current_database() and wait_event = 'transactionid'";
+    tokio::select! {
+        result = &mut writing => panic!("the write did not wait: {result:?}"),
+        () = until("the write waits", || async { db.count(waiting).await > 0 }) => {}
+    }
+    lock.commit().await.unwrap();
+    until("the batch is stored", || async { db.count("statistics_writer where batch = 1").await == 1 }).await;
+    drop(writing);
+
+    accept_and_count_attempt(&db.outbox).await;
+    writer.write().await.unwrap();
+    assert_eq!(accepted_and_attempts(&db, 1).await, (3, 3));
+}
+
+#[tokio::test]
+async fn each_change_of_the_backlog_is_recorded_and_holds_until_the_next() {
+    let db = Database::new().await;
+    let record = async |hours| {
+        write(&db.outbox).await;
+        let_hours_pass(&db, hours).await;
+    };
+    let ids = Draft::default().accept(&db.outbox, 5).await;
+    record(8).await;
+    for class in [Unavailable, RecipientRejected] {
+        let claimed = claim(&db.outbox, 1).await;
+        db.outbox.settle(&[settlement(&claimed[0], 1, vec![attempt("primary", &[class])])]).await.unwrap();
+    }
+    record(4).await;
+    let options = RetryOptions { include_outcome_unknown: false, longest_wait: DAY, dry_run: false };
+    db.outbox.retry(&ids, options).await.unwrap();
+    record(2).await;
+    db.outbox.cancel_many(&ids).await.unwrap();
+    record(1).await;
+    // The current interval needs no write.
+    Draft::default().accept(&db.outbox, 1).await;
+
+    let mut levels = db.outbox.statistics(24).await.unwrap().unfinished;
+    levels.dedup();
+    let level = |waiting, retrying, failed| Some(UnfinishedCounts { waiting, retrying, failed });
+    assert_eq!(levels, [None, level(5, 0, 0), level(3, 1, 1), level(3, 2, 0), level(0, 0, 0), level(1, 0, 0)]);
+}
+
+#[tokio::test]
+async fn old_rows_are_removed_except_the_last_count_of_the_backlog() {
+    let db = Database::new().await;
+    for hours in [30, 3, 23, 0] {
+        accept_and_count_attempt(&db.outbox).await;
+        write(&db.outbox).await;
+        let_hours_pass(&db, hours).await;
+    }
+    for (table, rows) in [("accepted", 2), ("provider", 4), ("status", 3), ("writer", 2)] {
+        assert_eq!(db.count(&format!("statistics_{table}")).await, rows, "{table}");
+    }
+    assert_eq!(accepted_and_attempts(&db, 24).await, (2, 2));
+    assert_eq!(accepted_and_attempts(&db, 6).await, (1, 1));
+    assert_eq!(db.outbox.statistics(24).await.unwrap().unfinished[0].unwrap().waiting, 2);
+}
