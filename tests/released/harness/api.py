@@ -107,17 +107,20 @@ class Caller:
         self.channel = grpc.secure_channel(address, credentials, options=[size])
 
     def call(self, client, method, request):
-        """Calls a method with protobuf's JSON; returns the answer in the same form."""
+        """Calls a method with protobuf's JSON; returns the answer in the same form. A stream is merged into one."""
         path = f"postrider.v1.{method}"
         descriptor = self.contract.methods[path]
         request_class, answer_class = (
             self.contract.classes[name.lstrip(".")] for name in (descriptor.input_type, descriptor.output_type)
         )
-        call = self.channel.unary_unary(f"/{path}", request_class.SerializeToString, answer_class.FromString)
+        kind = self.channel.unary_stream if descriptor.server_streaming else self.channel.unary_unary
+        call = kind(f"/{path}", request_class.SerializeToString, answer_class.FromString)
         key = self.keys.get(client)
         metadata = [("authorization", f"Bearer {key}")] if key else []
         try:
             answer = call(json_format.ParseDict(request, request_class()), timeout=60, metadata=metadata)
+            if descriptor.server_streaming:
+                answer = answer_class.FromString(b"".join(part.SerializeToString() for part in answer))
         except grpc.RpcError as error:
             raise CallFailed(error) from None
         return json_format.MessageToDict(answer)

@@ -2,7 +2,7 @@
 
 import json
 
-# Texts for people: there has to be one, in any words.
+# Texts for people: there has to be one, in any words. Names of enum values and errors are no such texts.
 WORDING = {"waitingFor", "waiting_for", "reason", "description", "message"}
 
 
@@ -37,7 +37,7 @@ def differences_of_objects(expected, actual, path):
         elif name == "oldest_due_seconds":
             # Ages depend on the time of the check.
             yield from differences(sorted(value), sorted(actual[name]), here)
-        elif name in WORDING and isinstance(value, str):
+        elif name in WORDING and isinstance(value, str) and not value.isupper():
             if value and not actual[name]:
                 yield f"{here} is empty, it was {shorten(value)}"
         else:
@@ -46,7 +46,7 @@ def differences_of_objects(expected, actual, path):
 
 def differences_of_lists(expected, actual, path):
     ids, ids_now = ([message_id(one) for one in items] for items in (expected, actual))
-    if None in ids + ids_now:
+    if None in ids + ids_now or len(set(ids)) < len(ids):
         if len(expected) != len(actual):
             yield f"{path} has {len(actual)} items, it had {len(expected)}"
         pairs = [(f"[{at}]", one, now) for at, (one, now) in enumerate(zip(expected, actual))]

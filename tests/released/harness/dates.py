@@ -12,6 +12,7 @@ class DateShift:
     DATE = re.compile(r"(?<![0-9A-Za-z-])(20\d\d)-(\d\d)-(\d\d)(?![0-9-])")
     TABLE = re.compile(r"(?<=_)(20\d\d)(\d\d)(\d\d)(?!\d)")
     ID = re.compile(r"\b([0-9a-f]{8})-([0-9a-f]{4})-([07][0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12})\b")
+    EVENT = re.compile(r"(?<=evt_)[0-9a-f]{12}")
     BOUNDARY = re.compile(r"([0-9a-f]{12})(7[0-9a-f]{19})")
     HEADER = re.compile(r"(?m)^Date: \w{3}, (\d\d \w{3} \d{4}) ")
 
@@ -48,6 +49,7 @@ class DateShift:
 
         text = self.DATE.sub(lambda match: date(match, "%Y-%m-%d"), text)
         text = self.TABLE.sub(lambda match: date(match, "%Y%m%d"), text)
+        text = self.EVENT.sub(lambda match: milliseconds(match[0]), text)
         return self.ID.sub(uuid, text)
 
     def email_to_recorded(self, text):

@@ -27,9 +27,12 @@ class StoredMessages:
             # An email is sent as it was then: a repetition under its key is recognised by its times as well.
             request = json.loads(self.dates.to_today(json.dumps(request)))
         try:
-            return self.to_recorded(self.caller.call(client, method, request))
+            answer = self.caller.call(client, method, request)
         except CallFailed as failed:
             return {"refused": self.to_recorded(failed.details)}
+        if "csv" in answer:
+            answer["csv"] = base64.b64decode(answer["csv"]).decode()
+        return self.to_recorded(answer)
 
     def answers(self, clients):
         """What is answered of each message, given by its id and its client, while nothing is sent."""

@@ -155,6 +155,7 @@ class Program:
         self.ports = {
             "api": workspace.port(),
             "web": workspace.port(),
+            "events": workspace.port(),
             "http": providers.http_port,
             "smtp": providers.smtp_port,
         }

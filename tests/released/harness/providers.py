@@ -1,4 +1,4 @@
-"""Simulated providers: a gateway over HTTP and a relay over SMTP."""
+"""Simulated providers: a gateway over HTTP and a relay over SMTP. The gateway's server also takes webhooks."""
 
 import base64
 import http.server
@@ -17,6 +17,7 @@ class Providers:
         self.reply_header = reply_header
         self.accepted = []
         self.attempts = {}
+        self.webhooks, self.webhook_status = [], 200
         self.lock = threading.Lock()
         # Set, the emails that were told to wait are answered.
         self.released, self.late = threading.Event(), threading.Event()
@@ -61,7 +62,13 @@ class Providers:
                 pass
 
             def do_POST(self):
-                body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+                text = self.rfile.read(int(self.headers["Content-Length"])).decode()
+                if self.path == "/webhook":
+                    status = providers.webhook_status
+                    if status == 200:
+                        providers.webhooks.append((self.headers, text))
+                    return self.answer(status, {})
+                body = json.loads(text)
                 provider, key = self.path.strip("/"), self.headers["Idempotency-Key"]
                 headers = {header["name"]: header["value"] for header in body["headers"]}
                 reply = providers.reply(provider, key, headers.get(providers.reply_header))
