@@ -31,7 +31,9 @@ create index audit_log_by_id on audit_log (id) where id > 0;
 
 create index audit_log_by_client on audit_log (client, id);
 create index audit_log_by_action on audit_log (action, id);
-create index audit_log_by_client_and_action on audit_log (client, action, id);
+
+-- An expression, so that Postgres cannot prefer one of the two indexes above.
+create index audit_log_by_client_and_action on audit_log ((client || ' ' || action), id);
 
 -- Without a pending list, which every search would have to read.
 create index audit_log_by_message on audit_log using gin (messages) with (fastupdate = off);

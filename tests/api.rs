@@ -1,5 +1,6 @@
 //! The API as a client sees it, over real gRPC.
 
+mod audit;
 mod batch;
 mod cancel;
 mod erase;

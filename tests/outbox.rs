@@ -1,6 +1,7 @@
 //! The outbox on a real Postgres.
 
 mod accept;
+mod audit;
 mod cancel;
 mod checks;
 mod claim;

@@ -3,8 +3,8 @@
 use postrider::{
     config::{Client, ClientScope, KeyHash},
     proto::v1::{
-        BatchGetStatusRequest, CancelEmailRequest, GetStatusRequest, SendEmailRequest, WatchStatusRequest,
-        email_service_client::EmailServiceClient,
+        AddSuppressionRequest, BatchGetStatusRequest, CancelEmailRequest, GetStatusRequest, SendEmailRequest,
+        WatchStatusRequest, email_service_client::EmailServiceClient, operator_service_client::OperatorServiceClient,
     },
 };
 use tokio_stream::StreamExt as _;
@@ -15,6 +15,7 @@ use tonic_reflection::pb::v1::{
     ServerReflectionRequest, server_reflection_client::ServerReflectionClient,
     server_reflection_request::MessageRequest,
 };
+use tonic_types::StatusExt as _;
 
 use super::{
     admit, assert_authenticated, email, keyed, lazy, reason, scoped, unknown_message, with_key, with_metadata,
@@ -163,6 +164,45 @@ async fn each_call_needs_its_scope() {
             assert_eq!(unknown.code(), Code::Unauthenticated, "{path}");
         }
     }
+}
+
+#[tokio::test]
+async fn inspect_and_monitor_allow_only_their_reading_calls() {
+    let service = service_with(|settings| {
+        for scope in [ClientScope::Read, ClientScope::Monitor, ClientScope::Inspect] {
+            admit(settings, scope.as_str(), scoped(scope.as_str(), [scope]));
+        }
+    })
+    .await;
+    let channel = lazy(&service);
+    let changes = "RetryMessages CancelMessages EraseMessages RetryWebhooks AddSuppression RemoveSuppression \
+        ImportSuppressions SetProviderMode SetLaneMode";
+    let reads = "ListMessages GetMessage ListFailedWebhooks ListSuppressions ExportSuppressions";
+    // The scope that the error names for a client with read, with monitor and with inspect.
+    for (part, methods, missing) in [
+        ("OperatorService", "GetOverview ListProviders ListLanes", [Some("operate"), None, None]),
+        ("OperatorService", reads, [Some("operate"), Some("inspect"), None]),
+        ("OperatorService", changes, [Some("operate"); 3]),
+        ("EmailService", "SendEmail CancelEmail", [Some("send"); 3]),
+        ("EmailService", "GetStatus", [None, Some("read"), Some("read")]),
+    ] {
+        for method in methods.split(' ') {
+            for (key, missing) in ["read", "monitor", "inspect"].into_iter().zip(missing) {
+                let refusal = call(channel.clone(), &format!("postrider.v1.{part}/{method}"), key).await;
+                let info = refusal.and_then(|refusal| refusal.get_details_error_info());
+                let info = info.filter(|info| info.reason == "SCOPE_MISSING");
+                assert_eq!(info.as_ref().map(|info| info.metadata["scope"].as_str()), missing, "{method} with {key}");
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_audit_log_names_the_client_of_the_key() {
+    let service = service_with(|settings| admit(settings, "grace", scoped("key", [ClientScope::Operate]))).await;
+    let request = AddSuppressionRequest { address: "ada@example.com".into(), ..Default::default() };
+    OperatorServiceClient::new(lazy(&service)).add_suppression(with_key(request, "key")).await.unwrap();
+    assert_eq!(service.database.scalar::<String>("select client from audit_log").await, "grace");
 }
 
 #[tokio::test]

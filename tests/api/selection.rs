@@ -21,12 +21,12 @@ use crate::{
     support::service::{Service, service},
 };
 
-fn ids(ids: &[&str]) -> Option<MessageSelection> {
+pub fn ids(ids: &[&str]) -> Option<MessageSelection> {
     let message_ids = ids.iter().map(|&id| id.to_owned()).collect();
     Some(MessageSelection { selection: Some(Selection::Ids(MessageIds { message_ids })) })
 }
 
-fn matching(filter: MessageFilter) -> Option<MessageSelection> {
+pub fn matching(filter: MessageFilter) -> Option<MessageSelection> {
     Some(MessageSelection { selection: Some(Selection::Filter(filter)) })
 }
 

@@ -1,5 +1,6 @@
 //! The outbox on Postgres directly, and through a pooler in session mode and in transaction mode.
 
+mod audit;
 mod cancel;
 mod concurrency;
 mod defaults;

@@ -1,6 +1,6 @@
 -- Up to $5 entries with ids below $4, newest first: of client $1, action $2 and message $3, where these are given.
 --
--- It is planned for each call, so conditions on null parameters are removed before an index is chosen.
+-- It is planned for each call, so Postgres sees only one branch of the `case`. Each branch fits exactly one index.
 select
     id,
     at,
@@ -12,12 +12,15 @@ select
     messages,
     result
 from audit_log
-where ($1::text is null or client = $1)
-    and ($2::text is null or action = $2)
-    and ($3::uuid is null or messages @> array[$3])
+where
+    case
+        when $3::uuid is not null
+            then messages @> array[$3] and coalesce(client = $1::text, true) and coalesce(action = $2::text, true)
+        when $1 is not null and $2 is not null then client || ' ' || action = $1 || ' ' || $2
+        when $1 is not null then client = $1
+        when $2 is not null then action = $2
+        else id > 0
+    end
     and ($4::bigint is null or id < $4)
-    -- Only a list without a filter may use `audit_log_by_id`.
-    and (num_nonnulls($1, $2, $3) > 0 or id > 0)
--- No index has the order `id + 0`, so the few entries of a message are found by their own index and then sorted.
-order by case when $3 is null then id else id + 0 end desc
+order by id desc
 limit $5

@@ -17,6 +17,9 @@ use crate::{
 /// For this long, further views of a message by the same actor add no entry.
 const VIEW_INTERVAL: Duration = Duration::from_mins(10);
 
+/// Settings for a search by message. Its GIN index needs bitmap scans, which are otherwise off.
+const BY_MESSAGE: &str = "set local enable_bitmapscan = on; set local enable_seqscan = off;";
+
 named_enum! {
     /// How an action reached the service.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -163,15 +166,16 @@ impl Outbox {
         self.database.repeat("audit", statement).await.map(drop)
     }
 
-    /// Up to `limit` entries with ids below `before`, newest first. One statement.
+    /// Up to `limit` entries with ids below `before`, newest first. One transaction.
     pub async fn audit_log(
         &self,
         filter: &AuditFilter,
         before: Option<i64>,
         limit: usize,
     ) -> Result<Vec<AuditEntry>, OutboxError> {
-        let statement = || {
-            sqlx::query_file!(
+        let statement = || async {
+            let mut begun = self.database.begin(if filter.message.is_some() { BY_MESSAGE } else { BY_INDEX }).await?;
+            let rows = sqlx::query_file!(
                 "src/outbox/audit/list.sql",
                 filter.client.as_deref(),
                 filter.action.map(AuditAction::as_str),
@@ -179,7 +183,10 @@ impl Outbox {
                 before,
                 i64::try_from(limit).unwrap_or(i64::MAX)
             )
-            .fetch_all(&self.database)
+            .fetch_all(&mut begun)
+            .await?;
+            begun.commit().await?;
+            Ok(rows)
         };
         let entries = self.database.repeat("audit", statement).await?.into_iter().map(|row| AuditEntry {
             id: row.id,
@@ -197,7 +204,7 @@ impl Outbox {
 
     /// Inserts the entry for a view, unless there is a recent one.
     async fn insert_view(&self, entry: &NewEntry<'_>, message: MessageId) -> sqlx::Result<()> {
-        let mut begun = self.database.begin(BY_INDEX).await?;
+        let mut begun = self.database.begin(BY_MESSAGE).await?;
         // Of concurrent views, the later ones have to see the entry of the first.
         sqlx::query!("select pg_advisory_xact_lock(hashtextextended($1, 0))", format!("view {message}"))
             .execute(&mut begun)
