@@ -8,19 +8,20 @@ use std::{
 };
 
 use clap::Args;
+use url::Url;
 
 use super::{CommandError, ExitStatus, output, serve::StopSignals};
 use crate::{
     app::{self, App},
     config::{
-        self, Breaker, DEFAULT_CHAIN, HttpProvider, IntakeSource, Provider, ProviderEvents, ProviderKind, Settings,
-        SmtpProvider, SmtpTls,
+        self, Breaker, DEFAULT_CHAIN, HttpProvider, IntakeSource, KeyHash, Provider, ProviderEvents, ProviderKind,
+        Settings, SmtpProvider, SmtpTls,
     },
     sandbox::{
         Inbox, SandboxError,
-        console::Console,
         events::{EventEndpoint, random_secret},
         http::{HttpOptions, HttpServer},
+        inbox_server::InboxServer,
         postgres::{Mode, Postgres, PostgresOptions},
         smtp::{SmtpOptions, SmtpServer},
     },
@@ -37,10 +38,11 @@ pub(super) struct Dev {
     /// Address of the gRPC API.
     #[arg(long, default_value = "127.0.0.1:50051", value_name = "ADDRESS")]
     listen: SocketAddr,
-    /// Address of the sandbox console.
-    #[arg(long, default_value = "127.0.0.1:8025", value_name = "ADDRESS")]
-    console: SocketAddr,
-    /// Address of metrics and health checks.
+    /// Address of the test providers' inbox.
+    // The help has to list the option under its released name.
+    #[arg(long = "console", visible_alias = "inbox", default_value = "127.0.0.1:8025", value_name = "ADDRESS")]
+    inbox: SocketAddr,
+    /// Address of the operator's console, metrics and health checks.
     #[arg(long, default_value = "127.0.0.1:9464", value_name = "ADDRESS")]
     web: SocketAddr,
     /// Keep the database in this folder instead of a temporary one.
@@ -55,14 +57,14 @@ impl Dev {
         let mut signals = StopSignals::new()?;
         // Check the ports first, since the start takes some seconds. All are held until the last one is checked, so that
         // one that is given twice is found.
-        let ports = [("--listen", self.listen), ("--console", self.console), ("--web", self.web)];
+        let ports = [("--listen", self.listen), ("--inbox", self.inbox), ("--web", self.web)];
         let ports = ports.map(|(option, address)| take_port(option, address));
         drop(ports.into_iter().collect::<Result<Vec<_>, _>>()?);
         output::print_result(STARTING)?;
         let system = LocalSystem::start(Some(self)).await?;
         let switches = vec![system.primary.switch(), system.backup.switch()];
-        let console = Console::start(Some(self.console), system.inbox.clone(), switches).await?;
-        output::print_result(&welcome(&system, &console))?;
+        let inbox = InboxServer::start(Some(self.inbox), system.inbox.clone(), switches, system.sign_in_link()).await?;
+        output::print_result(&welcome(&system, &inbox))?;
         signals.received().await;
         output::print_result("Stopping.\n")?;
         system.stop().await?;
@@ -77,9 +79,9 @@ fn take_port(option: &str, address: SocketAddr) -> Result<TcpListener, CommandEr
         .map_err(|error| CommandError::Other(format!("cannot listen on {address}: {error}\n  {advice}")))
 }
 
-fn welcome(system: &LocalSystem, console: &Console) -> String {
+fn welcome(system: &LocalSystem, inbox: &InboxServer) -> String {
     let service = system.app.address();
-    let console = console.url();
+    let inbox = inbox.url();
     let program = std::env::args().next().unwrap_or_else(|| "postrider".to_owned());
     let address = if service.port() == 50051 { String::new() } else { format!(" --address http://{service}") };
     format!(
@@ -87,7 +89,8 @@ fn welcome(system: &LocalSystem, console: &Console) -> String {
 Postrider is running. Press Ctrl-C to stop it.
 
   gRPC        {service}   (no TLS; reflection is on)
-  inbox       {console}   emails that the test providers received, and faults to switch on
+  console     {console}   this link signs you in
+  inbox       {inbox}   emails that the test providers received, and faults to switch on
   metrics     {metrics}   for Prometheus; /readyz is the health check
   {PRIMARY:<11} {primary}
   {BACKUP:<11} {backup}
@@ -116,10 +119,11 @@ An email to bounce@example.org bounces, and the next one is suppressed. Also try
 
 Let the first provider fail, send again, and let it recover:
 
-  curl -X POST {console}faults/{PRIMARY}/status:503
-  curl -X POST {console}faults/{PRIMARY}/none
+  curl -X POST {inbox}faults/{PRIMARY}/status:503
+  curl -X POST {inbox}faults/{PRIMARY}/none
 
 "#,
+        console = system.sign_in_link(),
         metrics = system.app.web_address().map(|web| format!("http://{web}/metrics")).unwrap_or_default(),
         primary = system.primary.url(),
         backup = system.backup.url(),
@@ -163,10 +167,11 @@ pub(super) struct LocalSystem {
     pub(super) inbox: Inbox,
     pub(super) app: App,
     postgres: Postgres,
+    console_key: String,
 }
 
 impl LocalSystem {
-    /// Without options, it has a temporary database, a free port, no metrics and no SQL function.
+    /// Without options, it has a temporary database, a free port, no console, no metrics and no SQL function.
     pub(super) async fn start(options: Option<&Dev>) -> Result<Self, CommandError> {
         let dir = options.and_then(|options| options.data.clone());
         let preferred_port = options.map(|_| POSTGRES_PORT);
@@ -182,6 +187,9 @@ impl LocalSystem {
         settings.database.url = Some(postgres.url(DATABASE).into());
         settings.server.listen = options.map_or(([127, 0, 0, 1], 0).into(), |options| options.listen);
         settings.web.listen = options.map(|options| options.web);
+        let console_key = hex::encode(rand::random::<[u8; 16]>());
+        settings.console.keys = vec![KeyHash::of(console_key.as_bytes())];
+        settings.console.allows_key_in_link = true;
         settings.retry.pause = Duration::from_secs(2);
         settings.events.listen = Some(([127, 0, 0, 1], 0).into());
         let secret = random_secret();
@@ -201,7 +209,15 @@ impl LocalSystem {
             primary.report_to(EventEndpoint::new(listener, PRIMARY, &secret)?);
             backup.report_to(EventEndpoint::new(listener, BACKUP, &secret)?);
         }
-        Ok(Self { primary, backup, inbox, app, postgres })
+        Ok(Self { primary, backup, inbox, app, postgres, console_key })
+    }
+
+    /// The link that signs in to the console.
+    fn sign_in_link(&self) -> Url {
+        let web = self.app.web_address().expect("`dev` sets web.listen");
+        // Without the zone of an IPv6 address, which a URL cannot have.
+        let web = SocketAddr::new(if web.ip().is_unspecified() { [127, 0, 0, 1].into() } else { web.ip() }, web.port());
+        format!("http://{web}/console/sign-in?key={}", self.console_key).parse().expect("an address is a valid host")
     }
 
     /// Stops the service, then its database.

@@ -1,10 +1,10 @@
-//! How faults are written, and the interface by which the console switches them.
+//! How faults are written, and the interface by which the inbox page switches them.
 
 use std::fmt;
 
 use super::SandboxError;
 
-/// A provider of the sandbox, as the console uses it.
+/// A provider of the sandbox, as the inbox page uses it.
 pub trait FaultSwitch: Send + Sync {
     /// Its name.
     fn name(&self) -> &str;

@@ -3,11 +3,12 @@
 //!
 //! Each part stops when it is dropped; Postgres also stops when the program is killed.
 
-pub mod console;
 pub mod events;
 mod fault;
 pub mod http;
 pub mod inbox;
+mod inbox_page;
+pub mod inbox_server;
 mod listener;
 pub mod postgres;
 pub mod smtp;

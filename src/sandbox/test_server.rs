@@ -20,7 +20,7 @@ pub trait ProviderFault:
     /// The fault that closes the port.
     const REFUSE: Self;
 
-    /// The faults that get a button in the console.
+    /// The faults that get a button on the inbox page.
     const OFFERED: &'static [&'static str];
 }
 
@@ -88,7 +88,7 @@ impl<F: ProviderFault> TestServer<F> {
         self.state.listener.accepted()
     }
 
-    /// The interface for the console.
+    /// The interface for the inbox page.
     pub fn switch(&self) -> Arc<dyn FaultSwitch> {
         self.state.clone()
     }

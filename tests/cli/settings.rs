@@ -290,7 +290,7 @@ async fn an_invalid_log_level_is_reported_wherever_it_is_set() {
 async fn a_port_in_use_is_reported_with_its_option_before_startup() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = taken.local_addr().expect("an address").to_string();
-    for option in ["--listen", "--console", "--web"] {
+    for (option, advised) in [("--listen", "--listen"), ("--console", "--inbox"), ("--web", "--web")] {
         let arguments = ["--listen", "--console", "--web"].map(|each| match each == option {
             true => [each, &address],
             false => [each, "127.0.0.1:0"],
@@ -298,7 +298,7 @@ async fn a_port_in_use_is_reported_with_its_option_before_startup() {
         let output = run(postrider([&["dev"], arguments.as_flattened()].concat())).await;
         assert_eq!((output.code, output.out.as_str()), (1, ""), "{output:?}");
         assert!(output.err.contains(&format!("cannot listen on {address}")), "{output:?}");
-        assert!(output.err.contains(&format!("with {option} ")), "{output:?}");
+        assert!(output.err.contains(&format!("with {advised} ")), "{output:?}");
     }
 }
 

@@ -1,7 +1,7 @@
 //! The parts of the sandbox, used by third-party clients.
 
-mod console;
 mod http;
+mod inbox_server;
 mod postgres;
 mod smtp;
 mod smtp_client;

@@ -20,7 +20,7 @@ const LARGEST: usize = 128 * 1024 * 1024;
 /// The options of an HTTP provider.
 #[derive(Clone)]
 pub struct HttpOptions {
-    /// Its name in the inbox and the console.
+    /// Its name in the inbox.
     pub name: String,
     /// Where received emails are kept. Several providers can share an inbox.
     pub inbox: Inbox,

@@ -25,7 +25,7 @@ use super::{
 /// The options of an SMTP provider.
 #[derive(Clone)]
 pub struct SmtpOptions {
-    /// Its name in the inbox and the console.
+    /// Its name in the inbox.
     pub name: String,
     /// Where received emails are kept. Several providers can share an inbox.
     pub inbox: Inbox,

@@ -1,6 +1,6 @@
-//! A web page for trying out Postrider: it shows the received emails and has a button for each fault.
+//! Serves the inbox page, the received emails and the fault switches over HTTP.
 
-use std::{fmt, net::SocketAddr, sync::Arc};
+use std::{net::SocketAddr, sync::Arc};
 
 use axum::{
     Json, Router,
@@ -10,52 +10,53 @@ use axum::{
     response::{Html, IntoResponse, Redirect, Response},
     routing::{get, post},
 };
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use quick_xml::escape::escape;
 use serde_json::{Value, json};
 use time::format_description::well_known::Rfc3339;
+use url::Url;
 
 use super::{
     FaultSwitch, Inbox, SandboxError,
     inbox::{Content, Mail},
+    inbox_page,
     listener::{AcceptLoop, FaultyListener, serve_http},
 };
 
-const PAGE: &str = include_str!("console.html");
-/// How many emails the page shows, newest first.
-const SHOWN: usize = 200;
-/// The page runs no scripts and loads nothing; its buttons post to the console itself.
-const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; base-uri 'none'";
+/// The page runs no scripts and loads only its style sheet; its buttons post to this server.
+const POLICY: &str =
+    "default-src 'none'; style-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
-/// The running console. Dropping it closes its listener and its connections.
+/// The running server. Dropping it closes its listener and its connections.
 ///
 /// `GET /` is the page, `GET /inbox` the emails as JSON, `GET /inbox/{number}` one email as it was received, and `POST
 /// /faults/{provider}/{fault}` switches to a fault.
-pub struct Console {
+pub struct InboxServer {
     address: SocketAddr,
     _accepting: AcceptLoop,
 }
 
-struct ConsoleState {
+struct Shared {
     inbox: Inbox,
     switches: Vec<Arc<dyn FaultSwitch>>,
+    sign_in: Url,
 }
 
-impl Console {
-    /// Starts it at the address, or at a free port of 127.0.0.1.
+impl InboxServer {
+    /// Starts it at the address, or at a free port of 127.0.0.1. `sign_in` is the link that signs in to the console.
     pub async fn start(
         address: Option<SocketAddr>,
         inbox: Inbox,
         switches: Vec<Arc<dyn FaultSwitch>>,
+        sign_in: Url,
     ) -> Result<Self, SandboxError> {
         let listener = FaultyListener::open_at(address)?;
         let router = Router::new()
             .route("/", get(page))
+            .route("/style.css", get(([(header::CONTENT_TYPE, "text/css; charset=utf-8")], inbox_page::STYLE)))
             .route("/inbox", get(list))
             .route("/inbox/{number}", get(show))
             .route("/faults/{provider}/{fault}", post(switch))
             .layer(from_fn(only_this_machine))
-            .with_state(Arc::new(ConsoleState { inbox, switches }));
+            .with_state(Arc::new(Shared { inbox, switches, sign_in }));
         Ok(Self { address: listener.address(), _accepting: AcceptLoop::start(&listener, serve_http(router)) })
     }
 
@@ -70,7 +71,7 @@ impl Console {
     }
 }
 
-async fn list(State(console): State<Arc<ConsoleState>>) -> Json<Vec<Value>> {
+async fn list(State(shared): State<Arc<Shared>>) -> Json<Vec<Value>> {
     let entry = |mail: &Arc<Mail>| {
         json!({
             "number": mail.number,
@@ -84,12 +85,12 @@ async fn list(State(console): State<Arc<ConsoleState>>) -> Json<Vec<Value>> {
             "bytes": mail.content.bytes().map(bytes::Bytes::len),
         })
     };
-    Json(console.inbox.all().iter().map(entry).collect())
+    Json(shared.inbox.all().iter().map(entry).collect())
 }
 
-async fn show(State(console): State<Arc<ConsoleState>>, Path(number): Path<u64>) -> Response {
-    let Some(mail) = console.inbox.get(number) else { return StatusCode::NOT_FOUND.into_response() };
-    // An email must never become a page of the console, so it is served as plain text.
+async fn show(State(shared): State<Arc<Shared>>, Path(number): Path<u64>) -> Response {
+    let Some(mail) = shared.inbox.get(number) else { return StatusCode::NOT_FOUND.into_response() };
+    // An email must never become a page of this server, so it is served as plain text.
     match &mail.content {
         Content::Mime(bytes) => ([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], bytes.clone()).into_response(),
         Content::Json(bytes) => ([(header::CONTENT_TYPE, "application/json")], bytes.clone()).into_response(),
@@ -97,8 +98,8 @@ async fn show(State(console): State<Arc<ConsoleState>>, Path(number): Path<u64>)
     }
 }
 
-async fn switch(State(console): State<Arc<ConsoleState>>, Path((provider, fault)): Path<(String, String)>) -> Response {
-    let Some(switch) = console.switches.iter().find(|switch| switch.name() == provider) else {
+async fn switch(State(shared): State<Arc<Shared>>, Path((provider, fault)): Path<(String, String)>) -> Response {
+    let Some(switch) = shared.switches.iter().find(|switch| switch.name() == provider) else {
         return (StatusCode::NOT_FOUND, "no such provider\n").into_response();
     };
     match switch.switch_to(&fault) {
@@ -107,41 +108,8 @@ async fn switch(State(console): State<Arc<ConsoleState>>, Path((provider, fault)
     }
 }
 
-async fn page(State(console): State<Arc<ConsoleState>>) -> Html<String> {
-    let counts = console.inbox.counts();
-    let counts = format!(
-        "{} emails for {} recipients, {} repeats recognized. <a href=\"/inbox\">As JSON</a>",
-        counts.mails, counts.recipients, counts.repeats
-    );
-    let providers: String = console.switches.iter().map(|switch| provider_row(switch.as_ref())).collect();
-    let mails: String = console.inbox.all().iter().rev().take(SHOWN).map(|mail| mail_row(mail)).collect();
-    // The emails come last, so that nothing in them is taken for a placeholder.
-    Html(PAGE.replacen("{providers}", &providers, 1).replacen("{counts}", &counts, 1).replacen("{mails}", &mails, 1))
-}
-
-fn provider_row(switch: &dyn FaultSwitch) -> String {
-    let (name, current) = (switch.name(), switch.current());
-    let mut row = format!("<tr><td>{}</td><td>{}</td><td>", escape(name), escape(switch.url()));
-    let offered = switch.offered().iter().map(|fault| (*fault).to_owned());
-    let unlisted = (!switch.offered().contains(&current.as_str())).then(|| current.clone());
-    for fault in offered.chain(unlisted) {
-        let disabled = if fault == current { " disabled" } else { "" };
-        let path = format!("/faults/{}/{}", url_segment(name), url_segment(&fault));
-        row += &format!("<form method=\"post\" action=\"{path}\"><button{disabled}>{}</button></form>", escape(fault));
-    }
-    row + "</td></tr>\n"
-}
-
-fn mail_row(mail: &Mail) -> String {
-    format!(
-        "<tr><td><a href=\"/inbox/{0}\">{0}</a></td><td>{1}</td><td>{2}</td><td>{3}</td><td>{4}</td><td>{5}</td></tr>\n",
-        mail.number,
-        received_at(mail),
-        escape(&*mail.provider),
-        escape(mail.recipients.join(", ")),
-        escape(&mail.subject),
-        mail.repeats
-    )
+async fn page(State(shared): State<Arc<Shared>>) -> Html<String> {
+    Html(inbox_page::render(&shared.inbox, &shared.switches, &shared.sign_in).into_string())
 }
 
 fn received_at(mail: &Mail) -> String {
@@ -170,9 +138,4 @@ fn is_loopback(host: &str) -> bool {
 
 fn is_own_origin(headers: &HeaderMap, host: &str) -> bool {
     headers.get(header::ORIGIN).is_none_or(|origin| origin.as_bytes() == format!("http://{host}").as_bytes())
-}
-
-/// Text escaped as one segment of a URL path.
-fn url_segment(text: &str) -> impl fmt::Display {
-    utf8_percent_encode(text, NON_ALPHANUMERIC)
 }

@@ -1,9 +1,9 @@
-//! The console, as a browser and as curl see it.
+//! The server of the inbox page, as curl sees it.
 
 use postrider::sandbox::{
     Inbox,
-    console::Console,
     http::{Fault, HttpOptions, HttpServer},
+    inbox_server::InboxServer,
     smtp::{SmtpOptions, SmtpServer},
 };
 use reqwest::{StatusCode, header};
@@ -11,24 +11,25 @@ use serde_json::Value;
 
 use super::http::{client, mail, post};
 
-async fn sandbox() -> (Console, HttpServer, SmtpServer) {
+async fn sandbox() -> (InboxServer, HttpServer, SmtpServer) {
     let inbox = Inbox::default();
     let options = HttpOptions { name: "gateway".into(), inbox: inbox.clone() };
     let http = HttpServer::start(options).await.expect("it starts");
     let options = SmtpOptions { name: "relay".into(), inbox: inbox.clone(), ..SmtpOptions::default() };
     let smtp = SmtpServer::start(options).await.expect("it starts");
-    let console = Console::start(None, inbox, vec![http.switch(), smtp.switch()]).await.expect("it starts");
-    (console, http, smtp)
+    let sign_in = "http://postrider.example/console/sign-in?key=k".parse().expect("a URL");
+    let server = InboxServer::start(None, inbox, vec![http.switch(), smtp.switch()], sign_in).await.expect("it starts");
+    (server, http, smtp)
 }
 
 #[tokio::test]
 async fn emails_are_listed_and_shown_unchanged() {
-    let (console, http, _smtp) = sandbox().await;
+    let (server, http, _smtp) = sandbox().await;
     let client = client();
     let mut sent = mail("m1", &["a@example.org"]);
-    sent["subject"] = "<script>alert(1)</script> {mails}".into();
+    sent["subject"] = "<script>alert(1)</script>".into();
     post(&client, &http, "k1", &sent).await.expect("kept");
-    let get = |path: &str| client.get(format!("{}{path}", console.url())).send();
+    let get = |path: &str| client.get(format!("{}{path}", server.url())).send();
 
     let list: Value = get("inbox").await.expect("an answer").json().await.expect("JSON");
     assert_eq!((&list[0]["provider"], &list[0]["recipients"][0]), (&"gateway".into(), &"a@example.org".into()));
@@ -37,14 +38,15 @@ async fn emails_are_listed_and_shown_unchanged() {
     assert_eq!(get("inbox/1").await.expect("an answer").status(), StatusCode::NOT_FOUND);
     let page = get("").await.expect("an answer").text().await.expect("text");
     assert!(page.contains("&lt;script&gt;") && !page.contains("<script>"), "subjects are escaped");
-    assert!(page.contains("1 emails for 1 recipients") && page.contains("action=\"/faults/relay/silent%3Adot\""));
+    assert!(page.contains("1 email for 1 recipient.") && page.contains("action=\"/faults/relay/silent%3Adot#"));
+    assert!(!page.contains("next="), "an email of another sender has no message to link to");
 }
 
 #[tokio::test]
 async fn faults_are_set_only_by_post() {
-    let (console, http, smtp) = sandbox().await;
+    let (server, http, smtp) = sandbox().await;
     let client = client();
-    let url = |path: &str| format!("{}faults/{path}", console.url());
+    let url = |path: &str| format!("{}faults/{path}", server.url());
     let status = |request: reqwest::RequestBuilder| async { request.send().await.expect("an answer").status() };
 
     assert_eq!(status(client.post(url("gateway/status%3A503%3A9"))).await, StatusCode::OK, "redirected to the page");
@@ -62,13 +64,13 @@ async fn faults_are_set_only_by_post() {
 
 #[tokio::test]
 async fn a_page_of_another_origin_can_neither_read_the_inbox_nor_set_faults() {
-    let (console, http, _smtp) = sandbox().await;
+    let (server, http, _smtp) = sandbox().await;
     let client = client();
-    let own = format!("http://{}", console.address());
+    let own = format!("http://{}", server.address());
     let switch = || client.post(format!("{own}/faults/gateway/silent"));
     let table = [
-        (client.get(console.url()).header(header::HOST, "rebound.example"), StatusCode::FORBIDDEN),
-        (client.get(console.url()).header(header::HOST, "localhost:1"), StatusCode::OK),
+        (client.get(server.url()).header(header::HOST, "rebound.example"), StatusCode::FORBIDDEN),
+        (client.get(server.url()).header(header::HOST, "localhost:1"), StatusCode::OK),
         (switch().header(header::ORIGIN, "http://evil.example"), StatusCode::FORBIDDEN),
         (switch().header(header::ORIGIN, "null"), StatusCode::FORBIDDEN),
     ];

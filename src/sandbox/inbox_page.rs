@@ -1,0 +1,129 @@
+//! Renders the inbox page: the received emails, and a button for each fault. It uses the console's style sheet.
+
+use std::sync::Arc;
+
+use maud::{DOCTYPE, Markup, html};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use time::macros::format_description;
+use url::Url;
+use uuid::Uuid;
+
+use super::{FaultSwitch, Inbox, inbox::Mail};
+
+pub(super) const STYLE: &str = include_str!("../console/assets/style.css");
+
+/// How many emails the page shows, newest first.
+const SHOWN: usize = 200;
+
+/// The whole page. `sign_in` is the link that signs in to the console.
+pub(super) fn render(inbox: &Inbox, switches: &[Arc<dyn FaultSwitch>], sign_in: &Url) -> Markup {
+    html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { "Inbox · Postrider sandbox" }
+                link rel="stylesheet" href="/style.css";
+            }
+            body {
+                header.top {
+                    a.brand href="/" { "Postrider sandbox" }
+                    nav aria-label="Pages" {
+                        a href="/" aria-current="page" { "Inbox" }
+                        a href="#faults" { "Faults" }
+                        a href=(sign_in) { "Console" }
+                    }
+                }
+                main {
+                    h1 { "Inbox" }
+                    (emails(inbox, sign_in))
+                    div #faults .stack {
+                        @for switch in switches { (faults(switch.as_ref())) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn emails(inbox: &Inbox, sign_in: &Url) -> Markup {
+    let (counts, mails) = (inbox.counts(), inbox.all());
+    html! {
+        section.card {
+            p.muted {
+                "The test providers received " (counted(counts.mails, "email"))
+                " for " (counted(counts.recipients, "recipient"))
+                @if counts.repeats > 0 { ", and recognized " (counted(counts.repeats, "repeat")) }
+                ". "
+                @if mails.len() > SHOWN { "The newest " (SHOWN) " are shown. " }
+                a href="/inbox" { "As JSON" }
+            }
+            @if !mails.is_empty() {
+                table.rows {
+                    thead {
+                        tr {
+                            th { "Subject" } th { "To" } th { "Provider" } th { "Time (UTC)" }
+                            th.number { "Repeats" } th { "Content" }
+                        }
+                    }
+                    tbody {
+                        @for mail in mails.iter().rev().take(SHOWN) { (row(mail, sign_in)) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn row(mail: &Mail, sign_in: &Url) -> Markup {
+    let subject = if mail.subject.trim().is_empty() { "(no subject)" } else { &mail.subject };
+    let received = mail.received_at.format(format_description!("[year]-[month]-[day] [hour]:[minute]:[second]"));
+    html! {
+        tr {
+            td data-label="Subject" {
+                @if let Some(link) = message_link(mail, sign_in) { a href=(link) { (subject) } } @else { (subject) }
+            }
+            td data-label="To" { (mail.recipients.join(", ")) }
+            td data-label="Provider" { (&*mail.provider) }
+            td data-label="Time (UTC)" { (received.unwrap_or_default()) }
+            td.number data-label="Repeats" { (mail.repeats) }
+            td data-label="Content" { a href={ "/inbox/" (mail.number) } { "As received" } }
+        }
+    }
+}
+
+/// The link to an email's message in the console. `None` if its Message-ID is not Postrider's `ID@DOMAIN`.
+fn message_link(mail: &Mail, sign_in: &Url) -> Option<Url> {
+    let id: Uuid = mail.message_id.split('@').next()?.parse().ok()?;
+    let mut link = sign_in.clone();
+    link.query_pairs_mut().append_pair("next", &format!("message?id={id}"));
+    Some(link)
+}
+
+fn faults(switch: &dyn FaultSwitch) -> Markup {
+    let (name, current) = (switch.name(), switch.current());
+    // A script may have set a fault that has no button.
+    let unlisted = Some(current.as_str()).filter(|current| !switch.offered().contains(current));
+    let segment = |text| utf8_percent_encode(text, NON_ALPHANUMERIC);
+    html! {
+        section.card {
+            h2 {
+                "Faults of " (name) " "
+                @if current == "none" { span.badge.good { "works" } } @else { span.badge.bad { (current) } }
+            }
+            p.muted { "Listens at " (switch.url()) }
+            div.buttons {
+                @for fault in switch.offered().iter().copied().chain(unlisted) {
+                    form method="post" action={ "/faults/" (segment(name)) "/" (segment(fault)) "#faults" } {
+                        button aria-pressed=(fault == current) { (fault) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
