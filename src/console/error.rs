@@ -90,7 +90,9 @@ fn database_page(process: ProcessState) -> Page {
     let state = if is_known { process.readiness.database } else { DatabaseState::Unreachable };
     let body = html! {
         @if is_known {
-            p.notice.bad { "Since " (format::time(process.database_since)) " UTC, this process cannot accept or send email." }
+            p.notice.bad {
+                "Since " (format::time(process.database_since)) " UTC, this process cannot accept or send email."
+            }
         }
         p { "Messages that were accepted before are sent when the database works again." }
         p { "If you have just changed something, check in the audit log later whether it took effect." }

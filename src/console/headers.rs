@@ -7,8 +7,8 @@ use http::{
 };
 
 /// Pages load only the console's own files, and nothing inline.
-const PAGE_POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \
-                           frame-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
+const PAGE_POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; \
+    connect-src 'self'; frame-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
 /// The preview of an email is a document without an origin, which loads nothing and runs nothing. Only the email's own
 /// styles and embedded images apply.

@@ -1,8 +1,8 @@
 //! Rewrites the HTML of an email for its preview: only listed elements and attributes, no links, no remote images.
 //!
 //! The preview's content security policy blocks scripts and requests, also those of style sheets. It does not block all
-//! connections: browsers open them early for links, frames and `<link rel=preconnect>`, which would tell the sender that
-//! the email was read.
+//! connections: browsers open them early for links, frames and `<link rel=preconnect>`, which would tell the sender
+//! that the email was read.
 //!
 //! This builds no tree, because that can take quadratic time and memory. It writes each token anew, with all text
 //! escaped, so a browser cannot find an element in the result that is not listed here.
@@ -23,11 +23,12 @@ pub(super) const HTML_BYTES: usize = 2 * 1024 * 1024;
 const IMAGE_BYTES: usize = 8 * 1024 * 1024;
 
 const ELEMENTS: &str = "a abbr address article aside b bdi bdo big blockquote body br caption center cite code col \
-    colgroup dd del div dl dt em figcaption figure font footer h1 h2 h3 h4 h5 h6 header hr html i img ins kbd li main mark \
-    nav ol p pre q rp rt ruby s section small span strike strong style sub sup table tbody td tfoot th thead tr tt u ul wbr";
+    colgroup dd del div dl dt em figcaption figure font footer h1 h2 h3 h4 h5 h6 header hr html i img ins kbd li main \
+    mark nav ol p pre q rp rt ruby s section small span strike strong style sub sup table tbody td tfoot th thead tr \
+    tt u ul wbr";
 
-const ATTRIBUTES: &str = "align alt bgcolor border cellpadding cellspacing class color colspan dir face height hidden id \
-    lang media nowrap role rowspan size span start style text valign width";
+const ATTRIBUTES: &str = "align alt bgcolor border cellpadding cellspacing class color colspan dir face height hidden \
+    id lang media nowrap role rowspan size span start style text valign width";
 
 /// Elements whose text is not part of the email's body.
 const HIDDEN: &str = "iframe noembed noscript script textarea title";

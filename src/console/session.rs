@@ -1,8 +1,8 @@
 //! Sessions: who may sign in, and who is signed in.
 //!
-//! The cookie is a random value, signed with the hash of the key that was used. So it names the client, ends when the key
-//! is removed from the settings, and costs no query if it is made up. The database has the hash of the whole cookie, so
-//! that all processes know the session and its end.
+//! The cookie is a random value, signed with the hash of the key that was used. So it names the client, ends when the
+//! key is removed from the settings, and costs no query if it is made up. The database has the hash of the whole
+//! cookie, so that all processes know the session and its end.
 
 use std::{num::NonZeroU32, time::Duration};
 

@@ -32,7 +32,8 @@ async function refresh() {
   if (!answer.ok) return warn(page.querySelector("main h1")?.textContent ?? "Postrider does not answer");
   const focused = document.activeElement;
   for (const part of document.querySelectorAll("[data-live]")) update(part, page.getElementById(part.id));
-  if (!focused.isConnected) [...document.links].find((link) => link.href === focused.href)?.focus({ preventScroll: true });
+  const sameLink = [...document.links].find((link) => link.href === focused.href);
+  if (!focused.isConnected) sameLink?.focus({ preventScroll: true });
   document.title = page.title;
   outdated.hidden = true;
 }

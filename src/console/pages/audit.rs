@@ -42,7 +42,9 @@ fn form(fields: &Fields<'_>) -> Markup {
                 (fields.text("message", "Message ID"))
                 div.buttons { button.primary { "Search" } a.button href="audit" { "Clear" } }
             }
-            @if fields.values.has("message") { small { "Actions that selected this message by a filter are not listed." } }
+            @if fields.values.has("message") {
+                small { "Actions that selected this message by a filter are not listed." }
+            }
         }
     }
 }
@@ -88,7 +90,11 @@ fn row(context: &PageContext, entry: &AuditEntry) -> Markup {
                 @if entry.messages.len() > LINKED { " and " (entry.messages.len() - LINKED) " more" }
             }
             td data-label="Result" {
-                @if let Some(result) = &entry.result { (result) } @else { (Tone::Warning.badge("Running or interrupted")) }
+                @if let Some(result) = &entry.result {
+                    (result)
+                } @else {
+                    (Tone::Warning.badge("Running or interrupted"))
+                }
             }
         }
     }

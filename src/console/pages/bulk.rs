@@ -189,7 +189,9 @@ impl Plan {
                     "They get no further attempt. This cannot be undone."
                 }
                 @if counts.may_have_been_sent > 0 {
-                    p.notice.warning { (format::number(counts.may_have_been_sent)) " of them may have been sent already." }
+                    p.notice.warning {
+                        (format::number(counts.may_have_been_sent)) " of them may have been sent already."
+                    }
                 }
             } @else {
                 p {

@@ -103,7 +103,9 @@ fn headers(email: &pb::Email) -> Markup {
 }
 
 fn mailbox(mailbox: &pb::Mailbox) -> Markup {
-    html! { @if mailbox.name.is_empty() { (mailbox.address) } @else { bdi { (mailbox.name) } " <" (mailbox.address) ">" } }
+    html! {
+        @if mailbox.name.is_empty() { (mailbox.address) } @else { bdi { (mailbox.name) } " <" (mailbox.address) ">" }
+    }
 }
 
 /// The view that the parameter `view` names, else the first one that the email has.
@@ -124,7 +126,9 @@ fn views(context: &PageContext, id: &str, Content { email, mime }: &Content) -> 
             }
             @if !mime.is_empty() { a href=(link("download", &[("id", id)])) { "Download as .eml" } }
         }
-        @if bytes.len() > limit { p.notice.warning { "Only the beginning is shown. The download has the whole email." } }
+        @if bytes.len() > limit {
+            p.notice.warning { "Only the beginning is shown. The download has the whole email." }
+        }
         @if shown == "html" {
             iframe sandbox="" src=(link("preview", &[("id", id)])) title="Preview of the email" {}
             small { "Remote images, scripts and links are disabled. Point at a link to see its address." }

@@ -53,7 +53,9 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let (lanes, backlog) = (list(context).await?, context.console.backlog.get().await?);
     let body = html! {
         h1 { "Lanes" }
-        p.muted { "A lane is the queue of one client, chain and priority. A paused lane accepts messages, but sends none." }
+        p.muted {
+            "A lane is the queue of one client, chain and priority. A paused lane accepts messages, but sends none."
+        }
         section #lanes .card data-live {
             @if lanes.is_empty() {
                 p { "There is no lane yet. A lane exists from its first message on." }
@@ -61,7 +63,8 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
                 table.rows {
                     thead { tr {
                         th { "Client" } th { "Chain" } th { "Priority" } th { "State" }
-                        th.number { "Waiting" } th.number { "Longest wait" } th.number { "Scheduled" } th.number { "Failed" }
+                        th.number { "Waiting" } th.number { "Longest wait" }
+                        th.number { "Scheduled" } th.number { "Failed" }
                         th { span.visually-hidden { "Action" } }
                     } }
                     tbody { @for lane in &lanes { (row(context, lane, backlog.of(lane.id))) } }
@@ -79,7 +82,9 @@ fn row(context: &PageContext, lane: &Lane, backlog: LaneBacklog) -> Markup {
             td data-label="Client" { (lane.client) }
             td data-label="Chain" { (lane.chain) }
             td data-label="Priority" { (format::label(lane.priority.as_str())) }
-            td data-label="State" { @if lane.paused { (Tone::Warning.badge("Paused")) } @else { (Tone::Good.badge("Open")) } }
+            td data-label="State" {
+                @if lane.paused { (Tone::Warning.badge("Paused")) } @else { (Tone::Good.badge("Open")) }
+            }
             td.number data-label="Waiting" { (format::number(backlog.waiting)) }
             td.number data-label="Longest wait" {
                 @if let Some(oldest) = backlog.oldest {
@@ -115,6 +120,7 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
         "pause" => ("danger", "Its messages are still accepted, but are not sent until somebody resumes it."),
         _ => ("primary", "Its waiting messages will be sent. First cancel those that should not be."),
     };
+    let buttons = forms::confirm_buttons(class, &action, "lanes");
     let body = html! {
         dl {
             (fact("Client", lane.client.as_str()))
@@ -124,7 +130,7 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
         }
         (count_time(context, &backlog))
         p { (effect) }
-        (forms::post(&context.session, "lane-mode", &parameters(&lane, verb), forms::confirm_buttons(class, &action, "lanes")))
+        (forms::post(&context.session, "lane-mode", &parameters(&lane, verb), buttons))
     };
     Ok(Page::dialog(&format!("{action}?"), body).into())
 }

@@ -56,7 +56,9 @@ fn actions(context: &PageContext, id: &str, status: Status) -> Markup {
                 @if status.is_failed() {
                     a.button href=(link("retry", &[("id", id), ("include_unknown", include_unknown)])) { "Retry…" }
                 }
-                @if status != Status::FailedOutcomeUnknown { a.button href=(link("cancel", &[("id", id)])) { "Cancel…" } }
+                @if status != Status::FailedOutcomeUnknown {
+                    a.button href=(link("cancel", &[("id", id)])) { "Cancel…" }
+                }
             }
         }
     }
@@ -74,7 +76,9 @@ fn details(context: &PageContext, client: &str, message: &pb::GetStatusResponse)
             dt { "Client" } dd { a href=(link("messages", &[("client", client)])) { (client) } }
             (fact("Chain", &message.chain))
             @for (name, time) in times {
-                @if let Some(time) = from_timestamp(time) { dt { (name) } dd { (format::time_and_age(time, context.now)) } }
+                @if let Some(time) = from_timestamp(time) {
+                    dt { (name) } dd { (format::time_and_age(time, context.now)) }
+                }
             }
             (fact("Rounds", &message.rounds.to_string()))
             (fact("Correlation ID", context.without_address(&message.correlation_id)))
@@ -188,7 +192,9 @@ fn recipients(context: &PageContext, recipients: &[pb::RecipientStatus]) -> Mark
                         td data-label="Provider" { (recipient.provider) }
                         td data-label="Answer" { (answer(context, &recipient.code, &recipient.detail)) }
                         td data-label="Delivery" {
-                            @if let Some((tone, text)) = recipient.delivery.as_ref().map(delivery_event) { (tone.badge(&text)) }
+                            @if let Some((tone, text)) = recipient.delivery.as_ref().map(delivery_event) {
+                                (tone.badge(&text))
+                            }
                         }
                     }
                 }

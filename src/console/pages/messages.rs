@@ -134,7 +134,9 @@ fn row(context: &PageContext, message: &Summary, recipients: &[String]) -> Marku
         tr {
             @if context.may(Access::Operate) {
                 td.select {
-                    @if is_unfinished(message) { input type="checkbox" name="id" value=(id) aria-label={ "Select " (id) }; }
+                    @if is_unfinished(message) {
+                        input type="checkbox" name="id" value=(id) aria-label={ "Select " (id) };
+                    }
                 }
             }
             td data-label="Message" { (format::message_link(&id)) }

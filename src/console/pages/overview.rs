@@ -27,13 +27,16 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let counts = context.outbox().counts().await?;
     let body = html! {
         h1 { "Overview" }
-        section #problems .stack data-live { (problems::list(context, &problems)) (lanes::count_time(context, &backlog)) }
+        section #problems .stack data-live {
+            (problems::list(context, &problems)) (lanes::count_time(context, &backlog))
+        }
         section #statuses .stack data-live { (statuses(context, &counts, &backlog)) }
         div #activity .heading {
             h2 { "Activity" }
             nav aria-label="Period" {
                 @for (word, each) in PERIODS {
-                    a href={ (link("", &[("hours", word)])) "#activity" } aria-current=[(each == hours).then_some("true")] {
+                    a href={ (link("", &[("hours", word)])) "#activity" }
+                        aria-current=[(each == hours).then_some("true")] {
                         (format::count(each.into(), "hour"))
                     }
                 }
@@ -50,7 +53,10 @@ fn statuses(context: &PageContext, counts: &[(Status, u64)], backlog: &Backlog) 
         div.heading {
             h2 { "Messages by status" }
             @if let Some(oldest) = backlog.oldest() {
-                p { "Longest wait: " (format::age(oldest.since, context.now)) ", message " (format::message_link(&oldest.id.to_string())) }
+                p {
+                    "Longest wait: " (format::age(oldest.since, context.now))
+                    ", message " (format::message_link(&oldest.id.to_string()))
+                }
             } @else {
                 p.muted { "No message is waiting." }
             }

@@ -53,7 +53,9 @@ impl Problem {
 pub fn list(context: &PageContext, problems: &[Problem]) -> Markup {
     html! {
         @if problems.is_empty() {
-            p.notice.good { strong { "Nothing needs attention." } " All providers are available, and no message has failed." }
+            p.notice.good {
+                strong { "Nothing needs attention." } " All providers are available, and no message has failed."
+            }
         } @else {
             h2 { "Needs attention" }
             ul.problems {
@@ -62,7 +64,9 @@ pub fn list(context: &PageContext, problems: &[Problem]) -> Markup {
                         div {
                             strong { (problem.title) }
                             p { (context.without_address(&problem.detail)) }
-                            @if let Some(since) = problem.since { small { "Since " (format::time_and_age(since, context.now)) } }
+                            @if let Some(since) = problem.since {
+                                small { "Since " (format::time_and_age(since, context.now)) }
+                            }
                         }
                         div.buttons { (problem.buttons) }
                     }

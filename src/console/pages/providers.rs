@@ -74,7 +74,9 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let body = html! {
         h1 { "Providers" }
         div #providers .columns data-live {
-            @if providers.is_empty() { p.notice.bad { "No process with the role dispatch has reported its providers." } }
+            @if providers.is_empty() {
+                p.notice.bad { "No process with the role dispatch has reported its providers." }
+            }
             @for view in &providers { (card(context, view, &statistics.of_provider(&view.provider.name))) }
         }
         section.card {
@@ -112,7 +114,8 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals) -> 
                 }))
                 (fact("Last hour", &attempts))
                 @if let (Some(median), Some(p95)) = (totals.median, totals.p95) {
-                    dt { "Latency" } dd { "Median " (format::duration(median)) ", 95th percentile " (format::duration(p95)) }
+                    dt { "Latency" }
+                    dd { "Median " (format::duration(median)) ", 95th percentile " (format::duration(p95)) }
                 }
                 @if let Some(settings) = context.console.settings.providers.get(&provider.name) { (limits(settings)) }
             }
@@ -149,9 +152,15 @@ fn switches(context: &PageContext, view: &ProviderView) -> Markup {
     let turn_on = html! { button.primary { @if mode == pb::ProviderMode::On { "Try it now" } @else { "Turn on" } } };
     html! {
         div.buttons {
-            @if view.tone != Tone::Good { (forms::post(&context.session, "provider-mode", &to(ProviderMode::On), turn_on)) }
-            @if mode != pb::ProviderMode::Drain { a.button href=(to(ProviderMode::Drain).link("provider-mode")) { "Drain…" } }
-            @if mode != pb::ProviderMode::Off { a.button href=(to(ProviderMode::Off).link("provider-mode")) { "Turn off…" } }
+            @if view.tone != Tone::Good {
+                (forms::post(&context.session, "provider-mode", &to(ProviderMode::On), turn_on))
+            }
+            @if mode != pb::ProviderMode::Drain {
+                a.button href=(to(ProviderMode::Drain).link("provider-mode")) { "Drain…" }
+            }
+            @if mode != pb::ProviderMode::Off {
+                a.button href=(to(ProviderMode::Off).link("provider-mode")) { "Turn off…" }
+            }
         }
     }
 }
@@ -174,6 +183,7 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
         ProviderMode::Drain => ("Drain", "It gets only the messages that it has deferred or may have accepted."),
     };
     let action = format!("{verb} {name}");
+    let buttons = forms::confirm_buttons("danger", &action, "providers");
     let hidden = Parameters::of(&[("provider", name), ("mode", mode.as_str())]);
     let body = html! {
         p { (effect) " This applies to all processes, until somebody turns it on." }
@@ -184,7 +194,7 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
                 p.notice.good { "Chain " (chain) " continues with " (others.join(", ")) "." }
             }
         }
-        (forms::post(&context.session, "provider-mode", &hidden, forms::confirm_buttons("danger", &action, "providers")))
+        (forms::post(&context.session, "provider-mode", &hidden, buttons))
     };
     Ok(Page::dialog(&format!("{action}?"), body).into())
 }

@@ -54,13 +54,16 @@ fn form(console: &Console, input: &Input, status: StatusCode) -> Reply {
     let body = html! {
         @if !console.sessions.has_keys() {
             p.notice.warning {
-                "No key can sign in yet. Create one with " code { "postrider key" } ". Add it to a client with the scope "
-                code { "operate" } " or, if the settings have no clients, to " code { "console.keys" } "."
+                "No key can sign in yet. Create one with " code { "postrider key" } ". "
+                "Add it to a client with the scope " code { "operate" }
+                " or, if the settings have no clients, to " code { "console.keys" } "."
             }
         } @else if status != StatusCode::OK {
             p.notice.bad role="alert" { "The key is unknown, or its client may not use the console." }
         }
-        @if !is_protected { p.notice.warning { "This connection is not encrypted. Others in the network can read the key." } }
+        @if !is_protected {
+            p.notice.warning { "This connection is not encrypted. Others in the network can read the key." }
+        }
         form.stack method="post" action="sign-in" {
             input type="hidden" name="token" value=(token);
             input type="hidden" name="next" value=(input.parameters.get("next"));

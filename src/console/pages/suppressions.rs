@@ -89,7 +89,9 @@ fn row(context: &PageContext, entry: &pb::Suppression) -> Markup {
                 @if !entry.provider.is_empty() { " at " (entry.provider) }
                 small { (entry.code) " " (entry.detail) }
             }
-            td data-label="Since" { @if let Some(time) = format::from_timestamp(entry.created_at) { (format::time(time)) } }
+            td data-label="Since" {
+                @if let Some(time) = format::from_timestamp(entry.created_at) { (format::time(time)) }
+            }
             td data-label="Message" { @if !entry.message_id.is_empty() { (format::message_link(&entry.message_id)) } }
             td.number { @if context.may(Access::Operate) { a.button href=(remove) { "Remove…" } } }
         }
@@ -150,7 +152,9 @@ pub async fn confirm_removal(context: &PageContext) -> Result<Reply, PageError> 
             p { "These entries of " strong { (address) } " are removed:" }
             dl { @for entry in &entries { (fact(client(entry), &reason(entry))) } }
             p { "Email to an address that bounces or has complained harms your reputation as a sender." }
-            label { input type="checkbox" name="at_providers" checked; " Also remove it from the lists of the providers" }
+            label {
+                input type="checkbox" name="at_providers" checked; " Also remove it from the lists of the providers"
+            }
             (forms::confirm_buttons("danger", "Remove the address", "suppressions"))
         }
     };
