@@ -150,6 +150,15 @@ pub(super) fn link(page: &str, pairs: &[(&str, &str)]) -> String {
     Parameters::of(pairs).link(page)
 }
 
+/// The relative URL if it stays in the console, else the overview.
+pub(super) fn own_page(url: &str) -> String {
+    let (page, query) = url.split_once('?').unwrap_or((url, ""));
+    match Parameters::parse(query.as_bytes()) {
+        Ok(parameters) if page.chars().all(|c| c.is_ascii_lowercase() || c == '-') => parameters.link(page),
+        _ => link("", &[]),
+    }
+}
+
 /// A request of somebody who is signed in.
 pub(super) struct PageContext {
     pub console: Arc<Console>,
@@ -200,5 +209,19 @@ impl PageContext {
         request.metadata_mut().insert(CLIENT_ID, client);
         request.extensions_mut().insert(AuditSource::Console);
         request
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_url_from_a_request_leads_only_to_pages_of_the_console() {
+        assert_eq!(own_page("messages?status=FAILED&tag=a\r\nb"), "messages?status=FAILED&tag=a%0D%0Ab");
+        assert_eq!(own_page("?hours=6"), "./?hours=6");
+        for other in ["", "//a.example", "https://a.example", "\\\\a.example", "../metrics", "javascript:x", "%2e%2e"] {
+            assert_eq!(own_page(other), "./", "{other}");
+        }
     }
 }

@@ -17,7 +17,7 @@ use crate::{
         format::{self, Tone},
         forms,
         layout::{Page, Reply},
-        request::{PageContext, Parameters, link},
+        request::{PageContext, Parameters, link, own_page},
     },
     proto::v1::{self as pb, message_selection, operator_service_server::OperatorService as _},
 };
@@ -103,8 +103,8 @@ impl Plan {
         let message_ids: Vec<String> = parameters.message_ids("id")?.iter().map(ToString::to_string).collect();
         let back = match &message_ids[..] {
             [] => return Err(PageError::invalid("selection", "is empty. Go back and select at least one message")),
-            [id] => link("message", &[("id", id)]),
-            _ => link("messages", &[]),
+            [id] if !parameters.has("back") => link("message", &[("id", id)]),
+            _ => own_page(parameters.get("back")),
         };
         let selection = message_selection::Selection::Ids(pb::MessageIds { message_ids });
         Ok(Self { action, selection, parameters, back })

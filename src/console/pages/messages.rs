@@ -95,6 +95,7 @@ fn actions(context: &PageContext, filter: &Filter, found: &Found) -> Markup {
     let may_match = |is: fn(Status) -> bool| filter.statuses.is_empty() || filter.statuses.iter().copied().any(is);
     html! {
         @if may_match(|status| !status.is_finished()) {
+            input type="hidden" name="back" value=(context.parameters().link("messages"));
             div.heading.bulk {
                 div.buttons {
                     @if found.messages.iter().any(is_unfinished) {

@@ -9,7 +9,7 @@ use crate::console::{
     format::Tone,
     headers::{self, Cookie},
     layout::{Page, Reply},
-    request::{Input, PageContext, Parameters, link},
+    request::{Input, PageContext, link, own_page},
     session::random_token,
 };
 
@@ -76,27 +76,4 @@ fn form(console: &Console, input: &Input, status: StatusCode) -> Reply {
         }
     };
     Reply::from(Page::dialog("Sign in", body).with_status(status)).with_cookie(Cookie::SignIn, token)
-}
-
-/// The relative URL if it stays in the console, else the overview.
-fn own_page(url: &str) -> String {
-    let (page, query) = url.split_once('?').unwrap_or((url, ""));
-    match Parameters::parse(query.as_bytes()) {
-        Ok(parameters) if page.chars().all(|c| c.is_ascii_lowercase() || c == '-') => parameters.link(page),
-        _ => link("", &[]),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn signing_in_leads_only_to_pages_of_the_console() {
-        assert_eq!(own_page("messages?status=FAILED&tag=a\r\nb"), "messages?status=FAILED&tag=a%0D%0Ab");
-        assert_eq!(own_page("?hours=6"), "./?hours=6");
-        for other in ["", "//a.example", "https://a.example", "\\\\a.example", "../metrics", "javascript:x", "%2e%2e"] {
-            assert_eq!(own_page(other), "./", "{other}");
-        }
-    }
 }
