@@ -48,12 +48,10 @@ impl OperatorApi {
         Ok(OpenEntry { outbox, key: outbox.add_audit_entry(actor, action, &target, None).await? })
     }
 
-    /// Records that content is returned. The console records its own views, since not every page shows the content.
+    /// Records that content is returned.
     pub(super) async fn record_view(&self, actor: &Actor, id: MessageId) {
-        if actor.source != AuditSource::Console {
-            let action = AuditAction::ViewContent;
-            record_read(actor, action, self.context.outbox.audit(actor, action, Some(id))).await;
-        }
+        let action = AuditAction::ViewContent;
+        record_read(actor, action, self.context.outbox.audit(actor, action, Some(id))).await;
     }
 
     /// Records that an export of the suppression list begins.

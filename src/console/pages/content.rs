@@ -15,7 +15,6 @@ use crate::{
         session::Access,
     },
     message::MessageId,
-    outbox::AuditAction,
     proto::v1::{self as pb, operator_service_server::OperatorService as _},
 };
 
@@ -59,16 +58,13 @@ pub async fn download(context: &PageContext) -> Result<Reply, PageError> {
     Ok(([(CONTENT_TYPE, "message/rfc822"), (CONTENT_DISPOSITION, &disposition)], mime).into_response().into())
 }
 
-/// Reads the content, and records that in the audit log.
+/// Reads the content. The call records that in the audit log.
 async fn read(context: &PageContext, id: MessageId) -> Result<Content, PageError> {
     let request = context.require(Access::Inspect)?.call(pb::GetMessageRequest { message_id: id.to_string() });
     let answer = context.operator().get_message(request).await?.into_inner();
     let missing =
         || PageError::NotFound("the content is not stored: it was erased, or removed after sending".to_owned());
     let email = answer.request.and_then(|request| request.email).ok_or_else(missing)?;
-    if let Err(error) = context.outbox().audit(&context.session.actor(), AuditAction::ViewContent, Some(id)).await {
-        tracing::warn!(%error, "an entry of the audit log could not be written");
-    }
     Ok(Content { email, mime: answer.mime })
 }
 
