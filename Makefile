@@ -28,6 +28,8 @@ PEERS += /usr/bin/javac=default-jdk-headless /usr/bin/grpc_java_plugin=protobuf-
 # The drivers that call the SQL function.
 PEERS += python:psycopg=python3-psycopg /usr/share/java/postgresql.jar=libpostgresql-jdbc-java \
 	/usr/share/gocode/src/github.com/jackc/pgx=golang-github-jackc-pgx-v4-dev
+# The browser in which the console is tested.
+PEERS += chromium=chromium chromedriver=chromium-driver /usr/share/fonts/truetype/dejavu/DejaVuSans.ttf=fonts-dejavu-core
 # Only where no other mail server is: installing one removes the other, and the tests that need postfix say that they are
 # left out.
 PEERS += $(if $(wildcard /usr/sbin/sendmail),,postfix=postfix)

@@ -8,6 +8,7 @@ mod bad_input;
 mod bench;
 mod cli;
 mod config;
+mod console;
 mod deploy;
 mod dispatch;
 mod documents;

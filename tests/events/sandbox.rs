@@ -5,35 +5,17 @@ use postrider::{
     proto::v1::{BounceReason, DeliveryEventKind, GetStatusResponse, ProviderMode, Status},
     sandbox::events::{EventEndpoint, random_secret},
 };
-use tokio::{
-    io::{AsyncBufReadExt, BufReader},
-    process::Child,
-    time::timeout,
-};
 
 use crate::support::{
-    caller::{Caller, PATIENCE, email_to, until},
+    caller::{Caller, email_to, until},
+    dev::Dev,
     http_peer::{Behaviour, HttpPeer, response},
-    program::{postrider, terminate},
+    program::terminate,
 };
-
-/// Starts `postrider dev` on free ports.
-async fn dev() -> (Child, Caller) {
-    let mut command = postrider(["dev", "--listen=127.0.0.1:0", "--console=127.0.0.1:0", "--web=127.0.0.1:0"]);
-    let mut process = command.spawn().expect("the program starts");
-    let mut lines = BufReader::new(process.stdout.as_mut().expect("its output")).lines();
-    let address = loop {
-        let line = timeout(PATIENCE, lines.next_line()).await.expect("in time").unwrap().expect("it runs");
-        if let ["gRPC", address, ..] = line.split_whitespace().collect::<Vec<_>>()[..] {
-            break address.to_owned();
-        }
-    };
-    (process, Caller::at(format!("http://{address}")))
-}
 
 #[tokio::test]
 async fn the_address_decides_what_is_reported_and_whether_the_next_email_is_suppressed() {
-    let (mut process, caller) = dev().await;
+    let Dev { mut process, caller, .. } = Dev::start().await;
     for provider in ["primary", "backup"] {
         for (name, kind, reason, is_suppressed) in [
             ("ada", DeliveryEventKind::Delivered, BounceReason::Unspecified, false),

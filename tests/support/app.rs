@@ -33,6 +33,11 @@ impl TestApp {
         self.app.as_ref().and_then(App::events_address).expect("it runs with events.listen")
     }
 
+    /// The address of the console, metrics and health checks.
+    pub fn web_address(&self) -> std::net::SocketAddr {
+        self.app.as_ref().and_then(App::web_address).expect("it runs with web.listen")
+    }
+
     /// Whether the provider is unavailable to this service.
     pub fn waits(&self, provider: &str) -> bool {
         let state = self.registry().provider(&ProviderName::new(provider)).expect("it has the provider");

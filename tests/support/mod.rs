@@ -3,12 +3,16 @@
 pub mod aiosmtpd;
 pub mod app;
 pub mod aws;
+pub mod browser;
 pub mod caller;
 pub mod certificates;
+pub mod chromium;
 pub mod database_relay;
+pub mod dev;
 pub mod documents;
 pub mod http_peer;
 pub mod intake_source;
+pub mod nginx;
 pub mod own_server;
 pub mod pgbouncer;
 pub mod postfix;

@@ -1,0 +1,133 @@
+//! Retrying and canceling messages.
+
+use postrider::proto::v1::Status;
+
+use super::{System, column};
+use crate::support::{
+    caller::{email_to, emails, held},
+    chromium::Scripts,
+};
+
+const RETRIED: &str = "event where kind = 'RETRIED'";
+
+#[tokio::test]
+async fn a_bulk_action_shows_its_count_first_and_changes_only_those_messages() {
+    let system = System::start().await;
+    let counted = system.failed("shop", emails("shop", 53)).await;
+    let others = system.failed("billing", emails("billing", 2)).await;
+    let browser = system.browser(Scripts::Off, "").await;
+    browser.press_near("53 messages of client shop failed", "Show messages").await;
+    assert!(browser.texts("[data-needs-script]").await.is_empty(), "scripts are off");
+    browser.press("Retry all that match…").await;
+    browser.sees_in("h1", "Retry 53 messages?").await;
+    browser.press("Go back").await;
+    browser.press("Retry all that match…").await;
+    assert_eq!(system.count(RETRIED).await, 0);
+
+    // The clock of the process is corrected from time to time, so this leaves no doubt that the message is later.
+    let later = system.failed("shop", emails("later", 1)).await;
+    let postpone = format!("update message set accepted_at = now() + '1 hour' where id = '{}'", later[0]);
+    system.app.database.execute(&postpone).await;
+    browser.press("Retry 53 messages").await;
+    browser.sees("Retried 53 messages.").await;
+    system.reach(&counted, Status::SuccessSent).await;
+    assert_eq!((system.count(RETRIED).await, system.inbox.count()), (53, 53));
+    assert_eq!(column(&browser, "To").await, ["later-0@example.net"]);
+
+    browser.press("Overview").await;
+    browser.press_near("client billing", "Cancel…").await;
+    browser.press("Cancel 2 messages").await;
+    system.reach(&others, Status::Canceled).await;
+    system.reach(&later, Status::FailedNotRetryable).await;
+    browser.open("messages?client=billing").await;
+    browser.press("Cancel all that match…").await;
+    browser.sees_in("h1", "Nothing to cancel").await;
+    browser.press("Audit log").await;
+    assert_eq!(column(&browser, "Action").await, ["Cancel messages", "Retry messages", "Sign in"]);
+    assert_eq!(column(&browser, "Result").await[1], "53 retried");
+    system.finish(browser).await;
+}
+
+#[tokio::test]
+async fn a_retry_asks_again_if_more_messages_have_failed_since_the_count() {
+    let system = System::start().await;
+    let mut ids = system.failed("shop", emails("first", 2)).await;
+    system.set_fault("defer:*");
+    ids.push(system.app.send_as("shop", email_to("third@example.net")).await);
+    system.reach(&ids[2..], Status::RequiredResend).await;
+    let browser = system.browser(Scripts::Off, "").await;
+    browser.press("Retry…").await;
+
+    system.set_fault("reject:*");
+    system.app.database.end_pauses().await;
+    system.reach(&ids, Status::FailedNotRetryable).await;
+    system.set_fault("none");
+    browser.press("Retry 2 messages").await;
+    browser.sees("Nothing was changed: more messages match than the 2 that you confirmed.").await;
+    assert_eq!(system.count(RETRIED).await, 0);
+    browser.click("Continue even if the number grows again").await;
+    browser.press("Retry 3 messages").await;
+    system.reach(&ids, Status::SuccessSent).await;
+    system.finish(browser).await;
+}
+
+#[tokio::test]
+async fn selected_messages_are_retried_and_canceled() {
+    let system = System::start().await;
+    let ids = system.failed("shop", emails("ada", 6)).await;
+    for client in ["a", "b", "c", "d", "e"] {
+        system.failed(client, emails(client, 1)).await;
+    }
+    let browser = system.browser(Scripts::Off, "").await;
+    browser.press_near("And 1 more group", "Show all").await;
+    assert_eq!(column(&browser, "Message").await.len(), 11);
+    browser.press("Cancel selected…").await;
+    browser.sees("select at least one message").await;
+    for (verb, selected, status) in
+        [("Retry", &ids[..2], Status::SuccessSent), ("Cancel", &ids[2..4], Status::Canceled)]
+    {
+        browser.open("messages?client=shop").await;
+        for id in selected {
+            browser.click(&format!("Select {id}")).await;
+        }
+        browser.press(&format!("{verb} selected…")).await;
+        browser.press(&format!("{verb} 2 messages")).await;
+        assert!(browser.url().await.ends_with("/messages?client=shop"), "the list keeps its filter");
+        system.reach(selected, status).await;
+    }
+
+    browser.open(&format!("message?id={}", ids[4])).await;
+    browser.press("Cancel…").await;
+    browser.press("Cancel 1 message").await;
+    browser.sees_in(".badge", "Canceled").await;
+    system.reach(&ids[2..5], Status::Canceled).await;
+    system.reach(&ids[5..], Status::FailedNotRetryable).await;
+    assert_eq!(system.inbox.count(), 2);
+    system.finish(browser).await;
+}
+
+#[tokio::test]
+async fn a_message_that_may_have_arrived_is_retried_only_after_a_warning() {
+    let system = System::start().await;
+    let mut ids = system.failed("shop", emails("ada", 1)).await;
+    system.set_fault("drop-after-dot");
+    ids.push(system.app.send(held(email_to("unknown@example.net"))).await);
+    system.reach(&ids[1..], Status::FailedOutcomeUnknown).await;
+    system.set_fault("none");
+
+    let browser = system.browser(Scripts::On, "messages").await;
+    browser.click("Select this page").await;
+    browser.press("Retry selected…").await;
+    browser.sees("Retry 1 message? You selected 2 messages.").await;
+    browser.press("Count with them").await;
+    browser.press("Count without them").await;
+    browser.sees_in("h1", "Retry 1 message?").await;
+    browser.press("Count with them").await;
+    browser.sees_in(".warning", "They may arrive twice.").await;
+    let second_click = "const event = new MouseEvent('click', { detail: 2, bubbles: true, cancelable: true });
+        return control('Retry 2 messages').dispatchEvent(event)";
+    assert!(!browser.run::<bool>(second_click, &[]).await, "the second click of a double click posts nothing");
+    browser.press("Retry 2 messages").await;
+    system.reach(&ids, Status::SuccessSent).await;
+    system.finish(browser).await;
+}

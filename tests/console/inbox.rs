@@ -1,0 +1,37 @@
+//! The inbox of `postrider dev`, and its links to the console.
+
+use postrider::proto::v1::Status;
+
+use super::{accessibility::check_page, column};
+use crate::support::{browser::Browser, caller::email_to, chromium::Scripts, dev::Dev, program::terminate};
+
+#[tokio::test]
+async fn the_printed_link_signs_in_and_each_email_in_the_inbox_leads_to_its_message() {
+    let mut dev = Dev::start().await;
+    let browser = Browser::start(Scripts::Off).await;
+    browser.open(&dev.console).await;
+    browser.sees_in("h1", "Overview").await;
+    assert!(browser.url().await.ends_with("/console/"), "the key does not stay in the address bar");
+
+    for (fault, provider) in [("none", "primary"), ("status:503", "backup")] {
+        browser.press("Sign out").await;
+        browser.open(&dev.inbox).await;
+        browser.press_near("Faults of primary", fault).await;
+        assert_eq!(browser.texts("[aria-pressed=true]").await, [fault, "none"]);
+        let id = dev.caller.send(email_to(&format!("{provider}@example.net"))).await;
+        dev.caller.wait_for(&id, Status::SuccessSent).await;
+        browser.press("Inbox").await;
+        assert_eq!(column(&browser, "Provider").await[0], provider);
+        browser.press_near(provider, "Invoice").await;
+        browser.sees_in("dd", &id).await;
+        browser.sees(&format!("{provider}: Accepted")).await;
+    }
+
+    browser.use_phone().await;
+    browser.open(&dev.inbox).await;
+    check_page(&browser).await;
+    browser.press("Console").await;
+    browser.sees("2 Success sent").await;
+    browser.finish().await;
+    assert!(terminate(&mut dev.process).await.success());
+}

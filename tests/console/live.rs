@@ -1,0 +1,98 @@
+//! Pages that keep themselves current: figures, charts, and an outage of the database.
+
+use postrider::sandbox::postgres::Mode;
+
+use super::{OUTAGE, System};
+use crate::support::{
+    caller::{email_to, emails},
+    chromium::Scripts,
+    own_server::own_server,
+    postgres::Database,
+};
+
+#[tokio::test]
+async fn figures_and_charts_change_without_a_reload_and_keep_the_focus() {
+    let system = System::start().await;
+    let browser = system.browser(Scripts::On, "").await;
+    browser.sees("Nothing needs attention.").await;
+    browser.sees("No emails in this period.").await;
+    browser.mark_page().await;
+    browser.run::<()>("control('0 Success sent').focus()", &[]).await;
+
+    system.failed("shop", emails("failed", 2)).await;
+    system.sent(email_to("first@example.net")).await;
+    system.set_fault(OUTAGE);
+    system.sent(email_to("second@example.net")).await;
+    browser.sees("2 messages of client shop failed").await;
+    browser.sees_in("a:focus", "2 Success sent").await;
+    let shows_charts = async || {
+        for legend in
+            ["Accepted: 4 in total Sent: 2 in total", "backup: 1 in total primary: 1 in total", "Failed: 2 now"]
+        {
+            browser.sees_in(".legend", legend).await;
+        }
+        let all_are_drawn =
+            "const isDrawn = (path) => path.getAttribute('d') && getComputedStyle(path).stroke !== 'none';
+            return visible('svg.plot').filter((plot) => all('g[class] > path', plot).some(isDrawn)).length === 6";
+        browser.wait(all_are_drawn, &[]).await;
+    };
+    shows_charts().await;
+    assert!(browser.is_on_marked_page().await);
+    browser.wait("return document.title === '(1) Overview · Postrider'", &[]).await;
+
+    for period in ["6 hours", "24 hours", "1 hour"] {
+        browser.press(period).await;
+        assert_eq!(browser.texts("[aria-label=Period] [aria-current]").await, [period]);
+        shows_charts().await;
+    }
+    system.finish(browser).await;
+}
+
+#[tokio::test]
+async fn updates_can_be_turned_off_and_lead_to_the_sign_in_form_when_the_session_has_ended() {
+    let system = System::start().await;
+    let browser = system.browser(Scripts::On, "lanes").await;
+    browser.click("Update every 5 seconds").await;
+    // The script sets its timer again after each turn, with or without a request. Turns without one are shortened.
+    let observe = "const { fetch, setTimeout } = window;
+        window.calls = [];
+        window.fetch = (...given) => (calls.push('fetch'), fetch(...given));
+        window.setTimeout = (action, delay) => {
+            const isIdleTurn = delay === 5000 && !calls.includes('fetch');
+            if (isIdleTurn) calls.push('timer');
+            return setTimeout(action, isIdleTurn ? 50 : delay);
+        }";
+    browser.run::<()>(observe, &[]).await;
+    browser.wait("return calls.length >= 2", &[]).await;
+    assert!(!browser.run::<bool>("return calls.includes('fetch')", &[]).await);
+
+    system.app.database.execute("delete from console_session").await;
+    browser.press("Update every 5 seconds").await;
+    browser.sees_in("h1", "Sign in").await;
+    system.finish(browser).await;
+}
+
+#[tokio::test]
+async fn pages_say_that_the_database_is_away_and_come_back_with_it() {
+    let server = own_server().await;
+    let system = System::start_on(Database::on(&server).await, |setup| setup.unset("database.acquire_timeout")).await;
+    system.sent(email_to("before@example.net")).await;
+    let (plain, live) = (system.browser(Scripts::Off, "").await, system.browser(Scripts::On, "").await);
+    live.sees("1 Success sent").await;
+    live.mark_page().await;
+
+    server.stop(Mode::Fast).await.unwrap();
+    plain.press("Messages").await;
+    plain.sees("The database does not answer Since ").await;
+    live.sees_in("[role=alert]", "The database does not answer. This page shows the state of").await;
+    live.sees("1 Success sent").await;
+
+    server.restart(Mode::Fast).await.unwrap();
+    system.sent(email_to("after@example.net")).await;
+    plain.sees("before@example.net").await;
+    live.sees("2 Success sent").await;
+    live.wait("return visible('[role=alert]').length === 0", &[]).await;
+    assert!(live.is_on_marked_page().await);
+    plain.finish().await;
+    system.finish(live).await;
+}

@@ -1,0 +1,136 @@
+//! The console in a real Chromium. Tests run without scripts unless they need them, which shows that every action works
+//! without.
+
+mod access;
+mod accessibility;
+mod bulk;
+mod inbox;
+mod live;
+mod messages;
+mod operations;
+mod preview;
+
+use std::sync::Arc;
+
+use postrider::{
+    config::KeyHash,
+    proto::v1::{SendEmailRequest, Status},
+    sandbox::{
+        Inbox,
+        http::{HttpOptions, HttpServer},
+        smtp::{SmtpOptions, SmtpServer},
+    },
+};
+
+use crate::support::{
+    app::TestApp, browser::Browser, caller::until, chromium::Scripts, postgres::Database, setup::Setup,
+};
+
+const KEY: &str = "k3y";
+
+/// A fault that sends emails to the second provider.
+const OUTAGE: &str = "status:mail:451 4.3.0 mail system full";
+
+/// A service without clients, and its two providers.
+struct System {
+    app: TestApp,
+    /// Not a gateway, which would answer the retry of a rejected email with its first answer.
+    primary: SmtpServer,
+    _backup: HttpServer,
+    inbox: Inbox,
+    setup: Setup,
+}
+
+impl System {
+    async fn start() -> Self {
+        Self::start_on(Database::new().await, |setup| setup).await
+    }
+
+    async fn start_on(database: Database, change: impl FnOnce(Setup) -> Setup) -> Self {
+        let inbox = Inbox::default();
+        let backup = HttpServer::start(HttpOptions { name: "backup".into(), inbox: inbox.clone() }).await.unwrap();
+        let primary = SmtpOptions { name: "primary".into(), inbox: inbox.clone(), ..SmtpOptions::default() };
+        let primary = SmtpServer::start(primary).await.unwrap();
+        let setup = Setup::new()
+            .smtp("primary", primary.address())
+            .http("backup", &backup.url())
+            .set("database.acquire_timeout", "30s")
+            .set("dispatch.poll_longest", "200ms")
+            .set("retry.pause", "30m")
+            .set("web.listen", "127.0.0.1:0")
+            .set("console.keys", hashes(KEY));
+        let setup = change(setup);
+        Self { app: TestApp::start_on(Arc::new(database), &setup).await, primary, _backup: backup, inbox, setup }
+    }
+
+    /// A browser that has signed in and shows that page.
+    async fn browser(&self, scripts: Scripts, page: &str) -> Browser {
+        let browser = Browser::start(scripts).await;
+        browser.open(&url(&self.app, page)).await;
+        sign_in(&browser, KEY).await;
+        browser
+    }
+
+    /// Sets a fault of the first provider.
+    fn set_fault(&self, fault: &str) {
+        self.primary.set_fault(fault.parse().unwrap()).unwrap();
+    }
+
+    /// Sends emails that the first provider rejects, and returns their IDs. A retry of them succeeds.
+    async fn failed(&self, client: &'static str, requests: impl IntoIterator<Item = SendEmailRequest>) -> Vec<String> {
+        self.set_fault("reject:*");
+        let mut ids = Vec::new();
+        for request in requests {
+            ids.push(self.app.send_as(client, request).await);
+        }
+        self.reach(&ids, Status::FailedNotRetryable).await;
+        self.set_fault("none");
+        ids
+    }
+
+    /// Sends an email, and returns its ID when a provider has accepted it.
+    async fn sent(&self, request: SendEmailRequest) -> String {
+        let id = self.app.send(request).await;
+        self.app.wait_for(&id, Status::SuccessSent).await;
+        id
+    }
+
+    /// Waits until these messages, of whichever client, have that status.
+    async fn reach(&self, ids: &[String], status: Status) {
+        let status = status.as_str_name().trim_start_matches("STATUS_");
+        let rows = format!("outbox where status = '{status}' and id = any ('{{{}}}')", ids.join(","));
+        until(&rows, || async { self.count(&rows).await == ids.len() as i64 }).await;
+    }
+
+    async fn count(&self, rows: &str) -> i64 {
+        self.app.database.count(rows).await
+    }
+
+    async fn finish(self, browser: Browser) {
+        browser.finish().await;
+        self.app.finish().await;
+    }
+}
+
+fn hashes(key: &str) -> Vec<String> {
+    vec![KeyHash::of(key.as_bytes()).to_string()]
+}
+
+fn url(app: &TestApp, page: &str) -> String {
+    format!("http://{}/console/{page}", app.web_address())
+}
+
+async fn sign_in(browser: &Browser, key: &str) {
+    browser.fill("API key", key).await;
+    browser.press("Sign in").await;
+}
+
+/// The text of a link to a message.
+fn short(id: &str) -> String {
+    format!("…{}", &id[24..])
+}
+
+/// The cells of a table's column.
+async fn column(browser: &Browser, heading: &str) -> Vec<String> {
+    browser.texts(&format!("td[data-label='{heading}']")).await
+}

@@ -1,0 +1,86 @@
+//! A real nginx with one server.
+
+use std::{
+    fs,
+    net::TcpListener,
+    path::Path,
+    process::{Child, Command, Stdio},
+    time::Duration,
+};
+
+use tempfile::TempDir;
+use tokio::time::{sleep, timeout};
+
+use super::{caller::PATIENCE, certificates::Pair, python::skipped};
+
+const PROGRAM: &str = "/usr/sbin/nginx";
+
+/// An nginx in a folder of its own. It stops when it is dropped.
+pub struct Nginx {
+    child: Child,
+    /// Its URL, without a path.
+    pub url: String,
+    folder: TempDir,
+}
+
+impl Nginx {
+    /// Starts it with those locations, and with TLS if it gets a certificate. Returns `None` and prints a note if it is
+    /// not installed.
+    pub async fn start(locations: &str, tls: Option<&Pair>) -> Option<Self> {
+        if !Path::new(PROGRAM).exists() {
+            skipped("nginx is not installed (as root: apt-get install --yes --no-install-recommends nginx-light)");
+            return None;
+        }
+        loop {
+            let mut nginx = Self::spawn(locations, tls);
+            if timeout(PATIENCE, nginx.listens()).await.expect("nginx starts in time") {
+                return Some(nginx);
+            }
+            // Another test may have taken the port in the meantime.
+            let log = fs::read_to_string(nginx.folder.path().join("error.log")).unwrap();
+            assert!(log.contains("Address already in use"), "{log}");
+        }
+    }
+
+    fn spawn(locations: &str, tls: Option<&Pair>) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let address = TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).unwrap();
+        let root = folder.path().display();
+        let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+            .map(|kind| format!("{kind}_temp_path {root}/{kind};"))
+            .concat();
+        let (scheme, ssl) = tls.map_or(("http", ""), |pair| {
+            fs::write(folder.path().join("tls.pem"), format!("{}{}", pair.certificate, pair.key)).unwrap();
+            ("https", " ssl; ssl_certificate tls.pem; ssl_certificate_key tls.pem")
+        });
+        let settings = format!(
+            "daemon off; master_process off; pid {root}/pid; error_log {root}/error.log;\n\
+             events {{ }}\n\
+             http {{ access_log off; {temporary} client_max_body_size 64m;\n\
+             server {{ listen {address}{ssl}; {locations}\n}} }}\n"
+        );
+        fs::write(folder.path().join("nginx.conf"), settings).unwrap();
+        let mut command = Command::new(PROGRAM);
+        command.arg("-p").arg(folder.path()).args(["-c", "nginx.conf", "-e", "error.log"]).stderr(Stdio::null());
+        Self { child: command.spawn().unwrap(), url: format!("{scheme}://{address}"), folder }
+    }
+
+    /// Waits until it listens or has exited. It writes its pid file after it has opened the port.
+    async fn listens(&mut self) -> bool {
+        while self.child.try_wait().unwrap().is_none() {
+            if self.folder.path().join("pid").exists() {
+                return true;
+            }
+            sleep(Duration::from_millis(10)).await;
+        }
+        false
+    }
+}
+
+impl Drop for Nginx {
+    fn drop(&mut self) {
+        // It may have exited already.
+        self.child.kill().ok();
+        self.child.wait().ok();
+    }
+}
