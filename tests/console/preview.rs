@@ -143,7 +143,6 @@ async fn an_email_is_shown_with_its_styles_and_images_and_downloaded_as_it_was_s
         content_type: "image/gif".into(),
         content_id: "logo".into(),
         content: STANDARD.decode("R0lGODlhAQABAIAAAAAAAP///ywAAAAAAQABAAACAkQBADs=").unwrap().into(),
-        ..Default::default()
     }];
     let id = system.sent(request).await;
 
