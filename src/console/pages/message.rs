@@ -29,7 +29,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let body = html! {
         div #state .stack data-live {
             div.heading {
-                div.buttons { h1 { "Message" } (format::status(Some(status))) }
+                div.buttons { h1 { "Message" } (format::status(Some(status))) (not_reached(&message.recipients)) }
                 (actions(context, &message.message_id, status))
             }
             @if !message.waiting_for.is_empty() {
@@ -46,6 +46,18 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
         (content)
     };
     Ok(Page::live("Message", body).into())
+}
+
+/// The status alone would hide them: a message is sent once a provider accepts one recipient.
+fn not_reached(recipients: &[pb::RecipientStatus]) -> Markup {
+    let is_not_reached = |recipient: &&pb::RecipientStatus| {
+        recipient.state() == pb::RecipientState::Rejected
+            || recipient.delivery.as_ref().is_some_and(|event| event.kind() == pb::DeliveryEventKind::Bounced)
+    };
+    match recipients.iter().filter(is_not_reached).count() {
+        0 => Markup::default(),
+        count => Tone::Bad.badge(&format!("{} not reached", format::count(count as u64, "recipient"))),
+    }
 }
 
 fn actions(context: &PageContext, id: &str, status: Status) -> Markup {

@@ -71,7 +71,11 @@ fn form(console: &Console, input: &Input, status: StatusCode) -> Reply {
                 label for="key" { "API key" }
                 input #key name="key" type="password" autocomplete="current-password" required autofocus;
             }
-            p.muted { "Use the key of a client with the scope operate, inspect or monitor." }
+            @if console.settings.console.allows_key_in_link {
+                p.muted { "Or open the link that " code { "postrider dev" } " has printed." }
+            } @else {
+                p.muted { "Use the key of a client with the scope operate, inspect or monitor." }
+            }
             div.buttons { button.primary { "Sign in" } }
         }
     };
