@@ -7,6 +7,7 @@
 #   http://127.0.0.1:8025   inbox of the first provider     http://127.0.0.1:3000    Grafana, with the dashboards
 #   http://127.0.0.1:8026   inbox of the second one         http://127.0.0.1:9090    Prometheus, with the alerts
 #   127.0.0.1:50051         gRPC, with the key below        http://127.0.0.1:16686   traces
+#   http://127.0.0.1:9464/console   the console, with the same key
 #
 # To see a failover, run `docker compose --file deploy/compose.yaml stop primary`, send another email, then `start
 # primary`.
@@ -62,6 +63,7 @@ services:
     pull_policy: never
     ports:
       - "127.0.0.1:50051:50051"
+      - "127.0.0.1:9464:9464"
     # `dispatch.drain_limit` twice, and `telemetry.flush_limit`.
     stop_grace_period: 70s
     restart: on-failure

@@ -47,7 +47,7 @@ impl OperatorApi {
             return self.erase_page(&address, &list, from, limit, ErasureMode::DryRun).await;
         }
         let words = if from.is_none() { "messages of one address" } else { "messages of one address, continued" };
-        let entry = self.open_entry(actor, AuditAction::EraseMessages, target::words(words)).await?;
+        let entry = self.context.begin_audit(actor, AuditAction::EraseMessages, target::words(words)).await?;
         let erased = self.erase_page(&address, &list, from, limit, ErasureMode::Erase).await;
         // An erasure in a large outbox has thousands of pages, and most of them find nothing.
         if from.is_some() && erased.as_ref().is_ok_and(|page| page.count + page.still_on_their_way == 0) {
@@ -112,7 +112,7 @@ impl OperatorApi {
         if include_outcome_unknown {
             target.words += ", including unknown outcomes";
         }
-        let entry = self.open_entry(actor, AuditAction::RetryMessages, target).await?;
+        let entry = self.context.begin_audit(actor, AuditAction::RetryMessages, target).await?;
         entry.close(self.retry_selected(selected, retry).await, |done| format!("{} retried", done.count)).await
     }
 
@@ -144,7 +144,7 @@ impl OperatorApi {
         request: pb::CancelMessagesRequest,
     ) -> Result<pb::CancelMessagesResponse, Status> {
         let pb::CancelMessagesRequest { selection, dry_run } = request;
-        let (mut selected, target) = self.select(selection, |status| !status.is_finished()).await?;
+        let (selected, target) = self.select(selection, |status| !status.is_finished()).await?;
         if dry_run && let SelectedMessages::Matching { filter, .. } = &selected {
             let counts = self.context.outbox.count_matching(filter).await?;
             return Ok(pb::CancelMessagesResponse {
@@ -152,28 +152,33 @@ impl OperatorApi {
                 may_have_been_sent: counts.cancelable_maybe_sent,
             });
         }
-        let cancel = async {
-            let (outbox, mut response) = (&self.context.outbox, pb::CancelMessagesResponse::default());
-            while let Some(ids) = self.next_batch(&mut selected).await? {
-                let canceled =
-                    if dry_run { outbox.count_cancelable(&ids).await } else { outbox.cancel_many(&ids).await };
-                for status in canceled? {
-                    response.count += 1;
-                    response.may_have_been_sent += u64::from(status != delivery::Status::Canceled);
-                }
-            }
-            Ok(response)
-        };
         if dry_run {
-            return cancel.await;
+            return self.cancel_selected(selected, dry_run).await;
         }
-        let entry = self.open_entry(actor, AuditAction::CancelMessages, target).await?;
-        let canceled = cancel.await.inspect(|done| tracing::info!(count = done.count, "messages were canceled"));
+        let entry = self.context.begin_audit(actor, AuditAction::CancelMessages, target).await?;
+        let canceled = self.cancel_selected(selected, dry_run).await;
+        let canceled = canceled.inspect(|done| tracing::info!(count = done.count, "messages were canceled"));
         entry
             .close(canceled, |done| {
                 counts(&[(done.count, "canceled"), (done.may_have_been_sent, "may have been sent")])
             })
             .await
+    }
+
+    async fn cancel_selected(
+        &self,
+        mut selected: SelectedMessages,
+        dry_run: bool,
+    ) -> Result<pb::CancelMessagesResponse, Status> {
+        let (outbox, mut response) = (&self.context.outbox, pb::CancelMessagesResponse::default());
+        while let Some(ids) = self.next_batch(&mut selected).await? {
+            let canceled = if dry_run { outbox.count_cancelable(&ids).await } else { outbox.cancel_many(&ids).await };
+            for status in canceled? {
+                response.count += 1;
+                response.may_have_been_sent += u64::from(status != delivery::Status::Canceled);
+            }
+        }
+        Ok(response)
     }
 
     /// Reads a selection, and describes it for the audit log.

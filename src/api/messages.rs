@@ -48,7 +48,7 @@ impl OperatorApi {
             Err(error) => return Err(error.into()),
         };
         if request.is_some() {
-            self.record_view(actor, found.id).await;
+            self.context.record_view(actor, found.id).await;
         }
         Ok(pb::GetMessageResponse {
             client: found.client.as_str().to_owned(),

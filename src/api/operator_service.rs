@@ -51,7 +51,7 @@ impl OperatorService for OperatorApi {
     }
 
     async fn retry_webhooks(&self, request: Request<pb::RetryWebhooksRequest>) -> Reply<pb::RetryWebhooksResponse> {
-        webhooks::retry(self, &actor(&request), request.into_inner()).await.map(Response::new)
+        webhooks::retry(&self.context, &actor(&request), request.into_inner()).await.map(Response::new)
     }
 
     async fn list_suppressions(
@@ -110,7 +110,7 @@ impl OperatorService for OperatorApi {
         let before =
             outbox.provider_states().await?.into_iter().find(|state| state.provider == name).ok_or_else(unknown)?;
         let target = target::words(format!("provider {provider}: {}", mode.as_str()));
-        let entry = self.open_entry(&actor, AuditAction::SetProviderMode, target).await?;
+        let entry = self.context.begin_audit(&actor, AuditAction::SetProviderMode, target).await?;
         let set = async {
             let state = outbox.set_provider_mode(&name, mode).await?.ok_or_else(unknown)?;
             tracing::info!(provider, mode = mode.as_str(), "a provider's mode was set");
@@ -138,7 +138,7 @@ impl OperatorService for OperatorApi {
             return Err(unknown());
         }
         let words = format!("chain {chain}, priority {}, client {client}: {verb}", priority.as_str());
-        let entry = self.open_entry(&actor, AuditAction::SetLaneMode, target::words(words)).await?;
+        let entry = self.context.begin_audit(&actor, AuditAction::SetLaneMode, target::words(words)).await?;
         let set = async {
             if !outbox.set_lane_mode(&chain, priority, &client, mode).await? {
                 return Err(unknown());

@@ -49,7 +49,7 @@ impl OperatorApi {
         let filter = read_filter(request.filter.unwrap_or_default())?;
         let (entries, next_page_token) = self.page_of_entries(&filter, &request.page_token, PAGE_LIMIT).await?;
         if request.page_token.is_empty() {
-            self.record_export(actor, target::suppressions(&filter)).await;
+            self.context.record_export(actor, target::suppressions(&filter)).await;
         }
         let header = if request.page_token.is_empty() { CSV_HEADER } else { "" };
         let csv = [header.as_bytes(), &csv_rows(&entries)].concat().into();
@@ -71,7 +71,7 @@ impl OperatorApi {
         }
         let mut target = target::suppression(&address, client.as_ref());
         target.words += &format!(", reason {}", reason.as_str());
-        let audit = self.open_entry(actor, AuditAction::AddSuppression, target).await?;
+        let audit = self.context.begin_audit(actor, AuditAction::AddSuppression, target).await?;
         let entry =
             SuppressionEntry { client, detail, ..SuppressionEntry::new(&address, reason, outbox.clock().now()) };
         let added = outbox.suppress(&[entry]).await.map(|count| count > 0);
@@ -92,7 +92,7 @@ impl OperatorApi {
         if request.local_only {
             target.words += ", not at providers";
         }
-        let audit = self.open_entry(actor, AuditAction::RemoveSuppression, target).await?;
+        let audit = self.context.begin_audit(actor, AuditAction::RemoveSuppression, target).await?;
         let remove = async {
             let removed = self.context.outbox.unsuppress(&address, client.as_ref()).await?;
             tracing::info!(removed, "an operator removed an address from the suppression list");
@@ -135,7 +135,7 @@ impl OperatorApi {
             if !request.client.is_empty() {
                 target.words += &format!(", for client {}", request.client);
             }
-            let audit = self.open_entry(actor, AuditAction::ImportSuppressions, target).await?;
+            let audit = self.context.begin_audit(actor, AuditAction::ImportSuppressions, target).await?;
             let describe = |&added: &u64| counts(&[(added, "added"), (skipped, "skipped"), (invalid, "invalid")]);
             added = audit.close(self.add_all(&entries).await, describe).await?;
             tracing::info!(added, skipped, invalid, "an operator imported suppressions");

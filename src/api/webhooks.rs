@@ -4,10 +4,8 @@ use tonic::Status;
 
 use super::{
     audit::target,
-    context::{PAGE, PAGE_LIMIT, read_page_size},
-    errors,
-    operator_service::OperatorApi,
-    to_proto,
+    context::{ApiContext, PAGE, PAGE_LIMIT, read_page_size},
+    errors, to_proto,
 };
 use crate::{
     config::is_client_name,
@@ -32,7 +30,7 @@ pub(super) async fn list(
 }
 
 pub(super) async fn retry(
-    api: &OperatorApi,
+    context: &ApiContext,
     actor: &Actor,
     request: pb::RetryWebhooksRequest,
 ) -> Result<pb::RetryWebhooksResponse, Status> {
@@ -45,8 +43,8 @@ pub(super) async fn retry(
         target.words += &format!(": event {event}");
         target.messages.extend(MessageId::from_uuid(event.message_id).ok());
     }
-    let entry = api.open_entry(actor, AuditAction::RetryWebhooks, target).await?;
-    let queued = api.context.outbox.retry_webhooks(&client, event).await;
+    let entry = context.begin_audit(actor, AuditAction::RetryWebhooks, target).await?;
+    let queued = context.outbox.retry_webhooks(&client, event).await;
     let count = entry.close(queued, |count| format!("{count} queued")).await?;
     tracing::info!(client = client.as_str(), count, "failed webhooks were queued again");
     Ok(pb::RetryWebhooksResponse { count: count.try_into().unwrap_or(i64::MAX) })

@@ -40,6 +40,7 @@ pub enum ClientScope {
     /// The reading calls of OperatorService, with addresses and content.
     Inspect,
     /// The reading calls of OperatorService that neither return nor search for addresses or content.
+    /// In the console it also sees messages and the audit log, without either.
     Monitor,
     /// Send to addresses on the suppression list, with `ignore_suppression` in the request.
     IgnoreSuppression,

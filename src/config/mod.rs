@@ -87,7 +87,7 @@ pub struct Settings {
     pub policy: Policy,
     /// Logs and traces.
     pub telemetry: Telemetry,
-    /// Metrics and probes over HTTP.
+    /// Metrics, probes and the console over HTTP.
     pub web: Web,
     /// The operator's console.
     pub console: ConsoleSettings,

@@ -1,4 +1,4 @@
-//! Settings of a process: its roles, logs and traces, and the HTTP port for metrics and probes.
+//! Settings of a process: its roles, logs and traces, and the HTTP port for operators.
 
 use std::{collections::BTreeSet, fmt, net::SocketAddr, str::FromStr, time::Duration};
 
@@ -129,7 +129,7 @@ pub(super) fn check_telemetry(telemetry: &Telemetry, problems: &mut Problems) {
     }
 }
 
-/// Metrics and probes over HTTP.
+/// Metrics, probes and the console over HTTP.
 #[derive(Clone, Debug, Default)]
 pub struct Web {
     /// The address of `/metrics`, `/livez`, `/readyz` and `/console`; port 0 takes any free port.

@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use tonic::Code;
 use tonic_types::StatusExt as _;
 
-use super::{ProcessState, format, layout::Page, session::Access};
+use super::{ProcessState, format, layout::Page, parameters::InvalidField, session::Access};
 use crate::{api::DatabaseState, outbox::OutboxError};
 
 /// Why a request was not carried out.
@@ -23,22 +23,9 @@ pub(super) enum PageError {
     Internal,
 }
 
-/// A parameter of the address bar or of a form, and what is wrong with it.
-#[derive(Debug)]
-pub(super) struct InvalidField {
-    pub name: String,
-    pub cause: String,
-}
-
-impl InvalidField {
-    pub fn notice(&self) -> Markup {
-        html! { p #invalid .notice.bad role="alert" { (self.name) ": " (self.cause) } }
-    }
-}
-
 impl PageError {
     pub fn invalid(name: &str, cause: impl Into<String>) -> Self {
-        Self::Invalid(InvalidField { name: name.to_owned(), cause: cause.into() })
+        Self::Invalid(InvalidField::new(name, cause))
     }
 
     pub fn no_such_page() -> Self {
@@ -73,7 +60,7 @@ impl PageError {
                 (StatusCode::METHOD_NOT_ALLOWED, "The request is invalid", paragraph("use GET, HEAD or POST"))
             }
             Self::TooSlow => {
-                let text = "nothing was changed. Try again, or select fewer messages";
+                let text = "nothing was changed. Try again. With a filter, a shorter range of time helps";
                 (StatusCode::GATEWAY_TIMEOUT, "The database took too long", paragraph(text))
             }
             Self::Internal => {
@@ -114,6 +101,12 @@ impl From<tonic::Status> for PageError {
             (Code::Unavailable, _) => Self::DatabaseUnavailable,
             _ => Self::Internal,
         }
+    }
+}
+
+impl From<InvalidField> for PageError {
+    fn from(field: InvalidField) -> Self {
+        Self::Invalid(field)
     }
 }
 

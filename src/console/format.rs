@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use prost_types::Timestamp;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339, macros::format_description};
 
-use super::request::link;
+use super::parameters::link;
 use crate::delivery::Status;
 
 /// The color of a state. The text always says the same.
@@ -68,6 +68,20 @@ pub(super) fn number(number: u64) -> String {
     if number < 1_000 { number.to_string() } else { format!("{},{:03}", self::number(number / 1_000), number % 1_000) }
 }
 
+/// `0.05`, `2.5`, `12,345`.
+pub(super) fn decimal(value: f64) -> String {
+    if value < 10.0 {
+        let scale = if value < 1.0 { 100.0 } else { 10.0 };
+        return ((value * scale).round() / scale).to_string();
+    }
+    number(value.round() as u64)
+}
+
+/// `85 ms`, `1.2 s`.
+pub(super) fn milliseconds(value: f64) -> String {
+    if value.round() < 1e3 { format!("{} ms", decimal(value)) } else { format!("{} s", decimal(value / 1e3)) }
+}
+
 /// "1 message", "2 messages".
 pub(super) fn count(count: u64, noun: &str) -> String {
     format!("{} {noun}{}", number(count), if count == 1 { "" } else { "s" })
@@ -76,8 +90,7 @@ pub(super) fn count(count: u64, noun: &str) -> String {
 /// A duration in its largest units.
 pub(super) fn duration(duration: Duration) -> String {
     match duration.as_secs() {
-        0 => format!("{} ms", duration.as_micros().div_ceil(1_000)),
-        1..10 if duration.subsec_millis() > 0 => format!("{:.1} s", duration.as_secs_f64()),
+        ..10 => milliseconds(duration.as_secs_f64() * 1e3),
         seconds @ ..60 => format!("{seconds} s"),
         seconds @ ..3_600 => format!("{} min", seconds / 60),
         seconds @ ..172_800 => format!("{} h {} min", seconds / 3_600, seconds / 60 % 60),

@@ -2,7 +2,11 @@
 
 use maud::{Markup, html};
 
-use super::{error::InvalidField, format, request::Parameters, session::Session};
+use super::{
+    format,
+    parameters::{InvalidField, Parameters},
+    session::Session,
+};
 
 /// A form that changes something. It has the session's token and the hidden values.
 pub(super) fn post(session: &Session, page: &str, hidden: &Parameters, content: Markup) -> Markup {

@@ -1,4 +1,4 @@
-//! What a page returns, and the frame around it: head, navigation, the result of the last action, footer.
+//! What a page returns, and the layout around it: head, navigation, the result of the last action, footer.
 
 use axum::{
     extract::Request,
@@ -16,7 +16,7 @@ use super::{
     format::{self, Tone},
     forms,
     headers::{self, Cookie},
-    request::{Parameters, link, page_name},
+    parameters::{Parameters, link, page_name},
     session::{Access, Session},
 };
 
@@ -69,7 +69,7 @@ pub(super) struct Reply {
 
 enum ReplyBody {
     Page(Page),
-    /// Sent without the frame.
+    /// Sent without the layout.
     Complete(Response),
 }
 
@@ -104,7 +104,7 @@ impl From<Response> for Reply {
 }
 
 /// What surrounds the page of one request, also an error page.
-pub(super) struct Frame {
+pub(super) struct Layout {
     pub session: Option<Session>,
     pub now: OffsetDateTime,
     page: String,
@@ -112,7 +112,7 @@ pub(super) struct Frame {
     request_headers: HeaderMap,
 }
 
-impl Frame {
+impl Layout {
     pub fn new(request: &Request, now: OffsetDateTime) -> Self {
         let (page, method) = (page_name(request).to_owned(), request.method().clone());
         Self { session: None, now, page, method, request_headers: request.headers().clone() }

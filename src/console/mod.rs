@@ -12,6 +12,7 @@ mod forms;
 mod headers;
 mod layout;
 mod pages;
+mod parameters;
 mod preview;
 mod request;
 mod session;
@@ -30,7 +31,7 @@ use crate::{
 };
 use error::PageError;
 use format::Tone;
-use layout::{Frame, Reply};
+use layout::{Layout, Reply};
 use pages::{bulk::BulkAction, sign_in};
 use request::{Input, PageContext};
 use session::{Access, Sessions};
@@ -48,6 +49,8 @@ pub struct Console {
     sessions: Sessions,
     backlog: BacklogCache,
     page_permits: Semaphore,
+    /// Counting the messages of a filter can hold a connection for seconds, so only one count runs at a time.
+    count_permit: Semaphore,
 }
 
 /// What a running process knows about itself without asking the database.
@@ -68,6 +71,7 @@ impl Console {
             operator: OperatorApi { context },
             settings: settings.clone(),
             page_permits: Semaphore::new(PAGES_AT_ONCE),
+            count_permit: Semaphore::new(1),
         }
     }
 
@@ -76,28 +80,32 @@ impl Console {
         if let Some(asset) = headers::asset(request.uri().path()) {
             return headers::protect(asset);
         }
-        let mut frame = Frame::new(&request, self.outbox().clock().now());
-        let reply = self.route(request, process, &mut frame).await;
-        headers::protect(frame.render(reply.unwrap_or_else(|error| error.page(process).into())))
+        let mut layout = Layout::new(&request, self.outbox().clock().now());
+        let reply = self.route(request, process, &mut layout).await;
+        headers::protect(layout.render(reply.unwrap_or_else(|error| error.page(process).into())))
     }
 
     async fn route(
         self: Arc<Self>,
         request: Request,
         process: ProcessState,
-        frame: &mut Frame,
+        layout: &mut Layout,
     ) -> Result<Reply, PageError> {
         let input = Input::read(request).await?;
-        // Without this, each page would wait for a connection until it times out.
+        if input.page == "sign-out" && input.method == Method::POST {
+            return sign_in::sign_out(&self, &input).await;
+        }
+        // Without this, each page would wait for a connection until it times out. In every other state of the database,
+        // the open connections may still answer.
         if process.readiness.database == DatabaseState::Unreachable {
             return Err(PageError::DatabaseUnavailable);
         }
         if input.page == "sign-in" {
             return sign_in::answer(&self, &input).await;
         }
-        let Some(session) = self.sessions.find(&input).await? else { return Ok(sign_in::redirect(&input)) };
-        frame.session = Some(session.clone());
-        let context = PageContext { console: self, input, session, process, now: frame.now };
+        let Some(session) = self.sessions.find(&input.headers).await? else { return Ok(sign_in::redirect(&input)) };
+        layout.session = Some(session.clone());
+        let context = PageContext { console: self, input, session, process, now: layout.now };
         if context.input.method != Method::POST {
             return timeout(PAGE_TIMEOUT, Box::pin(show(&context))).await.map_err(|_| PageError::TooSlow)?;
         }
@@ -116,7 +124,9 @@ impl Console {
 
 /// Answers a GET. The page of an action shows what it would do, and has the form that posts it.
 async fn show(context: &PageContext) -> Result<Reply, PageError> {
-    let _permit = context.console.page_permits.acquire().await;
+    // Pages that wait for the permit to count must not keep the others waiting.
+    let counts = matches!(context.input.page.as_str(), "retry" | "cancel");
+    let _permit = if counts { None } else { context.console.page_permits.acquire().await.ok() };
     let inspect = || context.require(Access::Inspect);
     let operate = || context.require(Access::Operate);
     match context.input.page.as_str() {
@@ -141,9 +151,6 @@ async fn show(context: &PageContext) -> Result<Reply, PageError> {
 
 /// Answers a POST, whose form token has been checked.
 async fn change(context: &PageContext) -> Result<Reply, PageError> {
-    if context.input.page == "sign-out" {
-        return sign_in::sign_out(context).await;
-    }
     context.require(Access::Operate)?;
     let reply = match context.input.page.as_str() {
         "retry" => pages::bulk::run(context, BulkAction::Retry).await,

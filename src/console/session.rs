@@ -1,20 +1,18 @@
 //! Sessions: who may sign in, and who is signed in.
 //!
-//! The cookie is a random value, signed with the hash of the key that was used. So it names the client, ends when the
-//! key is removed from the settings, and costs no query if it is made up. The database has the hash of the whole
-//! cookie, so that all processes know the session and its end.
+//! The cookie is a random value, signed with the hash of the key that was used. The key that verifies it identifies the
+//! client. So a session ends when its key is removed from the settings, and a made-up cookie costs no query. The
+//! database has the hash of the whole cookie, so that all processes know the session and its end.
 
 use std::{num::NonZeroU32, time::Duration};
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
+use http::HeaderMap;
 use ring::hmac;
 use sha2::{Digest as _, Sha256};
 
-use super::{
-    headers::{self, Cookie},
-    request::Input,
-};
+use super::headers::{self, Cookie};
 use crate::{
     api::DEFAULT_CLIENT,
     config::{ClientScope, KeyHash, Settings},
@@ -122,15 +120,15 @@ impl Sessions {
     }
 
     /// The session of a request, unless it has ended. A request that a person made restarts the idle timeout.
-    pub async fn find(&self, input: &Input) -> Result<Option<Session>, OutboxError> {
-        let Some(session) = Cookie::Session.read(&input.headers).and_then(|cookie| self.verify(cookie)) else {
+    pub async fn find(&self, request: &HeaderMap) -> Result<Option<Session>, OutboxError> {
+        let Some(session) = self.verify(request) else {
             return Ok(None);
         };
         let idle = self.outbox.session_idle_time(&session.hash()).await?;
         let Some(idle) = idle.filter(|idle| *idle < self.idle_timeout) else { return Ok(None) };
         // Not every page causes a write, and pages can still be read if the write fails.
         if idle > self.idle_timeout / 60
-            && !headers::is_live_update(&input.headers)
+            && !headers::is_live_update(request)
             && let Err(error) = self.outbox.renew_session(&session.hash()).await
         {
             tracing::debug!(%error, "a session of the console could not be renewed");
@@ -140,11 +138,15 @@ impl Sessions {
 
     /// Signs out, at all processes.
     pub async fn end(&self, session: &Session) -> Result<(), OutboxError> {
-        self.outbox.end_session(&session.hash()).await?;
-        self.outbox.audit(&session.actor(), AuditAction::SignOut, None).await
+        if self.outbox.end_session(&session.hash()).await? {
+            self.outbox.audit(&session.actor(), AuditAction::SignOut, None).await?;
+        }
+        Ok(())
     }
 
-    fn verify(&self, cookie: &str) -> Option<Session> {
+    /// The session of a request whose cookie has a valid signature. It may have ended: only the database knows.
+    pub fn verify(&self, request: &HeaderMap) -> Option<Session> {
+        let cookie = Cookie::Session.read(request)?;
         let (random, signature) = cookie.split_once('.')?;
         let signature = URL_SAFE_NO_PAD.decode(signature).ok()?;
         let has_signed = |key: &&SignInKey| hmac::verify(&key.signing_key(), random.as_bytes(), &signature).is_ok();

@@ -47,10 +47,10 @@ impl Outbox {
         Ok(())
     }
 
-    /// Removes a session.
-    pub(crate) async fn end_session(&self, hash: &[u8]) -> Result<(), OutboxError> {
+    /// Removes a session. Returns whether it was stored.
+    pub(crate) async fn end_session(&self, hash: &[u8]) -> Result<bool, OutboxError> {
         let statement =
             || sqlx::query!("delete from console_session where cookie_hash = $1", hash).execute(&self.database);
-        self.database.repeat("end_session", statement).await.map(drop)
+        Ok(self.database.repeat("end_session", statement).await?.rows_affected() > 0)
     }
 }

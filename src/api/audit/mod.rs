@@ -9,10 +9,7 @@ use std::time::Duration;
 
 use tonic::{Request, Status};
 
-use super::{
-    context::{DEFAULT_CLIENT, client_id},
-    operator_service::OperatorApi,
-};
+use super::context::{ApiContext, DEFAULT_CLIENT, client_id};
 use crate::{
     message::{ClientId, MessageId},
     outbox::{Actor, AuditAction, AuditKey, AuditSource, AuditTarget, Outbox, OutboxError},
@@ -36,28 +33,28 @@ pub(super) struct OpenEntry<'a> {
     key: AuditKey,
 }
 
-impl OperatorApi {
+impl ApiContext {
     /// Records that a change begins. The request must have been validated.
-    pub(super) async fn open_entry(
+    pub(super) async fn begin_audit(
         &self,
         actor: &Actor,
         action: AuditAction,
         target: AuditTarget,
     ) -> Result<OpenEntry<'_>, Status> {
-        let outbox = &self.context.outbox;
+        let outbox = &self.outbox;
         Ok(OpenEntry { outbox, key: outbox.add_audit_entry(actor, action, &target, None).await? })
     }
 
     /// Records that content is returned.
     pub(super) async fn record_view(&self, actor: &Actor, id: MessageId) {
         let action = AuditAction::ViewContent;
-        record_read(actor, action, self.context.outbox.audit(actor, action, Some(id))).await;
+        record_read(actor, action, self.outbox.audit(actor, action, Some(id))).await;
     }
 
     /// Records that an export of the suppression list begins.
     pub(super) async fn record_export(&self, actor: &Actor, target: AuditTarget) {
         let action = AuditAction::ExportSuppressions;
-        record_read(actor, action, self.context.outbox.add_audit_entry(actor, action, &target, Some(""))).await;
+        record_read(actor, action, self.outbox.add_audit_entry(actor, action, &target, Some(""))).await;
     }
 }
 

@@ -71,7 +71,8 @@ impl Conditions {
 
     fn private(mut self, name: &str, value: Option<&str>) -> Self {
         self.terms.extend(value.map(|value| format!("{name} {value}")));
-        self.public("one", value.map(|_| name))
+        self.words.extend(value.map(|_| format!("one {name}")));
+        self
     }
 
     /// A value that should not contain an address, but can.
@@ -79,9 +80,9 @@ impl Conditions {
         if value.is_some_and(|text| text.contains('@')) { self.private(name, value) } else { self.public(name, value) }
     }
 
-    fn address(self, name: &str, address: Option<EmailAddress>) -> Self {
-        let name = address.as_ref().map(|_| name);
-        Self { address, ..self.public("one", name) }
+    fn address(mut self, name: &str, address: Option<EmailAddress>) -> Self {
+        self.words.extend(address.as_ref().map(|_| format!("one {name}")));
+        Self { address, ..self }
     }
 
     fn time(self, name: &str, time: Option<OffsetDateTime>) -> Self {

@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
+use crate::console::format::{decimal, milliseconds};
+
 /// The most gaps between the labels of an axis. More labels would not fit on a phone.
 const MAX_GAPS: u32 = 4;
 
@@ -81,28 +83,10 @@ impl TimeAxis {
     }
 }
 
-/// `0.05`, `2.5`, `12,345`.
-pub(super) fn number(value: f64) -> String {
-    if value < 10.0 {
-        let scale = if value < 1.0 { 100.0 } else { 10.0 };
-        return ((value * scale).round() / scale).to_string();
-    }
-    let mut digits = value.round().to_string();
-    for position in (1..digits.len() - 1).rev().skip(1).step_by(3) {
-        digits.insert(position, ',');
-    }
-    digits
-}
-
-/// `85 ms`, `1.2 s`.
-pub(super) fn milliseconds(value: f64) -> String {
-    if value.round() < 1e3 { format!("{} ms", number(value)) } else { format!("{} s", number(value / 1e3)) }
-}
-
 fn abbreviated(value: f64) -> String {
     match value {
-        1e6.. => format!("{}M", number(value / 1e6)),
-        1e3.. => format!("{}k", number(value / 1e3)),
-        _ => number(value),
+        1e6.. => format!("{}M", decimal(value / 1e6)),
+        1e3.. => format!("{}k", decimal(value / 1e3)),
+        _ => decimal(value),
     }
 }

@@ -1,7 +1,7 @@
 //! The charts of the overview, drawn as SVG. Their styles are in `assets/charts.css`.
 
 mod axis;
-mod figure;
+mod chart;
 #[cfg(test)]
 mod tests;
 
@@ -9,18 +9,19 @@ use std::time::Duration;
 
 use maud::{Markup, html};
 
+use crate::console::format::{decimal, milliseconds};
 use crate::outbox::{AttemptCounts, ProviderTotals, Statistics, UnfinishedCounts};
-use axis::{TimeAxis, milliseconds, number};
-use figure::{Figure, Quantity, Series, provider_class};
+use axis::TimeAxis;
+use chart::{Chart, Quantity, Series, provider_class};
 
 const NO_ATTEMPTS: &str = "No provider was called in this period.";
 
 /// Draws all charts.
 pub(super) fn render(statistics: &Statistics) -> Markup {
-    html! { div.charts { @for figure in figures(statistics) { (figure.render()) } } }
+    html! { div.charts { @for chart in charts(statistics) { (chart.render()) } } }
 }
 
-fn figures(statistics: &Statistics) -> [Figure<'_>; 6] {
+fn charts(statistics: &Statistics) -> [Chart<'_>; 6] {
     let time = time_axis(statistics);
     let providers = providers(statistics);
     let sent = providers.iter().map(|one| one.counts(|counts| counts.sent)).collect();
@@ -35,7 +36,7 @@ fn figures(statistics: &Statistics) -> [Figure<'_>; 6] {
         ("Latency, median", Quantity::Latency, median, NO_ATTEMPTS),
         ("Latency, 95th percentile", Quantity::Latency, p95, NO_ATTEMPTS),
     ]
-    .map(|(title, quantity, series, if_empty)| Figure { title, quantity, if_empty, time, series })
+    .map(|(title, quantity, series, if_empty)| Chart { title, quantity, if_empty, time, series })
 }
 
 fn time_axis(statistics: &Statistics) -> TimeAxis {
@@ -55,19 +56,19 @@ fn throughput(statistics: &Statistics) -> Vec<Series<'_>> {
 fn statuses(statistics: &Statistics) -> Vec<Series<'_>> {
     let series = |name, class: &str, count: fn(UnfinishedCounts) -> u64| {
         let values: Vec<_> = statistics.unfinished.iter().map(|all| all.map(|all| count(all) as f64)).collect();
-        let summary = format!("{} now", number(values.last().copied().flatten().unwrap_or(0.0)));
+        let summary = format!("{} now", decimal(values.last().copied().flatten().unwrap_or(0.0)));
         Series { name, class: class.to_owned(), values, summary }
     };
     vec![
-        series("Waiting", "series-waiting", |counts| counts.waiting),
-        series("To be retried", "series-retrying dash-1", |counts| counts.retrying),
+        series("Not yet sent or in process", "series-waiting", |counts| counts.waiting),
+        series("Required resend", "series-retrying dash-1", |counts| counts.retrying),
         series("Failed", "series-failed dash-2", |counts| counts.failed),
     ]
 }
 
 fn counted<'a>(name: &'a str, class: &str, counts: impl Iterator<Item = u64>) -> Series<'a> {
     let values: Vec<_> = counts.map(|count| Some(count as f64)).collect();
-    let summary = format!("{} in total", number(values.iter().flatten().sum()));
+    let summary = format!("{} in total", decimal(values.iter().flatten().sum()));
     Series { name, class: class.to_owned(), values, summary }
 }
 

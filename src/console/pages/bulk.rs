@@ -17,9 +17,10 @@ use crate::{
         format::{self, Tone},
         forms,
         layout::{Page, Reply},
-        request::{PageContext, Parameters, link, own_page},
+        parameters::{Parameters, link, safe_return_url},
+        request::PageContext,
     },
-    proto::v1::{self as pb, message_selection, operator_service_server::OperatorService as _},
+    proto::v1::{self as pb, message_selection::Selection, operator_service_server::OperatorService as _},
 };
 
 /// Shorter than the time for a page, so that the operator learns whether the action has begun.
@@ -44,7 +45,7 @@ impl BulkAction {
 /// An action and its messages.
 struct Plan {
     action: BulkAction,
-    selection: message_selection::Selection,
+    selection: Selection,
     /// The parameters that give the same plan again.
     parameters: Parameters,
     /// The page to return to.
@@ -96,6 +97,7 @@ impl Plan {
     /// Reads message IDs, or `all` and a filter. Without either, nothing is selected.
     fn read(context: &PageContext, action: BulkAction) -> Result<Self, PageError> {
         let parameters = context.parameters().without(&["token", "count", "allow_more"]);
+        // Rejects a value such as 0, which would count as given.
         parameters.choice("include_unknown", &["1"], |word| word)?;
         if parameters.choice("all", &["1"], |word| word)?.is_some() {
             return Self::of_filter(context, action, parameters);
@@ -104,9 +106,9 @@ impl Plan {
         let back = match &message_ids[..] {
             [] => return Err(PageError::invalid("selection", "is empty. Go back and select at least one message")),
             [id] if !parameters.has("back") => link("message", &[("id", id)]),
-            _ => own_page(parameters.get("back")),
+            _ => safe_return_url(parameters.get("back")),
         };
-        let selection = message_selection::Selection::Ids(pb::MessageIds { message_ids });
+        let selection = Selection::Ids(pb::MessageIds { message_ids });
         Ok(Self { action, selection, parameters, back })
     }
 
@@ -117,29 +119,33 @@ impl Plan {
         let accepted_before = Some(to_proto::timestamp(before));
         Ok(Self {
             action,
-            selection: message_selection::Selection::Filter(pb::MessageFilter {
-                accepted_before,
-                ..filter::read(context, &given)?
-            }),
+            selection: Selection::Filter(pb::MessageFilter { accepted_before, ..filter::read(context, &given)? }),
             parameters: parameters.without(&["counted_at"]).with("counted_at", &filter::write_time(counted_at)),
             back: given.link("messages"),
         })
     }
 
     async fn count(&self, context: &PageContext) -> Result<Counts, PageError> {
-        timeout(COUNT_TIMEOUT, self.call(context, Mode::Count)).await.map_err(|_| PageError::TooSlow)?
+        let count = async {
+            let _permit = match self.selection {
+                Selection::Filter(_) => context.console.count_permit.acquire().await.ok(),
+                Selection::Ids(_) => None,
+            };
+            self.call(context, Mode::Count).await
+        };
+        timeout(COUNT_TIMEOUT, count).await.map_err(|_| PageError::TooSlow)?
     }
 
     async fn call(&self, context: &PageContext, mode: Mode) -> Result<Counts, PageError> {
         let selection = Some(pb::MessageSelection { selection: Some(self.selection.clone()) });
         let dry_run = mode == Mode::Count;
         if self.action == BulkAction::Cancel {
-            let request = context.call(pb::CancelMessagesRequest { selection, dry_run });
+            let request = context.request(pb::CancelMessagesRequest { selection, dry_run });
             let answer = context.operator().cancel_messages(request).await?.into_inner();
             return Ok(Counts { messages: answer.count, may_have_been_sent: answer.may_have_been_sent });
         }
         let include_outcome_unknown = self.parameters.has("include_unknown");
-        let request = context.call(pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown });
+        let request = context.request(pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown });
         let answer = context.operator().retry_messages(request).await?.into_inner();
         Ok(Counts { messages: answer.count, may_have_been_sent: 0 })
     }
@@ -164,8 +170,8 @@ impl Plan {
                 }
             }
             @match &self.selection {
-                message_selection::Selection::Filter(_) => (filter::describe(&self.parameters)),
-                message_selection::Selection::Ids(ids) => {
+                Selection::Filter(_) => (filter::describe(&self.parameters)),
+                Selection::Ids(ids) => {
                     p { "You selected " (format::count(ids.message_ids.len() as u64, "message")) "." }
                 }
             }

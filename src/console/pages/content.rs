@@ -10,8 +10,9 @@ use crate::{
         format::{self, fact},
         headers::PREVIEW_HEADERS,
         layout::Reply,
+        parameters::link,
         preview,
-        request::{PageContext, link},
+        request::PageContext,
         session::Access,
     },
     message::MessageId,
@@ -60,7 +61,7 @@ pub async fn download(context: &PageContext) -> Result<Reply, PageError> {
 
 /// Reads the content. The call records that in the audit log.
 async fn read(context: &PageContext, id: MessageId) -> Result<Content, PageError> {
-    let request = context.require(Access::Inspect)?.call(pb::GetMessageRequest { message_id: id.to_string() });
+    let request = context.require(Access::Inspect)?.request(pb::GetMessageRequest { message_id: id.to_string() });
     let answer = context.operator().get_message(request).await?.into_inner();
     let missing =
         || PageError::NotFound("the content is not stored: it was erased, or removed after sending".to_owned());

@@ -9,7 +9,8 @@ use crate::{
         error::PageError,
         format,
         forms::Fields,
-        request::{PageContext, Parameters, choose},
+        parameters::{Parameters, choose},
+        request::PageContext,
         session::Access,
     },
     delivery::{OutcomeClass, Status},
@@ -36,8 +37,8 @@ const MAIN_FIELDS: usize = 4;
 /// Stands for the three statuses of failed messages.
 pub const FAILED: &str = "FAILED";
 
-/// Stands for the three statuses of messages that are still to be sent.
-pub const WAITING: &str = "WAITING";
+/// Stands for the three statuses of messages that are still to be sent: waiting and scheduled ones.
+pub const QUEUED: &str = "QUEUED";
 
 /// Reads a filter. Any other parameter is an error: a misspelled one would select too many messages.
 pub fn read(context: &PageContext, given: &Parameters) -> Result<pb::MessageFilter, PageError> {
@@ -67,7 +68,7 @@ pub fn read(context: &PageContext, given: &Parameters) -> Result<pb::MessageFilt
 }
 
 fn status_words() -> Vec<&'static str> {
-    [FAILED, WAITING].into_iter().chain(Status::ALL.map(Status::as_str)).collect()
+    [FAILED, QUEUED].into_iter().chain(Status::ALL.map(Status::as_str)).collect()
 }
 
 fn statuses(given: &Parameters) -> Result<Vec<Status>, PageError> {
@@ -76,7 +77,7 @@ fn statuses(given: &Parameters) -> Result<Vec<Status>, PageError> {
     let words: Vec<&str> =
         words.map(|word| choose("status", word.trim(), &known, |word| word)).collect::<Result<_, _>>()?;
     let is_named = |status: &Status| {
-        let group = if status.is_failed() { FAILED } else { WAITING };
+        let group = if status.is_failed() { FAILED } else { QUEUED };
         words.contains(&status.as_str()) || (!status.is_finished() && words.contains(&group))
     };
     Ok(Status::ALL.into_iter().filter(is_named).collect())
@@ -173,7 +174,7 @@ mod tests {
     fn statuses_are_named_singly_or_as_groups() {
         let read = |query: &str| statuses(&Parameters::parse(query.as_bytes()).unwrap());
         assert_eq!(read("status=failed").unwrap(), Status::ALL[3..6]);
-        assert_eq!(read("status=WAITING").unwrap(), Status::ALL[..3]);
+        assert_eq!(read("status=QUEUED").unwrap(), Status::ALL[..3]);
         assert_eq!(read("status=canceled,+expired&status=SUCCESS_SENT").unwrap(), Status::ALL[6..]);
         assert!(read("status=").unwrap().is_empty() && read("status=,").is_err() && read("status=sent").is_err());
     }

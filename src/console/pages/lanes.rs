@@ -11,10 +11,11 @@ use crate::{
         format::{self, Tone, fact},
         forms,
         layout::{Page, Reply},
-        request::{PageContext, Parameters},
+        parameters::Parameters,
+        request::PageContext,
         session::Access,
     },
-    outbox::{Backlog, Lane, LaneBacklog},
+    outbox::{Backlog, Lane, LaneBacklog, LaneMode},
     proto::v1::{self as pb, operator_service_server::OperatorService as _},
 };
 
@@ -32,10 +33,10 @@ pub fn name(lane: &Lane) -> String {
 
 /// The button that leads to pausing or resuming, for those who may.
 pub fn switch(context: &PageContext, lane: &Lane) -> Markup {
-    let verb = if lane.paused { "resume" } else { "pause" };
+    let mode = if lane.paused { LaneMode::Open } else { LaneMode::Paused };
     html! {
         @if context.may(Access::Operate) {
-            a.button href=(parameters(lane, verb).link("lane-mode")) { (format::capitalized(verb)) "…" }
+            a.button href=(parameters(lane, mode).link("lane-mode")) { (format::capitalized(verb(mode))) "…" }
         }
     }
 }
@@ -83,7 +84,7 @@ fn row(context: &PageContext, lane: &Lane, backlog: LaneBacklog) -> Markup {
             td data-label="Chain" { (lane.chain) }
             td data-label="Priority" { (format::label(lane.priority.as_str())) }
             td data-label="State" {
-                @if lane.paused { (Tone::Warning.badge("Paused")) } @else { (Tone::Good.badge("Open")) }
+                @if lane.paused { (Tone::Warning.badge("Paused")) } @else { (Tone::Good.badge("Active")) }
             }
             td.number data-label="Waiting" { (format::number(backlog.waiting)) }
             td.number data-label="Longest wait" {
@@ -98,27 +99,35 @@ fn row(context: &PageContext, lane: &Lane, backlog: LaneBacklog) -> Markup {
     }
 }
 
-fn parameters(lane: &Lane, verb: &str) -> Parameters {
-    let (client, priority) = (lane.client.as_str(), lane.priority.as_str());
-    Parameters::of(&[("client", client), ("chain", &lane.chain), ("priority", priority), ("mode", verb)])
+fn verb(mode: LaneMode) -> &'static str {
+    match mode {
+        LaneMode::Paused => "pause",
+        LaneMode::Open => "resume",
+    }
 }
 
-/// The lane that the parameters name, and "pause" or "resume".
-async fn read(context: &PageContext) -> Result<(Lane, &'static str), PageError> {
+fn parameters(lane: &Lane, mode: LaneMode) -> Parameters {
+    let (client, priority) = (lane.client.as_str(), lane.priority.as_str());
+    Parameters::of(&[("client", client), ("chain", &lane.chain), ("priority", priority), ("mode", verb(mode))])
+}
+
+/// The lane that the parameters name, and the mode to set.
+async fn read(context: &PageContext) -> Result<(Lane, LaneMode), PageError> {
     let given = context.parameters();
-    let verb = given.choice("mode", &["pause", "resume"], |word| word)?;
-    let verb = verb.ok_or_else(|| PageError::invalid("mode", "is missing"))?;
-    let is_named = |lane: &Lane| parameters(lane, "").pairs().all(|(name, value)| given.get(name) == value);
+    let mode = given.choice("mode", &[LaneMode::Paused, LaneMode::Open], verb)?;
+    let mode = mode.ok_or_else(|| PageError::invalid("mode", "is missing"))?;
+    let is_named =
+        |lane: &Lane| parameters(lane, mode).without(&["mode"]).pairs().all(|(name, value)| given.get(name) == value);
     let lane = list(context).await?.into_iter().find(is_named);
-    Ok((lane.ok_or_else(|| PageError::NotFound("no lane has this client, chain and priority".to_owned()))?, verb))
+    Ok((lane.ok_or_else(|| PageError::NotFound("no lane has this client, chain and priority".to_owned()))?, mode))
 }
 
 pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
-    let ((lane, verb), backlog) = (read(context).await?, context.console.backlog.get().await?);
-    let action = format!("{} the lane", format::capitalized(verb));
-    let (class, effect) = match verb {
-        "pause" => ("danger", "Its messages are still accepted, but are not sent until somebody resumes it."),
-        _ => ("primary", "Its waiting messages will be sent. First cancel those that should not be."),
+    let ((lane, mode), backlog) = (read(context).await?, context.console.backlog.get().await?);
+    let action = format!("{} the lane", format::capitalized(verb(mode)));
+    let (class, effect) = match mode {
+        LaneMode::Paused => ("danger", "Its messages are still accepted, but are not sent until somebody resumes it."),
+        LaneMode::Open => ("primary", "Its waiting messages will be sent. First cancel those that should not be."),
     };
     let buttons = forms::confirm_buttons(class, &action, "lanes");
     let body = html! {
@@ -130,20 +139,20 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
         }
         (count_time(context, &backlog))
         p { (effect) }
-        (forms::post(&context.session, "lane-mode", &parameters(&lane, verb), buttons))
+        (forms::post(&context.session, "lane-mode", &parameters(&lane, mode), buttons))
     };
     Ok(Page::dialog(&format!("{action}?"), body).into())
 }
 
 pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
-    let (lane, verb) = read(context).await?;
+    let (lane, mode) = read(context).await?;
     let request = pb::SetLaneModeRequest {
         chain: lane.chain.clone(),
         priority: to_proto::priority(lane.priority).into(),
         client: lane.client.to_string(),
-        paused: verb == "pause",
+        paused: mode == LaneMode::Paused,
     };
-    let state = if request.paused { "paused" } else { "open" };
-    context.operator().set_lane_mode(context.call(request)).await?;
+    let state = if request.paused { "paused" } else { "active" };
+    context.operator().set_lane_mode(context.request(request)).await?;
     Ok(Reply::notice("lanes", Tone::Good, &format!("The lane of {} is {state}.", name(&lane))))
 }

@@ -11,7 +11,8 @@ use crate::{
         format::{self, Tone, fact, from_timestamp, label_after},
         headers,
         layout::{Page, Reply},
-        request::{PageContext, link},
+        parameters::link,
+        request::PageContext,
         session::Access,
     },
     delivery::Status,
@@ -23,7 +24,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let found = api.find(id, None).await?.ok_or_else(|| api.missing(id, "any client"))?;
     let (id, client, status) = (found.id, found.client.clone(), found.status);
     let message = api.status_response(id, found, context.now);
-    // The content can be large, and does not change.
+    // The content can be large, so the script does not update it.
     let is_update = headers::is_live_update(&context.input.headers);
     let content = if is_update { Markup::default() } else { content::section(context, id).await };
     let body = html! {
@@ -34,7 +35,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
             }
             @if !message.waiting_for.is_empty() {
                 p.notice.(Tone::of(status).class()) {
-                    strong { "Waiting for: " } (format::plain_times(context.without_address(&message.waiting_for)))
+                    strong { "Waiting for: " } (format::plain_times(context.hide_if_address(&message.waiting_for)))
                 }
             }
             div.columns {
@@ -93,8 +94,8 @@ fn details(context: &PageContext, client: &str, message: &pb::GetStatusResponse)
                 }
             }
             (fact("Rounds", &message.rounds.to_string()))
-            (fact("Correlation ID", context.without_address(&message.correlation_id)))
-            (fact("Document type", context.without_address(&message.document_type)))
+            (fact("Correlation ID", context.hide_if_address(&message.correlation_id)))
+            (fact("Document type", context.hide_if_address(&message.document_type)))
         }
         p { a href=(link("audit", &[("message", &message.message_id)])) { "This message in the audit log" } }
     }
@@ -119,9 +120,9 @@ fn skipped(context: &PageContext, providers: &[pb::SkippedProvider]) -> Markup {
             li.neutral {
                 strong { (skip.provider) ": Skipped" }
                 p {
-                    (format::capitalized(context.without_address(&skip.reason)))
+                    (format::capitalized(context.hide_if_address(&skip.reason)))
                     @if let Some(until) = from_timestamp(skip.until) { " until " (format::time(until)) }
-                    @if !skip.cause.is_empty() { " (" (context.without_address(&skip.cause)) ")" }
+                    @if !skip.cause.is_empty() { " (" (context.hide_if_address(&skip.cause)) ")" }
                 }
             }
         }
@@ -135,7 +136,7 @@ fn event(context: &PageContext, event: &pb::Event) -> Markup {
     html! {
         li.(tone.class()) {
             strong { @if !event.provider.is_empty() { (event.provider) ": " } (headline) }
-            @if let Some(delivery) = &event.delivery { p { (context.private(&delivery.recipient)) } }
+            @if let Some(delivery) = &event.delivery { p { (context.hide_from_monitor(&delivery.recipient)) } }
             p { (answer(context, code, detail)) }
             small {
                 @if let Some(time) = from_timestamp(event.started_at) { (format::time(time)) }
@@ -143,7 +144,7 @@ fn event(context: &PageContext, event: &pb::Event) -> Markup {
                 @if let Some(duration) = duration { " · took " (format::duration(duration)) }
             }
             @if !event.provider_message_id.is_empty() {
-                small { "ID at the provider: " (context.private(&event.provider_message_id)) }
+                small { "ID at the provider: " (context.hide_from_monitor(&event.provider_message_id)) }
             }
         }
     }
@@ -184,7 +185,7 @@ fn delivery_event(event: &pb::DeliveryEvent) -> (Tone, String) {
 
 /// A provider's code and text.
 fn answer(context: &PageContext, code: &str, detail: &str) -> Markup {
-    html! { @if !code.is_empty() { span.muted { (context.without_address(code)) } " " } (context.private(detail)) }
+    html! { @if !code.is_empty() { span.muted { (context.hide_if_address(code)) } " " } (context.hide_from_monitor(detail)) }
 }
 
 fn recipients(context: &PageContext, recipients: &[pb::RecipientStatus]) -> Markup {
@@ -199,7 +200,7 @@ fn recipients(context: &PageContext, recipients: &[pb::RecipientStatus]) -> Mark
             tbody {
                 @for recipient in recipients {
                     tr {
-                        td data-label="Address" { (context.private(&recipient.address)) }
+                        td data-label="Address" { (context.hide_from_monitor(&recipient.address)) }
                         td data-label="State" { (state(recipient)) }
                         td data-label="Provider" { (recipient.provider) }
                         td data-label="Answer" { (answer(context, &recipient.code, &recipient.detail)) }

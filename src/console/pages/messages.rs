@@ -14,7 +14,8 @@ use crate::{
         format,
         forms::{self, Fields},
         layout::{Page, Reply},
-        request::{PageContext, link},
+        parameters::link,
+        request::PageContext,
         session::Access,
     },
     delivery::Status,
@@ -48,6 +49,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
 
 async fn results(context: &PageContext) -> Result<Markup, PageError> {
     let given = context.parameters();
+    // Reports an invalid ID. A valid one has led to its message.
     given.message_ids("id")?;
     let filter = parse_filter("filter", Some(filter::read(context, &given.without(&["page"]))?))?;
     let found = search(context, &filter, given.message_ids("page")?.pop().map(PageCursor::from)).await?;
@@ -145,11 +147,11 @@ fn row(context: &PageContext, message: &Summary, recipients: &[String]) -> Marku
             td data-label="Status" { (format::status(message.status)) }
             td data-label="Client" {
                 (message.client)
-                @if let Some(kind) = &message.document_type { small { (context.without_address(kind)) } }
+                @if let Some(kind) = &message.document_type { small { (context.hide_if_address(kind)) } }
             }
             td data-label="To" {
                 @if let [first, others @ ..] = recipients {
-                    (context.private(first))
+                    (context.hide_from_monitor(first))
                     @if !others.is_empty() { small { "and " (others.len()) " more" } }
                 }
             }
@@ -157,7 +159,7 @@ fn row(context: &PageContext, message: &Summary, recipients: &[String]) -> Marku
                 @if let (Some(provider), Some(outcome)) = (&message.last_provider, message.last_outcome) {
                     @if !provider.as_str().is_empty() { (provider) ": " }
                     (format::label(outcome.as_str())) " "
-                    span.muted { (context.without_address(message.last_code.as_deref().unwrap_or_default())) }
+                    span.muted { (context.hide_if_address(message.last_code.as_deref().unwrap_or_default())) }
                     @if message.attempts > 1 { small { (message.attempts) " attempts" } }
                 }
             }

@@ -6,16 +6,17 @@ use maud::{Markup, html};
 use time::{Duration, OffsetDateTime};
 
 use super::{
-    filter::{FAILED, WAITING},
+    filter::{FAILED, QUEUED},
     lanes,
-    providers::{self, ProviderView},
+    providers::{self, Availability, ProviderView},
 };
 use crate::{
     api::{DatabaseState, Readiness},
     console::{
         error::PageError,
         format::{self, Tone},
-        request::{PageContext, Parameters, link},
+        parameters::{Parameters, link},
+        request::PageContext,
         session::Access,
     },
     delivery::{OutcomeClass, Status},
@@ -63,7 +64,7 @@ pub fn list(context: &PageContext, problems: &[Problem]) -> Markup {
                     li.notice.heading.(problem.tone.class()) {
                         div {
                             strong { (problem.title) }
-                            p { (context.without_address(&problem.detail)) }
+                            p { (context.hide_if_address(&problem.detail)) }
                             @if let Some(since) = problem.since {
                                 small { "Since " (format::time_and_age(since, context.now)) }
                             }
@@ -84,9 +85,9 @@ pub async fn find(context: &PageContext, backlog: &Backlog, last_hour: &Statisti
         problems
             .push(Problem::new(Tone::Bad, "Nothing is sent: no process with the role dispatch is running".to_owned()));
     }
-    let impaired = providers.iter().filter(|view| view.tone != Tone::Good);
+    let impaired = providers.iter().filter(|view| view.state != Availability::Available);
     problems.extend(impaired.map(|view| of_provider(context, view, &providers, &lanes)));
-    let available = providers.iter().filter(|view| view.tone == Tone::Good);
+    let available = providers.iter().filter(|view| view.state.takes_messages());
     problems.extend(available.filter_map(|view| of_attempts(&view.provider.name, last_hour)));
     let of_lanes = lanes.iter().filter_map(|lane| of_lane(context, lane, backlog));
     problems.extend(first_few(of_lanes.collect(), "more lane", "lanes"));
@@ -127,17 +128,24 @@ fn of_process(context: &PageContext) -> Vec<Problem> {
 fn of_provider(context: &PageContext, view: &ProviderView, all: &[ProviderView], lanes: &[Lane]) -> Problem {
     let provider = &view.provider;
     let reason = if provider.reason.is_empty() { "its circuit is half-open" } else { &provider.reason };
-    let (mut tone, mut detail) = (view.tone, format!("{}.", format::capitalized(&format::plain_times(reason))));
-    for (chain, others) in providers::alternatives(context, all, &provider.name) {
-        if others.is_empty() {
-            tone = Tone::Bad;
-            detail += &format!(" Chain {chain} has no other available provider.{}", affected_clients(chain, lanes));
-        } else {
-            detail += &format!(" Chain {chain} continues with {}.", others.join(", "));
+    let (mut tone, mut detail) = (view.state.tone(), format!("{}.", format::capitalized(&format::plain_times(reason))));
+    if !view.state.takes_messages() {
+        for effect in providers::chains_without(context, all, &provider.name) {
+            detail += &format!(" {}", effect.text);
+            if effect.tone != Tone::Good {
+                tone = Tone::Bad;
+                detail += &affected_clients(effect.chain, lanes);
+            }
         }
     }
     let buttons = html! { a.button href="providers" { "Show providers" } };
-    Problem { tone, title: format!("Provider {} is {}", provider.name, view.state), detail, since: view.since, buttons }
+    Problem {
+        tone,
+        title: format!("Provider {} is {}", provider.name, view.state.words()),
+        detail,
+        since: view.since,
+        buttons,
+    }
 }
 
 /// Many failures do not always open the circuit: rejections and deferrals never do.
@@ -176,7 +184,7 @@ fn of_lane(context: &PageContext, lane: &Lane, backlog: &Backlog) -> Option<Prob
     let wait = backlog.oldest.map(|oldest| format!(", the oldest for {}", format::age(oldest.since, context.now)));
     let detail = format!("{} waiting{}.", format::count(backlog.waiting, "message"), wait.unwrap_or_default());
     let buttons = html! {
-        a.button href=(link("messages", &[("status", WAITING), ("client", lane.client.as_str())])) { "Show messages" }
+        a.button href=(link("messages", &[("status", QUEUED), ("client", lane.client.as_str())])) { "Show messages" }
         @if lane.paused { (lanes::switch(context, lane)) }
     };
     Some(Problem { detail, buttons, ..Problem::new(Tone::Warning, title) })

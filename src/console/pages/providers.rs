@@ -11,7 +11,8 @@ use crate::{
         format::{self, Tone, fact},
         forms,
         layout::{Page, Reply},
-        request::{PageContext, Parameters, link},
+        parameters::{Parameters, link},
+        request::PageContext,
         session::Access,
     },
     health::ProviderMode,
@@ -22,36 +23,74 @@ use crate::{
 /// A provider as the pages show it.
 pub struct ProviderView {
     pub provider: pb::Provider,
-    pub tone: Tone,
-    /// Completes "the provider is …".
-    pub state: &'static str,
+    pub state: Availability,
     /// Since when it has not been fully available, if that is known.
     pub since: Option<OffsetDateTime>,
 }
 
-impl ProviderView {
-    fn takes_messages(&self) -> bool {
-        self.provider.mode() == pb::ProviderMode::On && self.tone != Tone::Bad
+/// The mode and the health of a provider, as one state.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Availability {
+    Available,
+    /// It refuses some sender domains, and takes all other messages.
+    Partly,
+    /// It has failed, and the next calls will show whether it has recovered.
+    Probing,
+    Unavailable,
+    Draining,
+    Off,
+}
+
+impl Availability {
+    /// Completes "the provider is …".
+    pub fn words(self) -> &'static str {
+        match self {
+            Self::Available => "available",
+            Self::Partly => "partly available",
+            Self::Probing => "being tried again",
+            Self::Unavailable => "unavailable",
+            Self::Draining => "draining",
+            Self::Off => "off",
+        }
     }
+
+    pub fn tone(self) -> Tone {
+        match self {
+            Self::Available => Tone::Good,
+            Self::Partly | Self::Draining | Self::Off => Tone::Warning,
+            Self::Probing | Self::Unavailable => Tone::Bad,
+        }
+    }
+
+    pub fn takes_messages(self) -> bool {
+        matches!(self, Self::Available | Self::Partly)
+    }
+}
+
+/// What is left of a chain without one of its providers.
+pub struct ChainEffect<'a> {
+    pub chain: &'a str,
+    /// `Bad` if nothing is left.
+    pub tone: Tone,
+    pub text: String,
 }
 
 /// All providers, in the order of their chains.
 pub async fn list(context: &PageContext) -> Result<Vec<ProviderView>, PageError> {
-    let providers = context.operator().list_providers(context.call(pb::ListProvidersRequest {})).await?;
+    let providers = context.operator().list_providers(context.request(pb::ListProvidersRequest {})).await?;
     let times = context.outbox().provider_times().await?;
     let view = |provider: pb::Provider| {
         let times = times.get(&provider.name).copied().unwrap_or_default();
-        let (tone, state, since) = match provider.mode() {
-            pb::ProviderMode::Off => (Tone::Warning, "off", times.mode_since),
-            pb::ProviderMode::Drain => (Tone::Warning, "draining", times.mode_since),
-            _ if provider.resting_until.is_some() => (Tone::Bad, "unavailable", times.unavailable_since),
-            _ if provider.circuit() == pb::CircuitState::HalfOpen => {
-                (Tone::Bad, "being tested", times.unavailable_since)
-            }
-            _ if !provider.reason.is_empty() => (Tone::Warning, "misconfigured", times.unavailable_since),
-            _ => (Tone::Good, "available", None),
+        let is_probing = provider.circuit() == pb::CircuitState::HalfOpen || times.unavailable_since.is_some();
+        let (state, since) = match provider.mode() {
+            pb::ProviderMode::Off => (Availability::Off, times.mode_since),
+            pb::ProviderMode::Drain => (Availability::Draining, times.mode_since),
+            _ if provider.resting_until.is_some() => (Availability::Unavailable, times.unavailable_since),
+            _ if is_probing => (Availability::Probing, times.unavailable_since),
+            _ if !provider.reason.is_empty() => (Availability::Partly, None),
+            _ => (Availability::Available, None),
         };
-        ProviderView { provider, tone, state, since }
+        ProviderView { provider, state, since }
     };
     let mut views: Vec<ProviderView> = providers.into_inner().providers.into_iter().map(view).collect();
     let in_chains = || context.console.settings.chains.values().flat_map(config::Chain::providers);
@@ -59,14 +98,26 @@ pub async fn list(context: &PageContext) -> Result<Vec<ProviderView>, PageError>
     Ok(views)
 }
 
-/// Each chain with that provider, and its other providers that take messages.
-pub fn alternatives<'a>(context: &'a PageContext, all: &[ProviderView], name: &str) -> Vec<(&'a str, Vec<&'a str>)> {
-    let is_alternative =
-        |other: &&str| *other != name && all.iter().any(|view| view.provider.name == *other && view.takes_messages());
-    let chains = context.console.settings.chains.iter().filter(|(_, chain)| chain.providers().any(|each| each == name));
-    chains
-        .map(|(chain_name, chain)| (chain_name.as_str(), chain.providers().filter(is_alternative).collect()))
-        .collect()
+/// The effect on each chain that has this provider, if it takes no messages.
+pub fn chains_without<'a>(context: &'a PageContext, all: &[ProviderView], name: &str) -> Vec<ChainEffect<'a>> {
+    let effect = |(chain, members): (&'a String, &config::Chain)| {
+        let others = |is: fn(Availability) -> bool| {
+            let is_so =
+                |other: &&str| *other != name && all.iter().any(|view| view.provider.name == *other && is(view.state));
+            members.providers().filter(is_so).collect::<Vec<_>>().join(", ")
+        };
+        let (tone, text) =
+            match (&*others(Availability::takes_messages), &*others(|state| state == Availability::Probing)) {
+                ("", "") => (Tone::Bad, format!("Chain {chain} has no other available provider.")),
+                ("", probing) => {
+                    (Tone::Warning, format!("Chain {chain} depends on {probing}, which may not have recovered."))
+                }
+                (available, _) => (Tone::Good, format!("Chain {chain} continues with {available}.")),
+            };
+        ChainEffect { chain, tone, text }
+    };
+    let chains = context.console.settings.chains.iter();
+    chains.filter(|(_, chain)| chain.providers().any(|each| each == name)).map(effect).collect()
 }
 
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
@@ -93,12 +144,14 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals) -> 
     html! {
         section.card aria-label=(provider.name) {
             div.heading {
-                div.buttons { h2 { (provider.name) } (view.tone.badge(&format::capitalized(view.state))) }
+                div.buttons {
+                    h2 { (provider.name) } (view.state.tone().badge(&format::capitalized(view.state.words())))
+                }
                 @if context.may(Access::Operate) { (switches(context, view)) }
             }
             @if !provider.reason.is_empty() {
-                p.notice.(view.tone.class()) {
-                    (format::capitalized(&format::plain_times(context.without_address(&provider.reason)))) "."
+                p.notice.(view.state.tone().class()) {
+                    (format::capitalized(&format::plain_times(context.hide_if_address(&provider.reason)))) "."
                 }
             }
             dl {
@@ -152,7 +205,7 @@ fn switches(context: &PageContext, view: &ProviderView) -> Markup {
     let turn_on = html! { button.primary { @if mode == pb::ProviderMode::On { "Try it now" } @else { "Turn on" } } };
     html! {
         div.buttons {
-            @if view.tone != Tone::Good {
+            @if view.state != Availability::Available {
                 (forms::post(&context.session, "provider-mode", &to(ProviderMode::On), turn_on))
             }
             @if mode != pb::ProviderMode::Drain {
@@ -187,12 +240,8 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
     let hidden = Parameters::of(&[("provider", name), ("mode", mode.as_str())]);
     let body = html! {
         p { (effect) " This applies to all processes, until somebody turns it on." }
-        @for (chain, others) in alternatives(context, &all, name) {
-            @if others.is_empty() {
-                p.notice.bad { "Chain " (chain) " has no other available provider. Its messages will wait." }
-            } @else {
-                p.notice.good { "Chain " (chain) " continues with " (others.join(", ")) "." }
-            }
+        @for ChainEffect { tone, text, .. } in chains_without(context, &all, name) {
+            p.notice.(tone.class()) { (text) @if tone == Tone::Bad { " Its messages will wait." } }
         }
         (forms::post(&context.session, "provider-mode", &hidden, buttons))
     };
@@ -202,7 +251,7 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
 pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
     let (name, mode) = read_mode(context)?;
     let request = pb::SetProviderModeRequest { provider: name.to_owned(), mode: to_proto::mode(mode).into() };
-    context.operator().set_provider_mode(context.call(request)).await?;
+    context.operator().set_provider_mode(context.request(request)).await?;
     let state = if mode == ProviderMode::Drain { "draining" } else { mode.as_str() };
     Ok(Reply::notice("providers", Tone::Good, &format!("Provider {name} is {state}.")))
 }

@@ -9,7 +9,8 @@ use crate::console::{
     format::Tone,
     headers::{self, Cookie},
     layout::{Page, Reply},
-    request::{Input, PageContext, link, own_page},
+    parameters::{link, safe_return_url},
+    request::Input,
     session::random_token,
 };
 
@@ -26,10 +27,10 @@ pub fn redirect(input: &Input) -> Reply {
 
 /// Shows the form, or checks the key.
 pub async fn answer(console: &Console, input: &Input) -> Result<Reply, PageError> {
-    let next = Reply::redirect(&own_page(input.parameters.get("next")));
+    let next = Reply::redirect(&safe_return_url(input.parameters.get("next")));
     if input.method == Method::POST {
         input.check_form_token(Cookie::SignIn.read(&input.headers).ok_or(PageError::ForeignForm)?)?;
-    } else if console.sessions.find(input).await?.is_some() {
+    } else if console.sessions.find(&input.headers).await?.is_some() {
         return Ok(next);
     } else if !(console.settings.console.allows_key_in_link && input.parameters.has("key")) {
         return Ok(form(console, input, StatusCode::OK));
@@ -40,9 +41,15 @@ pub async fn answer(console: &Console, input: &Input) -> Result<Reply, PageError
     })
 }
 
-pub async fn sign_out(context: &PageContext) -> Result<Reply, PageError> {
-    context.console.sessions.end(&context.session).await?;
-    Ok(Reply::notice("sign-in", Tone::Good, "You are signed out.").with_cookie(Cookie::Session, String::new()))
+/// Removes the cookie even if the database cannot end the session.
+pub async fn sign_out(console: &Console, input: &Input) -> Result<Reply, PageError> {
+    let Some(session) = console.sessions.verify(&input.headers) else { return Ok(Reply::redirect("sign-in")) };
+    input.check_form_token(&session.form_token())?;
+    let (tone, text) = match console.sessions.end(&session).await {
+        Ok(()) => (Tone::Good, "You are signed out."),
+        Err(_) => (Tone::Warning, "This browser is signed out, but the database could not record that."),
+    };
+    Ok(Reply::notice("sign-in", tone, text).with_cookie(Cookie::Session, String::new()))
 }
 
 fn form(console: &Console, input: &Input, status: StatusCode) -> Reply {

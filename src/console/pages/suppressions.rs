@@ -6,14 +6,17 @@ use maud::{Markup, html};
 use crate::{
     api::to_proto,
     console::{
-        error::{InvalidField, PageError},
+        error::PageError,
         format::{self, Tone, fact},
         forms::{self, Fields},
         layout::{Page, Reply},
-        request::{PageContext, Parameters, link},
+        parameters::{InvalidField, Parameters, link},
+        request::PageContext,
         session::Access,
     },
     delivery::SuppressionReason,
+    message::EmailAddress,
+    outbox::{SuppressionCursor, SuppressionFilter},
     proto::v1::{self as pb, operator_service_server::OperatorService as _},
 };
 
@@ -55,7 +58,7 @@ async fn search(context: &PageContext) -> Result<pb::ListSuppressionsResponse, P
     };
     let request =
         pb::ListSuppressionsRequest { filter: Some(filter), page_size: 0, page_token: given.get("page").to_owned() };
-    Ok(context.operator().list_suppressions(context.call(request)).await?.into_inner())
+    Ok(context.operator().list_suppressions(context.request(request)).await?.into_inner())
 }
 
 fn table(context: &PageContext, found: pb::ListSuppressionsResponse) -> Markup {
@@ -129,7 +132,7 @@ pub async fn add(context: &PageContext) -> Result<Reply, PageError> {
         ["address", "client", "detail"].map(|name| context.parameters().get(name).to_owned());
     let list = link("suppressions", &[("address", &address)]);
     let request = pb::AddSuppressionRequest { address, client, detail, reason: pb::SuppressionReason::Manual.into() };
-    Ok(match context.operator().add_suppression(context.call(request)).await {
+    Ok(match context.operator().add_suppression(context.request(request)).await {
         Ok(answer) if answer.get_ref().added => Reply::notice(&list, Tone::Good, "The address is suppressed."),
         Ok(_) => Reply::notice(&list, Tone::Neutral, "The address was already suppressed."),
         Err(error) => {
@@ -171,11 +174,16 @@ pub async fn remove(context: &PageContext) -> Result<Reply, PageError> {
         local_only: !given.has("at_providers"),
         sender_domain: String::new(),
     };
-    let answer = context.operator().remove_suppression(context.call(request)).await?.into_inner();
+    let answer = context.operator().remove_suppression(context.request(request)).await?.into_inner();
     let (mut tone, mut text) = (Tone::Good, format!("Removed {}.", format::count(answer.removed, "suppression")));
     for removal in answer.providers.iter().filter(|removal| removal.result() == pb::RemovalResult::Failed) {
         tone = Tone::Warning;
         text += &format!(" Provider {} may still have the address: {}.", removal.provider, removal.detail);
+    }
+    let filter = SuppressionFilter { address: EmailAddress::parse(given.get("address")).ok(), ..Default::default() };
+    if !context.outbox().suppressions(&filter, &SuppressionCursor::default(), 1).await?.is_empty() {
+        tone = Tone::Warning;
+        text += " The address has other entries, so the providers keep it too.";
     }
     Ok(Reply::notice(&link("suppressions", &[("address", given.get("address"))]), tone, &text))
 }

@@ -96,7 +96,7 @@ impl Outbox {
             )
             .fetch_one(&self.database)
         };
-        self.database.repeat("presence", statement).await
+        self.database.repeat("has_dispatcher", statement).await
     }
 
     /// Records that this process has stopped. Its row is kept for a while, so that its chains still count as configured

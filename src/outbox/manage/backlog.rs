@@ -4,13 +4,13 @@ use std::{cmp::Reverse, collections::HashMap, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use time::OffsetDateTime;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 use uuid::Uuid;
 
 use crate::{
     delivery::{OutcomeClass, Status},
     message::MessageId,
-    outbox::{LaneId, Outbox, OutboxError},
+    outbox::{LaneId, Outbox, OutboxError, error::unreadable},
 };
 
 /// With fewer unfinished messages than this, each page counts them anew.
@@ -18,6 +18,9 @@ const CACHED_FROM: u64 = 10_000;
 
 /// A count is kept for this multiple of the time that it took.
 const CACHE_FACTOR: u32 = 20;
+
+/// How long a page waits for a count if there is a previous one.
+const COUNT_WAIT: Duration = Duration::from_secs(2);
 
 /// The unfinished messages at one time.
 #[derive(Debug)]
@@ -43,7 +46,8 @@ pub(crate) struct LaneBacklog {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OldestWaiting {
     pub id: MessageId,
-    /// When it was accepted, reached its `send_at`, or was retried by an operator.
+    /// When it was accepted, reached its `send_at`, was retried by an operator, or was given a second
+    /// `retry.longest_wait` for its first attempt.
     pub since: OffsetDateTime,
 }
 
@@ -120,35 +124,55 @@ impl FailedGroup {
 }
 
 /// Counts the backlog. A large one is counted less often, so that open pages do not slow down its sending.
+#[derive(Clone)]
 pub(crate) struct BacklogCache {
     outbox: Outbox,
-    /// Held during a count: other pages wait for its result.
-    counting: tokio::sync::Mutex<()>,
-    /// The last count, and until when it is used.
-    cached: Mutex<Option<(Arc<Backlog>, Instant)>>,
+    /// Held during a count, so that only one runs at a time.
+    counting: Arc<tokio::sync::Mutex<()>>,
+    cached: Arc<Mutex<Cached>>,
+}
+
+#[derive(Clone, Default)]
+struct Cached {
+    /// The last count, if the backlog was large.
+    backlog: Option<Arc<Backlog>>,
+    valid_until: Option<Instant>,
+    cleared_at: Option<Instant>,
 }
 
 impl BacklogCache {
     pub fn new(outbox: Outbox) -> Self {
-        Self { outbox, counting: tokio::sync::Mutex::default(), cached: Mutex::default() }
+        Self { outbox, counting: Arc::default(), cached: Arc::default() }
     }
 
-    /// At most one statement.
+    /// The current count, or the previous one while a slow count runs. At most one statement.
     pub async fn get(&self) -> Result<Arc<Backlog>, OutboxError> {
-        let _counting = self.counting.lock().await;
-        let began = Instant::now();
-        if let Some((backlog, _)) = self.cached.lock().clone().filter(|(_, until)| *until > began) {
-            return Ok(backlog);
-        }
-        let backlog = Arc::new(self.count().await?);
-        let until = began + began.elapsed() * CACHE_FACTOR;
-        *self.cached.lock() = (backlog.total() >= CACHED_FROM).then(|| (backlog.clone(), until));
-        Ok(backlog)
+        let Some(previous) = self.cached.lock().backlog.clone() else { return self.current().await };
+        timeout(COUNT_WAIT, self.current()).await.unwrap_or(Ok(previous))
     }
 
     /// Makes the next page count again, so that it shows the effect of an action.
     pub fn clear(&self) {
-        *self.cached.lock() = None;
+        let mut cached = self.cached.lock();
+        (cached.valid_until, cached.cleared_at) = (None, Some(Instant::now()));
+    }
+
+    async fn current(&self) -> Result<Arc<Backlog>, OutboxError> {
+        let counting = self.counting.clone().lock_owned().await;
+        let (Cached { backlog, valid_until, .. }, began) = (self.cached.lock().clone(), Instant::now());
+        if let Some(backlog) = backlog.filter(|_| valid_until > Some(began)) {
+            return Ok(backlog);
+        }
+        // In a task of its own, so that later pages get the result even if this one stops waiting.
+        let cache = self.clone();
+        let count = tokio::spawn(async move {
+            let (_counting, backlog) = (counting, Arc::new(cache.count().await?));
+            let mut cached = cache.cached.lock();
+            cached.backlog = (backlog.total() >= CACHED_FROM).then(|| backlog.clone());
+            cached.valid_until = (cached.cleared_at < Some(began)).then(|| began + began.elapsed() * CACHE_FACTOR);
+            Ok(backlog)
+        });
+        count.await.map_err(unreadable)?
     }
 
     async fn count(&self) -> Result<Backlog, OutboxError> {

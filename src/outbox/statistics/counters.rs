@@ -57,6 +57,7 @@ impl Outbox {
     /// commit.
     pub(in crate::outbox) fn note_status_changes(&self, messages: usize) {
         if messages > 0 {
+            // Any entry, even an empty one, makes the writer run.
             self.counters.update(minute_of(self.clock.now()), |_| {});
         }
     }

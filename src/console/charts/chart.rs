@@ -5,7 +5,8 @@
 
 use maud::{Markup, html};
 
-use super::axis::{TimeAxis, ValueAxis, milliseconds, number};
+use super::axis::{TimeAxis, ValueAxis};
+use crate::console::format::{decimal, milliseconds};
 
 /// The height of the inner SVG in its own units. An interval is one unit wide.
 const HEIGHT: f64 = 500.0;
@@ -14,7 +15,7 @@ const HEIGHT: f64 = 500.0;
 const COLORS: usize = 7;
 const DASHES: usize = 6;
 
-pub(super) struct Figure<'a> {
+pub(super) struct Chart<'a> {
     pub(super) title: &'static str,
     pub(super) quantity: Quantity,
     /// Shown in place of the chart if no value is above zero.
@@ -48,7 +49,7 @@ pub(super) fn provider_class(nth: usize) -> String {
     format!("color-{} dash-{}", nth % COLORS, nth % DASHES)
 }
 
-impl Figure<'_> {
+impl Chart<'_> {
     pub(super) fn render(&self) -> Markup {
         let has_data = self.series.iter().flat_map(|series| &series.values).any(|value| *value > Some(0.0));
         let unit = match self.quantity {
@@ -129,7 +130,7 @@ impl Figure<'_> {
         let line = |series: &Series<'_>| {
             let value = series.values.get(nth)?.filter(|value| *value > 0.0)?;
             let text = match self.quantity {
-                Quantity::Rate if nth == self.time.last => format!("{} so far", number(value)),
+                Quantity::Rate if nth == self.time.last => format!("{} so far", decimal(value)),
                 Quantity::Rate => self.with_unit(value * 60.0 / self.time.step.as_secs_f64()),
                 Quantity::Level | Quantity::Latency => self.with_unit(value),
             };
@@ -158,8 +159,8 @@ impl Figure<'_> {
 
     fn with_unit(&self, value: f64) -> String {
         match self.quantity {
-            Quantity::Rate => format!("{}/min", number(value)),
-            Quantity::Level => number(value),
+            Quantity::Rate => format!("{}/min", decimal(value)),
+            Quantity::Level => decimal(value),
             Quantity::Latency => milliseconds(value),
         }
     }

@@ -1,0 +1,140 @@
+//! Reads the parameters of queries and forms, and writes the URLs of pages.
+
+use axum::extract::Request;
+use maud::{Markup, html};
+use url::form_urlencoded;
+
+use crate::message::MessageId;
+
+/// A parameter of the address bar or of a form, and what is wrong with it.
+#[derive(Debug)]
+pub(super) struct InvalidField {
+    pub name: String,
+    pub cause: String,
+}
+
+impl InvalidField {
+    pub fn new(name: &str, cause: impl Into<String>) -> Self {
+        Self { name: name.to_owned(), cause: cause.into() }
+    }
+
+    pub fn notice(&self) -> Markup {
+        html! { p #invalid .notice.bad role="alert" { (self.name) ": " (self.cause) } }
+    }
+}
+
+/// The path after `/console/`.
+pub(super) fn page_name(request: &Request) -> &str {
+    request.uri().path().strip_prefix("/console/").unwrap_or_default()
+}
+
+/// The names and values of a query or form. An empty value counts as not given. No `Debug`: they may hold a key.
+#[derive(Clone, Default)]
+pub(super) struct Parameters(Vec<(String, String)>);
+
+impl Parameters {
+    /// Removes white space and a byte-order mark around values, which come with pasted text.
+    pub fn parse(encoded: &[u8]) -> Result<Self, InvalidField> {
+        form_urlencoded::parse(encoded).try_fold(Self::default(), |parameters, (name, value)| {
+            if value.contains('\0') {
+                return Err(InvalidField::new(&name, "contains a null character"));
+            }
+            Ok(parameters.with(&name, value.trim_matches(|c: char| c.is_whitespace() || c == '\u{feff}')))
+        })
+    }
+
+    pub fn of(pairs: &[(&str, &str)]) -> Self {
+        pairs.iter().fold(Self::default(), |parameters, (name, value)| parameters.with(name, value))
+    }
+
+    /// The first value of that name; empty if there is none.
+    pub fn get(&self, name: &str) -> &str {
+        self.all(name).next().unwrap_or_default()
+    }
+
+    pub fn has(&self, name: &str) -> bool {
+        !self.get(name).is_empty()
+    }
+
+    pub fn all<'a>(&'a self, wanted: &str) -> impl Iterator<Item = &'a str> {
+        self.pairs().filter(move |(name, _)| *name == wanted).map(|(_, value)| value)
+    }
+
+    pub fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
+    }
+
+    /// The one of `values` that the parameter names, in upper or lower case; `None` if it is not given.
+    pub fn choice<T: Copy>(
+        &self,
+        name: &str,
+        values: &[T],
+        word: fn(T) -> &'static str,
+    ) -> Result<Option<T>, InvalidField> {
+        self.all(name).next().map(|given| choose(name, given, values, word)).transpose()
+    }
+
+    pub fn message_ids(&self, name: &str) -> Result<Vec<MessageId>, InvalidField> {
+        let read = |text: &str| text.parse().map_err(|error| InvalidField::new(name, format!("is {error}")));
+        self.all(name).map(read).collect()
+    }
+
+    pub fn with(mut self, name: &str, value: &str) -> Self {
+        if !value.is_empty() {
+            self.0.push((name.to_owned(), value.to_owned()));
+        }
+        self
+    }
+
+    pub fn without(&self, names: &[&str]) -> Self {
+        Self(self.0.iter().filter(|(name, _)| !names.contains(&name.as_str())).cloned().collect())
+    }
+
+    /// The relative URL of a page with these parameters.
+    pub fn link(&self, page: &str) -> String {
+        let page = if page.is_empty() { "./" } else { page };
+        let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(&self.0).finish();
+        if query.is_empty() { page.to_owned() } else { format!("{page}?{query}") }
+    }
+}
+
+/// The one of `values` whose word is `given`, in upper or lower case.
+pub(super) fn choose<T: Copy>(
+    name: &str,
+    given: &str,
+    values: &[T],
+    word: fn(T) -> &'static str,
+) -> Result<T, InvalidField> {
+    values.iter().copied().find(|&value| word(value).eq_ignore_ascii_case(given)).ok_or_else(|| {
+        let known: Vec<&str> = values.iter().copied().map(word).collect();
+        InvalidField::new(name, format!("is not one of {}", known.join(", ")))
+    })
+}
+
+/// The relative URL of a page.
+pub(super) fn link(page: &str, pairs: &[(&str, &str)]) -> String {
+    Parameters::of(pairs).link(page)
+}
+
+/// The relative URL if it stays in the console, else the overview.
+pub(super) fn safe_return_url(url: &str) -> String {
+    let (page, query) = url.split_once('?').unwrap_or((url, ""));
+    match Parameters::parse(query.as_bytes()) {
+        Ok(parameters) if page.chars().all(|c| c.is_ascii_lowercase() || c == '-') => parameters.link(page),
+        _ => link("", &[]),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_url_from_a_request_leads_only_to_pages_of_the_console() {
+        assert_eq!(safe_return_url("messages?status=FAILED&tag=a\r\nb"), "messages?status=FAILED&tag=a%0D%0Ab");
+        assert_eq!(safe_return_url("?hours=6"), "./?hours=6");
+        for other in ["", "//a.example", "https://a.example", "\\\\a.example", "../metrics", "javascript:x", "%2e%2e"] {
+            assert_eq!(safe_return_url(other), "./", "{other}");
+        }
+    }
+}
