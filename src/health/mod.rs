@@ -258,7 +258,7 @@ impl<T: Clone + PartialEq> HealthChange<T> {
 
     /// The changes from `before` to `after`. The end of a cooldown is not a change.
     pub fn changes_since(before: &ProviderHealth<T>, after: &ProviderHealth<T>) -> Self {
-        Self {
+        let mut changes = Self {
             circuit: (before.circuit != after.circuit).then(|| after.circuit.clone()),
             rest: after.rest.clone().filter(|_| before.rest != after.rest),
             misconfigured_until: (before.misconfigured_until != after.misconfigured_until)
@@ -266,7 +266,20 @@ impl<T: Clone + PartialEq> HealthChange<T> {
             domains: map_changes(&before.domains, &after.domains),
             causes: map_changes(&before.causes, &after.causes),
             known_version: None,
+        };
+        // A renewed reason repeats its cause: an operator who turned the provider on has removed the stored one.
+        for (reason, cause) in &after.causes {
+            let is_renewed = match reason {
+                UnavailableReason::CircuitOpen => changes.circuit.is_some(),
+                UnavailableReason::Misconfigured => changes.misconfigured_until.is_some(),
+                UnavailableReason::MisconfiguredForSenderDomain(domain) => changes.domains.contains_key(domain),
+                _ => changes.rest.is_some(),
+            };
+            if is_renewed {
+                changes.causes.insert(reason.clone(), Some(cause.clone()));
+            }
         }
+        changes
     }
 
     /// Whether there are no changes.
