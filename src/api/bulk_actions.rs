@@ -17,16 +17,61 @@ use crate::{
     message::{EmailAddress, MessageId},
     outbox::{Actor, AuditAction, AuditTarget, ErasureMode, Filter, PageCursor, RetryOptions},
     policy::Violations,
-    proto::{v1 as pb, v1::message_selection::Selection},
+    proto::v1::{self as pb, message_selection},
 };
 
 /// How many messages of a filter are handled at once.
 const BATCH: usize = 1_000;
 
+/// A request to retry or to cancel.
+pub(crate) struct BulkRequest {
+    pub selection: Selection,
+    pub dry_run: bool,
+    /// For a retry only.
+    pub include_outcome_unknown: bool,
+}
+
+/// The messages of a request.
+#[derive(Clone)]
+pub(crate) enum Selection {
+    Ids(Vec<MessageId>),
+    Filter(Box<Filter>),
+}
+
+impl Selection {
+    fn read(selection: Option<pb::MessageSelection>) -> Result<Self, Status> {
+        match selection.and_then(|selection| selection.selection) {
+            None => Err(errors::invalid_field("selection", "names neither ids nor a filter")),
+            Some(message_selection::Selection::Ids(ids)) => read_ids(&ids.message_ids).map(Self::Ids),
+            Some(message_selection::Selection::Filter(filter)) => {
+                Ok(Self::Filter(messages::parse_filter("selection.filter", Some(filter))?.into()))
+            }
+        }
+    }
+}
+
+impl TryFrom<pb::RetryMessagesRequest> for BulkRequest {
+    type Error = Status;
+
+    fn try_from(request: pb::RetryMessagesRequest) -> Result<Self, Status> {
+        let pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown } = request;
+        Ok(Self { selection: Selection::read(selection)?, dry_run, include_outcome_unknown })
+    }
+}
+
+impl TryFrom<pb::CancelMessagesRequest> for BulkRequest {
+    type Error = Status;
+
+    fn try_from(request: pb::CancelMessagesRequest) -> Result<Self, Status> {
+        let pb::CancelMessagesRequest { selection, dry_run } = request;
+        Ok(Self { selection: Selection::read(selection)?, dry_run, include_outcome_unknown: false })
+    }
+}
+
 /// The messages that are still to be handled.
 enum SelectedMessages {
     Ids(Vec<MessageId>),
-    Matching { filter: Filter, from: Option<PageCursor> },
+    Matching { filter: Box<Filter>, from: Option<PageCursor> },
     Nothing,
 }
 
@@ -93,12 +138,8 @@ impl OperatorApi {
     }
 
     /// Retries messages. A dry run only counts them.
-    pub(super) async fn retry(
-        &self,
-        actor: &Actor,
-        request: pb::RetryMessagesRequest,
-    ) -> Result<pb::RetryMessagesResponse, Status> {
-        let pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown } = request;
+    pub(crate) async fn retry(&self, actor: &Actor, request: BulkRequest) -> Result<pb::RetryMessagesResponse, Status> {
+        let BulkRequest { selection, dry_run, include_outcome_unknown } = request;
         let (selected, mut target) = self.select(selection, delivery::Status::is_failed).await?;
         let retry = RetryOptions { include_outcome_unknown, longest_wait: self.context.longest_wait, dry_run };
         if dry_run && let SelectedMessages::Matching { filter, .. } = &selected {
@@ -138,12 +179,12 @@ impl OperatorApi {
     }
 
     /// Cancels messages. A dry run only counts them.
-    pub(super) async fn cancel(
+    pub(crate) async fn cancel(
         &self,
         actor: &Actor,
-        request: pb::CancelMessagesRequest,
+        request: BulkRequest,
     ) -> Result<pb::CancelMessagesResponse, Status> {
-        let pb::CancelMessagesRequest { selection, dry_run } = request;
+        let BulkRequest { selection, dry_run, .. } = request;
         let (selected, target) = self.select(selection, |status| !status.is_finished()).await?;
         if dry_run && let SelectedMessages::Matching { filter, .. } = &selected {
             let counts = self.context.outbox.count_matching(filter).await?;
@@ -181,24 +222,21 @@ impl OperatorApi {
         Ok(response)
     }
 
-    /// Reads a selection, and describes it for the audit log.
+    /// Resolves aliases, and describes the selection for the audit log.
     async fn select(
         &self,
-        selection: Option<pb::MessageSelection>,
+        selection: Selection,
         concerned: fn(delivery::Status) -> bool,
     ) -> Result<(SelectedMessages, AuditTarget), Status> {
-        match selection.and_then(|selection| selection.selection) {
-            None => Err(errors::invalid_field("selection", "names neither ids nor a filter")),
-            Some(Selection::Ids(pb::MessageIds { message_ids })) => {
-                let ids = read_ids(&message_ids)?;
+        match selection {
+            Selection::Ids(ids) => {
                 let originals = self.context.outbox.originals_of(&ids).await?;
                 let ids: BTreeSet<MessageId> = ids.iter().map(|id| *originals.get(id).unwrap_or(id)).collect();
                 let ids = Vec::from_iter(ids);
                 let target = target::ids(&ids);
                 Ok((SelectedMessages::Ids(ids), target))
             }
-            Some(Selection::Filter(filter)) => {
-                let filter = messages::parse_filter("selection.filter", Some(filter))?;
+            Selection::Filter(filter) => {
                 let target = target::messages(&filter);
                 Ok((SelectedMessages::matching(filter, concerned), target))
             }
@@ -223,7 +261,7 @@ impl OperatorApi {
 
 impl SelectedMessages {
     /// The messages that match a filter and have a `concerned` status.
-    fn matching(mut filter: Filter, concerned: fn(delivery::Status) -> bool) -> Self {
+    fn matching(mut filter: Box<Filter>, concerned: fn(delivery::Status) -> bool) -> Self {
         let is_wanted = |status: &delivery::Status| {
             concerned(*status) && (filter.statuses.is_empty() || filter.statuses.contains(status))
         };

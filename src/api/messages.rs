@@ -186,6 +186,7 @@ pub(crate) fn parse_filter(at: &str, filter: Option<pb::MessageFilter>) -> Resul
         accepted_after: violations.take(accepted_after).flatten(),
         accepted_before: violations.take(accepted_before).flatten(),
         last_outcome,
+        lane: None,
     };
     if violations.is_empty() { Ok(read) } else { Err(violations.into()) }
 }

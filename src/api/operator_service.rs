@@ -32,11 +32,11 @@ impl OperatorService for OperatorApi {
     }
 
     async fn retry_messages(&self, request: Request<pb::RetryMessagesRequest>) -> Reply<pb::RetryMessagesResponse> {
-        self.retry(&actor(&request), request.into_inner()).await.map(Response::new)
+        self.retry(&actor(&request), request.into_inner().try_into()?).await.map(Response::new)
     }
 
     async fn cancel_messages(&self, request: Request<pb::CancelMessagesRequest>) -> Reply<pb::CancelMessagesResponse> {
-        self.cancel(&actor(&request), request.into_inner()).await.map(Response::new)
+        self.cancel(&actor(&request), request.into_inner().try_into()?).await.map(Response::new)
     }
 
     async fn erase_messages(&self, request: Request<pb::EraseMessagesRequest>) -> Reply<pb::EraseMessagesResponse> {

@@ -74,7 +74,8 @@ impl PageError {
 /// Shown without signing in, like `/readyz`: sessions are in the database.
 fn database_page(process: ProcessState) -> Page {
     let is_known = process.readiness.database != DatabaseState::Healthy;
-    let state = if is_known { process.readiness.database } else { DatabaseState::Unreachable };
+    let state =
+        if is_known { process.readiness.database.to_string() } else { "the database is not available".to_owned() };
     let body = html! {
         @if is_known {
             p.notice.bad {
@@ -84,7 +85,7 @@ fn database_page(process: ProcessState) -> Page {
         p { "Messages that were accepted before are sent when the database works again." }
         p { "If you have just changed something, check in the audit log later whether it took effect." }
     };
-    error_page(StatusCode::SERVICE_UNAVAILABLE, &format::capitalized(&state.to_string()), body)
+    error_page(StatusCode::SERVICE_UNAVAILABLE, &format::capitalized(&state), body)
 }
 
 fn error_page(status: StatusCode, title: &str, body: Markup) -> Page {

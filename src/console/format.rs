@@ -22,7 +22,7 @@ impl Tone {
     pub fn of(status: Status) -> Self {
         match status {
             Status::SuccessSent => Self::Good,
-            Status::RequiredResend => Self::Warning,
+            Status::RequiredResend | Status::Expired => Self::Warning,
             status if status.is_failed() => Self::Bad,
             _ => Self::Neutral,
         }

@@ -1,7 +1,8 @@
 //! The operator's console: web pages below `/console/`. This file routes requests and checks who may make them.
 //!
-//! The pages change things only through `OperatorService`, as the command line does, so both have the same validation
-//! and the same audit log. All pages are in one folder and all links are relative, so any path prefix works.
+//! The pages change things only through the code of `OperatorService`, so the console and gRPC have the same
+//! validation and the same audit log. All pages are in one folder and all links are relative, so any path prefix
+//! works.
 //!
 //! To add a page: a function in `pages/`, a line in `show` or `change` below, and its link in `layout.rs`.
 
@@ -39,8 +40,8 @@ use session::{Access, Sessions};
 /// The longest time for a page. Common proxies wait for 30 s or more.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(25);
 
-/// How many pages are built at once. They share the database connections and the memory of a process that sends.
-const PAGES_AT_ONCE: usize = 4;
+/// How many pages of each kind are built at once. They use the connections and the memory of a process that sends.
+const PAGES_AT_ONCE: usize = 2;
 
 /// The console of one process.
 pub struct Console {
@@ -48,6 +49,8 @@ pub struct Console {
     settings: Settings,
     sessions: Sessions,
     backlog: BacklogCache,
+    /// For searches and emails, which can be slow, and must not keep the other pages waiting.
+    message_permits: Semaphore,
     page_permits: Semaphore,
     /// Counting the messages of a filter can hold a connection for seconds, so only one count runs at a time.
     count_permit: Semaphore,
@@ -70,6 +73,7 @@ impl Console {
             backlog: BacklogCache::new(context.outbox.clone()),
             operator: OperatorApi { context },
             settings: settings.clone(),
+            message_permits: Semaphore::new(PAGES_AT_ONCE),
             page_permits: Semaphore::new(PAGES_AT_ONCE),
             count_permit: Semaphore::new(1),
         }
@@ -124,9 +128,12 @@ impl Console {
 
 /// Answers a GET. The page of an action shows what it would do, and has the form that posts it.
 async fn show(context: &PageContext) -> Result<Reply, PageError> {
-    // Pages that wait for the permit to count must not keep the others waiting.
-    let counts = matches!(context.input.page.as_str(), "retry" | "cancel");
-    let _permit = if counts { None } else { context.console.page_permits.acquire().await.ok() };
+    let _permit = match context.input.page.as_str() {
+        // They take `count_permit` if they need it.
+        "retry" | "cancel" => None,
+        "messages" | "message" | "preview" | "download" => context.console.message_permits.acquire().await.ok(),
+        _ => context.console.page_permits.acquire().await.ok(),
+    };
     let inspect = || context.require(Access::Inspect);
     let operate = || context.require(Access::Operate);
     match context.input.page.as_str() {

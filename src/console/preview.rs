@@ -10,7 +10,7 @@
 use std::collections::HashMap;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
+use html5gum::{StartTag, Token, Tokenizer, naive_next_state};
 use maud::Render as _;
 use percent_encoding::percent_decode_str;
 
@@ -23,15 +23,15 @@ pub(super) const HTML_BYTES: usize = 2 * 1024 * 1024;
 const IMAGE_BYTES: usize = 8 * 1024 * 1024;
 
 const ELEMENTS: &str = "a abbr address article aside b bdi bdo big blockquote body br caption center cite code col \
-    colgroup dd del div dl dt em figcaption figure font footer h1 h2 h3 h4 h5 h6 header hr html i img ins kbd li main \
-    mark nav ol p pre q rp rt ruby s section small span strike strong style sub sup table tbody td tfoot th thead tr \
-    tt u ul wbr";
+    colgroup dd del div dl dt em figcaption figure font footer h1 h2 h3 h4 h5 h6 header hr html i img ins kbd label \
+    li main mark nav ol p pre q rp rt ruby s section small span strike strong style sub sup table tbody td template \
+    tfoot th thead tr tt u ul wbr";
 
 const ATTRIBUTES: &str = "align alt bgcolor border cellpadding cellspacing class color colspan dir face height hidden \
     id lang media nowrap role rowspan size span start style text valign width";
 
 /// Elements whose text is not part of the email's body.
-const HIDDEN: &str = "iframe noembed noscript script textarea title";
+const HIDDEN: &str = "desc iframe noembed script textarea title";
 
 /// Links have no target, so browsers would not mark them.
 const START: &str = "<!doctype html><title>Email</title><style>a{color:#00e;text-decoration:underline}</style>";
@@ -40,14 +40,19 @@ const START: &str = "<!doctype html><title>Email</title><style>a{color:#00e;text
 pub(super) fn document(html: &str, attachments: &[Attachment]) -> String {
     let images = attachments.iter().map(|attachment| (attachment.content_id.as_str(), attachment)).collect();
     let mut writer = Writer { output: START.to_owned(), images, image_bytes_left: IMAGE_BYTES };
-    let mut emitter = DefaultEmitter::default();
-    emitter.naively_switch_states(true);
+    let mut tokens = Tokenizer::new(&html[..html.floor_char_boundary(HTML_BYTES)]);
     // The name of the last start tag, until any end tag. A style sheet or hidden element holds only text.
     let mut open = String::new();
-    for Ok(token) in Tokenizer::new_with_emitter(&html[..html.floor_char_boundary(HTML_BYTES)], emitter) {
+    while let Some(Ok(token)) = tokens.next() {
         match token {
+            // As in SVG, these have no end tag. Waiting for one would hide the rest of the email.
+            Token::StartTag(tag) if tag.self_closing && naive_next_state(&tag.name).is_some() => {}
             Token::StartTag(tag) => {
                 open = String::from_utf8_lossy(&tag.name).into_owned();
+                // Email programs run no scripts, so they show the content of `noscript`.
+                if let Some(state) = naive_next_state(&tag.name).filter(|_| open != "noscript") {
+                    tokens.set_state(state);
+                }
                 writer.start_tag(&tag);
             }
             Token::EndTag(tag) => {
@@ -130,6 +135,8 @@ mod tests {
             ("<style><!-- p > b { color: red } --></style>", "<style> p > b { color: red } --></style>"),
             ("<svg><style><img src=x></style></svg>", "<style>\\3c img src=x></style>"),
             ("<style><<!--/style><link></style>", "<style>\\3c /style>\\3c link></style>"),
+            ("<svg><title/><style/><desc>a</desc></svg><p>b", "<p>b"),
+            ("<noscript><b>a</b></noscript><template>b</template>", "<b>a</b><template>b</template>"),
             ("<xmp><link></xmp><p class='a", "&lt;link&gt;"),
         ] {
             assert_eq!(document(html, &logo(vec![1, 2, 3])).strip_prefix(START), Some(expected), "{html}");

@@ -52,7 +52,7 @@ impl Session {
         URL_SAFE_NO_PAD.encode(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, self.cookie.as_bytes()), b"form"))
     }
 
-    fn actor(&self) -> Actor {
+    pub fn actor(&self) -> Actor {
         Actor { client: self.client.clone(), source: AuditSource::Console }
     }
 

@@ -38,6 +38,7 @@ use write_probe::WriteHealth;
 pub(crate) use accept::{CommitError, NewRow, StoredMessages};
 pub use audit::{Actor, AuditAction, AuditEntry, AuditFilter, AuditSource, remove::AuditRetention};
 pub(crate) use audit::{AuditKey, AuditTarget};
+pub(crate) use cluster::Dispatchers;
 pub use cluster::notifier::{DueWork, Notifier, PeerEvents};
 pub use cluster::pg_notify::PeerListener;
 pub use cluster::provider_state::ProviderTimes;

@@ -24,7 +24,9 @@ pub(in crate::api) fn ids(ids: &[MessageId]) -> AuditTarget {
 pub(in crate::api) fn messages(filter: &Filter) -> AuditTarget {
     let statuses: Vec<&str> = filter.statuses.iter().map(|status| status.as_str()).collect();
     let recipient = filter.recipient.as_deref().and_then(|text| EmailAddress::parse(text).ok());
+    let lane = filter.lane.as_ref().map(|lane| format!("{}/{}/{}", lane.chain, lane.priority.as_str(), lane.client));
     Conditions::default()
+        .public("lane", lane)
         .public("status", (!statuses.is_empty()).then(|| statuses.join(" or ")))
         .public("client", filter.client.as_ref())
         .free_text("provider", filter.provider.as_ref().map(|name| name.as_str()))

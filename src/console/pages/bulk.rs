@@ -11,7 +11,7 @@ use tokio::time::timeout;
 
 use super::filter;
 use crate::{
-    api::to_proto,
+    api::{BulkRequest, Selection},
     console::{
         error::PageError,
         format::{self, Tone},
@@ -20,7 +20,7 @@ use crate::{
         parameters::{Parameters, link, safe_return_url},
         request::PageContext,
     },
-    proto::v1::{self as pb, message_selection::Selection, operator_service_server::OperatorService as _},
+    outbox::Filter,
 };
 
 /// Shorter than the time for a page, so that the operator learns whether the action has begun.
@@ -66,13 +66,13 @@ struct Counts {
 }
 
 pub async fn confirm(context: &PageContext, action: BulkAction) -> Result<Reply, PageError> {
-    let plan = Plan::read(context, action)?;
+    let plan = Plan::read(context, action).await?;
     let counts = plan.count(context).await?;
     Ok(plan.question(context, counts, None).into())
 }
 
 pub async fn run(context: &PageContext, action: BulkAction) -> Result<Reply, PageError> {
-    let (plan, given) = (Plan::read(context, action)?, context.parameters());
+    let (plan, given) = (Plan::read(context, action).await?, context.parameters());
     let shown: u64 = given.get("count").parse().map_err(|_| PageError::invalid("count", "is not a number"))?;
     if !given.has("allow_more") {
         let counts = plan.count(context).await?;
@@ -95,31 +95,31 @@ pub async fn run(context: &PageContext, action: BulkAction) -> Result<Reply, Pag
 
 impl Plan {
     /// Reads message IDs, or `all` and a filter. Without either, nothing is selected.
-    fn read(context: &PageContext, action: BulkAction) -> Result<Self, PageError> {
+    async fn read(context: &PageContext, action: BulkAction) -> Result<Self, PageError> {
         let parameters = context.parameters().without(&["token", "count", "allow_more"]);
         // Rejects a value such as 0, which would count as given.
         parameters.choice("include_unknown", &["1"], |word| word)?;
         if parameters.choice("all", &["1"], |word| word)?.is_some() {
-            return Self::of_filter(context, action, parameters);
+            return Self::of_filter(context, action, parameters).await;
         }
-        let message_ids: Vec<String> = parameters.message_ids("id")?.iter().map(ToString::to_string).collect();
+        let message_ids = parameters.message_ids("id")?;
         let back = match &message_ids[..] {
             [] => return Err(PageError::invalid("selection", "is empty. Go back and select at least one message")),
-            [id] if !parameters.has("back") => link("message", &[("id", id)]),
+            [id] if !parameters.has("back") => link("message", &[("id", &id.to_string())]),
             _ => safe_return_url(parameters.get("back")),
         };
-        let selection = Selection::Ids(pb::MessageIds { message_ids });
+        let selection = Selection::Ids(message_ids);
         Ok(Self { action, selection, parameters, back })
     }
 
-    fn of_filter(context: &PageContext, action: BulkAction, parameters: Parameters) -> Result<Self, PageError> {
+    async fn of_filter(context: &PageContext, action: BulkAction, parameters: Parameters) -> Result<Self, PageError> {
         let given = parameters.without(&["all", "include_unknown", "counted_at"]);
         let counted_at = filter::time(&parameters, "counted_at")?.unwrap_or(context.now).truncate_to_millisecond();
-        let before = filter::time(&given, "accepted_before")?.map_or(counted_at, |before| before.min(counted_at));
-        let accepted_before = Some(to_proto::timestamp(before));
+        let filter = filter::read(context, &given).await?;
+        let accepted_before = Some(filter.accepted_before.map_or(counted_at, |before| before.min(counted_at)));
         Ok(Self {
             action,
-            selection: Selection::Filter(pb::MessageFilter { accepted_before, ..filter::read(context, &given)? }),
+            selection: Selection::Filter(Filter { accepted_before, ..filter }.into()),
             parameters: parameters.without(&["counted_at"]).with("counted_at", &filter::write_time(counted_at)),
             back: given.link("messages"),
         })
@@ -137,16 +137,16 @@ impl Plan {
     }
 
     async fn call(&self, context: &PageContext, mode: Mode) -> Result<Counts, PageError> {
-        let selection = Some(pb::MessageSelection { selection: Some(self.selection.clone()) });
-        let dry_run = mode == Mode::Count;
+        let request = BulkRequest {
+            selection: self.selection.clone(),
+            dry_run: mode == Mode::Count,
+            include_outcome_unknown: self.parameters.has("include_unknown"),
+        };
         if self.action == BulkAction::Cancel {
-            let request = context.request(pb::CancelMessagesRequest { selection, dry_run });
-            let answer = context.operator().cancel_messages(request).await?.into_inner();
+            let answer = context.operator().cancel(&context.session.actor(), request).await?;
             return Ok(Counts { messages: answer.count, may_have_been_sent: answer.may_have_been_sent });
         }
-        let include_outcome_unknown = self.parameters.has("include_unknown");
-        let request = context.request(pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown });
-        let answer = context.operator().retry_messages(request).await?.into_inner();
+        let answer = context.operator().retry(&context.session.actor(), request).await?;
         Ok(Counts { messages: answer.count, may_have_been_sent: 0 })
     }
 
@@ -170,9 +170,9 @@ impl Plan {
                 }
             }
             @match &self.selection {
-                Selection::Filter(_) => (filter::describe(&self.parameters)),
+                Selection::Filter(filter) => (filter::describe(&self.parameters, filter.lane.as_ref())),
                 Selection::Ids(ids) => {
-                    p { "You selected " (format::count(ids.message_ids.len() as u64, "message")) "." }
+                    p { "You selected " (format::count(ids.len() as u64, "message")) "." }
                 }
             }
             (self.consequences(counts))
@@ -207,6 +207,7 @@ impl Plan {
                 @if self.parameters.has("include_unknown") {
                     p.notice.warning {
                         "Messages with the status “Failed: outcome unknown” are included. They may arrive twice. "
+                        "If an answer is lost again, they are resent without asking, and may arrive more often. "
                         a href=(without_unknown.link("retry")) { "Count without them" }
                     }
                 } @else {

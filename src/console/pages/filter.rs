@@ -3,8 +3,9 @@
 use maud::{Markup, html};
 use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc3339};
 
+use super::lanes;
 use crate::{
-    api::to_proto,
+    api::{parse_filter, to_proto},
     console::{
         error::PageError,
         format,
@@ -14,6 +15,7 @@ use crate::{
         session::Access,
     },
     delivery::{OutcomeClass, Status},
+    outbox::{Filter, Lane},
     proto::v1 as pb,
 };
 
@@ -41,8 +43,8 @@ pub const FAILED: &str = "FAILED";
 pub const QUEUED: &str = "QUEUED";
 
 /// Reads a filter. Any other parameter is an error: a misspelled one would select too many messages.
-pub fn read(context: &PageContext, given: &Parameters) -> Result<pb::MessageFilter, PageError> {
-    for (name, value) in given.pairs() {
+pub async fn read(context: &PageContext, given: &Parameters) -> Result<Filter, PageError> {
+    for (name, value) in given.pairs().filter(|(name, _)| *name != "lane") {
         let (name, _, access) = FIELDS
             .into_iter()
             .find(|(known, ..)| *known == name)
@@ -53,7 +55,7 @@ pub fn read(context: &PageContext, given: &Parameters) -> Result<pb::MessageFilt
         }
     }
     let outcome = given.choice("last_outcome", &OutcomeClass::ALL, OutcomeClass::as_str)?;
-    Ok(pb::MessageFilter {
+    let filter = pb::MessageFilter {
         statuses: statuses(given)?.into_iter().map(|status| to_proto::status(status).into()).collect(),
         client: given.get("client").to_owned(),
         provider: given.get("provider").to_owned(),
@@ -64,7 +66,17 @@ pub fn read(context: &PageContext, given: &Parameters) -> Result<pb::MessageFilt
         accepted_after: time(given, "accepted_after")?.map(to_proto::timestamp),
         accepted_before: time(given, "accepted_before")?.map(to_proto::timestamp),
         last_outcome: outcome.map_or(0, |class| to_proto::class(class).into()),
-    })
+    };
+    Ok(Filter { lane: lane(context, given).await?, ..parse_filter("filter", Some(filter))? })
+}
+
+/// The lane whose number is given. The form has no field for it: it comes from links.
+async fn lane(context: &PageContext, given: &Parameters) -> Result<Option<Lane>, PageError> {
+    if !given.has("lane") {
+        return Ok(None);
+    }
+    let lane = lanes::list(context).await?.into_iter().find(|lane| given.all("lane").eq([lane.id.to_string()]));
+    lane.map(Some).ok_or_else(|| PageError::invalid("lane", "is not the number of one lane"))
 }
 
 fn status_words() -> Vec<&'static str> {
@@ -119,6 +131,7 @@ pub fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
     html! {
         form.card action="messages" role="search" {
             (fields.error())
+            @for lane in fields.values.all("lane") { input type="hidden" name="lane" value=(lane); }
             div.fields { @for each in main { (field(each)) } (fields.text("id", "Message ID")) }
             details open[more.iter().any(|(name, ..)| fields.values.has(name))] {
                 summary { "More filters" }
@@ -130,15 +143,16 @@ pub fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
 }
 
 /// A valid filter as a description list.
-pub fn describe(given: &Parameters) -> Markup {
+pub fn describe(given: &Parameters, lane: Option<&Lane>) -> Markup {
     html! {
         dl {
+            (format::fact("Lane", &format::capitalized(&lane.map(lanes::name).unwrap_or_default())))
             @for (name, label, _) in FIELDS {
                 @let value = given.all(name).collect::<Vec<_>>().join(",");
                 @match (name, parse_time(&value)) {
                     ("status" | "last_outcome", _) => (format::fact(label, &format::label(&value))),
                     ("accepted_after" | "accepted_before", Some(time)) => { dt { (label) } dd { (format::time(time)) } }
-                    ("client", _) if value.is_empty() => (format::fact(label, "All clients")),
+                    ("client", _) if value.is_empty() && lane.is_none() => (format::fact(label, "All clients")),
                     _ => (format::fact(label, &value)),
                 }
             }

@@ -41,6 +41,11 @@ pub fn switch(context: &PageContext, lane: &Lane) -> Markup {
     }
 }
 
+/// The list of a lane's messages that have this status.
+pub fn messages_link(lane: &Lane, status: &str) -> String {
+    Parameters::of(&[("status", status), ("lane", &lane.id.to_string())]).link("messages")
+}
+
 /// Says when the messages were counted, if that was not for this page.
 pub fn count_time(context: &PageContext, backlog: &Backlog) -> Markup {
     html! {
@@ -80,7 +85,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
 fn row(context: &PageContext, lane: &Lane, backlog: LaneBacklog) -> Markup {
     html! {
         tr {
-            td data-label="Client" { (lane.client) }
+            td data-label="Client" { a href=(messages_link(lane, "")) { (lane.client) } }
             td data-label="Chain" { (lane.chain) }
             td data-label="Priority" { (format::label(lane.priority.as_str())) }
             td data-label="State" {
@@ -138,7 +143,7 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
             (fact("Waiting", &format::count(backlog.of(lane.id).waiting, "message")))
         }
         (count_time(context, &backlog))
-        p { (effect) }
+        p { (effect) " " a href=(messages_link(&lane, "")) { "Show its messages" } }
         (forms::post(&context.session, "lane-mode", &parameters(&lane, mode), buttons))
     };
     Ok(Page::dialog(&format!("{action}?"), body).into())

@@ -6,9 +6,8 @@ use http::StatusCode;
 use maud::{Markup, html};
 use tokio::time::Instant;
 
-use super::{PAGE_SIZE, filter};
+use super::{PAGE_SIZE, filter, lanes};
 use crate::{
-    api::parse_filter,
     console::{
         error::PageError,
         format,
@@ -51,9 +50,12 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
     let given = context.parameters();
     // Reports an invalid ID. A valid one has led to its message.
     given.message_ids("id")?;
-    let filter = parse_filter("filter", Some(filter::read(context, &given.without(&["page"]))?))?;
+    let filter = filter::read(context, &given.without(&["page"])).await?;
     let found = search(context, &filter, given.message_ids("page")?.pop().map(PageCursor::from)).await?;
     Ok(html! {
+        @if let Some(lane) = &filter.lane {
+            p.notice.neutral { "Only unfinished messages in the lane of " (lanes::name(lane)) "." }
+        }
         form.card action="retry" {
             @if !found.messages.is_empty() {
                 @if context.may(Access::Operate) { (actions(context, &filter, &found)) }
@@ -133,6 +135,7 @@ fn table(context: &PageContext, found: &Found) -> Markup {
 
 fn row(context: &PageContext, message: &Summary, recipients: &[String]) -> Markup {
     let id = message.id.to_string();
+    let due_later = message.due_at.filter(|due| *due > context.now && message.status != Some(Status::InProcess));
     html! {
         tr {
             @if context.may(Access::Operate) {
@@ -143,7 +146,10 @@ fn row(context: &PageContext, message: &Summary, recipients: &[String]) -> Marku
                 }
             }
             td data-label="Message" { (format::message_link(&id)) }
-            td data-label="Accepted" { (format::time(message.accepted_at)) }
+            td data-label="Accepted" {
+                (format::time(message.accepted_at))
+                @if let Some(due) = due_later { small { "due in " (format::age(due, context.now)) } }
+            }
             td data-label="Status" { (format::status(message.status)) }
             td data-label="Client" {
                 (message.client)

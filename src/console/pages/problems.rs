@@ -20,11 +20,14 @@ use crate::{
         session::Access,
     },
     delivery::{OutcomeClass, Status},
-    outbox::{Backlog, FailedGroup, Lane, Statistics},
+    outbox::{AuditAction, Backlog, Dispatchers, FailedGroup, Lane, Statistics},
 };
 
 /// A lane needs attention if a message has waited in it for longer.
 const LONG_WAIT: Duration = Duration::minutes(5);
+
+/// A provider needs attention if a call has waited for its answer for longer.
+const LONG_CALL: Duration = Duration::seconds(30);
 
 /// An available provider needs attention if in this many minutes …
 const RECENT_MINUTES: usize = 5;
@@ -55,7 +58,7 @@ pub fn list(context: &PageContext, problems: &[Problem]) -> Markup {
     html! {
         @if problems.is_empty() {
             p.notice.good {
-                strong { "Nothing needs attention." } " All providers are available, and no message has failed."
+                strong { "Nothing needs attention." } " All providers are available, and no message waits for an operator."
             }
         } @else {
             h2 { "Needs attention" }
@@ -81,10 +84,14 @@ pub fn list(context: &PageContext, problems: &[Problem]) -> Markup {
 pub async fn find(context: &PageContext, backlog: &Backlog, last_hour: &Statistics) -> Result<Vec<Problem>, PageError> {
     let (providers, lanes) = (providers::list(context).await?, lanes::list(context).await?);
     let mut problems = of_process(context);
-    if !context.outbox().has_dispatcher().await? {
-        problems
-            .push(Problem::new(Tone::Bad, "Nothing is sent: no process with the role dispatch is running".to_owned()));
+    // Dispatchers cannot record their heartbeats while the database refuses writes.
+    if context.process.readiness.database == DatabaseState::Healthy
+        && let Dispatchers::Stopped { since } = context.outbox().dispatchers().await?
+    {
+        let title = "Nothing is sent: no process with the role dispatch is running".to_owned();
+        problems.push(Problem { since, ..Problem::new(Tone::Bad, title) });
     }
+    problems.extend(providers.iter().filter_map(|view| of_calls(&view.provider.name, backlog)));
     let impaired = providers.iter().filter(|view| view.state != Availability::Available);
     problems.extend(impaired.map(|view| of_provider(context, view, &providers, &lanes)));
     let available = providers.iter().filter(|view| view.state.takes_messages());
@@ -127,15 +134,20 @@ fn of_process(context: &PageContext) -> Vec<Problem> {
 
 fn of_provider(context: &PageContext, view: &ProviderView, all: &[ProviderView], lanes: &[Lane]) -> Problem {
     let provider = &view.provider;
-    let reason = if provider.reason.is_empty() { "its circuit is half-open" } else { &provider.reason };
+    let reason = if provider.reason.is_empty() {
+        "its circuit is half-open: calls have failed, and the next ones will show whether it has recovered"
+    } else {
+        &provider.reason
+    };
     let (mut tone, mut detail) = (view.state.tone(), format!("{}.", format::capitalized(&format::plain_times(reason))));
-    if !view.state.takes_messages() {
-        for effect in providers::chains_without(context, all, &provider.name) {
-            detail += &format!(" {}", effect.text);
-            if effect.tone != Tone::Good {
-                tone = Tone::Bad;
-                detail += &affected_clients(effect.chain, lanes);
-            }
+    if view.state == Availability::Partly {
+        detail += " For those senders:";
+    }
+    for effect in providers::chains_without(context, all, &provider.name) {
+        detail += &format!(" {}", effect.text);
+        if effect.tone != Tone::Good {
+            tone = Tone::Bad;
+            detail += &affected_clients(effect.chain, lanes);
         }
     }
     let buttons = html! { a.button href="providers" { "Show providers" } };
@@ -146,6 +158,19 @@ fn of_provider(context: &PageContext, view: &ProviderView, all: &[ProviderView],
         since: view.since,
         buttons,
     }
+}
+
+/// A call that hangs is in no chart until it ends.
+fn of_calls(provider: &str, backlog: &Backlog) -> Option<Problem> {
+    let calls = backlog.calls.get(provider).filter(|calls| backlog.counted_at - calls.since > LONG_CALL)?;
+    let messages = link("messages", &[("status", Status::InProcess.as_str())]);
+    Some(Problem {
+        tone: Tone::Warning,
+        title: format!("Provider {provider} is slow to answer"),
+        detail: format!("{} in progress.", format::count(calls.count, "call")),
+        since: Some(calls.since),
+        buttons: html! { a.button href=(messages) { "Show messages" } },
+    })
 }
 
 /// Many failures do not always open the circuit: rejections and deferrals never do.
@@ -184,8 +209,11 @@ fn of_lane(context: &PageContext, lane: &Lane, backlog: &Backlog) -> Option<Prob
     let wait = backlog.oldest.map(|oldest| format!(", the oldest for {}", format::age(oldest.since, context.now)));
     let detail = format!("{} waiting{}.", format::count(backlog.waiting, "message"), wait.unwrap_or_default());
     let buttons = html! {
-        a.button href=(link("messages", &[("status", QUEUED), ("client", lane.client.as_str())])) { "Show messages" }
-        @if lane.paused { (lanes::switch(context, lane)) }
+        a.button href=(lanes::messages_link(lane, QUEUED)) { "Show messages" }
+        @if lane.paused {
+            a.button href=(link("audit", &[("action", AuditAction::SetLaneMode.as_str())])) { "Who paused it" }
+            (lanes::switch(context, lane))
+        }
     };
     Some(Problem { detail, buttons, ..Problem::new(Tone::Warning, title) })
 }

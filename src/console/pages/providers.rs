@@ -57,8 +57,8 @@ impl Availability {
     pub fn tone(self) -> Tone {
         match self {
             Self::Available => Tone::Good,
-            Self::Partly | Self::Draining | Self::Off => Tone::Warning,
-            Self::Probing | Self::Unavailable => Tone::Bad,
+            Self::Partly | Self::Probing | Self::Draining | Self::Off => Tone::Warning,
+            Self::Unavailable => Tone::Bad,
         }
     }
 
@@ -101,19 +101,20 @@ pub async fn list(context: &PageContext) -> Result<Vec<ProviderView>, PageError>
 /// The effect on each chain that has this provider, if it takes no messages.
 pub fn chains_without<'a>(context: &'a PageContext, all: &[ProviderView], name: &str) -> Vec<ChainEffect<'a>> {
     let effect = |(chain, members): (&'a String, &config::Chain)| {
-        let others = |is: fn(Availability) -> bool| {
-            let is_so =
-                |other: &&str| *other != name && all.iter().any(|view| view.provider.name == *other && is(view.state));
+        let others = |state: Availability| {
+            let is_so = |other: &&str| {
+                *other != name && all.iter().any(|view| view.provider.name == *other && view.state == state)
+            };
             members.providers().filter(is_so).collect::<Vec<_>>().join(", ")
         };
-        let (tone, text) =
-            match (&*others(Availability::takes_messages), &*others(|state| state == Availability::Probing)) {
-                ("", "") => (Tone::Bad, format!("Chain {chain} has no other available provider.")),
-                ("", probing) => {
-                    (Tone::Warning, format!("Chain {chain} depends on {probing}, which may not have recovered."))
-                }
-                (available, _) => (Tone::Good, format!("Chain {chain} continues with {available}.")),
-            };
+        let others = [Availability::Available, Availability::Partly, Availability::Probing].map(others);
+        let (tone, text) = match others.each_ref().map(String::as_str) {
+            ["", "", ""] => (Tone::Bad, "has no other available provider".to_owned()),
+            ["", "", probing] => (Tone::Warning, format!("depends on {probing}, which may not have recovered")),
+            ["", partly, _] => (Tone::Warning, format!("depends on {partly}, which refuses some sender domains")),
+            [available, ..] => (Tone::Good, format!("continues with {available}")),
+        };
+        let text = format!("Chain {chain} {text}.");
         ChainEffect { chain, tone, text }
     };
     let chains = context.console.settings.chains.iter();
@@ -202,11 +203,15 @@ fn order(chain: &config::Chain) -> String {
 fn switches(context: &PageContext, view: &ProviderView) -> Markup {
     let mode = view.provider.mode();
     let to = |mode: ProviderMode| Parameters::of(&[("provider", &view.provider.name), ("mode", mode.as_str())]);
-    let turn_on = html! { button.primary { @if mode == pb::ProviderMode::On { "Try it now" } @else { "Turn on" } } };
+    let post = |hidden: Parameters, text: &str| {
+        forms::post(&context.session, "provider-mode", &hidden, html! { button.primary { (text) } })
+    };
     html! {
         div.buttons {
-            @if view.state != Availability::Available {
-                (forms::post(&context.session, "provider-mode", &to(ProviderMode::On), turn_on))
+            @if mode != pb::ProviderMode::On {
+                (post(to(ProviderMode::On), "Turn on"))
+            } @else if matches!(view.state, Availability::Unavailable | Availability::Partly) {
+                (post(to(ProviderMode::On).with("only_if_on", "1"), "End the cooldown"))
             }
             @if mode != pb::ProviderMode::Drain {
                 a.button href=(to(ProviderMode::Drain).link("provider-mode")) { "Drain…" }
@@ -250,8 +255,19 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
 
 pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
     let (name, mode) = read_mode(context)?;
+    // Setting `on` ends a cooldown. From a page that is outdated, that must not undo what another operator has set.
+    let ends_cooldown = context.parameters().has("only_if_on");
+    let is_switched = |view: &ProviderView| view.provider.name == name && view.provider.mode() != pb::ProviderMode::On;
+    if ends_cooldown && list(context).await?.iter().any(is_switched) {
+        let text = format!("Nothing was changed: somebody has turned off or drained provider {name} meanwhile.");
+        return Ok(Reply::notice("providers", Tone::Warning, &text));
+    }
     let request = pb::SetProviderModeRequest { provider: name.to_owned(), mode: to_proto::mode(mode).into() };
     context.operator().set_provider_mode(context.request(request)).await?;
+    if ends_cooldown {
+        let text = format!("Provider {name} counts as available. Only the next email will show whether it works.");
+        return Ok(Reply::notice("providers", Tone::Neutral, &text));
+    }
     let state = if mode == ProviderMode::Drain { "draining" } else { mode.as_str() };
     Ok(Reply::notice("providers", Tone::Good, &format!("Provider {name} is {state}.")))
 }

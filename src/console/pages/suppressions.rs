@@ -128,18 +128,24 @@ pub fn add_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
 }
 
 pub async fn add(context: &PageContext) -> Result<Reply, PageError> {
+    let list = link("suppressions", &[("address", context.parameters().get("address"))]);
+    Ok(match add_entry(context).await {
+        Ok(answer) if answer.added => Reply::notice(&list, Tone::Good, "The address is suppressed."),
+        Ok(_) => Reply::notice(&list, Tone::Neutral, "The address was already suppressed."),
+        Err(error) => add_form(context, Some(&error.into_field()?)).with_status(StatusCode::BAD_REQUEST).into(),
+    })
+}
+
+async fn add_entry(context: &PageContext) -> Result<pb::AddSuppressionResponse, PageError> {
     let [address, client, detail] =
         ["address", "client", "detail"].map(|name| context.parameters().get(name).to_owned());
-    let list = link("suppressions", &[("address", &address)]);
+    // An entry for a misspelled client would stop no email. Without clients in the settings, any name can be right.
+    let clients = &context.console.settings.clients;
+    if !(client.is_empty() || clients.is_empty() || clients.contains_key(&client)) {
+        return Err(PageError::invalid("client", "is not a client in the settings"));
+    }
     let request = pb::AddSuppressionRequest { address, client, detail, reason: pb::SuppressionReason::Manual.into() };
-    Ok(match context.operator().add_suppression(context.request(request)).await {
-        Ok(answer) if answer.get_ref().added => Reply::notice(&list, Tone::Good, "The address is suppressed."),
-        Ok(_) => Reply::notice(&list, Tone::Neutral, "The address was already suppressed."),
-        Err(error) => {
-            let invalid = PageError::from(error).into_field()?;
-            add_form(context, Some(&invalid)).with_status(StatusCode::BAD_REQUEST).into()
-        }
-    })
+    Ok(context.operator().add_suppression(context.request(request)).await?.into_inner())
 }
 
 /// Shows the entries that would be removed: that of one client or, without a client, all of the address.

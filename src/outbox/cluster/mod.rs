@@ -45,6 +45,15 @@ pub struct Membership {
     pub states_version: i64,
 }
 
+/// Whether any process sends.
+pub(crate) enum Dispatchers {
+    Running,
+    Stopped {
+        /// Unknown once the rows of the processes are deleted.
+        since: Option<time::OffsetDateTime>,
+    },
+}
+
 impl Member {
     /// This process, with its roles and the chains in its settings.
     pub fn new(roles: &Roles, chains: impl IntoIterator<Item = String>) -> Self {
@@ -86,17 +95,17 @@ impl Outbox {
     }
 
     /// Whether any process with the role `dispatch` is running. One statement.
-    pub(crate) async fn has_dispatcher(&self) -> Result<bool, OutboxError> {
+    pub(crate) async fn dispatchers(&self) -> Result<Dispatchers, OutboxError> {
         let statement = || {
-            sqlx::query_scalar!(
-                r#"select exists (
-                    select from dispatcher where 'dispatch' = any (roles) and seen_at > now() - $1::interval
-                ) as "exists!""#,
-                interval(LIVES_FOR)
-            )
-            .fetch_one(&self.database)
+            sqlx::query_scalar!("select max(seen_at) from dispatcher where 'dispatch' = any (roles)")
+                .fetch_one(&self.database)
         };
-        self.database.repeat("has_dispatcher", statement).await
+        let running_until = self.database.repeat("dispatchers", statement).await?.map(|seen_at| seen_at + LIVES_FOR);
+        Ok(if running_until > Some(self.clock.now()) {
+            Dispatchers::Running
+        } else {
+            Dispatchers::Stopped { since: running_until }
+        })
     }
 
     /// Records that this process has stopped. Its row is kept for a while, so that its chains still count as configured

@@ -27,6 +27,8 @@ const COUNT_WAIT: Duration = Duration::from_secs(2);
 pub(crate) struct Backlog {
     pub counted_at: OffsetDateTime,
     lanes: HashMap<LaneId, LaneBacklog>,
+    /// By provider.
+    pub calls: HashMap<String, CallsInProgress>,
     /// The largest group first.
     pub failed: Vec<FailedGroup>,
 }
@@ -40,6 +42,14 @@ pub(crate) struct LaneBacklog {
     pub scheduled: u64,
     pub failed: u64,
     pub oldest: Option<OldestWaiting>,
+}
+
+/// The messages that wait for the answer of a provider.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct CallsInProgress {
+    pub count: u64,
+    /// When the sending of the oldest one began.
+    pub since: OffsetDateTime,
 }
 
 /// The message that has waited longest.
@@ -71,6 +81,8 @@ struct BacklogRow {
     failed_status: Option<String>,
     last_provider: Option<String>,
     last_class: Option<String>,
+    called_provider: Option<String>,
+    begun_at: Option<OffsetDateTime>,
     count: i64,
     failed_at: Option<OffsetDateTime>,
     give_up_at: OffsetDateTime,
@@ -92,6 +104,10 @@ impl Backlog {
 
     fn add(&mut self, row: BacklogRow, longest_wait: Duration) {
         let (lane, count) = (self.lanes.entry(LaneId::new(row.lane)).or_default(), row.count.unsigned_abs());
+        if let Some((provider, since)) = row.called_provider.zip(row.begun_at) {
+            let calls = self.calls.entry(provider).or_insert(CallsInProgress { count: 0, since });
+            *calls = CallsInProgress { count: calls.count + count, since: calls.since.min(since) };
+        }
         if let (Some(status), Some(since)) = (row.failed_status.as_deref().and_then(Status::parse), row.failed_at) {
             lane.failed += count;
             let last_outcome = row.last_class.as_deref().and_then(OutcomeClass::parse);
@@ -104,7 +120,8 @@ impl Backlog {
             // Only the end of a wait is stored. If `retry.longest_wait` has changed since, its start may be impossible.
             let since =
                 Some(row.give_up_at - longest_wait).filter(|since| (id.time()..=self.counted_at).contains(since));
-            lane.oldest = Some(OldestWaiting { id, since: since.unwrap_or(id.time()) });
+            let oldest = OldestWaiting { id, since: since.unwrap_or(id.time()) };
+            lane.oldest = lane.oldest.filter(|other| other.since < oldest.since).or(Some(oldest));
         }
     }
 
@@ -179,7 +196,8 @@ impl BacklogCache {
         let Outbox { slow, clock, longest_wait, .. } = &self.outbox;
         let statement = || sqlx::query_file_as!(BacklogRow, "src/outbox/manage/backlog.sql").fetch_all(slow);
         let rows: Vec<BacklogRow> = slow.repeat("backlog", statement).await?;
-        let mut backlog = Backlog { counted_at: clock.now(), lanes: HashMap::new(), failed: Vec::new() };
+        let mut backlog =
+            Backlog { counted_at: clock.now(), lanes: HashMap::new(), calls: HashMap::new(), failed: Vec::new() };
         rows.into_iter().for_each(|row| backlog.add(row, longest_wait.unwrap_or_default()));
         backlog.failed.sort_by_key(|group| Reverse(group.count));
         Ok(backlog)

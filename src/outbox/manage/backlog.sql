@@ -1,5 +1,5 @@
 -- Counts the unfinished messages of each lane: those that wait, those that are scheduled, and the failed ones by their
--- status and last attempt. It reads all of `pending`.
+-- status and last attempt. Those that are being sent are counted by provider. It reads all of `pending`.
 with counted as (
     select
         lane,
@@ -7,13 +7,15 @@ with counted as (
         case when failed_at is not null then status end as failed_status,
         case when failed_at is not null then last_provider end as last_provider,
         case when failed_at is not null then last_class end as last_class,
+        case when begun_at is not null then provider end as called_provider,
         count(*) as count,
+        min(begun_at) as begun_at,
         min(failed_at) as failed_at,
         min(give_up_at) as give_up_at,
         -- Finds the id of that row in the same pass. The bytes of times after 2000 sort as the times do.
         min(array[timestamptz_send(give_up_at), uuid_send(id)]) filter (where failed_at is null) as oldest
     from pending
-    group by 1, 2, 3, 4, 5
+    group by 1, 2, 3, 4, 5, 6
 )
 select
     lane.id as "lane!",
@@ -22,6 +24,8 @@ select
     counted.failed_status::text as "failed_status?",
     counted.last_provider as "last_provider?",
     counted.last_class::text as "last_class?",
+    counted.called_provider as "called_provider?",
+    counted.begun_at as "begun_at?",
     counted.count as "count!",
     counted.failed_at as "failed_at?",
     counted.give_up_at as "give_up_at!",

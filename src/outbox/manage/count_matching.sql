@@ -32,6 +32,7 @@ with matched as (
         and pending.status::text = any ($3::text[])
         and ($11::text is null or pending.last_provider = $11)
         and ($12::text is null or pending.last_class::text = $12)
+        and ($13::integer is null or pending.lane = $13)
 )
 select
     count(*) filter (where is_retryable and not is_unknown) as "retryable!",

@@ -9,7 +9,7 @@ use uuid::Uuid;
 use crate::{
     delivery::{OutcomeClass, ProviderName, Status},
     message::{ClientId, MessageId},
-    outbox::{Outbox, OutboxError, database::BY_INDEX, error::unreadable, partitions::Day},
+    outbox::{Lane, Outbox, OutboxError, database::BY_INDEX, error::unreadable, partitions::Day},
 };
 
 /// The most messages that one statement examines.
@@ -41,6 +41,14 @@ pub struct Filter {
     pub accepted_before: Option<OffsetDateTime>,
     /// The outcome of the last attempt.
     pub last_outcome: Option<OutcomeClass>,
+    /// Its lane. Only unfinished messages have one.
+    pub lane: Option<Lane>,
+}
+
+impl Filter {
+    fn lane_id(&self) -> Option<i32> {
+        self.lane.as_ref().map(|lane| lane.id.as_i32())
+    }
 }
 
 /// A position in a list: messages with lower ids are still to be listed.
@@ -174,7 +182,8 @@ impl Outbox {
                 filter.accepted_after,
                 filter.accepted_before,
                 filter.provider.as_ref().map(ProviderName::as_str),
-                filter.last_outcome.map(OutcomeClass::as_str)
+                filter.last_outcome.map(OutcomeClass::as_str),
+                filter.lane_id()
             )
             .fetch_one(&self.slow)
         };
@@ -270,9 +279,9 @@ struct ScanResult {
     messages: Vec<Summary>,
 }
 
-/// Both statements return the same rows. One of them takes one more parameter.
+/// Both statements return the same rows. One of them takes more parameters.
 macro_rules! rows_of {
-    ($begun:expr, $file:tt, $filter:expr, $statuses:expr, $window:expr, $wanted:expr $(, $more:expr)?) => {
+    ($begun:expr, $file:tt, $filter:expr, $statuses:expr, $window:expr, $wanted:expr $(, $more:expr)*) => {
         sqlx::query_file_as!(
             ListRow,
             $file,
@@ -290,7 +299,7 @@ macro_rules! rows_of {
             $statuses as _,
             $filter.provider.as_ref().map(ProviderName::as_str),
             $filter.last_outcome.map(OutcomeClass::as_str)
-            $(, $more)?
+            $(, $more)*
         )
         .fetch_all($begun)
         .await
@@ -305,9 +314,18 @@ impl Outbox {
         let only = |is: fn(Status) -> bool| statuses.is_some() && filter.statuses.iter().copied().all(is);
         let statement = || async {
             let mut begun = self.slow.begin(BY_INDEX).await?;
-            let rows = if only(|status| !status.is_finished()) {
+            let rows = if filter.lane.is_some() || only(|status| !status.is_finished()) {
                 let failed = only(Status::is_failed);
-                rows_of!(&mut begun, "src/outbox/manage/list_pending.sql", filter, statuses, window, wanted, failed)?
+                rows_of!(
+                    &mut begun,
+                    "src/outbox/manage/list_pending.sql",
+                    filter,
+                    statuses,
+                    window,
+                    wanted,
+                    failed,
+                    filter.lane_id()
+                )?
             } else {
                 rows_of!(&mut begun, "src/outbox/manage/list.sql", filter, statuses, window, wanted)?
             };

@@ -6,9 +6,11 @@
 --  $4      how many are returned at most
 --  $5 …    what they have to match; null: anything
 --  $15     whether only failed messages are examined, by an index of their own
+--  $16     their lane; null: any
 with examined as materialized (
     select
         id,
+        lane,
         status,
         case when obstacle is null or status = 'IN_PROCESS' then due_at end as due_at,
         attempts,
@@ -81,6 +83,7 @@ matched as (
         and ($12::text[] is null or examined.status = any ($12::status[]))
         and ($13::text is null or examined.last_provider = $13)
         and ($14::text is null or examined.last_class = $14::class)
+        and ($16::integer is null or examined.lane = $16)
     order by examined.id desc
     limit $4
 )
