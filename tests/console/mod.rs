@@ -4,11 +4,14 @@
 mod access;
 mod accessibility;
 mod bulk;
+mod guards;
 mod inbox;
 mod live;
 mod messages;
 mod operations;
 mod preview;
+mod problems;
+mod visitor;
 
 use std::sync::Arc;
 
@@ -36,7 +39,7 @@ struct System {
     app: TestApp,
     /// Not a gateway, which would answer the retry of a rejected email with its first answer.
     primary: SmtpServer,
-    _backup: HttpServer,
+    backup: HttpServer,
     inbox: Inbox,
     setup: Setup,
 }
@@ -60,7 +63,7 @@ impl System {
             .set("web.listen", "127.0.0.1:0")
             .set("console.keys", hashes(KEY));
         let setup = change(setup);
-        Self { app: TestApp::start_on(Arc::new(database), &setup).await, primary, _backup: backup, inbox, setup }
+        Self { app: TestApp::start_on(Arc::new(database), &setup).await, primary, backup, inbox, setup }
     }
 
     /// A browser that has signed in and shows that page.

@@ -83,7 +83,7 @@ async fn a_broken_provider_is_shown_with_its_cause_and_can_be_tried_at_once() {
     }
 
     system.set_fault("none");
-    browser.press("Try it now").await;
+    browser.press("End the cooldown").await;
     let gets_email = || async {
         system.sent(email_to(&format!("{}@example.net", system.inbox.count()))).await;
         system.inbox.all().iter().any(|mail| &*mail.provider == "primary")
@@ -101,7 +101,7 @@ async fn a_paused_lane_keeps_its_messages_until_it_is_resumed() {
     let browser = system.browser(Scripts::Off, "lanes").await;
     browser.press_near("shop", "Pause…").await;
     browser.press("Pause the lane").await;
-    assert_eq!(column(&browser, "State").await, ["Paused", "Open"]);
+    assert_eq!(column(&browser, "State").await, ["Paused", "Active"]);
 
     let id = system.app.send_as("shop", email_to("waits@example.net")).await;
     system.sent(email_to("passes@example.net")).await;

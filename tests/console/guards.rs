@@ -1,0 +1,205 @@
+//! Sessions, form tokens, headers and bad input.
+
+use postrider::config::Settings;
+use reqwest::Method;
+
+use super::{
+    KEY, System, hashes,
+    visitor::{Answer, Visitor},
+};
+use crate::support::{app::TestApp, caller::emails};
+
+/// Each action, with fields that make it change something.
+const ACTIONS: [(&str, &str); 6] = [
+    ("lane-mode", "client=shop&chain=default&priority=NORMAL&mode=pause"),
+    ("provider-mode", "provider=primary&mode=off"),
+    ("retry", "all=1&count=1"),
+    ("cancel", "all=1&count=1"),
+    ("add-suppression", "address=ada@example.org"),
+    ("remove-suppression", "address=ada@example.org"),
+];
+
+const CHANGES: &str = "audit_log where action not in ('SIGN_IN', 'VIEW_CONTENT')";
+
+#[tokio::test]
+async fn every_action_needs_a_session_its_token_the_own_site_and_the_scope() {
+    let system = System::start().await;
+    system.failed("shop", emails("a", 1)).await;
+    let setup = system.setup.clone().unset("console.keys").set("process.roles", vec!["api"]);
+    let setup = setup.set("clients.reader.keys", hashes("reader")).set("clients.reader.scopes", vec!["inspect"]);
+    let beside = TestApp::start_on(system.app.database.clone(), &setup).await;
+    let (operator, reader) = (Visitor::signed_in(&system.app, KEY).await, Visitor::signed_in(&beside, "reader").await);
+    let (stranger, mut other) = (Visitor::new(&system.app).await, Visitor::signed_in(&system.app, KEY).await);
+    for (page, fields) in ACTIONS {
+        assert_eq!(stranger.post(page, fields).await.header("location"), "sign-in");
+        reader.post(page, fields).await.assert(403, "scope operate");
+        for token in ["", &operator.token] {
+            other.token = token.to_owned();
+            other.post(page, fields).await.assert(403, "The form was refused");
+        }
+        let from_elsewhere = operator.form(page, fields).header("sec-fetch-site", "same-site");
+        Answer::to(from_elsewhere).await.assert(403, "The form was refused");
+        operator.get(&format!("{page}?token={}&{fields}", operator.token)).await;
+    }
+    other.post("sign-out", "").await.assert(403, "The form was refused");
+    assert_eq!(system.count(CHANGES).await, 0);
+    beside.finish().await;
+
+    for (page, fields) in ACTIONS {
+        assert_eq!(operator.post(page, fields).await.status, 303, "{page}");
+    }
+    assert_eq!(system.count(CHANGES).await, 6);
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_session_holds_at_every_process_until_it_is_ended_or_its_key_is_removed() {
+    let system = System::start().await;
+    let database = &system.app.database;
+    let beside = TestApp::start_on(database.clone(), &system.setup).await;
+    let rotated = TestApp::start_on(database.clone(), &system.setup.clone().set("console.keys", hashes("next"))).await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    assert!(visitor.at(&beside).is_signed_in().await && !visitor.at(&rotated).is_signed_in().await);
+    visitor.at(&beside).post("sign-out", "").await;
+    assert!(!visitor.is_signed_in().await);
+    tokio::join!(system.app.finish(), beside.finish(), rotated.finish());
+}
+
+#[tokio::test]
+async fn a_session_expires_and_live_updates_do_not_prolong_it() {
+    let system = System::start().await;
+    let database = &system.app.database;
+    let wait = || database.execute("update console_session set used_at = used_at - interval '40 minutes'");
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    wait().await;
+    assert!(visitor.is_signed_in().await);
+    wait().await;
+    Answer::to(visitor.request(Method::GET, "").header("x-live-update", "1")).await.assert(200, "Overview");
+    wait().await;
+    assert!(!visitor.is_signed_in().await);
+
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    database.execute("update console_session set expires_at = expires_at - interval '12 hours'").await;
+    assert!(!visitor.is_signed_in().await);
+    Visitor::signed_in(&system.app, KEY).await;
+    assert_eq!(system.count("console_session").await, 1);
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn only_the_form_signs_in_and_it_takes_a_key_as_it_is_pasted() {
+    let system = System::start().await;
+    let mut visitor = Visitor::new(&system.app).await;
+    visitor.get(&format!("sign-in?key={KEY}")).await.assert(200, "API key");
+    visitor.post("sign-in", &format!("key={}", hashes(KEY)[0])).await.assert(403, "The key is unknown");
+    let pasted = format!("key=%EF%BB%BF{KEY}%0D%0A");
+    let answer = Answer::to(visitor.form("sign-in", &pasted).header("origin", "https://ops.example")).await;
+    assert!(answer.header("set-cookie").ends_with("; HttpOnly; SameSite=Lax; Secure"), "{answer:?}");
+    (visitor.cookie, visitor.token) = ("postrider-sign-in=".into(), String::new());
+    visitor.post("sign-in", &pasted).await.assert(403, "The form was refused");
+    assert_eq!(system.count("console_session").await, 1);
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn it_is_closed_without_keys_without_the_api_and_where_a_key_is_not_enough() {
+    let system = System::start().await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    for (setup, status, text) in [
+        (system.setup.clone().unset("console.keys"), 200, "No key can sign in yet"),
+        (system.setup.clone().set("console.enabled", false), 404, "has no console"),
+        (system.setup.clone().set("process.roles", vec!["dispatch"]), 404, "has no console"),
+    ] {
+        let app = TestApp::start_on(system.app.database.clone(), &setup).await;
+        visitor.at(&app).get("sign-in").await.assert(status, text);
+        app.finish().await;
+    }
+    let mut settings = Settings::default();
+    settings.server.tls.require_client_certificate = true;
+    assert!(!settings.has_console());
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn pages_need_a_session_and_allow_nothing_inline() {
+    let system = System::start().await;
+    let id = system.failed("shop", emails("a", 1)).await.remove(0);
+    let (visitor, stranger) = (Visitor::signed_in(&system.app, KEY).await, Visitor::new(&system.app).await);
+    let pages = ["", "messages", "providers", "lanes", "suppressions", "audit", "unknown"].map(str::to_owned);
+    for page in
+        pages.into_iter().chain(["message", "retry", "download", "preview"].map(|page| format!("{page}?id={id}")))
+    {
+        assert!(stranger.get(&page).await.header("location").starts_with("sign-in"), "{page}");
+        let answer = visitor.get(&page).await;
+        assert_eq!([answer.header("cache-control"), answer.header("x-content-type-options")], ["no-store", "nosniff"]);
+        let policy = answer.header("content-security-policy");
+        if page.starts_with("preview") {
+            assert!(policy.starts_with("sandbox; default-src 'none';") && !policy.contains("script-src"), "{policy}");
+        } else {
+            assert!(policy.starts_with("default-src 'none';") && policy.ends_with("frame-ancestors 'none'"));
+            assert!(!policy.contains("unsafe") && !answer.body.contains(" style="), "{page}");
+        }
+    }
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn bad_input_is_named_and_changes_nothing() {
+    let system = System::start().await;
+    system.failed("shop", emails("a", 1)).await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    for (page, error) in [
+        ("?hours=2", "hours: is not one of 1, 6, 24"),
+        ("messages?status=sent", "status: is not one of FAILED, QUEUED, NOT_YET_SENT"),
+        ("messages?recipient=ada", "recipient: has no"),
+        ("messages?accepted_after=today", "accepted_after: is not a time"),
+        ("messages?client=a&client=b", "client: is given more than once"),
+        ("messages?%3Cb%3E=1", "&lt;b&gt;: is not a filter"),
+        ("messages?page=2", "page: is "),
+        ("message", "id: is missing"),
+        ("suppressions?domain=a+b", "domain: is not a domain name"),
+        ("audit?client=%00", "client: contains a null character"),
+    ] {
+        visitor.get(page).await.assert(400, error);
+    }
+    for (page, fields, error) in [
+        ("cancel", "count=1", "selection: is empty"),
+        ("cancel", "count=1&all=1&clinet=other", "clinet: is not a filter"),
+        ("cancel", "count=1&all=0", "all: is not one of"),
+        ("retry", "all=1", "count: is not a number"),
+        ("provider-mode", "provider=other&mode=off", "provider: is not a provider"),
+        ("provider-mode", "provider=primary", "mode: is missing"),
+        ("add-suppression", "address=ada", "address: has no"),
+    ] {
+        visitor.post(page, fields).await.assert(400, error);
+    }
+    assert_eq!(system.count(CHANGES).await, 0);
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn signing_out_removes_the_cookie_even_if_the_database_refuses() {
+    let system = System::start().await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    system.app.database.execute("drop table console_session").await;
+    let answer = visitor.post("sign-out", "").await;
+    let removal = "postrider-session=; HttpOnly; SameSite=Lax; Max-Age=0";
+    assert!(answer.headers.get_all("set-cookie").iter().any(|cookie| cookie == removal), "{answer:?}");
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_suppression_needs_a_known_client_and_its_removal_says_if_others_remain() {
+    let system = System::start().await;
+    let setup = system.setup.clone().unset("console.keys");
+    let setup = setup.set("clients.shop.keys", hashes(KEY)).set("clients.shop.scopes", vec!["operate"]);
+    let app = TestApp::start_on(system.app.database.clone(), &setup).await;
+    let mut visitor = Visitor::signed_in(&app, KEY).await;
+    visitor.post("add-suppression", "address=a@example.org&client=shpo").await.assert(400, "client: is not a client");
+    visitor.post("add-suppression", "address=a@example.org&client=shop").await;
+    visitor.post("add-suppression", "address=a@example.org").await;
+    let removed = visitor.post("remove-suppression", "address=a@example.org&client=shop&at_providers=on").await;
+    visitor.cookie += &format!("; {}", removed.cookie());
+    visitor.get("suppressions").await.assert(200, "Removed 1 suppression. The address has other entries");
+    tokio::join!(system.app.finish(), app.finish());
+}
