@@ -40,6 +40,9 @@ use session::{Access, Sessions};
 /// The longest time for a page. Common proxies wait for 30 s or more.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(25);
 
+/// How long a page waits for a database that is thought to be unreachable.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// How many pages of each kind are built at once. They use the connections and the memory of a process that sends.
 const PAGES_AT_ONCE: usize = 2;
 
@@ -99,10 +102,9 @@ impl Console {
         if input.page == "sign-out" && input.method == Method::POST {
             return sign_in::sign_out(&self, &input).await;
         }
-        // Without this, each page would wait for a connection until it times out. In every other state of the database,
-        // the open connections may still answer.
+        // The readiness says the same of a database whose commits hang, but which still answers queries.
         if process.readiness.database == DatabaseState::Unreachable {
-            return Err(PageError::DatabaseUnavailable);
+            timeout(PROBE_TIMEOUT, self.outbox().dispatchers()).await.map_err(|_| PageError::DatabaseUnavailable)??;
         }
         if input.page == "sign-in" {
             return sign_in::answer(&self, &input).await;

@@ -141,6 +141,9 @@ async fn a_suppressed_address_gets_no_email_until_it_is_removed() {
     browser.sees("ada@example.net All clients Manual asked by <phone>").await;
     let id = system.app.send(email_to("ada@example.net")).await;
     assert_eq!(system.app.wait_for(&id, Status::FailedNotRetryable).await.recipients[0].code, "SUPPRESSED");
+    browser.press("Overview").await;
+    browser.sees("The recipients were on the suppression list.").await;
+    browser.press("Suppressions").await;
 
     browser.press("Clear").await;
     browser.choose("Reason", "Manual").await;

@@ -2,7 +2,7 @@
 
 use time::macros::datetime;
 
-use super::{axis::ValueAxis, figure::paths, *};
+use super::{axis::ValueAxis, chart::paths, *};
 
 /// No traffic until 10:00:15.
 fn empty(hours: u64, step_minutes: u64) -> Statistics {
@@ -18,7 +18,7 @@ fn empty(hours: u64, step_minutes: u64) -> Statistics {
 }
 
 fn drawn(statistics: &Statistics) -> [String; 6] {
-    figures(statistics).map(|figure| figure.render().into_string())
+    charts(statistics).map(|chart| chart.render().into_string())
 }
 
 fn labels(axis: ValueAxis) -> String {
@@ -60,7 +60,7 @@ fn times_on_axes_are_round() {
 
 #[test]
 fn numbers_are_rounded_and_grouped() {
-    let numbers = [0.0, 0.05, 2.54, 10.4, 999.0, 999.5, 123456.0, 1234567.0].map(number);
+    let numbers = [0.0, 0.05, 2.54, 10.4, 999.0, 999.5, 123456.0, 1234567.0].map(decimal);
     assert_eq!(numbers, ["0", "0.05", "2.5", "10", "999", "1,000", "123,456", "1,234,567"]);
     assert_eq!([0.25, 999.6, 1240.0].map(milliseconds), ["0.25 ms", "1 s", "1.2 s"]);
 }

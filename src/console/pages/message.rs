@@ -185,7 +185,10 @@ fn delivery_event(event: &pb::DeliveryEvent) -> (Tone, String) {
 
 /// A provider's code and text.
 fn answer(context: &PageContext, code: &str, detail: &str) -> Markup {
-    html! { @if !code.is_empty() { span.muted { (context.hide_if_address(code)) } " " } (context.hide_from_monitor(detail)) }
+    html! {
+        @if !code.is_empty() { span.muted { (context.hide_if_address(code)) } " " }
+        (context.hide_from_monitor(detail))
+    }
 }
 
 fn recipients(context: &PageContext, recipients: &[pb::RecipientStatus]) -> Markup {

@@ -164,9 +164,11 @@ fn row(context: &PageContext, message: &Summary, recipients: &[String]) -> Marku
             td data-label="Last attempt" {
                 @if let (Some(provider), Some(outcome)) = (&message.last_provider, message.last_outcome) {
                     @if !provider.as_str().is_empty() { (provider) ": " }
-                    (format::label(outcome.as_str())) " "
-                    span.muted { (context.hide_if_address(message.last_code.as_deref().unwrap_or_default())) }
-                    @if message.attempts > 1 { small { (message.attempts) " attempts" } }
+                    (format::label(outcome.as_str()))
+                    small {
+                        (context.hide_if_address(message.last_code.as_deref().unwrap_or_default()))
+                        @if message.attempts > 1 { " (" (message.attempts) " attempts)" }
+                    }
                 }
             }
         }

@@ -58,7 +58,8 @@ pub fn list(context: &PageContext, problems: &[Problem]) -> Markup {
     html! {
         @if problems.is_empty() {
             p.notice.good {
-                strong { "Nothing needs attention." } " All providers are available, and no message waits for an operator."
+                strong { "Nothing needs attention." }
+                " All providers are available, and no message waits for an operator."
             }
         } @else {
             h2 { "Needs attention" }
@@ -229,6 +230,9 @@ fn of_failed(context: &PageContext, group: &FailedGroup) -> Problem {
     ]);
     let detail = match (provider, format::label(outcome).to_lowercase()) {
         (_, outcome) if outcome.is_empty() => "No provider was tried.".to_owned(),
+        ("", _) if group.last_outcome == Some(OutcomeClass::RecipientRejected) => {
+            "The recipients were on the suppression list.".to_owned()
+        }
         ("", outcome) => format!("Last outcome: {outcome}, before any provider was called."),
         (provider, outcome) => format!("Last outcome: {outcome}, at provider {provider}."),
     };
