@@ -11,6 +11,7 @@ use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use http::HeaderMap;
 use ring::hmac;
 use sha2::{Digest as _, Sha256};
+use tokio::time::timeout;
 
 use super::headers::{self, Cookie};
 use crate::{
@@ -19,6 +20,9 @@ use crate::{
     message::ClientId,
     outbox::{Actor, AuditAction, AuditSource, Outbox, OutboxError},
 };
+
+/// How long a page waits for the renewal of its session. A database may answer reads while its commits hang.
+const RENEWAL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// What a session may do. Each level includes those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -129,7 +133,7 @@ impl Sessions {
         // Not every page causes a write, and pages can still be read if the write fails.
         if idle > self.idle_timeout / 60
             && !headers::is_live_update(request)
-            && let Err(error) = self.outbox.renew_session(&session.hash()).await
+            && let Ok(Err(error)) = timeout(RENEWAL_TIMEOUT, self.outbox.renew_session(&session.hash())).await
         {
             tracing::debug!(%error, "a session of the console could not be renewed");
         }

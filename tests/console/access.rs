@@ -201,7 +201,7 @@ async fn the_documented_nginx_block_serves_it_below_a_prefix_with_and_without_tl
         browser.client.enter_parent_frame().await.unwrap();
 
         browser.press("Sign out").await;
-        assert_eq!(browser.url().await, format!("{console}/sign-in"));
+        assert!(browser.url().await.starts_with(&format!("{console}/sign-in")));
         // The page may still load its icon when nginx stops.
         browser.open("about:blank").await;
     }

@@ -7,7 +7,10 @@ use super::{
     KEY, System, hashes,
     visitor::{Answer, Visitor},
 };
-use crate::support::{app::TestApp, caller::emails};
+use crate::support::{
+    app::TestApp,
+    caller::{emails, until},
+};
 
 /// Each action, with fields that make it change something.
 const ACTIONS: [(&str, &str); 6] = [
@@ -72,7 +75,8 @@ async fn a_session_expires_and_live_updates_do_not_prolong_it() {
     let wait = || database.execute("update console_session set used_at = used_at - interval '40 minutes'");
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     wait().await;
-    assert!(visitor.is_signed_in().await);
+    let renewed = "console_session where used_at > now() - interval '10 minutes'";
+    until("it is renewed", || async { visitor.is_signed_in().await && system.count(renewed).await == 1 }).await;
     wait().await;
     Answer::to(visitor.request(Method::GET, "").header("x-live-update", "1")).await.assert(200, "Overview");
     wait().await;

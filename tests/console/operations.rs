@@ -169,6 +169,11 @@ async fn the_audit_log_shows_who_did_what_and_can_be_searched() {
     }
     let id = system.failed("shop", emails("ada", 1)).await.remove(0);
     let browser = system.browser(Scripts::Off, &format!("message?id={id}")).await;
+    until("the view is recorded", || async {
+        browser.open(&format!("message?id={id}")).await;
+        system.count("audit_log where action = 'VIEW_CONTENT'").await == 1
+    })
+    .await;
     for name in ["Retry…", "Retry 1 message", "This message in the audit log"] {
         browser.press(name).await;
     }

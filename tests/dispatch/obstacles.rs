@@ -96,6 +96,7 @@ async fn touched_by(database: &Database) -> String {
 async fn messages_of_a_refused_sender_domain_wait_until_a_probe_succeeds() {
     let registrar = Registrar::start().await;
     let setup = Setup::new().http("gateway", &registrar.url).set("providers.gateway.account_rest", "500ms");
+    let setup = setup.set("dispatch.lease_renewal", "5s");
     // Polling finds messages without a notification. It costs the same however many wait.
     let app = TestApp::start(&setup.set("dispatch.poll_longest", "500ms")).await;
     let first = app.send(from_new(email_to("first@example.net"))).await;

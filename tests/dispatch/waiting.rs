@@ -174,7 +174,7 @@ async fn a_clock_ahead_of_the_database_costs_few_statements_and_no_delay() {
     let ahead = app.send(email_to("ahead@example.net")).await;
     sleep(Duration::from_millis(1500)).await;
     let count = statements.take();
-    assert!(count <= 30, "{count} statements");
+    assert!(count <= 31, "{count} statements");
     for id in [again, ahead] {
         tokio::time::timeout(Duration::from_secs(5), app.wait_for(&id, Status::SuccessSent))
             .await

@@ -19,7 +19,7 @@ async fn write(outbox: &Outbox) {
 
 async fn accept_and_count_attempt(outbox: &Outbox) {
     Draft::default().accept(outbox, 1).await;
-    outbox.count_attempt(&attempt("primary", &[Accepted]));
+    outbox.count_attempt(&earlier(SECOND, Accepted));
 }
 
 async fn accepted_and_attempts(db: &Database, hours: u32) -> (u64, u64) {
@@ -41,9 +41,11 @@ async fn counts_and_histograms_of_processes_are_added_up() {
         Draft::default().accept(outbox, 3).await;
         // The second is a duplicate.
         outbox.accept(&[Draft::keyed("key", "request").new_message(outbox)]).await.unwrap();
-        outbox.count_attempt(&attempt("primary", &[Accepted, RecipientRejected]));
+        let mut partly = attempt("primary", &[Accepted, RecipientRejected]);
+        partly.started_at -= SECOND;
+        outbox.count_attempt(&partly);
     }
-    other.count_attempt(&Attempt { duration: 2 * SECOND, ..earlier(2 * SECOND, Unavailable) });
+    other.count_attempt(&Attempt { duration: 2 * SECOND, ..earlier(3 * SECOND, Unavailable) });
     tokio::join!(write(&db.outbox), write(&other));
     for (hours, intervals, minutes) in [(0, 61, 1), (1, 61, 1), (6, 73, 5), (24, 73, 20), (u32::MAX, 73, 20)] {
         let statistics = other.statistics(hours).await.unwrap();

@@ -98,7 +98,10 @@ async fn statistics_are_written_and_read_behind_a_transaction_pooler() {
     let Some(pooled) = Pooled::new(Pooling::Transaction).await else { return };
     let outbox = pooled.pgbouncer.in_front_of(&pooled.direct).await.outbox.clone();
     Draft::default().accept(&outbox, 2).await;
-    outbox.count_attempt(&attempt("gateway", &[OutcomeClass::Accepted]));
+    // It must not end in the next minute.
+    let mut ended = attempt("gateway", &[OutcomeClass::Accepted]);
+    ended.started_at -= time::Duration::SECOND;
+    outbox.count_attempt(&ended);
     StatisticsWriter::new(outbox.clone()).write().await.unwrap();
     let statistics = outbox.statistics(1).await.unwrap();
     assert_eq!((statistics.accepted.iter().sum::<u64>(), statistics.of_provider("gateway").attempts), (2, 1));
