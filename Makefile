@@ -50,6 +50,8 @@ demo:
 	@.ci/packages "$(POSTGRES)"
 	cargo run --locked -- demo
 
+# Many tests mostly wait, so one more runs at a time than there are cores.
+test: export RUST_TEST_THREADS ?= $(shell expr $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 1)
 test:
 	@.ci/packages "$(POSTGRES)" $(PEERS)
 	cargo test --locked

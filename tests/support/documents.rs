@@ -15,10 +15,11 @@ pub fn read(file: impl AsRef<Path>) -> String {
     fs::read_to_string(file).unwrap_or_else(|error| panic!("{}: {error}", file.display()))
 }
 
-/// Every file in a folder and in those below it.
+/// Every file in a folder and in those below it, except pictures.
 pub fn files(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display()));
     let paths = entries.map(|entry| entry.expect("an entry can be read").path());
+    let paths = paths.filter(|path| path.extension().is_none_or(|extension| extension != "png"));
     paths.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
 }
 
