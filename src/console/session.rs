@@ -140,6 +140,16 @@ impl Sessions {
         Ok(Some(session))
     }
 
+    /// Whether the form is among the latest that the session has submitted, to any process.
+    pub async fn has_submitted(&self, session: &Session, form_key: &str) -> Result<bool, OutboxError> {
+        self.outbox.has_submitted(&session.hash(), &Sha256::digest(form_key)).await
+    }
+
+    /// Adds the form to those. Returns `false` if it is among them already, or if the session has ended.
+    pub async fn record_submission(&self, session: &Session, form_key: &str) -> Result<bool, OutboxError> {
+        self.outbox.record_submission(&session.hash(), &Sha256::digest(form_key)).await
+    }
+
     /// Signs out, at all processes.
     pub async fn end(&self, session: &Session) -> Result<(), OutboxError> {
         if self.outbox.end_session(&session.hash()).await? {

@@ -185,6 +185,7 @@ impl Outbox {
                 lane.priority::text as "priority!",
                 lane.client as "client!",
                 lane.paused as "paused!",
+                lane.paused_since as "paused_since?",
                 earliest.due_at as "due_at?"
             from lane
             left join lateral (
@@ -202,8 +203,9 @@ impl Outbox {
         let rows = self.frequent.repeat("look", statement).await?;
         let seen = rows.into_iter().map(|row| {
             let priority = read_priority(&row.priority)?;
-            let id = LaneId::new(row.id);
-            let lane = Lane { id, chain: row.chain, priority, client: ClientId::new(&row.client), paused: row.paused };
+            let (id, client) = (LaneId::new(row.id), ClientId::new(&row.client));
+            let lane =
+                Lane { id, chain: row.chain, priority, client, paused: row.paused, paused_since: row.paused_since };
             Ok(LaneDue { lane, earliest: row.due_at })
         });
         seen.collect()

@@ -4,9 +4,12 @@ use std::time::Duration;
 
 use super::{Outbox, OutboxError};
 
+/// How many submitted forms a session remembers.
+const REMEMBERED_FORMS: i32 = 100;
+
 impl Outbox {
     /// Stores a session, and removes those that have expired.
-    pub(crate) async fn begin_session(&self, hash: &[u8], lifetime: Duration) -> Result<(), OutboxError> {
+    pub(crate) async fn begin_session(&self, cookie_hash: &[u8], lifetime: Duration) -> Result<(), OutboxError> {
         let statement = || {
             sqlx::query!(
                 "with expired as (
@@ -16,7 +19,7 @@ impl Outbox {
                 insert into console_session (cookie_hash, expires_at)
                 values ($1, now() + make_interval(secs => $2))
                 on conflict do nothing",
-                hash,
+                cookie_hash,
                 lifetime.as_secs_f64()
             )
             .execute(&self.database)
@@ -25,14 +28,14 @@ impl Outbox {
     }
 
     /// The time since a session began or was renewed; `None` if it has ended or expired.
-    pub(crate) async fn session_idle_time(&self, hash: &[u8]) -> Result<Option<Duration>, OutboxError> {
+    pub(crate) async fn session_idle_time(&self, cookie_hash: &[u8]) -> Result<Option<Duration>, OutboxError> {
         let statement = || {
             sqlx::query_scalar!(
                 r#"select extract(epoch from now() - used_at)::double precision as "seconds!"
                 from console_session
                 where cookie_hash = $1
                     and expires_at > now()"#,
-                hash
+                cookie_hash
             )
             .fetch_optional(&self.database)
         };
@@ -41,16 +44,45 @@ impl Outbox {
     }
 
     /// Restarts the idle time of a session.
-    pub(crate) async fn renew_session(&self, hash: &[u8]) -> Result<(), OutboxError> {
-        let statement = sqlx::query!("update console_session set used_at = now() where cookie_hash = $1", hash);
+    pub(crate) async fn renew_session(&self, cookie_hash: &[u8]) -> Result<(), OutboxError> {
+        let statement = sqlx::query!("update console_session set used_at = now() where cookie_hash = $1", cookie_hash);
         statement.execute(&self.database).await?;
         Ok(())
     }
 
+    /// Whether a form is among the last [`REMEMBERED_FORMS`] that a session has submitted.
+    pub(crate) async fn has_submitted(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, OutboxError> {
+        let statement = || {
+            sqlx::query_scalar!(
+                r#"select $2 = any (submitted_forms) as "found!" from console_session where cookie_hash = $1"#,
+                cookie_hash,
+                form_hash
+            )
+            .fetch_optional(&self.database)
+        };
+        Ok(self.database.repeat("find_session", statement).await?.unwrap_or(false))
+    }
+
+    /// Adds a form to those. Returns `false` if it is among them already, or if the session has ended.
+    ///
+    /// Without `Database::repeat`: if the connection broke after the commit, a second try would return `false`.
+    pub(crate) async fn record_submission(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, OutboxError> {
+        let statement = sqlx::query!(
+            "update console_session
+            set submitted_forms = (array_prepend($2::bytea, submitted_forms))[:$3]
+            where cookie_hash = $1
+                and $2 <> all (submitted_forms)",
+            cookie_hash,
+            form_hash,
+            REMEMBERED_FORMS
+        );
+        Ok(statement.execute(&self.database).await?.rows_affected() > 0)
+    }
+
     /// Removes a session. Returns whether it was stored.
-    pub(crate) async fn end_session(&self, hash: &[u8]) -> Result<bool, OutboxError> {
+    pub(crate) async fn end_session(&self, cookie_hash: &[u8]) -> Result<bool, OutboxError> {
         let statement =
-            || sqlx::query!("delete from console_session where cookie_hash = $1", hash).execute(&self.database);
+            || sqlx::query!("delete from console_session where cookie_hash = $1", cookie_hash).execute(&self.database);
         Ok(self.database.repeat("end_session", statement).await?.rows_affected() > 0)
     }
 }

@@ -2,8 +2,9 @@
 
 use postrider::proto::v1::Status;
 
-use super::{System, column};
+use super::{KEY, System, column, visitor::Visitor};
 use crate::support::{
+    app::TestApp,
     caller::{email_to, emails, held},
     chromium::Scripts,
 };
@@ -130,4 +131,44 @@ async fn a_message_that_may_have_arrived_is_retried_only_after_a_warning() {
     browser.press("Retry 2 messages").await;
     system.reach(&ids, Status::SuccessSent).await;
     system.finish(browser).await;
+}
+
+#[tokio::test]
+async fn a_retry_form_is_carried_out_once_even_if_its_messages_fail_again() {
+    let system = System::start().await;
+    let ids = system.failed("shop", emails("ada", 1)).await;
+    let api_only = system.setup.clone().set("process.roles", vec!["api"]);
+    let second = TestApp::start_on(system.app.database.clone(), &api_only).await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    let at_second = visitor.at(&second);
+    system.set_fault("reject:*");
+    let by_id = format!("retry?id={}", ids[0]);
+    for (retries, page) in [(1, by_id.as_str()), (2, by_id.as_str()), (3, "retry?all=1")] {
+        let form = visitor.get(page).await.hidden_fields();
+        let (one, other) = tokio::join!(visitor.post("retry", &form), at_second.post("retry", &form));
+        assert_eq!((one.status.min(other.status), one.status.max(other.status)), (303, 409));
+        system.reach(&ids, Status::FailedNotRetryable).await;
+        visitor.post("retry", &form).await.assert(409, "This form was already submitted");
+        // The same if more messages match than were confirmed.
+        visitor.post("retry", &form.replace("count=1", "count=0")).await.assert(409, "already submitted");
+        assert_eq!(system.count(RETRIED).await, retries);
+        assert!(!visitor.get(page).await.body.contains("counted_at="), "no link leads to a form that was submitted");
+    }
+    tokio::join!(system.app.finish(), second.finish());
+}
+
+#[tokio::test]
+async fn a_session_remembers_its_last_100_forms() {
+    let system = System::start().await;
+    system.failed("shop", emails("ada", 1)).await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    let fill = "update console_session set submitted_forms = array_fill('earlier'::bytea, array[100])";
+    system.app.database.execute(fill).await;
+    let form = visitor.get("cancel?all=1").await.hidden_fields();
+    assert_eq!(visitor.post("cancel", &form).await.status, 303);
+    let refusal = visitor.post("cancel", &form).await;
+    refusal.assert(409, "This form was already submitted");
+    assert!(refusal.body.contains(r#"href="cancel?all=1">Count again"#), "{}", refusal.body);
+    assert_eq!(system.count("console_session where cardinality(submitted_forms) = 100").await, 1);
+    system.app.finish().await;
 }

@@ -65,6 +65,28 @@ async fn a_missing_dispatcher_and_the_longest_wait_are_shown_and_scheduled_messa
 }
 
 #[tokio::test]
+async fn a_paused_lane_is_reported_with_the_start_of_its_pause() {
+    let system = System::start().await;
+    let (visitor, database) = (Visitor::signed_in(&system.app, KEY).await, &system.app.database);
+    let set_mode = async |mode: &str| {
+        let form = format!("client=shop&chain=default&priority=NORMAL&mode={mode}");
+        assert_eq!(visitor.post("lane-mode", &form).await.status, 303);
+    };
+    database
+        .execute("insert into lane (chain, priority, client, paused) values ('default', 'NORMAL', 'shop', true)")
+        .await;
+    visitor.get("").await.assert(200, "is paused 0 messages waiting. Since");
+    database.execute("update lane set paused_since = '2020-01-02 03:04:05Z'").await;
+    set_mode("pause").await;
+    visitor.get("").await.assert(200, "Since 2020-01-02 03:04:05");
+    set_mode("resume").await;
+    assert_eq!(system.count("lane where paused_since is not null").await, 0);
+    set_mode("pause").await;
+    assert_eq!(system.count("lane where paused_since > now() - interval '1 hour'").await, 1);
+    system.app.finish().await;
+}
+
+#[tokio::test]
 async fn a_call_that_hangs_is_reported() {
     let system = gateway_first().await;
     system.backup.set_fault("hold".parse().unwrap()).unwrap();

@@ -1,6 +1,7 @@
 //! Requests to the console without a browser: for headers, for forms that no page offers, and for the text of pages.
 
 use reqwest::{Method, RequestBuilder, header::HeaderMap, redirect::Policy};
+use url::form_urlencoded::Serializer;
 
 use super::url;
 use crate::support::app::TestApp;
@@ -88,6 +89,15 @@ impl Answer {
 
     pub fn cookie(&self) -> String {
         self.header("set-cookie").split_once(';').expect("a cookie").0.to_owned()
+    }
+
+    /// The hidden fields of the page without the token, encoded for `Visitor::post`.
+    pub fn hidden_fields(&self) -> String {
+        let fields = self.body.split(r#"type="hidden" name=""#).skip(1).map(|field| {
+            let (name, rest) = field.split_once(r#"" value=""#).expect("a value");
+            (name, rest.split('"').next().unwrap().replace("&amp;", "&"))
+        });
+        Serializer::new(String::new()).extend_pairs(fields.filter(|(name, _)| *name != "token")).finish()
     }
 
     fn token(&self) -> String {

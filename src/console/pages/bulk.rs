@@ -1,12 +1,13 @@
 //! Retries or cancels messages, after showing how many.
 //!
 //! A filter is limited to the messages that were accepted before they were counted. They are counted again when the
-//! operator confirms; if there are more by then, the page asks again.
+//! operator confirms; if there are more by then, the page asks again. A form is carried out at most once.
 
 use std::time::Duration;
 
 use http::StatusCode;
 use maud::{Markup, html};
+use time::OffsetDateTime;
 use tokio::time::timeout;
 
 use super::filter;
@@ -46,7 +47,8 @@ impl BulkAction {
 struct Plan {
     action: BulkAction,
     selection: Selection,
-    /// The parameters that give the same plan again.
+    /// The parameters that give the same plan again. They include `counted_at`, the time of the first count, so they
+    /// also identify the form: a later form for the same messages has another time.
     parameters: Parameters,
     /// The page to return to.
     back: String,
@@ -74,11 +76,19 @@ pub async fn confirm(context: &PageContext, action: BulkAction) -> Result<Reply,
 pub async fn run(context: &PageContext, action: BulkAction) -> Result<Reply, PageError> {
     let (plan, given) = (Plan::read(context, action).await?, context.parameters());
     let shown: u64 = given.get("count").parse().map_err(|_| PageError::invalid("count", "is not a number"))?;
+    let (sessions, form_key) = (&context.console.sessions, plan.parameters.link(action.verb()));
+    // Before the count, which could otherwise answer that nothing was changed.
+    if sessions.has_submitted(&context.session, &form_key).await? {
+        return Ok(plan.already_submitted().into());
+    }
     if !given.has("allow_more") {
         let counts = plan.count(context).await?;
         if counts.messages > shown {
             return Ok(plan.question(context, counts, Some(shown)).with_status(StatusCode::CONFLICT).into());
         }
+    }
+    if !sessions.record_submission(&context.session, &form_key).await? {
+        return Ok(plan.already_submitted().into());
     }
     let done = plan.call(context, Mode::Change).await?;
     let verb = if action == BulkAction::Retry { "Retried" } else { "Canceled" };
@@ -97,10 +107,12 @@ impl Plan {
     /// Reads message IDs, or `all` and a filter. Without either, nothing is selected.
     async fn read(context: &PageContext, action: BulkAction) -> Result<Self, PageError> {
         let parameters = context.parameters().without(&["token", "count", "allow_more"]);
+        let counted_at = filter::time(&parameters, "counted_at")?.unwrap_or(context.now).truncate_to_millisecond();
+        let parameters = parameters.without(&["counted_at"]).with("counted_at", &filter::write_time(counted_at));
         // Rejects a value such as 0, which would count as given.
         parameters.choice("include_unknown", &["1"], |word| word)?;
         if parameters.choice("all", &["1"], |word| word)?.is_some() {
-            return Self::of_filter(context, action, parameters).await;
+            return Self::of_filter(context, action, parameters, counted_at).await;
         }
         let message_ids = parameters.message_ids("id")?;
         let back = match &message_ids[..] {
@@ -112,15 +124,19 @@ impl Plan {
         Ok(Self { action, selection, parameters, back })
     }
 
-    async fn of_filter(context: &PageContext, action: BulkAction, parameters: Parameters) -> Result<Self, PageError> {
+    async fn of_filter(
+        context: &PageContext,
+        action: BulkAction,
+        parameters: Parameters,
+        counted_at: OffsetDateTime,
+    ) -> Result<Self, PageError> {
         let given = parameters.without(&["all", "include_unknown", "counted_at"]);
-        let counted_at = filter::time(&parameters, "counted_at")?.unwrap_or(context.now).truncate_to_millisecond();
         let filter = filter::read(context, &given).await?;
         let accepted_before = Some(filter.accepted_before.map_or(counted_at, |before| before.min(counted_at)));
         Ok(Self {
             action,
             selection: Selection::Filter(Filter { accepted_before, ..filter }.into()),
-            parameters: parameters.without(&["counted_at"]).with("counted_at", &filter::write_time(counted_at)),
+            parameters,
             back: given.link("messages"),
         })
     }
@@ -186,8 +202,22 @@ impl Plan {
         Page::dialog(&if counts.messages == 0 { format!("Nothing to {verb}") } else { format!("{action}?") }, body)
     }
 
+    fn already_submitted(&self) -> Page {
+        let body = html! {
+            p {
+                "It was not carried out again. The audit log shows what the first submission did. "
+                "If no entry appears there, nothing was changed."
+            }
+            div.buttons {
+                a.button href="audit" { "Show the audit log" }
+                a.button href=(self.parameters.without(&["counted_at"]).link(self.action.verb())) { "Count again" }
+            }
+        };
+        Page::dialog("This form was already submitted", body).with_status(StatusCode::CONFLICT)
+    }
+
     fn consequences(&self, counts: Counts) -> Markup {
-        let without_unknown = self.parameters.without(&["include_unknown"]);
+        let without_unknown = self.parameters.without(&["include_unknown", "counted_at"]);
         html! {
             @if self.action == BulkAction::Cancel {
                 p {

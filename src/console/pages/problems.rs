@@ -216,7 +216,7 @@ fn of_lane(context: &PageContext, lane: &Lane, backlog: &Backlog) -> Option<Prob
             (lanes::switch(context, lane))
         }
     };
-    Some(Problem { detail, buttons, ..Problem::new(Tone::Warning, title) })
+    Some(Problem { detail, since: lane.paused_since, buttons, ..Problem::new(Tone::Warning, title) })
 }
 
 fn of_failed(context: &PageContext, group: &FailedGroup) -> Problem {

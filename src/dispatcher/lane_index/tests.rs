@@ -7,7 +7,7 @@ fn at(seconds: i64) -> OffsetDateTime {
 
 fn lane(id: i32, chain: &str, priority: Priority) -> Lane {
     let client = ClientId::new(&format!("client {id}"));
-    Lane { id: LaneId::new(id), chain: chain.to_owned(), priority, client, paused: false }
+    Lane { id: LaneId::new(id), chain: chain.to_owned(), priority, client, paused: false, paused_since: None }
 }
 
 /// The chain `default`, which accepts this many messages.

@@ -336,6 +336,8 @@ pub struct Lane {
     pub client: ClientId,
     /// Whether an operator has paused it: nothing is claimed from it.
     pub paused: bool,
+    /// When the pause began, if that is known.
+    pub paused_since: Option<OffsetDateTime>,
 }
 
 /// An idempotency key, and the request it was used for.
