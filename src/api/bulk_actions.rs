@@ -92,7 +92,7 @@ impl OperatorApi {
             return self.erase_page(&address, &list, from, limit, ErasureMode::DryRun).await;
         }
         let words = if from.is_none() { "messages of one address" } else { "messages of one address, continued" };
-        let entry = self.context.begin_audit(actor, AuditAction::EraseMessages, target::words(words)).await?;
+        let entry = self.context.begin_audit(actor, AuditAction::EraseMessages, target::described(words)).await?;
         let erased = self.erase_page(&address, &list, from, limit, ErasureMode::Erase).await;
         // An erasure in a large outbox has thousands of pages, and most of them find nothing.
         if from.is_some() && erased.as_ref().is_ok_and(|page| page.count + page.still_on_their_way == 0) {
@@ -151,7 +151,7 @@ impl OperatorApi {
             return self.retry_selected(selected, retry).await;
         }
         if include_outcome_unknown {
-            target.words += ", including unknown outcomes";
+            target.description += ", including unknown outcomes";
         }
         let entry = self.context.begin_audit(actor, AuditAction::RetryMessages, target).await?;
         entry.close(self.retry_selected(selected, retry).await, |done| format!("{} retried", done.count)).await
@@ -226,7 +226,7 @@ impl OperatorApi {
     async fn select(
         &self,
         selection: Selection,
-        concerned: fn(delivery::Status) -> bool,
+        is_eligible: fn(delivery::Status) -> bool,
     ) -> Result<(SelectedMessages, AuditTarget), Status> {
         match selection {
             Selection::Ids(ids) => {
@@ -238,7 +238,7 @@ impl OperatorApi {
             }
             Selection::Filter(filter) => {
                 let target = target::messages(&filter);
-                Ok((SelectedMessages::matching(filter, concerned), target))
+                Ok((SelectedMessages::matching(filter, is_eligible), target))
             }
         }
     }
@@ -260,10 +260,10 @@ impl OperatorApi {
 }
 
 impl SelectedMessages {
-    /// The messages that match a filter and have a `concerned` status.
-    fn matching(mut filter: Box<Filter>, concerned: fn(delivery::Status) -> bool) -> Self {
+    /// The messages that match a filter and have a status for which `is_eligible` holds.
+    fn matching(mut filter: Box<Filter>, is_eligible: fn(delivery::Status) -> bool) -> Self {
         let is_wanted = |status: &delivery::Status| {
-            concerned(*status) && (filter.statuses.is_empty() || filter.statuses.contains(status))
+            is_eligible(*status) && (filter.statuses.is_empty() || filter.statuses.contains(status))
         };
         filter.statuses = delivery::Status::ALL.into_iter().filter(is_wanted).collect();
         if filter.statuses.is_empty() { Self::Nothing } else { Self::Matching { filter, from: None } }

@@ -109,7 +109,7 @@ impl OperatorService for OperatorApi {
         let unknown = || errors::invalid_field("provider", "is not a provider of any process");
         let before =
             outbox.provider_states().await?.into_iter().find(|state| state.provider == name).ok_or_else(unknown)?;
-        let target = target::words(format!("provider {provider}: {}", mode.as_str()));
+        let target = target::described(format!("provider {provider}: {}", mode.as_str()));
         let entry = self.context.begin_audit(&actor, AuditAction::SetProviderMode, target).await?;
         let set = async {
             let state = outbox.set_provider_mode(&name, mode).await?.ok_or_else(unknown)?;
@@ -138,7 +138,7 @@ impl OperatorService for OperatorApi {
             return Err(unknown());
         }
         let words = format!("chain {chain}, priority {}, client {client}: {verb}", priority.as_str());
-        let entry = self.context.begin_audit(&actor, AuditAction::SetLaneMode, target::words(words)).await?;
+        let entry = self.context.begin_audit(&actor, AuditAction::SetLaneMode, target::described(words)).await?;
         let set = async {
             if !outbox.set_lane_mode(&chain, priority, &client, mode).await? {
                 return Err(unknown());

@@ -70,7 +70,7 @@ impl OperatorApi {
             return Err(errors::invalid_field("detail", cause));
         }
         let mut target = target::suppression(&address, client.as_ref());
-        target.words += &format!(", reason {}", reason.as_str());
+        target.description += &format!(", reason {}", reason.as_str());
         let audit = self.context.begin_audit(actor, AuditAction::AddSuppression, target).await?;
         let entry =
             SuppressionEntry { client, detail, ..SuppressionEntry::new(&address, reason, outbox.clock().now()) };
@@ -90,7 +90,7 @@ impl OperatorApi {
         let sender_domain = read_domain("sender_domain", &request.sender_domain)?;
         let mut target = target::suppression(&address, client.as_ref());
         if request.local_only {
-            target.words += ", not at providers";
+            target.description += ", not at providers";
         }
         let audit = self.context.begin_audit(actor, AuditAction::RemoveSuppression, target).await?;
         let remove = async {
@@ -131,9 +131,9 @@ impl OperatorApi {
         let mut added = 0;
         if !request.dry_run {
             let noun = if entries.len() == 1 { "address" } else { "addresses" };
-            let mut target = target::words(format!("a file with {} {noun}", entries.len()));
+            let mut target = target::described(format!("a file with {} {noun}", entries.len()));
             if !request.client.is_empty() {
-                target.words += &format!(", for client {}", request.client);
+                target.description += &format!(", for client {}", request.client);
             }
             let audit = self.context.begin_audit(actor, AuditAction::ImportSuppressions, target).await?;
             let describe = |&added: &u64| counts(&[(added, "added"), (skipped, "skipped"), (invalid, "invalid")]);

@@ -38,9 +38,9 @@ pub(super) async fn retry(
     let invalid = || errors::invalid_field("event_id", "is not an event ID: \"evt_\" and 48 hexadecimal digits");
     let event = (!request.event_id.is_empty()).then(|| EventId::parse(&request.event_id).ok_or_else(invalid));
     let event = event.transpose()?;
-    let mut target = target::words(format!("failed webhooks of client {client}"));
+    let mut target = target::described(format!("failed webhooks of client {client}"));
     if let Some(event) = &event {
-        target.words += &format!(": event {event}");
+        target.description += &format!(": event {event}");
         target.messages.extend(MessageId::from_uuid(event.message_id).ok());
     }
     let entry = context.begin_audit(actor, AuditAction::RetryWebhooks, target).await?;

@@ -15,7 +15,7 @@ pub(super) enum PageError {
     NotFound(String),
     ScopeMissing(Access),
     /// The form's token is wrong, or another site has posted it.
-    ForeignForm,
+    CsrfCheckFailed,
     MethodNotAllowed,
     DatabaseUnavailable,
     TooSlow,
@@ -51,7 +51,7 @@ impl PageError {
                 let text = format!("this needs a key with the scope {}", access.scope().as_str());
                 (StatusCode::FORBIDDEN, "Not allowed", paragraph(&text))
             }
-            Self::ForeignForm => {
+            Self::CsrfCheckFailed => {
                 let text = "it is from another session or another site, or cookies are blocked. Nothing was changed. \
                             Open the page again";
                 (StatusCode::FORBIDDEN, "The form was refused", paragraph(text))

@@ -9,16 +9,16 @@ use time::{OffsetDateTime, format_description::well_known::Rfc3339, macros::form
 use super::parameters::link;
 use crate::delivery::Status;
 
-/// The color of a state. The text always says the same.
+/// How serious a state is. It decides the color; the text beside it always says the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Tone {
+pub(super) enum Severity {
     Bad,
     Warning,
     Neutral,
     Good,
 }
 
-impl Tone {
+impl Severity {
     pub fn of(status: Status) -> Self {
         match status {
             Status::SuccessSent => Self::Good,
@@ -45,7 +45,10 @@ impl Tone {
 
 /// `None` is a status that only a later version knows.
 pub(super) fn status(status: Option<Status>) -> Markup {
-    status.map_or_else(|| Tone::Neutral.badge("Unknown"), |status| Tone::of(status).badge(&label(status.as_str())))
+    status.map_or_else(
+        || Severity::Neutral.badge("Unknown"),
+        |status| Severity::of(status).badge(&label(status.as_str())),
+    )
 }
 
 /// A word of the API in ordinary letters: `NOT_YET_SENT` becomes "Not yet sent".
@@ -142,7 +145,7 @@ pub(super) fn message_link(id: &str) -> Markup {
 }
 
 /// An entry of a description list; nothing if the value is empty.
-pub(super) fn fact(name: &str, value: &str) -> Markup {
+pub(super) fn dl_item(name: &str, value: &str) -> Markup {
     html! { @if !value.is_empty() { dt { (name) } dd { (value) } } }
 }
 

@@ -59,7 +59,7 @@ pub(super) fn is_live_update(request: &HeaderMap) -> bool {
     request.contains_key("x-live-update")
 }
 
-/// Whether the browser uses HTTPS, up to a proxy. Browsers send `Origin` with every POST.
+/// Whether the browser uses HTTPS, possibly terminated at a proxy. Browsers send `Origin` with every POST.
 pub(super) fn is_https(request: &HeaderMap) -> bool {
     let says_https = |name: &str| request.get(name).is_some_and(|value| value.as_bytes().starts_with(b"https"));
     says_https(ORIGIN.as_str()) || says_https("x-forwarded-proto")

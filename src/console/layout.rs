@@ -13,7 +13,7 @@ use maud::{DOCTYPE, Markup, html};
 use time::OffsetDateTime;
 
 use super::{
-    format::{self, Tone},
+    format::{self, Severity},
     forms,
     headers::{self, Cookie},
     parameters::{Parameters, link, page_name},
@@ -80,9 +80,9 @@ impl Reply {
     }
 
     /// Leads to a page, which shows the text once.
-    pub fn notice(to: &str, tone: Tone, text: &str) -> Self {
+    pub fn notice(to: &str, severity: Severity, text: &str) -> Self {
         let text = URL_SAFE_NO_PAD.encode(&text[..text.floor_char_boundary(NOTICE_BYTES)]);
-        Self::redirect(to).with_cookie(Cookie::Notice, format!("{}.{text}", tone.class()))
+        Self::redirect(to).with_cookie(Cookie::Notice, format!("{}.{text}", severity.class()))
     }
 
     pub fn with_cookie(mut self, cookie: Cookie, value: String) -> Self {

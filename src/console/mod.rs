@@ -1,10 +1,16 @@
 //! The operator's console: web pages below `/console/`. This file routes requests and checks who may make them.
 //!
-//! The pages change things only through the code of `OperatorService`, so the console and gRPC have the same
-//! validation and the same audit log. All pages are in one folder and all links are relative, so any path prefix
-//! works.
+//! The pages change things only through the code of `OperatorService`, so the console and gRPC have the same rules
+//! and the same audit log. All pages are in one folder and all links are relative, so any path prefix works.
 //!
-//! To add a page: a function in `pages/`, a line in `show` or `change` below, and its link in `layout.rs`.
+//! To add a page:
+//!
+//! 1. Write it in a file in `pages/`, and link to it in `layout.rs`.
+//! 2. Route it in `show` below. **The scope `monitor` can open it** unless the route requires more, so pass addresses,
+//!    content and provider responses through `hide_from_monitor` or `hide_if_address`. A slow page takes one of the
+//!    `message_permits`.
+//! 3. Route its form in `change`. A form can be submitted twice: if that does harm, guard it as `pages/bulk.rs` does.
+//! 4. Add it to the lists in `tests/console/guards.rs` and `tests/console/accessibility.rs`.
 
 mod charts;
 mod error;
@@ -31,14 +37,16 @@ use crate::{
     outbox::{BacklogCache, Outbox},
 };
 use error::PageError;
-use format::Tone;
+use format::Severity;
 use layout::{Layout, Reply};
 use pages::{bulk::BulkAction, sign_in};
 use request::{Input, PageContext};
 use session::{Access, Sessions};
 
-/// The longest time for a page. Common proxies wait for 30 s or more.
+/// The longest time for a page or an action, once the session is found. Common proxies wait for 30 s or more.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(25);
+
+const STILL_RUNNING: &str = "The action is still running. Its result will appear here.";
 
 /// How long a page waits for a database that is thought to be unreachable.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -102,7 +110,7 @@ impl Console {
         if input.page == "sign-out" && input.method == Method::POST {
             return sign_in::sign_out(&self, &input).await;
         }
-        // The readiness says the same of a database whose commits hang, but which still answers queries.
+        // Readiness also reports `Unreachable` when only commits hang, so try a read first.
         if process.readiness.database == DatabaseState::Unreachable {
             timeout(PROBE_TIMEOUT, self.outbox().dispatchers()).await.map_err(|_| PageError::DatabaseUnavailable)??;
         }
@@ -119,7 +127,7 @@ impl Console {
         // In a task of its own, so that a closed browser does not stop it halfway.
         match timeout(PAGE_TIMEOUT, tokio::spawn(async move { change(&context).await })).await {
             Ok(ended) => ended.map_err(|_| PageError::Internal)?,
-            Err(_) => Ok(Reply::notice("audit", Tone::Warning, "This takes longer. Its result will appear here.")),
+            Err(_) => Ok(Reply::notice("audit", Severity::Warning, STILL_RUNNING)),
         }
     }
 

@@ -53,7 +53,7 @@ impl Input {
     pub fn check_form_token(&self, expected: &str) -> Result<(), PageError> {
         let is_own = self.headers.get("sec-fetch-site").is_none_or(|site| site == "same-origin" || site == "none");
         let matches: bool = self.parameters.get("token").as_bytes().ct_eq(expected.as_bytes()).into();
-        if is_own && matches { Ok(()) } else { Err(PageError::ForeignForm) }
+        if is_own && matches { Ok(()) } else { Err(PageError::CsrfCheckFailed) }
     }
 }
 

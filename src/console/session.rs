@@ -145,7 +145,7 @@ impl Sessions {
         self.outbox.has_submitted(&session.hash(), &Sha256::digest(form_key)).await
     }
 
-    /// Adds the form to those. Returns `false` if it is among them already, or if the session has ended.
+    /// Records the form as submitted. Returns `false` if it was submitted before, or if the session has ended.
     pub async fn record_submission(&self, session: &Session, form_key: &str) -> Result<bool, OutboxError> {
         self.outbox.record_submission(&session.hash(), &Sha256::digest(form_key)).await
     }

@@ -267,7 +267,7 @@ impl<T: Clone + PartialEq> HealthChange<T> {
             causes: map_changes(&before.causes, &after.causes),
             known_version: None,
         };
-        // A renewed reason repeats its cause: an operator who turned the provider on has removed the stored one.
+        // Write the cause again whenever a reason is extended: turning a provider on deletes the stored cause.
         for (reason, cause) in &after.causes {
             let is_renewed = match reason {
                 UnavailableReason::CircuitOpen => changes.circuit.is_some(),

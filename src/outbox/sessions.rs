@@ -63,7 +63,7 @@ impl Outbox {
         Ok(self.database.repeat("find_session", statement).await?.unwrap_or(false))
     }
 
-    /// Adds a form to those. Returns `false` if it is among them already, or if the session has ended.
+    /// Records a form as submitted. Returns `false` if it was submitted before, or if the session has ended.
     ///
     /// Without `Database::repeat`: if the connection broke after the commit, a second try would return `false`.
     pub(crate) async fn record_submission(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, OutboxError> {

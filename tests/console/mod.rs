@@ -1,5 +1,5 @@
 //! The console in a real Chromium. Tests run without scripts unless they need them, which shows that every action works
-//! without.
+//! without. Tests that only check headers or texts use plain HTTP requests (`visitor.rs`), which are faster.
 
 mod access;
 mod accessibility;

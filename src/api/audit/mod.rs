@@ -2,6 +2,9 @@
 //!
 //! A change is recorded before it begins, so that an interrupted one is on record too. If that fails, the change is
 //! not made. A reading call is answered even if it cannot be recorded.
+//!
+//! To record another change, add it to [`AuditAction`]. In its call, validate the request, call `begin_audit`, make
+//! the change, and pass its result to `close`. An early return in between leaves the entry without a result.
 
 pub(super) mod target;
 
@@ -18,7 +21,7 @@ use crate::{
 /// How long a reading call waits for its entry. A database may answer reads while its commits hang.
 const READ_ENTRY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Who makes a call. Where callers name themselves, an invalid name is no reason to refuse an operator.
+/// Who makes a call. Without `[clients]`, callers name themselves; an invalid name is recorded as `default`.
 pub(super) fn actor<T>(request: &Request<T>) -> Actor {
     Actor {
         client: client_id(request.metadata().as_ref()).unwrap_or_else(|_| ClientId::new(DEFAULT_CLIENT)),
@@ -67,13 +70,13 @@ impl OpenEntry<'_> {
     ) -> Result<T, Status> {
         let result: Result<T, Status> = result.map_err(Into::into);
         let words = result.as_ref().map_or_else(|status| format!("failed: {}", status.message()), describe);
-        log_unfinished(self.outbox.set_audit_result(self.key, &words).await);
+        warn_if_not_recorded(self.outbox.set_audit_result(self.key, &words).await);
         result
     }
 
     /// Removes the entry, for a step that found nothing to change.
     pub(super) async fn discard(self) {
-        log_unfinished(self.outbox.discard_audit_entry(self.key).await);
+        warn_if_not_recorded(self.outbox.discard_audit_entry(self.key).await);
     }
 }
 
@@ -93,7 +96,7 @@ async fn record_read<T>(actor: &Actor, action: AuditAction, write: impl Future<O
     tracing::warn!(client, action, error, "a reading call was not recorded in the audit log");
 }
 
-fn log_unfinished(written: Result<(), OutboxError>) {
+fn warn_if_not_recorded(written: Result<(), OutboxError>) {
     if let Err(error) = written {
         tracing::warn!(%error, "the result of a call was not recorded in the audit log");
     }

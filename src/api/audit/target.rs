@@ -1,4 +1,4 @@
-//! Describes for the audit log what a call applies to, and keeps personal data out of the words.
+//! Describes for the audit log what a call applies to, and keeps personal data out of the description.
 
 use std::fmt::Display;
 
@@ -10,14 +10,14 @@ use crate::{
 };
 
 /// A target without personal data.
-pub(in crate::api) fn words(words: impl Into<String>) -> AuditTarget {
-    AuditTarget { words: words.into(), ..AuditTarget::default() }
+pub(in crate::api) fn described(description: impl Into<String>) -> AuditTarget {
+    AuditTarget { description: description.into(), ..AuditTarget::default() }
 }
 
 /// Messages that are named by id.
 pub(in crate::api) fn ids(ids: &[MessageId]) -> AuditTarget {
     let noun = if ids.len() == 1 { "message" } else { "messages" };
-    AuditTarget { messages: ids.to_vec(), ..words(format!("{} {noun}", ids.len())) }
+    AuditTarget { messages: ids.to_vec(), ..described(format!("{} {noun}", ids.len())) }
 }
 
 /// The messages that match a filter.
@@ -37,7 +37,7 @@ pub(in crate::api) fn messages(filter: &Filter) -> AuditTarget {
         .public("last outcome", filter.last_outcome.map(|class| class.as_str()))
         .time("accepted since", filter.accepted_after)
         .time("accepted before", filter.accepted_before)
-        .of("messages")
+        .into_target("messages")
 }
 
 /// The entries of the suppression list that match a filter.
@@ -48,32 +48,32 @@ pub(in crate::api) fn suppressions(filter: &SuppressionFilter) -> AuditTarget {
         .public("client", filter.client.as_ref())
         .public("reason", filter.reason.map(|reason| reason.as_str()))
         .time("created since", filter.since)
-        .of("suppressions")
+        .into_target("suppressions")
 }
 
 /// One address on the suppression list.
 pub(in crate::api) fn suppression(address: &EmailAddress, client: Option<&ClientId>) -> AuditTarget {
     let clients = client.map_or("all clients".to_owned(), |client| format!("client {client}"));
-    AuditTarget { address: Some(address.clone()), ..words(format!("an address, for {clients}")) }
+    AuditTarget { address: Some(address.clone()), ..described(format!("an address, for {clients}")) }
 }
 
 /// The conditions of a filter. Each method does nothing for one that is not set.
 #[derive(Default)]
 struct Conditions {
-    words: Vec<String>,
+    parts: Vec<String>,
     address: Option<EmailAddress>,
     terms: Vec<String>,
 }
 
 impl Conditions {
     fn public(mut self, name: &str, value: Option<impl Display>) -> Self {
-        self.words.extend(value.map(|value| format!("{name} {value}")));
+        self.parts.extend(value.map(|value| format!("{name} {value}")));
         self
     }
 
     fn private(mut self, name: &str, value: Option<&str>) -> Self {
         self.terms.extend(value.map(|value| format!("{name} {value}")));
-        self.words.extend(value.map(|_| format!("one {name}")));
+        self.parts.extend(value.map(|_| format!("one {name}")));
         self
     }
 
@@ -83,7 +83,7 @@ impl Conditions {
     }
 
     fn address(mut self, name: &str, address: Option<EmailAddress>) -> Self {
-        self.words.extend(address.as_ref().map(|_| format!("one {name}")));
+        self.parts.extend(address.as_ref().map(|_| format!("one {name}")));
         Self { address, ..self }
     }
 
@@ -91,12 +91,12 @@ impl Conditions {
         self.public(name, time.and_then(|time| time.format(&Rfc3339).ok()))
     }
 
-    fn of(self, things: &str) -> AuditTarget {
-        let words = match self.words.is_empty() {
+    fn into_target(self, things: &str) -> AuditTarget {
+        let description = match self.parts.is_empty() {
             true => format!("all {things}"),
-            false => format!("{things}: {}", self.words.join(", ")),
+            false => format!("{things}: {}", self.parts.join(", ")),
         };
         let terms = (!self.terms.is_empty()).then(|| self.terms.join(", "));
-        AuditTarget { words, address: self.address, terms, messages: Vec::new() }
+        AuditTarget { description, address: self.address, terms, messages: Vec::new() }
     }
 }

@@ -7,7 +7,7 @@ use super::PAGE_SIZE;
 use crate::{
     console::{
         error::PageError,
-        format::{self, Tone},
+        format::{self, Severity},
         forms::{self, Fields},
         layout::{Page, Reply},
         request::PageContext,
@@ -93,7 +93,7 @@ fn row(context: &PageContext, entry: &AuditEntry) -> Markup {
                 @if let Some(result) = &entry.result {
                     (result)
                 } @else {
-                    (Tone::Warning.badge("Running or interrupted"))
+                    (Severity::Warning.badge("Running or interrupted"))
                 }
             }
         }

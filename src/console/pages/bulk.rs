@@ -15,7 +15,7 @@ use crate::{
     api::{BulkRequest, Selection},
     console::{
         error::PageError,
-        format::{self, Tone},
+        format::{self, Severity},
         forms,
         layout::{Page, Reply},
         parameters::{Parameters, link, safe_return_url},
@@ -70,21 +70,21 @@ struct Counts {
 pub async fn confirm(context: &PageContext, action: BulkAction) -> Result<Reply, PageError> {
     let plan = Plan::read(context, action).await?;
     let counts = plan.count(context).await?;
-    Ok(plan.question(context, counts, None).into())
+    Ok(plan.confirmation_page(context, counts, None).into())
 }
 
 pub async fn run(context: &PageContext, action: BulkAction) -> Result<Reply, PageError> {
     let (plan, given) = (Plan::read(context, action).await?, context.parameters());
     let shown: u64 = given.get("count").parse().map_err(|_| PageError::invalid("count", "is not a number"))?;
     let (sessions, form_key) = (&context.console.sessions, plan.parameters.link(action.verb()));
-    // Before the count, which could otherwise answer that nothing was changed.
+    // Check this first: a second count would wrongly report that nothing was changed.
     if sessions.has_submitted(&context.session, &form_key).await? {
         return Ok(plan.already_submitted().into());
     }
     if !given.has("allow_more") {
         let counts = plan.count(context).await?;
         if counts.messages > shown {
-            return Ok(plan.question(context, counts, Some(shown)).with_status(StatusCode::CONFLICT).into());
+            return Ok(plan.confirmation_page(context, counts, Some(shown)).with_status(StatusCode::CONFLICT).into());
         }
     }
     if !sessions.record_submission(&context.session, &form_key).await? {
@@ -100,7 +100,7 @@ pub async fn run(context: &PageContext, action: BulkAction) -> Result<Reply, Pag
         text += &format!(" The status of {} had changed meanwhile.", format::count(shown - done.messages, "message"));
     }
     let is_complete = done.messages >= shown && done.may_have_been_sent == 0;
-    Ok(Reply::notice(&plan.back, if is_complete { Tone::Good } else { Tone::Warning }, &text))
+    Ok(Reply::notice(&plan.back, if is_complete { Severity::Good } else { Severity::Warning }, &text))
 }
 
 impl Plan {
@@ -109,7 +109,7 @@ impl Plan {
         let parameters = context.parameters().without(&["token", "count", "allow_more"]);
         let counted_at = filter::time(&parameters, "counted_at")?.unwrap_or(context.now).truncate_to_millisecond();
         let parameters = parameters.without(&["counted_at"]).with("counted_at", &filter::write_time(counted_at));
-        // Rejects a value such as 0, which would count as given.
+        // Only 1 is valid, because other code tests whether the parameter is present.
         parameters.choice("include_unknown", &["1"], |word| word)?;
         if parameters.choice("all", &["1"], |word| word)?.is_some() {
             return Self::of_filter(context, action, parameters, counted_at).await;
@@ -167,7 +167,7 @@ impl Plan {
     }
 
     /// `shown_before` is the smaller count that the operator has confirmed, if this asks again.
-    fn question(&self, context: &PageContext, counts: Counts, shown_before: Option<u64>) -> Page {
+    fn confirmation_page(&self, context: &PageContext, counts: Counts, shown_before: Option<u64>) -> Page {
         let verb = self.action.verb();
         let action = format!("{} {}", format::capitalized(verb), format::count(counts.messages, "message"));
         let is_safe = self.action == BulkAction::Retry && !self.parameters.has("include_unknown");
@@ -237,7 +237,7 @@ impl Plan {
                 @if self.parameters.has("include_unknown") {
                     p.notice.warning {
                         "Messages with the status “Failed: outcome unknown” are included. They may arrive twice. "
-                        "If an answer is lost again, they are resent without asking, and may arrive more often. "
+                        "If the outcome is unknown again, they are resent automatically, and may arrive more often. "
                         a href=(without_unknown.link("retry")) { "Count without them" }
                     }
                 } @else {

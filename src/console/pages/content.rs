@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use crate::{
     console::{
         error::PageError,
-        format::{self, fact},
+        format::{self, dl_item},
         headers::PREVIEW_HEADERS,
         layout::Reply,
         parameters::link,
@@ -81,13 +81,13 @@ fn headers(email: &pb::Email) -> Markup {
     metadata.sort();
     html! {
         dl {
-            (fact("Subject", &email.subject))
+            (dl_item("Subject", &email.subject))
             @for (name, list) in mailboxes.into_iter().filter(|(_, list)| !list.is_empty()) {
                 dt { (name) }
                 dd { @for (nth, each) in list.iter().enumerate() { @if nth > 0 { ", " } (mailbox(each)) } }
             }
-            (fact("Tags", &email.tags.join(", ")))
-            (fact("Metadata", &metadata.join(", ")))
+            (dl_item("Tags", &email.tags.join(", ")))
+            (dl_item("Metadata", &metadata.join(", ")))
             @for file in &email.attachments {
                 dt { "Attachment" }
                 dd {

@@ -146,14 +146,14 @@ pub fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
 pub fn describe(given: &Parameters, lane: Option<&Lane>) -> Markup {
     html! {
         dl {
-            (format::fact("Lane", &format::capitalized(&lane.map(lanes::name).unwrap_or_default())))
+            (format::dl_item("Lane", &format::capitalized(&lane.map(lanes::name).unwrap_or_default())))
             @for (name, label, _) in FIELDS {
                 @let value = given.all(name).collect::<Vec<_>>().join(",");
                 @match (name, parse_time(&value)) {
-                    ("status" | "last_outcome", _) => (format::fact(label, &format::label(&value))),
+                    ("status" | "last_outcome", _) => (format::dl_item(label, &format::label(&value))),
                     ("accepted_after" | "accepted_before", Some(time)) => { dt { (label) } dd { (format::time(time)) } }
-                    ("client", _) if value.is_empty() && lane.is_none() => (format::fact(label, "All clients")),
-                    _ => (format::fact(label, &value)),
+                    ("client", _) if value.is_empty() && lane.is_none() => (format::dl_item(label, "All clients")),
+                    _ => (format::dl_item(label, &value)),
                 }
             }
         }

@@ -8,7 +8,7 @@ use crate::{
     api::to_proto,
     console::{
         error::PageError,
-        format::{self, Tone, fact},
+        format::{self, Severity, dl_item},
         forms,
         layout::{Page, Reply},
         parameters::Parameters,
@@ -89,7 +89,7 @@ fn row(context: &PageContext, lane: &Lane, backlog: LaneBacklog) -> Markup {
             td data-label="Chain" { (lane.chain) }
             td data-label="Priority" { (format::label(lane.priority.as_str())) }
             td data-label="State" {
-                @if lane.paused { (Tone::Warning.badge("Paused")) } @else { (Tone::Good.badge("Active")) }
+                @if lane.paused { (Severity::Warning.badge("Paused")) } @else { (Severity::Good.badge("Active")) }
             }
             td.number data-label="Waiting" { (format::number(backlog.waiting)) }
             td.number data-label="Longest wait" {
@@ -137,10 +137,10 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
     let buttons = forms::confirm_buttons(class, &action, "lanes");
     let body = html! {
         dl {
-            (fact("Client", lane.client.as_str()))
-            (fact("Chain", &lane.chain))
-            (fact("Priority", &format::label(lane.priority.as_str())))
-            (fact("Waiting", &format::count(backlog.of(lane.id).waiting, "message")))
+            (dl_item("Client", lane.client.as_str()))
+            (dl_item("Chain", &lane.chain))
+            (dl_item("Priority", &format::label(lane.priority.as_str())))
+            (dl_item("Waiting", &format::count(backlog.of(lane.id).waiting, "message")))
         }
         (count_time(context, &backlog))
         p { (effect) " " a href=(messages_link(&lane, "")) { "Show its messages" } }
@@ -159,5 +159,5 @@ pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
     };
     let state = if request.paused { "paused" } else { "active" };
     context.operator().set_lane_mode(context.request(request)).await?;
-    Ok(Reply::notice("lanes", Tone::Good, &format!("The lane of {} is {state}.", name(&lane))))
+    Ok(Reply::notice("lanes", Severity::Good, &format!("The lane of {} is {state}.", name(&lane))))
 }

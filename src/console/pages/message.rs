@@ -8,7 +8,7 @@ use super::content;
 use crate::{
     console::{
         error::PageError,
-        format::{self, Tone, fact, from_timestamp, label_after},
+        format::{self, Severity, dl_item, from_timestamp, label_after},
         headers,
         layout::{Page, Reply},
         parameters::link,
@@ -34,7 +34,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
                 (actions(context, &message.message_id, status))
             }
             @if !message.waiting_for.is_empty() {
-                p.notice.(Tone::of(status).class()) {
+                p.notice.(Severity::of(status).class()) {
                     strong { "Waiting for: " } (format::plain_times(context.hide_if_address(&message.waiting_for)))
                 }
             }
@@ -49,7 +49,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     Ok(Page::live("Message", body).into())
 }
 
-/// The status alone would hide them: a message is sent once a provider accepts one recipient.
+/// A badge for rejected and bounced recipients, since a message counts as sent once one recipient is accepted.
 fn not_reached(recipients: &[pb::RecipientStatus]) -> Markup {
     let is_not_reached = |recipient: &&pb::RecipientStatus| {
         recipient.state() == pb::RecipientState::Rejected
@@ -57,7 +57,7 @@ fn not_reached(recipients: &[pb::RecipientStatus]) -> Markup {
     };
     match recipients.iter().filter(is_not_reached).count() {
         0 => Markup::default(),
-        count => Tone::Bad.badge(&format!("{} not reached", format::count(count as u64, "recipient"))),
+        count => Severity::Bad.badge(&format!("{} not reached", format::count(count as u64, "recipient"))),
     }
 }
 
@@ -87,15 +87,15 @@ fn details(context: &PageContext, client: &str, message: &pb::GetStatusResponse)
         dl {
             dt { "ID" } dd { code { (message.message_id) } }
             dt { "Client" } dd { a href=(link("messages", &[("client", client)])) { (client) } }
-            (fact("Chain", &message.chain))
+            (dl_item("Chain", &message.chain))
             @for (name, time) in times {
                 @if let Some(time) = from_timestamp(time) {
                     dt { (name) } dd { (format::time_and_age(time, context.now)) }
                 }
             }
-            (fact("Rounds", &message.rounds.to_string()))
-            (fact("Correlation ID", context.hide_if_address(&message.correlation_id)))
-            (fact("Document type", context.hide_if_address(&message.document_type)))
+            (dl_item("Rounds", &message.rounds.to_string()))
+            (dl_item("Correlation ID", context.hide_if_address(&message.correlation_id)))
+            (dl_item("Document type", context.hide_if_address(&message.document_type)))
         }
         p { a href=(link("audit", &[("message", &message.message_id)])) { "This message in the audit log" } }
     }
@@ -130,11 +130,11 @@ fn skipped(context: &PageContext, providers: &[pb::SkippedProvider]) -> Markup {
 }
 
 fn event(context: &PageContext, event: &pb::Event) -> Markup {
-    let (tone, headline) = headline(event);
+    let (severity, headline) = headline(event);
     let (code, detail) = event.delivery.as_ref().map_or((&event.code, &event.detail), |d| (&d.code, &d.detail));
     let duration = event.duration.and_then(|duration| Duration::try_from(duration).ok());
     html! {
-        li.(tone.class()) {
+        li.(severity.class()) {
             strong { @if !event.provider.is_empty() { (event.provider) ": " } (headline) }
             @if let Some(delivery) = &event.delivery { p { (context.hide_from_monitor(&delivery.recipient)) } }
             p { (answer(context, code, detail)) }
@@ -150,36 +150,36 @@ fn event(context: &PageContext, event: &pb::Event) -> Markup {
     }
 }
 
-fn headline(event: &pb::Event) -> (Tone, String) {
+fn headline(event: &pb::Event) -> (Severity, String) {
     let outcome = label_after("OUTCOME_CLASS_", event.outcome().as_str_name());
-    let tone = match event.outcome() {
-        pb::OutcomeClass::Accepted => Tone::Good,
-        pb::OutcomeClass::RecipientRejected | pb::OutcomeClass::MessageRejected => Tone::Bad,
-        _ => Tone::Warning,
+    let severity = match event.outcome() {
+        pb::OutcomeClass::Accepted => Severity::Good,
+        pb::OutcomeClass::RecipientRejected | pb::OutcomeClass::MessageRejected => Severity::Bad,
+        _ => Severity::Warning,
     };
     match (event.kind(), &event.delivery) {
         (_, Some(delivery)) => delivery_event(delivery),
-        (pb::EventKind::Attempt, _) => (tone, outcome),
-        (pb::EventKind::LateOutcome, _) => (tone, format!("{outcome} (late outcome)")),
+        (pb::EventKind::Attempt, _) => (severity, outcome),
+        (pb::EventKind::LateOutcome, _) => (severity, format!("{outcome} (late outcome)")),
         (pb::EventKind::Takeover, _) if event.outcome() == pb::OutcomeClass::OutcomeUnknown => {
-            (tone, format!("{outcome}; taken over from a dispatcher whose lease had expired"))
+            (severity, format!("{outcome}; taken over from a dispatcher whose lease had expired"))
         }
-        (pb::EventKind::Takeover, _) => (tone, "Taken over from a dispatcher whose lease had expired".to_owned()),
-        (pb::EventKind::Retried, _) => (Tone::Neutral, "Retried by an operator".to_owned()),
-        (pb::EventKind::GaveUp, _) => (Tone::Bad, "Given up".to_owned()),
-        (kind, _) => (Tone::Neutral, label_after("EVENT_KIND_", kind.as_str_name())),
+        (pb::EventKind::Takeover, _) => (severity, "Taken over from a dispatcher whose lease had expired".to_owned()),
+        (pb::EventKind::Retried, _) => (Severity::Neutral, "Retried by an operator".to_owned()),
+        (pb::EventKind::GaveUp, _) => (Severity::Bad, "Given up".to_owned()),
+        (kind, _) => (Severity::Neutral, label_after("EVENT_KIND_", kind.as_str_name())),
     }
 }
 
-fn delivery_event(event: &pb::DeliveryEvent) -> (Tone, String) {
+fn delivery_event(event: &pb::DeliveryEvent) -> (Severity, String) {
     let kind = label_after("DELIVERY_EVENT_KIND_", event.kind().as_str_name());
     match event.kind() {
-        pb::DeliveryEventKind::Delivered => (Tone::Good, kind),
+        pb::DeliveryEventKind::Delivered => (Severity::Good, kind),
         pb::DeliveryEventKind::Bounced => {
             let reason = label_after("BOUNCE_REASON_", event.bounce_reason().as_str_name());
-            (Tone::Bad, format!("{kind} ({})", reason.to_lowercase()))
+            (Severity::Bad, format!("{kind} ({})", reason.to_lowercase()))
         }
-        _ => (Tone::Warning, kind),
+        _ => (Severity::Warning, kind),
     }
 }
 
@@ -193,9 +193,9 @@ fn answer(context: &PageContext, code: &str, detail: &str) -> Markup {
 
 fn recipients(context: &PageContext, recipients: &[pb::RecipientStatus]) -> Markup {
     let state = |recipient: &pb::RecipientStatus| match recipient.state() {
-        pb::RecipientState::Accepted => Tone::Good.badge("Accepted"),
-        pb::RecipientState::Rejected => Tone::Bad.badge("Rejected"),
-        _ => Tone::Neutral.badge("Open"),
+        pb::RecipientState::Accepted => Severity::Good.badge("Accepted"),
+        pb::RecipientState::Rejected => Severity::Bad.badge("Rejected"),
+        _ => Severity::Neutral.badge("Open"),
     };
     html! {
         table.rows {
@@ -208,8 +208,8 @@ fn recipients(context: &PageContext, recipients: &[pb::RecipientStatus]) -> Mark
                         td data-label="Provider" { (recipient.provider) }
                         td data-label="Answer" { (answer(context, &recipient.code, &recipient.detail)) }
                         td data-label="Delivery" {
-                            @if let Some((tone, text)) = recipient.delivery.as_ref().map(delivery_event) {
-                                (tone.badge(&text))
+                            @if let Some((severity, text)) = recipient.delivery.as_ref().map(delivery_event) {
+                                (severity.badge(&text))
                             }
                         }
                     }

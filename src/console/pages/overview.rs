@@ -7,7 +7,7 @@ use crate::{
     console::{
         charts,
         error::PageError,
-        format::{self, Tone},
+        format::{self, Severity},
         layout::{Page, Reply},
         parameters::link,
         request::PageContext,
@@ -64,8 +64,8 @@ fn statuses(context: &PageContext, counts: &[(Status, u64)], backlog: &Backlog) 
         }
         div.tiles {
             @for &(status, count) in counts {
-                @let tone = if count == 0 { Tone::Neutral } else { Tone::of(status) };
-                a.card.(tone.class()) href=(link("messages", &[("status", status.as_str())])) {
+                @let severity = if count == 0 { Severity::Neutral } else { Severity::of(status) };
+                a.card.(severity.class()) href=(link("messages", &[("status", status.as_str())])) {
                     strong { (format::number(count)) } " " (format::label(status.as_str()))
                 }
             }

@@ -14,7 +14,7 @@ use crate::{
     api::{DatabaseState, Readiness},
     console::{
         error::PageError,
-        format::{self, Tone},
+        format::{self, Severity},
         parameters::{Parameters, link},
         request::PageContext,
         session::Access,
@@ -41,7 +41,7 @@ const NAMED: usize = 5;
 
 /// Something that needs attention.
 pub struct Problem {
-    tone: Tone,
+    severity: Severity,
     title: String,
     detail: String,
     since: Option<OffsetDateTime>,
@@ -49,8 +49,8 @@ pub struct Problem {
 }
 
 impl Problem {
-    fn new(tone: Tone, title: String) -> Self {
-        Self { tone, title, detail: String::new(), since: None, buttons: Markup::default() }
+    fn new(severity: Severity, title: String) -> Self {
+        Self { severity, title, detail: String::new(), since: None, buttons: Markup::default() }
     }
 }
 
@@ -65,7 +65,7 @@ pub fn list(context: &PageContext, problems: &[Problem]) -> Markup {
             h2 { "Needs attention" }
             ul.problems {
                 @for problem in problems {
-                    li.notice.heading.(problem.tone.class()) {
+                    li.notice.heading.(problem.severity.class()) {
                         div {
                             strong { (problem.title) }
                             p { (context.hide_if_address(&problem.detail)) }
@@ -84,27 +84,27 @@ pub fn list(context: &PageContext, problems: &[Problem]) -> Markup {
 /// Causes come before their effects: the process, providers, lanes, messages, webhooks.
 pub async fn find(context: &PageContext, backlog: &Backlog, last_hour: &Statistics) -> Result<Vec<Problem>, PageError> {
     let (providers, lanes) = (providers::list(context).await?, lanes::list(context).await?);
-    let mut problems = of_process(context);
+    let mut problems = process_problems(context);
     // Dispatchers cannot record their heartbeats while the database refuses writes.
     if context.process.readiness.database == DatabaseState::Healthy
         && let Dispatchers::Stopped { since } = context.outbox().dispatchers().await?
     {
         let title = "Nothing is sent: no process with the role dispatch is running".to_owned();
-        problems.push(Problem { since, ..Problem::new(Tone::Bad, title) });
+        problems.push(Problem { since, ..Problem::new(Severity::Bad, title) });
     }
-    problems.extend(providers.iter().filter_map(|view| of_calls(&view.provider.name, backlog)));
+    problems.extend(providers.iter().filter_map(|view| slow_calls(&view.provider.name, backlog)));
     let impaired = providers.iter().filter(|view| view.state != Availability::Available);
-    problems.extend(impaired.map(|view| of_provider(context, view, &providers, &lanes)));
+    problems.extend(impaired.map(|view| impaired_provider(context, view, &providers, &lanes)));
     let available = providers.iter().filter(|view| view.state.takes_messages());
-    problems.extend(available.filter_map(|view| of_attempts(&view.provider.name, last_hour)));
-    let of_lanes = lanes.iter().filter_map(|lane| of_lane(context, lane, backlog));
-    problems.extend(first_few(of_lanes.collect(), "more lane", "lanes"));
-    let of_messages = backlog.failed.iter().map(|group| of_failed(context, group));
-    problems.extend(first_few(of_messages.collect(), "more group", &link("messages", &[("status", FAILED)])));
+    problems.extend(available.filter_map(|view| high_failure_rate(&view.provider.name, last_hour)));
+    let blocked_lanes = lanes.iter().filter_map(|lane| blocked_lane(context, lane, backlog));
+    problems.extend(first_few(blocked_lanes.collect(), "more lane", "lanes"));
+    let failed_groups = backlog.failed.iter().map(|group| failed_group(context, group));
+    problems.extend(first_few(failed_groups.collect(), "more group", &link("messages", &[("status", FAILED)])));
     if let Some(webhook) = context.outbox().failed_webhooks(None, ("", 0), 1).await?.pop() {
         let detail =
             format!("For example those of client {}. “postrider webhooks” lists and retries them.", webhook.client);
-        problems.push(Problem { detail, ..Problem::new(Tone::Warning, "Webhooks have failed".to_owned()) });
+        problems.push(Problem { detail, ..Problem::new(Severity::Warning, "Webhooks have failed".to_owned()) });
     }
     Ok(problems)
 }
@@ -116,16 +116,16 @@ fn first_few(mut problems: Vec<Problem>, noun: &str, list: &str) -> Vec<Problem>
         let title = format!("And {}", format::count(rest.len() as u64, noun));
         problems.push(Problem {
             buttons: html! { a.button href=(list) { "Show all" } },
-            ..Problem::new(rest[0].tone, title)
+            ..Problem::new(rest[0].severity, title)
         });
     }
     problems
 }
 
-fn of_process(context: &PageContext) -> Vec<Problem> {
+fn process_problems(context: &PageContext) -> Vec<Problem> {
     // The providers have entries of their own.
     let readiness = Readiness { providers: true, ..context.process.readiness };
-    let problems = readiness.problems().into_iter().map(|text| Problem::new(Tone::Bad, format::capitalized(&text)));
+    let problems = readiness.problems().into_iter().map(|text| Problem::new(Severity::Bad, format::capitalized(&text)));
     let mut problems: Vec<Problem> = problems.collect();
     if let Some(database) = problems.first_mut().filter(|_| readiness.database != DatabaseState::Healthy) {
         database.since = Some(context.process.database_since);
@@ -133,28 +133,29 @@ fn of_process(context: &PageContext) -> Vec<Problem> {
     problems
 }
 
-fn of_provider(context: &PageContext, view: &ProviderView, all: &[ProviderView], lanes: &[Lane]) -> Problem {
+fn impaired_provider(context: &PageContext, view: &ProviderView, all: &[ProviderView], lanes: &[Lane]) -> Problem {
     let provider = &view.provider;
     let reason = if provider.reason.is_empty() {
         "its circuit is half-open: calls have failed, and the next ones will show whether it has recovered"
     } else {
         &provider.reason
     };
-    let (mut tone, mut detail) = (view.state.tone(), format!("{}.", format::capitalized(&format::plain_times(reason))));
+    let (mut severity, mut detail) =
+        (view.state.severity(), format!("{}.", format::capitalized(&format::plain_times(reason))));
     if view.state == Availability::Partly {
         detail += " For those senders:";
     }
     for effect in providers::chains_without(context, all, &provider.name) {
         detail += &format!(" {}", effect.text);
-        if effect.tone != Tone::Good {
-            tone = Tone::Bad;
+        if effect.severity != Severity::Good {
+            severity = Severity::Bad;
             detail += &affected_clients(effect.chain, lanes);
         }
     }
     let buttons = html! { a.button href="providers" { "Show providers" } };
     Problem {
-        tone,
-        title: format!("Provider {} is {}", provider.name, view.state.words()),
+        severity,
+        title: format!("Provider {} is {}", provider.name, view.state.label()),
         detail,
         since: view.since,
         buttons,
@@ -162,11 +163,11 @@ fn of_provider(context: &PageContext, view: &ProviderView, all: &[ProviderView],
 }
 
 /// A call that hangs is in no chart until it ends.
-fn of_calls(provider: &str, backlog: &Backlog) -> Option<Problem> {
+fn slow_calls(provider: &str, backlog: &Backlog) -> Option<Problem> {
     let calls = backlog.calls.get(provider).filter(|calls| backlog.counted_at - calls.since > LONG_CALL)?;
     let messages = link("messages", &[("status", Status::InProcess.as_str())]);
     Some(Problem {
-        tone: Tone::Warning,
+        severity: Severity::Warning,
         title: format!("Provider {provider} is slow to answer"),
         detail: format!("{} in progress.", format::count(calls.count, "call")),
         since: Some(calls.since),
@@ -175,7 +176,7 @@ fn of_calls(provider: &str, backlog: &Backlog) -> Option<Problem> {
 }
 
 /// Many failures do not always open the circuit: rejections and deferrals never do.
-fn of_attempts(provider: &str, last_hour: &Statistics) -> Option<Problem> {
+fn high_failure_rate(provider: &str, last_hour: &Statistics) -> Option<Problem> {
     let recent = last_hour.providers.get(provider)?.iter().rev().take(RECENT_MINUTES);
     let (failures, all) = recent
         .fold((0, 0), |(failures, all), minute| (failures + minute.failures, all + minute.failures + minute.sent));
@@ -186,7 +187,7 @@ fn of_attempts(provider: &str, last_hour: &Statistics) -> Option<Problem> {
             format::number(all)
         ),
         buttons: html! { a.button href=(link("messages", &[("provider", provider)])) { "Show messages" } },
-        ..Problem::new(Tone::Warning, format!("Many attempts have failed at provider {provider}"))
+        ..Problem::new(Severity::Warning, format!("Many attempts have failed at provider {provider}"))
     })
 }
 
@@ -201,7 +202,7 @@ fn affected_clients(chain: &str, lanes: &[Lane]) -> String {
     }
 }
 
-fn of_lane(context: &PageContext, lane: &Lane, backlog: &Backlog) -> Option<Problem> {
+fn blocked_lane(context: &PageContext, lane: &Lane, backlog: &Backlog) -> Option<Problem> {
     let backlog = backlog.of(lane.id);
     if !lane.paused && backlog.oldest.is_none_or(|oldest| context.now - oldest.since < LONG_WAIT) {
         return None;
@@ -216,10 +217,10 @@ fn of_lane(context: &PageContext, lane: &Lane, backlog: &Backlog) -> Option<Prob
             (lanes::switch(context, lane))
         }
     };
-    Some(Problem { detail, since: lane.paused_since, buttons, ..Problem::new(Tone::Warning, title) })
+    Some(Problem { detail, since: lane.paused_since, buttons, ..Problem::new(Severity::Warning, title) })
 }
 
-fn of_failed(context: &PageContext, group: &FailedGroup) -> Problem {
+fn failed_group(context: &PageContext, group: &FailedGroup) -> Problem {
     let (status, outcome) = (group.status.as_str(), group.last_outcome.map_or("", OutcomeClass::as_str));
     let provider = group.last_provider.as_str();
     let filter = Parameters::of(&[
@@ -251,5 +252,5 @@ fn of_failed(context: &PageContext, group: &FailedGroup) -> Problem {
     };
     let messages = format::count(group.count, "message");
     let title = format!("{messages} of client {} {}", group.client, format::label(status).to_lowercase());
-    Problem { tone: Tone::Bad, title, detail, since: Some(group.since), buttons }
+    Problem { severity: Severity::Bad, title, detail, since: Some(group.since), buttons }
 }

@@ -8,7 +8,7 @@ use crate::{
     config::{self, WhenBusy},
     console::{
         error::PageError,
-        format::{self, Tone, fact},
+        format::{self, Severity, dl_item},
         forms,
         layout::{Page, Reply},
         parameters::{Parameters, link},
@@ -43,22 +43,22 @@ pub enum Availability {
 
 impl Availability {
     /// Completes "the provider is …".
-    pub fn words(self) -> &'static str {
+    pub fn label(self) -> &'static str {
         match self {
             Self::Available => "available",
             Self::Partly => "partly available",
-            Self::Probing => "being tried again",
+            Self::Probing => "being tested",
             Self::Unavailable => "unavailable",
             Self::Draining => "draining",
             Self::Off => "off",
         }
     }
 
-    pub fn tone(self) -> Tone {
+    pub fn severity(self) -> Severity {
         match self {
-            Self::Available => Tone::Good,
-            Self::Partly | Self::Probing | Self::Draining | Self::Off => Tone::Warning,
-            Self::Unavailable => Tone::Bad,
+            Self::Available => Severity::Good,
+            Self::Partly | Self::Probing | Self::Draining | Self::Off => Severity::Warning,
+            Self::Unavailable => Severity::Bad,
         }
     }
 
@@ -71,7 +71,7 @@ impl Availability {
 pub struct ChainEffect<'a> {
     pub chain: &'a str,
     /// `Bad` if nothing is left.
-    pub tone: Tone,
+    pub severity: Severity,
     pub text: String,
 }
 
@@ -102,20 +102,20 @@ pub async fn list(context: &PageContext) -> Result<Vec<ProviderView>, PageError>
 pub fn chains_without<'a>(context: &'a PageContext, all: &[ProviderView], name: &str) -> Vec<ChainEffect<'a>> {
     let effect = |(chain, members): (&'a String, &config::Chain)| {
         let others = |state: Availability| {
-            let is_so = |other: &&str| {
+            let has_state = |other: &&str| {
                 *other != name && all.iter().any(|view| view.provider.name == *other && view.state == state)
             };
-            members.providers().filter(is_so).collect::<Vec<_>>().join(", ")
+            members.providers().filter(has_state).collect::<Vec<_>>().join(", ")
         };
         let others = [Availability::Available, Availability::Partly, Availability::Probing].map(others);
-        let (tone, text) = match others.each_ref().map(String::as_str) {
-            ["", "", ""] => (Tone::Bad, "has no other available provider".to_owned()),
-            ["", "", probing] => (Tone::Warning, format!("depends on {probing}, which may not have recovered")),
-            ["", partly, _] => (Tone::Warning, format!("depends on {partly}, which refuses some sender domains")),
-            [available, ..] => (Tone::Good, format!("continues with {available}")),
+        let (severity, text) = match others.each_ref().map(String::as_str) {
+            ["", "", ""] => (Severity::Bad, "has no other available provider".to_owned()),
+            ["", "", probing] => (Severity::Warning, format!("depends on {probing}, which may not have recovered")),
+            ["", partly, _] => (Severity::Warning, format!("depends on {partly}, which refuses some sender domains")),
+            [available, ..] => (Severity::Good, format!("continues with {available}")),
         };
         let text = format!("Chain {chain} {text}.");
-        ChainEffect { chain, tone, text }
+        ChainEffect { chain, severity, text }
     };
     let chains = context.console.settings.chains.iter();
     chains.filter(|(_, chain)| chain.providers().any(|each| each == name)).map(effect).collect()
@@ -133,7 +133,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
         }
         section.card {
             h2 { "Chains" }
-            dl { @for (name, chain) in &context.console.settings.chains { (fact(name, &order(chain))) } }
+            dl { @for (name, chain) in &context.console.settings.chains { (dl_item(name, &order(chain))) } }
         }
     };
     Ok(Page::live("Providers", body).into())
@@ -146,12 +146,12 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals) -> 
         section.card aria-label=(provider.name) {
             div.heading {
                 div.buttons {
-                    h2 { (provider.name) } (view.state.tone().badge(&format::capitalized(view.state.words())))
+                    h2 { (provider.name) } (view.state.severity().badge(&format::capitalized(view.state.label())))
                 }
                 @if context.may(Access::Operate) { (switches(context, view)) }
             }
             @if !provider.reason.is_empty() {
-                p.notice.(view.state.tone().class()) {
+                p.notice.(view.state.severity().class()) {
                     (format::capitalized(&format::plain_times(context.hide_if_address(&provider.reason)))) "."
                 }
             }
@@ -160,13 +160,13 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals) -> 
                 @if let Some(end) = format::from_timestamp(provider.resting_until) {
                     dt { "Cooldown ends" } dd { "In " (format::age(end, context.now)) }
                 }
-                (fact("Kind", &provider.kind))
-                (fact("Circuit", match provider.circuit() {
+                (dl_item("Kind", &provider.kind))
+                (dl_item("Circuit", match provider.circuit() {
                     pb::CircuitState::Open => "Open: it gets no calls",
                     pb::CircuitState::HalfOpen => "Half-open: the next calls test it",
                     _ => "Closed (normal)",
                 }))
-                (fact("Last hour", &attempts))
+                (dl_item("Last hour", &attempts))
                 @if let (Some(median), Some(p95)) = (totals.median, totals.p95) {
                     dt { "Latency" }
                     dd { "Median " (format::duration(median)) ", 95th percentile " (format::duration(p95)) }
@@ -181,8 +181,8 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals) -> 
 fn limits(settings: &config::Provider) -> Markup {
     let rate = settings.rate_per_second.map_or("no rate limit".to_owned(), |rate| format!("{rate} per second"));
     html! {
-        (fact("Limits", &format!("{} at once, {rate}", settings.concurrency)))
-        (fact("At a limit", match settings.when_busy {
+        (dl_item("Limits", &format!("{} at once, {rate}", settings.concurrency)))
+        (dl_item("At a limit", match settings.when_busy {
             WhenBusy::Wait => "Messages wait",
             WhenBusy::Next => "Messages go to the next provider",
         }))
@@ -238,15 +238,17 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
     let (verb, effect) = match mode {
         ProviderMode::On => return Ok(Reply::redirect("providers")),
         ProviderMode::Off => ("Turn off", "It gets no further calls. Calls in progress are completed."),
-        ProviderMode::Drain => ("Drain", "It gets only the messages that it has deferred or may have accepted."),
+        ProviderMode::Drain => {
+            ("Drain", "It gets no new messages, only those that it has deferred or may have accepted.")
+        }
     };
     let action = format!("{verb} {name}");
     let buttons = forms::confirm_buttons("danger", &action, "providers");
     let hidden = Parameters::of(&[("provider", name), ("mode", mode.as_str())]);
     let body = html! {
         p { (effect) " This applies to all processes, until somebody turns it on." }
-        @for ChainEffect { tone, text, .. } in chains_without(context, &all, name) {
-            p.notice.(tone.class()) { (text) @if tone == Tone::Bad { " Its messages will wait." } }
+        @for ChainEffect { severity, text, .. } in chains_without(context, &all, name) {
+            p.notice.(severity.class()) { (text) @if severity == Severity::Bad { " Its messages will wait." } }
         }
         (forms::post(&context.session, "provider-mode", &hidden, buttons))
     };
@@ -260,14 +262,14 @@ pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
     let is_switched = |view: &ProviderView| view.provider.name == name && view.provider.mode() != pb::ProviderMode::On;
     if ends_cooldown && list(context).await?.iter().any(is_switched) {
         let text = format!("Nothing was changed: somebody has turned off or drained provider {name} meanwhile.");
-        return Ok(Reply::notice("providers", Tone::Warning, &text));
+        return Ok(Reply::notice("providers", Severity::Warning, &text));
     }
     let request = pb::SetProviderModeRequest { provider: name.to_owned(), mode: to_proto::mode(mode).into() };
     context.operator().set_provider_mode(context.request(request)).await?;
     if ends_cooldown {
         let text = format!("Provider {name} counts as available. Only the next email will show whether it works.");
-        return Ok(Reply::notice("providers", Tone::Neutral, &text));
+        return Ok(Reply::notice("providers", Severity::Neutral, &text));
     }
     let state = if mode == ProviderMode::Drain { "draining" } else { mode.as_str() };
-    Ok(Reply::notice("providers", Tone::Good, &format!("Provider {name} is {state}.")))
+    Ok(Reply::notice("providers", Severity::Good, &format!("Provider {name} is {state}.")))
 }

@@ -6,7 +6,7 @@ use maud::html;
 use crate::console::{
     Console,
     error::PageError,
-    format::Tone,
+    format::Severity,
     headers::{self, Cookie},
     layout::{Page, Reply},
     parameters::{link, safe_return_url},
@@ -18,7 +18,9 @@ use crate::console::{
 pub fn redirect(input: &Input) -> Reply {
     match (&input.method, input.page.as_str()) {
         (_, "sign-out") => Reply::redirect("sign-in"),
-        (&Method::POST, _) => Reply::notice("sign-in", Tone::Warning, "Your session has ended. Nothing was changed."),
+        (&Method::POST, _) => {
+            Reply::notice("sign-in", Severity::Warning, "Your session has ended. Nothing was changed.")
+        }
         (_, page) => {
             Reply::redirect(&link("sign-in", &[("next", input.parameters.link(page).trim_start_matches("./"))]))
         }
@@ -29,7 +31,7 @@ pub fn redirect(input: &Input) -> Reply {
 pub async fn answer(console: &Console, input: &Input) -> Result<Reply, PageError> {
     let next = Reply::redirect(&safe_return_url(input.parameters.get("next")));
     if input.method == Method::POST {
-        input.check_form_token(Cookie::SignIn.read(&input.headers).ok_or(PageError::ForeignForm)?)?;
+        input.check_form_token(Cookie::SignIn.read(&input.headers).ok_or(PageError::CsrfCheckFailed)?)?;
     } else if console.sessions.find(&input.headers).await?.is_some() {
         return Ok(next);
     } else if !(console.settings.console.allows_key_in_link && input.parameters.has("key")) {
@@ -45,11 +47,11 @@ pub async fn answer(console: &Console, input: &Input) -> Result<Reply, PageError
 pub async fn sign_out(console: &Console, input: &Input) -> Result<Reply, PageError> {
     let Some(session) = console.sessions.verify(&input.headers) else { return Ok(Reply::redirect("sign-in")) };
     input.check_form_token(&session.form_token())?;
-    let (tone, text) = match console.sessions.end(&session).await {
-        Ok(()) => (Tone::Good, "You are signed out."),
-        Err(_) => (Tone::Warning, "This browser is signed out, but the database could not record that."),
+    let (severity, text) = match console.sessions.end(&session).await {
+        Ok(()) => (Severity::Good, "You are signed out."),
+        Err(_) => (Severity::Warning, "This browser is signed out, but the database could not record that."),
     };
-    Ok(Reply::notice("sign-in", tone, text).with_cookie(Cookie::Session, String::new()))
+    Ok(Reply::notice("sign-in", severity, text).with_cookie(Cookie::Session, String::new()))
 }
 
 fn form(console: &Console, input: &Input, status: StatusCode) -> Reply {

@@ -7,7 +7,7 @@ use crate::{
     api::to_proto,
     console::{
         error::PageError,
-        format::{self, Tone, fact},
+        format::{self, Severity, dl_item},
         forms::{self, Fields},
         layout::{Page, Reply},
         parameters::{InvalidField, Parameters, link},
@@ -130,8 +130,8 @@ pub fn add_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
 pub async fn add(context: &PageContext) -> Result<Reply, PageError> {
     let list = link("suppressions", &[("address", context.parameters().get("address"))]);
     Ok(match add_entry(context).await {
-        Ok(answer) if answer.added => Reply::notice(&list, Tone::Good, "The address is suppressed."),
-        Ok(_) => Reply::notice(&list, Tone::Neutral, "The address was already suppressed."),
+        Ok(answer) if answer.added => Reply::notice(&list, Severity::Good, "The address is suppressed."),
+        Ok(_) => Reply::notice(&list, Severity::Neutral, "The address was already suppressed."),
         Err(error) => add_form(context, Some(&error.into_field()?)).with_status(StatusCode::BAD_REQUEST).into(),
     })
 }
@@ -159,7 +159,7 @@ pub async fn confirm_removal(context: &PageContext) -> Result<Reply, PageError> 
     let controls = html! {
         div.stack {
             p { "These entries of " strong { (address) } " are removed:" }
-            dl { @for entry in &entries { (fact(client(entry), &reason(entry))) } }
+            dl { @for entry in &entries { (dl_item(client(entry), &reason(entry))) } }
             p { "Email to an address that bounces or has complained harms your reputation as a sender." }
             label {
                 input type="checkbox" name="at_providers" checked; " Also remove it from the lists of the providers"
@@ -181,16 +181,17 @@ pub async fn remove(context: &PageContext) -> Result<Reply, PageError> {
         sender_domain: String::new(),
     };
     let answer = context.operator().remove_suppression(context.request(request)).await?.into_inner();
-    let (mut tone, mut text) = (Tone::Good, format!("Removed {}.", format::count(answer.removed, "suppression")));
+    let (mut severity, mut text) =
+        (Severity::Good, format!("Removed {}.", format::count(answer.removed, "suppression")));
     for removal in answer.providers.iter().filter(|removal| removal.result() == pb::RemovalResult::Failed) {
-        tone = Tone::Warning;
+        severity = Severity::Warning;
         text += &format!(" Provider {} may still have the address: {}.", removal.provider, removal.detail);
     }
     let filter = SuppressionFilter { address: EmailAddress::parse(given.get("address")).ok(), ..Default::default() };
     let left = context.outbox().suppressions(&filter, &SuppressionCursor::default(), 1).await;
     if left.is_ok_and(|left| !left.is_empty()) {
-        tone = Tone::Warning;
+        severity = Severity::Warning;
         text += " The address has other entries, so the providers keep it too.";
     }
-    Ok(Reply::notice(&link("suppressions", &[("address", given.get("address"))]), tone, &text))
+    Ok(Reply::notice(&link("suppressions", &[("address", given.get("address"))]), severity, &text))
 }

@@ -76,8 +76,8 @@ pub struct Actor {
 /// What an action applies to. No `Debug`, since it may contain an address.
 #[derive(Default)]
 pub(crate) struct AuditTarget {
-    /// In words, without personal data.
-    pub words: String,
+    /// It must hold no personal data: an erasure does not clean it.
+    pub description: String,
     pub address: Option<EmailAddress>,
     /// The other search terms that may be personal data.
     pub terms: Option<String>,
@@ -253,7 +253,7 @@ impl NewEntry<'_> {
             self.actor.client.as_str(),
             self.actor.source.as_str(),
             self.action.as_str(),
-            self.target.words,
+            self.target.description,
             self.target.address.as_ref().map(SuppressionEntry::key),
             self.target.terms,
             &messages,

@@ -12,7 +12,7 @@ use crate::{
 pub struct AuditRetention {
     outbox: Outbox,
     settings: config::Retention,
-    /// The first day that the last complete run has left alone.
+    /// The oldest day that the last complete run has kept.
     done_until: Option<Day>,
 }
 

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// With fewer unfinished messages than this, each page counts them anew.
-const CACHED_FROM: u64 = 10_000;
+const MIN_MESSAGES_TO_CACHE: u64 = 10_000;
 
 /// A count is kept for this multiple of the time that it took.
 const CACHE_FACTOR: u32 = 20;
@@ -56,8 +56,8 @@ pub(crate) struct CallsInProgress {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OldestWaiting {
     pub id: MessageId,
-    /// When it was accepted, reached its `send_at`, was retried by an operator, or was given a second
-    /// `retry.longest_wait` for its first attempt.
+    /// When it was accepted, reached its `send_at`, was retried by an operator, or had its deadline extended because
+    /// it had never been tried.
     pub since: OffsetDateTime,
 }
 
@@ -117,7 +117,8 @@ impl Backlog {
             lane.scheduled += count;
         } else if let Some(id) = row.oldest.and_then(|id| MessageId::from_uuid(id).ok()) {
             lane.waiting += count;
-            // Only the end of a wait is stored. If `retry.longest_wait` has changed since, its start may be impossible.
+            // The wait began `retry.longest_wait` before `give_up_at`. If that setting has changed and the result is
+            // impossible, use the time of acceptance.
             let since =
                 Some(row.give_up_at - longest_wait).filter(|since| (id.time()..=self.counted_at).contains(since));
             let oldest = OldestWaiting { id, since: since.unwrap_or(id.time()) };
@@ -185,7 +186,7 @@ impl BacklogCache {
         let count = tokio::spawn(async move {
             let (_counting, backlog) = (counting, Arc::new(cache.count().await?));
             let mut cached = cache.cached.lock();
-            cached.backlog = (backlog.total() >= CACHED_FROM).then(|| backlog.clone());
+            cached.backlog = (backlog.total() >= MIN_MESSAGES_TO_CACHE).then(|| backlog.clone());
             cached.valid_until = (cached.cleared_at < Some(began)).then(|| began + began.elapsed() * CACHE_FACTOR);
             Ok(backlog)
         });

@@ -167,7 +167,7 @@ impl Outbox {
 
     /// Counts the unfinished messages that match a filter, which must name their statuses. One statement.
     pub(crate) async fn count_matching(&self, filter: &Filter) -> Result<MatchCounts, OutboxError> {
-        let statuses = words(&filter.statuses).unwrap_or_default();
+        let statuses = status_names(&filter.statuses).unwrap_or_default();
         let statement = || {
             sqlx::query_file!(
                 "src/outbox/manage/count_matching.sql",
@@ -216,7 +216,7 @@ impl Outbox {
 
     /// The ranges of ids of the days with messages in one of these statuses, newest first, according to the tally.
     async fn days_holding(&self, statuses: &[Status]) -> Result<Vec<(Uuid, Uuid)>, OutboxError> {
-        let words = words(statuses);
+        let names = status_names(statuses);
         let statement = || {
             sqlx::query_scalar!(
                 r#"
@@ -226,7 +226,7 @@ impl Outbox {
                     or status = any ($1::status[])
                 order by day desc
                 "#,
-                words.as_deref() as _
+                names.as_deref() as _
             )
             .fetch_all(&self.slow)
         };
@@ -236,7 +236,7 @@ impl Outbox {
 }
 
 /// The names of the statuses; `None` for any status.
-fn words(statuses: &[Status]) -> Option<Vec<String>> {
+fn status_names(statuses: &[Status]) -> Option<Vec<String>> {
     (!statuses.is_empty()).then(|| statuses.iter().map(|status| status.as_str().to_owned()).collect())
 }
 
@@ -309,8 +309,8 @@ macro_rules! rows_of {
 impl Outbox {
     /// Up to `wanted` messages that match, newest first. One transaction.
     async fn scan(&self, filter: &Filter, window: Window, wanted: usize) -> Result<ScanResult, OutboxError> {
-        let words = words(&filter.statuses);
-        let statuses = words.as_deref();
+        let names = status_names(&filter.statuses);
+        let statuses = names.as_deref();
         let only = |is: fn(Status) -> bool| statuses.is_some() && filter.statuses.iter().copied().all(is);
         let statement = || async {
             let mut begun = self.slow.begin(BY_INDEX).await?;

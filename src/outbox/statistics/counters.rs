@@ -54,7 +54,7 @@ impl Outbox {
     }
 
     /// Makes the writer count the unfinished messages again, if any have changed their status. Call it after the
-    /// commit.
+    /// commit. An ordinary claim leaves it out: the settle that follows calls it.
     pub(in crate::outbox) fn note_status_changes(&self, messages: usize) {
         if messages > 0 {
             // Any entry, even an empty one, makes the writer run.

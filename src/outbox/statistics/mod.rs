@@ -43,7 +43,7 @@ pub struct Statistics {
 /// How many messages are not finished.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct UnfinishedCounts {
-    /// `NOT_YET_SENT` and `IN_PROCESS`.
+    /// `NOT_YET_SENT`, including scheduled messages, and `IN_PROCESS`.
     pub waiting: u64,
     /// `REQUIRED_RESEND`.
     pub retrying: u64,
