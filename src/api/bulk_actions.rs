@@ -29,6 +29,18 @@ pub(crate) struct BulkRequest {
     pub dry_run: bool,
     /// For a retry only.
     pub include_outcome_unknown: bool,
+    /// The most messages of a filter to change. More can come to match it while the action runs.
+    pub limit: Option<u64>,
+}
+
+/// How many messages a request has changed, or would change.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct BulkCounts {
+    pub messages: u64,
+    /// Those that may have been sent. Known only for canceling.
+    pub may_have_been_sent: u64,
+    /// Those whose `send_at` is still to come. Known only for a dry run of canceling by a filter.
+    pub scheduled: u64,
 }
 
 /// The messages of a request.
@@ -55,7 +67,7 @@ impl TryFrom<pb::RetryMessagesRequest> for BulkRequest {
 
     fn try_from(request: pb::RetryMessagesRequest) -> Result<Self, Status> {
         let pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown } = request;
-        Ok(Self { selection: Selection::read(selection)?, dry_run, include_outcome_unknown })
+        Ok(Self { selection: Selection::read(selection)?, dry_run, include_outcome_unknown, limit: None })
     }
 }
 
@@ -64,7 +76,7 @@ impl TryFrom<pb::CancelMessagesRequest> for BulkRequest {
 
     fn try_from(request: pb::CancelMessagesRequest) -> Result<Self, Status> {
         let pb::CancelMessagesRequest { selection, dry_run } = request;
-        Ok(Self { selection: Selection::read(selection)?, dry_run, include_outcome_unknown: false })
+        Ok(Self { selection: Selection::read(selection)?, dry_run, include_outcome_unknown: false, limit: None })
     }
 }
 
@@ -138,14 +150,14 @@ impl OperatorApi {
     }
 
     /// Retries messages. A dry run only counts them.
-    pub(crate) async fn retry(&self, actor: &Actor, request: BulkRequest) -> Result<pb::RetryMessagesResponse, Status> {
-        let BulkRequest { selection, dry_run, include_outcome_unknown } = request;
+    pub(crate) async fn retry(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Status> {
+        let BulkRequest { selection, dry_run, include_outcome_unknown, limit } = request;
         let (selected, mut target) = self.select(selection, delivery::Status::is_failed).await?;
-        let retry = RetryOptions { include_outcome_unknown, longest_wait: self.context.longest_wait, dry_run };
+        let retry = RetryOptions { include_outcome_unknown, longest_wait: self.context.longest_wait, dry_run, limit };
         if dry_run && let SelectedMessages::Matching { filter, .. } = &selected {
             let counts = self.context.outbox.count_matching(filter).await?;
-            let count = if include_outcome_unknown { counts.retryable_with_unknown } else { counts.retryable };
-            return Ok(pb::RetryMessagesResponse { count });
+            let messages = if include_outcome_unknown { counts.retryable_with_unknown } else { counts.retryable };
+            return Ok(BulkCounts { messages, ..BulkCounts::default() });
         }
         if dry_run {
             return self.retry_selected(selected, retry).await;
@@ -154,18 +166,18 @@ impl OperatorApi {
             target.description += ", including unknown outcomes";
         }
         let entry = self.context.begin_audit(actor, AuditAction::RetryMessages, target).await?;
-        entry.close(self.retry_selected(selected, retry).await, |done| format!("{} retried", done.count)).await
+        entry.close(self.retry_selected(selected, retry).await, |done| format!("{} retried", done.messages)).await
     }
 
-    async fn retry_selected(
-        &self,
-        mut selected: SelectedMessages,
-        retry: RetryOptions,
-    ) -> Result<pb::RetryMessagesResponse, Status> {
-        let RetryOptions { include_outcome_unknown, dry_run, .. } = retry;
+    async fn retry_selected(&self, mut selected: SelectedMessages, retry: RetryOptions) -> Result<BulkCounts, Status> {
+        let RetryOptions { include_outcome_unknown, dry_run, limit, .. } = retry;
         let mut count = 0;
-        while let Some(ids) = self.next_batch(&mut selected).await? {
-            let lanes = self.context.outbox.retry(&ids, retry).await?;
+        // The statement applies the limit, since a batch may consist of messages that cannot be retried.
+        while limit != Some(count)
+            && let Some(ids) = self.next_batch(&mut selected, BATCH).await?
+        {
+            let limit = limit.map(|limit| limit - count);
+            let lanes = self.context.outbox.retry(&ids, RetryOptions { limit, ..retry }).await?;
             count += lanes.iter().map(|(_, count)| count).sum::<u64>();
             if !dry_run {
                 let now = self.context.outbox.clock().now();
@@ -175,33 +187,32 @@ impl OperatorApi {
         if !dry_run {
             tracing::info!(count, include_outcome_unknown, "messages are tried again");
         }
-        Ok(pb::RetryMessagesResponse { count })
+        Ok(BulkCounts { messages: count, ..BulkCounts::default() })
     }
 
     /// Cancels messages. A dry run only counts them.
-    pub(crate) async fn cancel(
-        &self,
-        actor: &Actor,
-        request: BulkRequest,
-    ) -> Result<pb::CancelMessagesResponse, Status> {
-        let BulkRequest { selection, dry_run, .. } = request;
-        let (selected, target) = self.select(selection, |status| !status.is_finished()).await?;
+    pub(crate) async fn cancel(&self, actor: &Actor, request: BulkRequest) -> Result<BulkCounts, Status> {
+        let BulkRequest { selection, dry_run, limit, .. } = request;
+        let is_cancelable =
+            |status: delivery::Status| !status.is_finished() && status != delivery::Status::FailedOutcomeUnknown;
+        let (selected, target) = self.select(selection, is_cancelable).await?;
         if dry_run && let SelectedMessages::Matching { filter, .. } = &selected {
             let counts = self.context.outbox.count_matching(filter).await?;
-            return Ok(pb::CancelMessagesResponse {
-                count: counts.cancelable,
+            return Ok(BulkCounts {
+                messages: counts.cancelable,
                 may_have_been_sent: counts.cancelable_maybe_sent,
+                scheduled: counts.scheduled,
             });
         }
         if dry_run {
-            return self.cancel_selected(selected, dry_run).await;
+            return self.cancel_selected(selected, dry_run, limit).await;
         }
         let entry = self.context.begin_audit(actor, AuditAction::CancelMessages, target).await?;
-        let canceled = self.cancel_selected(selected, dry_run).await;
-        let canceled = canceled.inspect(|done| tracing::info!(count = done.count, "messages were canceled"));
+        let canceled = self.cancel_selected(selected, dry_run, limit).await;
+        let canceled = canceled.inspect(|done| tracing::info!(count = done.messages, "messages were canceled"));
         entry
             .close(canceled, |done| {
-                counts(&[(done.count, "canceled"), (done.may_have_been_sent, "may have been sent")])
+                counts(&[(done.messages, "canceled"), (done.may_have_been_sent, "may have been sent")])
             })
             .await
     }
@@ -210,16 +221,20 @@ impl OperatorApi {
         &self,
         mut selected: SelectedMessages,
         dry_run: bool,
-    ) -> Result<pb::CancelMessagesResponse, Status> {
-        let (outbox, mut response) = (&self.context.outbox, pb::CancelMessagesResponse::default());
-        while let Some(ids) = self.next_batch(&mut selected).await? {
+        limit: Option<u64>,
+    ) -> Result<BulkCounts, Status> {
+        let (outbox, mut done) = (&self.context.outbox, BulkCounts::default());
+        let batch_size = |done: u64| limit.map_or(BATCH, |limit| limit.saturating_sub(done).min(BATCH as u64) as usize);
+        while let size @ 1.. = batch_size(done.messages)
+            && let Some(ids) = self.next_batch(&mut selected, size).await?
+        {
             let canceled = if dry_run { outbox.count_cancelable(&ids).await } else { outbox.cancel_many(&ids).await };
             for status in canceled? {
-                response.count += 1;
-                response.may_have_been_sent += u64::from(status != delivery::Status::Canceled);
+                done.messages += 1;
+                done.may_have_been_sent += u64::from(status != delivery::Status::Canceled);
             }
         }
-        Ok(response)
+        Ok(done)
     }
 
     /// Resolves aliases, and describes the selection for the audit log.
@@ -243,13 +258,13 @@ impl OperatorApi {
         }
     }
 
-    /// The next batch; `None` at the end.
-    async fn next_batch(&self, selected: &mut SelectedMessages) -> Result<Option<Vec<MessageId>>, Status> {
+    /// All IDs, or the next `size` messages of a filter; `None` at the end.
+    async fn next_batch(&self, selected: &mut SelectedMessages, size: usize) -> Result<Option<Vec<MessageId>>, Status> {
         match std::mem::replace(selected, SelectedMessages::Nothing) {
             SelectedMessages::Nothing => Ok(None),
             SelectedMessages::Ids(ids) => Ok(Some(ids)),
             SelectedMessages::Matching { filter, from } => {
-                let page = self.context.outbox.list(&filter, from, BATCH).await?;
+                let page = self.context.outbox.list(&filter, from, size).await?;
                 if page.next.is_some() {
                     *selected = SelectedMessages::Matching { filter, from: page.next };
                 }

@@ -23,7 +23,7 @@ pub(crate) mod to_proto;
 mod watch_status;
 mod webhooks;
 
-pub(crate) use bulk_actions::{BulkRequest, Selection};
+pub(crate) use bulk_actions::{BulkCounts, BulkRequest, Selection};
 pub(crate) use codec::CheckedCodec;
 pub(crate) use connections::unauthenticated::{UnauthenticatedConnection, UnauthenticatedConnections};
 pub use context::{ApiContext, CLIENT_ID, DEFAULT_CLIENT};

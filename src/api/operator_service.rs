@@ -32,11 +32,16 @@ impl OperatorService for OperatorApi {
     }
 
     async fn retry_messages(&self, request: Request<pb::RetryMessagesRequest>) -> Reply<pb::RetryMessagesResponse> {
-        self.retry(&actor(&request), request.into_inner().try_into()?).await.map(Response::new)
+        let done = self.retry(&actor(&request), request.into_inner().try_into()?).await?;
+        Ok(Response::new(pb::RetryMessagesResponse { count: done.messages }))
     }
 
     async fn cancel_messages(&self, request: Request<pb::CancelMessagesRequest>) -> Reply<pb::CancelMessagesResponse> {
-        self.cancel(&actor(&request), request.into_inner().try_into()?).await.map(Response::new)
+        let done = self.cancel(&actor(&request), request.into_inner().try_into()?).await?;
+        Ok(Response::new(pb::CancelMessagesResponse {
+            count: done.messages,
+            may_have_been_sent: done.may_have_been_sent,
+        }))
     }
 
     async fn erase_messages(&self, request: Request<pb::EraseMessagesRequest>) -> Reply<pb::EraseMessagesResponse> {
@@ -117,7 +122,11 @@ impl OperatorService for OperatorApi {
             self.context.notifier.provider_modes_changed();
             Ok::<_, Status>(state)
         };
-        let state = entry.close(set.await, |_| format!("{}, was {}", mode.as_str(), before.mode.as_str())).await?;
+        let result = match (before.mode, mode) {
+            (ProviderMode::On, ProviderMode::On) => "was on; recorded problems cleared".to_owned(),
+            (before, mode) => format!("{}, was {}", mode.as_str(), before.as_str()),
+        };
+        let state = entry.close(set.await, |_| result).await?;
         let provider = provider_status(&state, outbox.clock().now());
         Ok(Response::new(pb::SetProviderModeResponse { provider: Some(provider) }))
     }

@@ -147,6 +147,7 @@ impl Maintenance {
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
+            self.log_failure("remove old entries of the audit log", audit_log.run_once()).await;
             let Some(removed) = self.log_failure("remove old messages", retention.run_once()).await else {
                 continue;
             };
@@ -162,7 +163,6 @@ impl Maintenance {
                 tracing::info!(messages = removed.finished, "messages past their retention were removed");
             }
             self.log_failure("remove old delivery events", events.run_once()).await;
-            self.log_failure("remove old entries of the audit log", audit_log.run_once()).await;
         }
     }
 

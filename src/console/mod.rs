@@ -64,7 +64,7 @@ pub struct Console {
     message_permits: Semaphore,
     page_permits: Semaphore,
     /// Counting the messages of a filter can hold a connection for seconds, so only one count runs at a time.
-    count_permit: Semaphore,
+    count_permit: Arc<Semaphore>,
 }
 
 /// What a running process knows about itself without asking the database.
@@ -86,7 +86,7 @@ impl Console {
             settings: settings.clone(),
             message_permits: Semaphore::new(PAGES_AT_ONCE),
             page_permits: Semaphore::new(PAGES_AT_ONCE),
-            count_permit: Semaphore::new(1),
+            count_permit: Arc::new(Semaphore::new(1)),
         }
     }
 

@@ -152,10 +152,15 @@ impl Sessions {
 
     /// Signs out, at all processes.
     pub async fn end(&self, session: &Session) -> Result<(), OutboxError> {
-        if self.outbox.end_session(&session.hash()).await? {
-            self.outbox.audit(&session.actor(), AuditAction::SignOut, None).await?;
+        // Looked up first: a delete that is repeated after a lost answer would find nothing.
+        if self.outbox.session_idle_time(&session.hash()).await?.is_none() {
+            return Ok(());
         }
-        Ok(())
+        self.outbox.end_session(&session.hash()).await?;
+        let recorded = self.outbox.audit(&session.actor(), AuditAction::SignOut, None).await;
+        recorded.inspect_err(|error| {
+            tracing::warn!(client = session.client.as_str(), %error, "a sign-out was not recorded in the audit log");
+        })
     }
 
     /// The session of a request whose cookie has a valid signature. It may have ended: only the database knows.

@@ -79,10 +79,10 @@ impl Outbox {
         Ok(statement.execute(&self.database).await?.rows_affected() > 0)
     }
 
-    /// Removes a session. Returns whether it was stored.
-    pub(crate) async fn end_session(&self, cookie_hash: &[u8]) -> Result<bool, OutboxError> {
+    /// Removes a session.
+    pub(crate) async fn end_session(&self, cookie_hash: &[u8]) -> Result<(), OutboxError> {
         let statement =
             || sqlx::query!("delete from console_session where cookie_hash = $1", cookie_hash).execute(&self.database);
-        Ok(self.database.repeat("end_session", statement).await?.rows_affected() > 0)
+        self.database.repeat("end_session", statement).await.map(drop)
     }
 }

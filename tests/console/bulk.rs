@@ -1,6 +1,8 @@
 //! Retrying and canceling messages.
 
-use postrider::proto::v1::Status;
+use std::time::{Duration, SystemTime};
+
+use postrider::proto::v1::{SendEmailRequest, Status};
 
 use super::{KEY, System, column, visitor::Visitor};
 use crate::support::{
@@ -105,6 +107,20 @@ async fn selected_messages_are_retried_and_canceled() {
     system.reach(&ids[5..], Status::FailedNotRetryable).await;
     assert_eq!(system.inbox.count(), 2);
     system.finish(browser).await;
+}
+
+#[tokio::test]
+async fn canceling_by_a_filter_says_how_many_messages_are_scheduled() {
+    let system = System::start().await;
+    system.failed("shop", emails("failed", 2)).await;
+    let send_at = Some((SystemTime::now() + Duration::from_secs(86_400)).into());
+    system.app.send_as("shop", SendEmailRequest { send_at, ..email_to("later@example.net") }).await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    let all = visitor.get("cancel?all=1").await;
+    all.assert(200, "Cancel 3 messages?");
+    all.assert(200, "This includes 1 message scheduled for later.");
+    assert!(!visitor.get("cancel?all=1&status=FAILED").await.text().contains("scheduled for later"));
+    system.app.finish().await;
 }
 
 #[tokio::test]

@@ -76,7 +76,7 @@ async fn a_million_messages_are_counted_listed_and_searched() {
         let expected: Vec<String> = (0..50).map(|nth| format!("…{:012}", newest - nth)).collect();
         assert_eq!(column(&browser, "Message").await, expected, "{link}");
     }
-    for filter in ["status=FAILED", "recipient=rare-0@example.net"] {
+    for filter in ["status=FAILED&client=shop", "recipient=rare-0@example.net"] {
         browser.open(&format!("messages?{filter}")).await;
         // How far one page searches depends on the machine.
         while column(&browser, "Message").await.is_empty() {
@@ -85,5 +85,11 @@ async fn a_million_messages_are_counted_listed_and_searched() {
         }
         assert_eq!(column(&browser, "Message").await, [oldest.as_str()], "{filter}");
     }
+
+    browser.press("Overview").await;
+    browser.press_near("100,000 messages of client billing failed", "Show messages").await;
+    assert_eq!(column(&browser, "Message").await[0], format!("…{:012}", 100_000));
+    browser.press("Retry all that match…").await;
+    browser.sees_in("h1", "Retry 100,000 messages?").await;
     system.finish(browser).await;
 }

@@ -1,10 +1,10 @@
--- Adds a million sent messages without content. They are a millisecond newer than the one message that is there, and
--- their IDs end in their numbers.
+-- Adds 1,000,000 sent and 100,000 failed messages without content. They are a millisecond newer than the one message
+-- that is there, and their IDs end in their numbers. The sent ones have the highest IDs.
 do $$
 declare
     first message := (select message from message);
     millisecond bigint := ('x' || left(replace(first.id::text, '-', ''), 12))::bit(48)::bigint + 1;
-    prefix text := lpad(to_hex(millisecond), 12, '0') || '70008000';
+    prefix text := lpad(to_hex(millisecond), 12, '0') || '7000';
     day regclass;
 begin
     -- Without the write-ahead log the inserts are faster.
@@ -17,15 +17,28 @@ begin
         correlation_id, traceparent, tracestate, size_bytes, content_version, content
     )
     select
-        (prefix || lpad(generate_series(1, 1000000)::text, 12, '0'))::uuid,
-        'news', first.accepted_at, 'default', 'NORMAL', 'RESEND', '', '{a@b.example}', '{}', '', '', '', 0, 1, '';
+        (prefix || kind.digits || lpad(generate_series(1, kind.count)::text, 12, '0'))::uuid,
+        kind.client, first.accepted_at, 'default', 'NORMAL', 'RESEND', '', '{a@b.example}', '{}', '', '', '', 0, 1, ''
+    from (values ('billing', '8000', 100000), ('news', '8001', 1000000)) as kind (client, digits, count);
+
+    with lane as (
+        insert into lane (chain, priority, client) values ('default', 'NORMAL', 'billing') returning id
+    )
+    insert into pending (
+        id, lane, status, failed_at, give_up_at, hold, attempts, last_attempt_at, last_provider, last_class
+    )
+    select message.id, lane.id, 'FAILED_RETRIES_EXHAUSTED', now(), now(), false, 1, now(), 'primary', 'UNAVAILABLE'
+    from message, lane
+    where message.client = 'billing';
 
     insert into event (message_id, ordinal, at, kind, class, provider, status, finished_at, rounds, attempts)
     select id, 0, accepted_at, 'ATTEMPT', 'ACCEPTED', 'primary', 'SUCCESS_SENT', accepted_at, 1, 1
     from message
     where client = 'news';
 
-    insert into tally (day, status, n) values (day_of(rpad(prefix, 32, '0')::uuid), 'SUCCESS_SENT', 1000000);
-    analyze message (id), event (message_id, status);
+    insert into tally (day, status, n)
+    select day_of(rpad(prefix, 32, '0')::uuid), added.status::status, added.count
+    from (values ('SUCCESS_SENT', 1000000), ('FAILED_RETRIES_EXHAUSTED', 100000)) as added (status, count);
+    analyze message (id), event (message_id, status), pending;
 end
 $$

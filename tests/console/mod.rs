@@ -4,6 +4,7 @@
 mod access;
 mod accessibility;
 mod bulk;
+mod database;
 mod guards;
 mod inbox;
 mod live;

@@ -2,12 +2,13 @@
 
 use std::time::{Duration, SystemTime};
 
-use postrider::proto::v1::{Priority, SendEmailRequest};
+use postrider::proto::v1::{Priority, SendEmailRequest, Status};
 
-use super::{KEY, System, short, visitor::Visitor};
+use super::{KEY, System, column, short, visitor::Visitor};
 use crate::support::{
     app::TestApp,
-    caller::{email_to, emails, until},
+    caller::{email_to, emails, held, until},
+    chromium::Scripts,
     postgres::Database,
 };
 
@@ -154,18 +155,93 @@ async fn the_link_of_a_lane_lists_and_cancels_only_its_messages() {
 }
 
 #[tokio::test]
-async fn a_large_backlog_is_counted_again_after_an_action() {
+async fn the_group_of_suppressed_recipients_leads_to_its_own_messages_only() {
     let system = System::start().await;
-    system.failed("shop", emails("a", 1)).await;
-    let database = &system.app.database;
-    let fill = "insert into pending (id, failed_at, give_up_at, lane, status, hold)
-        select gen_random_uuid(), now(), now(), lane, status, false from pending, generate_series(1, 10000)";
-    database.execute(fill).await;
-    let visitor = Visitor::signed_in(&system.app, KEY).await;
-    visitor.get("lanes").await.assert(200, "10,001");
-    database.execute("delete from pending where attempts = 0").await;
-    // Any action makes the next page count again.
-    visitor.post("add-suppression", "address=a@example.org").await;
-    until("the next count", || async { !visitor.get("lanes").await.text().contains("10,001") }).await;
+    let rejected = system.failed("shop", emails("rejected", 1)).await;
+    let suppress = "address=listed-0@example.net";
+    Visitor::signed_in(&system.app, KEY).await.post("add-suppression", suppress).await;
+    let suppressed = system.failed("shop", emails("listed", 1)).await;
+    let (browser, group) = (system.browser(Scripts::Off, "").await, "were on the suppression list");
+    browser.press_near(group, "Show messages").await;
+    assert_eq!(column(&browser, "To").await, ["listed-0@example.net"]);
+    browser.choose("Status", "Any").await;
+    browser.press("Search").await;
+    assert_eq!(column(&browser, "To").await, ["listed-0@example.net"]);
+    browser.press("Overview").await;
+    browser.press_near(group, "Cancel…").await;
+    browser.press("Cancel 1 message").await;
+    system.reach(&suppressed, Status::Canceled).await;
+    system.reach(&rejected, Status::FailedNotRetryable).await;
+    assert_eq!(system.count("audit_log where target like '%provider (none)%'").await, 1);
+    system.finish(browser).await;
+}
+
+#[tokio::test]
+async fn no_retry_is_offered_for_messages_that_cannot_be_retried() {
+    let system = System::start().await;
+    let ids = system.failed("shop", emails("a", 2)).await;
+    let (visitor, database) = (Visitor::signed_in(&system.app, KEY).await, &system.app.database);
+    for (nth, change, has_retry) in [(0, "expire_at = now()", true), (1, "cancel_requested = true", false)] {
+        database.execute(&format!("update pending set {change} where id = '{}'", ids[nth])).await;
+        let overview = visitor.get("").await;
+        overview.assert(200, &format!("{} cannot be retried", nth + 1));
+        assert_eq!((overview.text().contains("Retry…"), overview.text().contains("Cancel…")), (has_retry, true));
+    }
     system.app.finish().await;
+}
+
+#[tokio::test]
+async fn unknown_outcomes_need_attention_for_three_days_if_they_can_be_retried() {
+    let system = System::start().await;
+    system.set_fault("drop-after-dot");
+    let ids = [system.app.send(held(email_to("unknown@example.net"))).await];
+    system.reach(&ids, Status::FailedOutcomeUnknown).await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    for (change, is_shown) in [
+        ("failed_at = now() - interval '71 hours'", true),
+        ("failed_at = now() - interval '73 hours'", false),
+        ("failed_at = now(), cancel_requested = true", false),
+    ] {
+        system.app.database.execute(&format!("update pending set {change}")).await;
+        let overview = visitor.get("").await;
+        overview.assert(200, "1 Failed: outcome unknown");
+        assert_eq!(overview.text().contains("1 message of client default failed"), is_shown, "{change}");
+    }
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_deferred_message_delays_its_lane_only_after_an_hour() {
+    let system = System::start().await;
+    system.set_fault("defer:*");
+    system.reach(&[system.app.send(email_to("a@example.net")).await], Status::RequiredResend).await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    for (minutes, is_delayed) in [(20, false), (70, true)] {
+        let wait = format!("Longest wait: {}", if is_delayed { "1 h" } else { "2" });
+        until(&wait, || async {
+            // Maintenance corrects the clock from time to time.
+            system.app.set_clock_ahead(time::Duration::minutes(minutes));
+            let overview = visitor.get("").await.text();
+            let is_ahead = overview.contains(&wait) && overview.contains(" min, message");
+            assert!(!is_ahead || overview.contains("is delayed") == is_delayed, "{overview}");
+            is_ahead
+        })
+        .await;
+    }
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_half_open_provider_without_traffic_can_be_marked_as_available() {
+    let system = System::start().await;
+    let half_open = "update provider_state set open_until = now() - interval '1 minute' where provider = 'backup'";
+    system.app.database.execute(half_open).await;
+    let browser = system.browser(Scripts::Off, "").await;
+    browser.press_near("Provider backup is being tested", "Show providers").await;
+    browser.press("Mark as available").await;
+    browser.press("Overview").await;
+    browser.sees("Nothing needs attention.").await;
+    browser.press("Audit log").await;
+    assert_eq!(column(&browser, "Result").await[0], "was on; recorded problems cleared");
+    system.finish(browser).await;
 }

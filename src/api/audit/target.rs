@@ -22,21 +22,36 @@ pub(in crate::api) fn ids(ids: &[MessageId]) -> AuditTarget {
 
 /// The messages that match a filter.
 pub(in crate::api) fn messages(filter: &Filter) -> AuditTarget {
-    let statuses: Vec<&str> = filter.statuses.iter().map(|status| status.as_str()).collect();
-    let recipient = filter.recipient.as_deref().and_then(|text| EmailAddress::parse(text).ok());
-    let lane = filter.lane.as_ref().map(|lane| format!("{}/{}/{}", lane.chain, lane.priority.as_str(), lane.client));
+    // All fields are named, so that the compiler reports one that is missing here.
+    let Filter {
+        statuses,
+        client,
+        provider,
+        recipient,
+        tag,
+        correlation_id,
+        document_type,
+        accepted_after,
+        accepted_before,
+        last_outcome,
+        lane,
+    } = filter;
+    let statuses: Vec<&str> = statuses.iter().map(|status| status.as_str()).collect();
+    let provider =
+        provider.as_ref().map(|name| if name.as_str().is_empty() { Filter::NO_PROVIDER } else { name.as_str() });
+    let lane = lane.as_ref().map(|lane| format!("{}/{}/{}", lane.chain, lane.priority.as_str(), lane.client));
     Conditions::default()
         .public("lane", lane)
         .public("status", (!statuses.is_empty()).then(|| statuses.join(" or ")))
-        .public("client", filter.client.as_ref())
-        .free_text("provider", filter.provider.as_ref().map(|name| name.as_str()))
-        .address("recipient", recipient)
-        .private("tag", filter.tag.as_deref())
-        .free_text("correlation ID", filter.correlation_id.as_deref())
-        .free_text("document type", filter.document_type.as_deref())
-        .public("last outcome", filter.last_outcome.map(|class| class.as_str()))
-        .time("accepted since", filter.accepted_after)
-        .time("accepted before", filter.accepted_before)
+        .public("client", client.as_ref())
+        .free_text("provider", provider)
+        .address("recipient", recipient.as_deref().and_then(|text| EmailAddress::parse(text).ok()))
+        .private("tag", tag.as_deref())
+        .free_text("correlation ID", correlation_id.as_deref())
+        .free_text("document type", document_type.as_deref())
+        .public("last outcome", last_outcome.map(|class| class.as_str()))
+        .time("accepted since", *accepted_after)
+        .time("accepted before", *accepted_before)
         .into_target("messages")
 }
 

@@ -1,7 +1,8 @@
 //! Retries or cancels messages, after showing how many.
 //!
 //! A filter is limited to the messages that were accepted before they were counted. They are counted again when the
-//! operator confirms; if there are more by then, the page asks again. A form is carried out at most once.
+//! operator confirms; if there are more by then, the page asks again. The action then changes at most the confirmed
+//! number. A form is carried out at most once.
 
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use tokio::time::timeout;
 
 use super::filter;
 use crate::{
-    api::{BulkRequest, Selection},
+    api::{BulkCounts, BulkRequest, Selection},
     console::{
         error::PageError,
         format::{self, Severity},
@@ -57,14 +58,7 @@ struct Plan {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Mode {
     Count,
-    Change,
-}
-
-#[derive(Clone, Copy)]
-struct Counts {
-    messages: u64,
-    /// Known only for canceling.
-    may_have_been_sent: u64,
+    Change { limit: Option<u64> },
 }
 
 pub async fn confirm(context: &PageContext, action: BulkAction) -> Result<Reply, PageError> {
@@ -81,7 +75,8 @@ pub async fn run(context: &PageContext, action: BulkAction) -> Result<Reply, Pag
     if sessions.has_submitted(&context.session, &form_key).await? {
         return Ok(plan.already_submitted().into());
     }
-    if !given.has("allow_more") {
+    let limit = (!given.has("allow_more")).then_some(shown);
+    if limit.is_some() {
         let counts = plan.count(context).await?;
         if counts.messages > shown {
             return Ok(plan.confirmation_page(context, counts, Some(shown)).with_status(StatusCode::CONFLICT).into());
@@ -90,7 +85,7 @@ pub async fn run(context: &PageContext, action: BulkAction) -> Result<Reply, Pag
     if !sessions.record_submission(&context.session, &form_key).await? {
         return Ok(plan.already_submitted().into());
     }
-    let done = plan.call(context, Mode::Change).await?;
+    let done = plan.call(context, Mode::Change { limit }).await?;
     let verb = if action == BulkAction::Retry { "Retried" } else { "Canceled" };
     let mut text = format!("{verb} {}.", format::count(done.messages, "message"));
     if done.may_have_been_sent > 0 {
@@ -141,33 +136,42 @@ impl Plan {
         })
     }
 
-    async fn count(&self, context: &PageContext) -> Result<Counts, PageError> {
+    async fn count(&self, context: &PageContext) -> Result<BulkCounts, PageError> {
         let count = async {
-            let _permit = match self.selection {
-                Selection::Filter(_) => context.console.count_permit.acquire().await.ok(),
+            let permit = match self.selection {
+                Selection::Filter(_) => context.console.count_permit.clone().acquire_owned().await.ok(),
                 Selection::Ids(_) => None,
             };
-            self.call(context, Mode::Count).await
+            // The statement keeps its connection even if the page is abandoned, so it must keep the permit too.
+            let call = self.call(context, Mode::Count);
+            tokio::spawn(async move {
+                let _permit = permit;
+                call.await
+            })
+            .await
+            .map_err(|_| PageError::Internal)?
         };
         timeout(COUNT_TIMEOUT, count).await.map_err(|_| PageError::TooSlow)?
     }
 
-    async fn call(&self, context: &PageContext, mode: Mode) -> Result<Counts, PageError> {
+    fn call(&self, context: &PageContext, mode: Mode) -> impl Future<Output = Result<BulkCounts, PageError>> + use<> {
         let request = BulkRequest {
             selection: self.selection.clone(),
             dry_run: mode == Mode::Count,
             include_outcome_unknown: self.parameters.has("include_unknown"),
+            limit: if let Mode::Change { limit } = mode { limit } else { None },
         };
-        if self.action == BulkAction::Cancel {
-            let answer = context.operator().cancel(&context.session.actor(), request).await?;
-            return Ok(Counts { messages: answer.count, may_have_been_sent: answer.may_have_been_sent });
+        let (console, actor, action) = (context.console.clone(), context.session.actor(), self.action);
+        async move {
+            Ok(match action {
+                BulkAction::Retry => console.operator.retry(&actor, request).await?,
+                BulkAction::Cancel => console.operator.cancel(&actor, request).await?,
+            })
         }
-        let answer = context.operator().retry(&context.session.actor(), request).await?;
-        Ok(Counts { messages: answer.count, may_have_been_sent: 0 })
     }
 
     /// `shown_before` is the smaller count that the operator has confirmed, if this asks again.
-    fn confirmation_page(&self, context: &PageContext, counts: Counts, shown_before: Option<u64>) -> Page {
+    fn confirmation_page(&self, context: &PageContext, counts: BulkCounts, shown_before: Option<u64>) -> Page {
         let verb = self.action.verb();
         let action = format!("{} {}", format::capitalized(verb), format::count(counts.messages, "message"));
         let is_safe = self.action == BulkAction::Retry && !self.parameters.has("include_unknown");
@@ -216,13 +220,18 @@ impl Plan {
         Page::dialog("This form was already submitted", body).with_status(StatusCode::CONFLICT)
     }
 
-    fn consequences(&self, counts: Counts) -> Markup {
+    fn consequences(&self, counts: BulkCounts) -> Markup {
         let without_unknown = self.parameters.without(&["include_unknown", "counted_at"]);
         html! {
             @if self.action == BulkAction::Cancel {
                 p {
-                    "Waiting and failed messages are canceled, except those with the status “Failed: outcome unknown”. "
-                    "They get no further attempt. This cannot be undone."
+                    "Waiting, scheduled and failed messages are canceled, except those with the status "
+                    "“Failed: outcome unknown”. They get no further attempt. This cannot be undone."
+                }
+                @if counts.scheduled > 0 {
+                    p.notice.warning {
+                        "This includes " (format::count(counts.scheduled, "message")) " scheduled for later."
+                    }
                 }
                 @if counts.may_have_been_sent > 0 {
                     p.notice.warning {
@@ -231,8 +240,8 @@ impl Plan {
                 }
             } @else {
                 p {
-                    "Only failed messages are retried, unless they have expired or were canceled. Recipients that a "
-                    "provider has accepted do not get the email again."
+                    "Failed messages are retried, except those that have expired or were canceled or erased. "
+                    "Recipients that a provider has accepted do not get the email again."
                 }
                 @if self.parameters.has("include_unknown") {
                     p.notice.warning {

@@ -14,7 +14,7 @@ use crate::{
         request::PageContext,
         session::Access,
     },
-    delivery::{OutcomeClass, Status},
+    delivery::{OutcomeClass, ProviderName, Status},
     outbox::{Filter, Lane},
     proto::v1 as pb,
 };
@@ -67,7 +67,11 @@ pub async fn read(context: &PageContext, given: &Parameters) -> Result<Filter, P
         accepted_before: time(given, "accepted_before")?.map(to_proto::timestamp),
         last_outcome: outcome.map_or(0, |class| to_proto::class(class).into()),
     };
-    Ok(Filter { lane: lane(context, given).await?, ..parse_filter("filter", Some(filter))? })
+    let mut filter = Filter { lane: lane(context, given).await?, ..parse_filter("filter", Some(filter))? };
+    if given.get("provider") == Filter::NO_PROVIDER {
+        filter.provider = Some(ProviderName::new(""));
+    }
+    Ok(filter)
 }
 
 /// The lane whose number is given. The form has no field for it: it comes from links.

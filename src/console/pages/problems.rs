@@ -20,11 +20,18 @@ use crate::{
         session::Access,
     },
     delivery::{OutcomeClass, Status},
-    outbox::{AuditAction, Backlog, Dispatchers, FailedGroup, Lane, Statistics},
+    outbox::{AuditAction, Backlog, Dispatchers, FailedGroup, Filter, Lane, Statistics},
 };
 
 /// A lane needs attention if a message has waited in it for longer.
 const LONG_WAIT: Duration = Duration::minutes(5);
+
+/// The same for a deferred message. Greylisting delays some emails for minutes every day.
+const LONG_DEFERRAL: Duration = Duration::HOUR;
+
+/// For how long messages with an unknown outcome need attention. They cannot be canceled, so an operator who has found
+/// that they arrived has no way to remove them.
+const UNKNOWN_OUTCOME_SHOWN: Duration = Duration::days(3);
 
 /// A provider needs attention if a call has waited for its answer for longer.
 const LONG_CALL: Duration = Duration::seconds(30);
@@ -59,7 +66,7 @@ pub fn list(context: &PageContext, problems: &[Problem]) -> Markup {
         @if problems.is_empty() {
             p.notice.good {
                 strong { "Nothing needs attention." }
-                " All providers are available, and no message waits for an operator."
+                " All providers are available, and no lane is paused or delayed."
             }
         } @else {
             h2 { "Needs attention" }
@@ -99,7 +106,7 @@ pub async fn find(context: &PageContext, backlog: &Backlog, last_hour: &Statisti
     problems.extend(available.filter_map(|view| high_failure_rate(&view.provider.name, last_hour)));
     let blocked_lanes = lanes.iter().filter_map(|lane| blocked_lane(context, lane, backlog));
     problems.extend(first_few(blocked_lanes.collect(), "more lane", "lanes"));
-    let failed_groups = backlog.failed.iter().map(|group| failed_group(context, group));
+    let failed_groups = backlog.failed.iter().filter_map(|group| failed_group(context, group));
     problems.extend(first_few(failed_groups.collect(), "more group", &link("messages", &[("status", FAILED)])));
     if let Some(webhook) = context.outbox().failed_webhooks(None, ("", 0), 1).await?.pop() {
         let detail =
@@ -204,7 +211,10 @@ fn affected_clients(chain: &str, lanes: &[Lane]) -> String {
 
 fn blocked_lane(context: &PageContext, lane: &Lane, backlog: &Backlog) -> Option<Problem> {
     let backlog = backlog.of(lane.id);
-    if !lane.paused && backlog.oldest.is_none_or(|oldest| context.now - oldest.since < LONG_WAIT) {
+    let is_delayed = [(backlog.oldest_not_deferred, LONG_WAIT), (backlog.oldest, LONG_DEFERRAL)]
+        .into_iter()
+        .any(|(oldest, limit)| oldest.is_some_and(|oldest| context.now - oldest.since >= limit));
+    if !lane.paused && !is_delayed {
         return None;
     }
     let title = format!("The lane of {} is {}", lanes::name(lane), if lane.paused { "paused" } else { "delayed" });
@@ -220,37 +230,42 @@ fn blocked_lane(context: &PageContext, lane: &Lane, backlog: &Backlog) -> Option
     Some(Problem { detail, since: lane.paused_since, buttons, ..Problem::new(Severity::Warning, title) })
 }
 
-fn failed_group(context: &PageContext, group: &FailedGroup) -> Problem {
-    let (status, outcome) = (group.status.as_str(), group.last_outcome.map_or("", OutcomeClass::as_str));
-    let provider = group.last_provider.as_str();
+fn failed_group(context: &PageContext, group: &FailedGroup) -> Option<Problem> {
+    let is_unknown = group.status == Status::FailedOutcomeUnknown;
+    if is_unknown && (group.retryable == 0 || context.now - group.latest > UNKNOWN_OUTCOME_SHOWN) {
+        return None;
+    }
     let filter = Parameters::of(&[
-        ("status", status),
+        ("status", group.status.as_str()),
         ("client", &group.client),
-        ("provider", provider),
-        ("last_outcome", outcome),
+        ("provider", if group.last_provider.is_empty() { Filter::NO_PROVIDER } else { &group.last_provider }),
+        ("last_outcome", group.last_outcome.map_or("", OutcomeClass::as_str)),
     ]);
-    let detail = match (provider, format::label(outcome).to_lowercase()) {
-        (_, outcome) if outcome.is_empty() => "No provider was tried.".to_owned(),
-        ("", _) if group.last_outcome == Some(OutcomeClass::RecipientRejected) => {
-            "The recipients were on the suppression list.".to_owned()
-        }
-        ("", outcome) => format!("Last outcome: {outcome}, before any provider was called."),
-        (provider, outcome) => format!("Last outcome: {outcome}, at provider {provider}."),
-    };
     let all = filter.clone().with("all", "1");
+    let retry = all.clone().with("include_unknown", if is_unknown { "1" } else { "" });
     let buttons = html! {
         a.button href=(filter.link("messages")) { "Show messages" }
-        // No filter selects exactly the messages without a provider.
-        @if context.may(Access::Operate) && !provider.is_empty() {
-            @if group.status == Status::FailedOutcomeUnknown {
-                a.button href=(all.with("include_unknown", "1").link("retry")) { "Retry…" }
-            } @else {
-                a.button href=(all.link("retry")) { "Retry…" }
-                a.button href=(all.link("cancel")) { "Cancel…" }
-            }
+        // No filter selects exactly the messages without an outcome.
+        @if context.may(Access::Operate) && group.last_outcome.is_some() {
+            @if group.retryable > 0 { a.button href=(retry.link("retry")) { "Retry…" } }
+            @if !is_unknown { a.button href=(all.link("cancel")) { "Cancel…" } }
         }
     };
-    let messages = format::count(group.count, "message");
-    let title = format!("{messages} of client {} {}", group.client, format::label(status).to_lowercase());
-    Problem { severity: Severity::Bad, title, detail, since: Some(group.since), buttons }
+    let (messages, status) = (format::count(group.count, "message"), format::label(group.status.as_str()));
+    let title = format!("{messages} of client {} {}", group.client, status.to_lowercase());
+    Some(Problem { severity: Severity::Bad, title, detail: failure_cause(group), since: Some(group.since), buttons })
+}
+
+fn failure_cause(group: &FailedGroup) -> String {
+    let label = |outcome: OutcomeClass| format::label(outcome.as_str()).to_lowercase();
+    let cause = match (group.last_provider.as_str(), group.last_outcome) {
+        (_, None) => "No provider was tried.".to_owned(),
+        ("", Some(OutcomeClass::RecipientRejected)) => "The recipients were on the suppression list.".to_owned(),
+        ("", Some(outcome)) => format!("Last outcome: {}, before any provider was called.", label(outcome)),
+        (provider, Some(outcome)) => format!("Last outcome: {}, at provider {provider}.", label(outcome)),
+    };
+    match group.count - group.retryable {
+        0 => cause,
+        count => format!("{cause} {} cannot be retried: expired, canceled or erased.", format::number(count)),
+    }
 }

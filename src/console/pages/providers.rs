@@ -212,6 +212,9 @@ fn switches(context: &PageContext, view: &ProviderView) -> Markup {
                 (post(to(ProviderMode::On), "Turn on"))
             } @else if matches!(view.state, Availability::Unavailable | Availability::Partly) {
                 (post(to(ProviderMode::On).with("only_if_on", "1"), "End the cooldown"))
+            } @else if view.state == Availability::Probing {
+                // A provider that is not first in any chain may get no calls that could show its recovery.
+                (post(to(ProviderMode::On).with("only_if_on", "1"), "Mark as available"))
             }
             @if mode != pb::ProviderMode::Drain {
                 a.button href=(to(ProviderMode::Drain).link("provider-mode")) { "Drain…" }

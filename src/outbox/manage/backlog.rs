@@ -42,6 +42,8 @@ pub(crate) struct LaneBacklog {
     pub scheduled: u64,
     pub failed: u64,
     pub oldest: Option<OldestWaiting>,
+    /// The same without messages that were deferred, as by greylisting, and wait for their next attempt.
+    pub oldest_not_deferred: Option<OldestWaiting>,
 }
 
 /// The messages that wait for the answer of a provider.
@@ -70,21 +72,28 @@ pub(crate) struct FailedGroup {
     pub last_provider: String,
     pub last_outcome: Option<OutcomeClass>,
     pub count: u64,
+    /// Those of them that have not expired, and were not canceled or erased.
+    pub retryable: u64,
     /// When the first of them failed.
     pub since: OffsetDateTime,
+    /// When the last of them failed.
+    pub latest: OffsetDateTime,
 }
 
 struct BacklogRow {
     lane: i32,
     client: String,
     is_scheduled: bool,
+    is_deferred: bool,
     failed_status: Option<String>,
     last_provider: Option<String>,
     last_class: Option<String>,
     called_provider: Option<String>,
     begun_at: Option<OffsetDateTime>,
     count: i64,
+    retryable: i64,
     failed_at: Option<OffsetDateTime>,
+    last_failed_at: Option<OffsetDateTime>,
     give_up_at: OffsetDateTime,
     oldest: Option<Uuid>,
 }
@@ -110,9 +119,16 @@ impl Backlog {
         }
         if let (Some(status), Some(since)) = (row.failed_status.as_deref().and_then(Status::parse), row.failed_at) {
             lane.failed += count;
-            let last_outcome = row.last_class.as_deref().and_then(OutcomeClass::parse);
-            let last_provider = row.last_provider.unwrap_or_default();
-            self.add_failed(FailedGroup { client: row.client, status, last_provider, last_outcome, count, since });
+            self.add_failed(FailedGroup {
+                client: row.client,
+                status,
+                last_provider: row.last_provider.unwrap_or_default(),
+                last_outcome: row.last_class.as_deref().and_then(OutcomeClass::parse),
+                count,
+                retryable: row.retryable.unsigned_abs(),
+                since,
+                latest: row.last_failed_at.unwrap_or(since),
+            });
         } else if row.is_scheduled {
             lane.scheduled += count;
         } else if let Some(id) = row.oldest.and_then(|id| MessageId::from_uuid(id).ok()) {
@@ -122,16 +138,24 @@ impl Backlog {
             let since =
                 Some(row.give_up_at - longest_wait).filter(|since| (id.time()..=self.counted_at).contains(since));
             let oldest = OldestWaiting { id, since: since.unwrap_or(id.time()) };
-            lane.oldest = lane.oldest.filter(|other| other.since < oldest.since).or(Some(oldest));
+            let older =
+                |other: Option<OldestWaiting>| other.filter(|other| other.since < oldest.since).or(Some(oldest));
+            lane.oldest = older(lane.oldest);
+            if !row.is_deferred {
+                lane.oldest_not_deferred = older(lane.oldest_not_deferred);
+            }
         }
     }
 
     /// Joins the groups of a client's lanes, whose rows follow each other.
     fn add_failed(&mut self, group: FailedGroup) {
-        match self.failed.last_mut().filter(|last| last.key() == group.key()) {
-            Some(last) => (last.count, last.since) = (last.count + group.count, last.since.min(group.since)),
-            None => self.failed.push(group),
-        }
+        let Some(last) = self.failed.last_mut().filter(|last| last.key() == group.key()) else {
+            return self.failed.push(group);
+        };
+        last.count += group.count;
+        last.retryable += group.retryable;
+        last.since = last.since.min(group.since);
+        last.latest = last.latest.max(group.latest);
     }
 }
 

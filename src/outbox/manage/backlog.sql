@@ -4,30 +4,39 @@ with counted as (
     select
         lane,
         status = 'NOT_YET_SENT' and due_at > now() and obstacle is null and skipped is null as is_scheduled,
+        -- It waits only because its recipient's server has asked for that. A claim may be a little late.
+        coalesce(last_class = 'DEFERRED' and obstacle is null and due_at > now() - interval '1 minute', false)
+            as is_deferred,
         case when failed_at is not null then status end as failed_status,
         case when failed_at is not null then last_provider end as last_provider,
         case when failed_at is not null then last_class end as last_class,
         case when begun_at is not null then provider end as called_provider,
         count(*) as count,
+        -- For failed messages, the conditions of `retry.sql`.
+        count(*) filter (where not cancel_requested and (expire_at is null or expire_at > now())) as retryable,
         min(begun_at) as begun_at,
         min(failed_at) as failed_at,
+        max(failed_at) as last_failed_at,
         min(give_up_at) as give_up_at,
         -- Finds the id of that row in the same pass. The bytes of times after 2000 sort as the times do.
         min(array[timestamptz_send(give_up_at), uuid_send(id)]) filter (where failed_at is null) as oldest
     from pending
-    group by 1, 2, 3, 4, 5, 6
+    group by 1, 2, 3, 4, 5, 6, 7
 )
 select
     lane.id as "lane!",
     lane.client as "client!",
     counted.is_scheduled as "is_scheduled!",
+    counted.is_deferred as "is_deferred!",
     counted.failed_status::text as "failed_status?",
     counted.last_provider as "last_provider?",
     counted.last_class::text as "last_class?",
     counted.called_provider as "called_provider?",
     counted.begun_at as "begun_at?",
     counted.count as "count!",
+    counted.retryable as "retryable!",
     counted.failed_at as "failed_at?",
+    counted.last_failed_at as "last_failed_at?",
     counted.give_up_at as "give_up_at!",
     encode(counted.oldest[2], 'hex')::uuid as "oldest?"
 from counted

@@ -11,7 +11,12 @@ with matched as (
         pending.failed_at is not null
             and not pending.cancel_requested
             and (pending.expire_at is null or pending.expire_at > now()) as is_retryable,
-        pending.status = 'IN_PROCESS' or pending.unknown_since is not null or pending.accepted_before as may_be_sent
+        pending.status = 'IN_PROCESS' or pending.unknown_since is not null or pending.accepted_before as may_be_sent,
+        -- As in `backlog.sql`.
+        pending.status = 'NOT_YET_SENT'
+            and pending.due_at > now()
+            and pending.obstacle is null
+            and pending.skipped is null as is_scheduled
     from pending
     -- Finds each message by its id, however many finished ones there are.
     cross join lateral (
@@ -30,7 +35,7 @@ with matched as (
     where pending.id >= $1
         and pending.id < $2
         and pending.status::text = any ($3::text[])
-        and ($11::text is null or pending.last_provider = $11)
+        and ($11::text is null or coalesce(pending.last_provider, '') = $11)
         and ($12::text is null or pending.last_class::text = $12)
         and ($13::integer is null or pending.lane = $13)
 )
@@ -38,5 +43,6 @@ select
     count(*) filter (where is_retryable and not is_unknown) as "retryable!",
     count(*) filter (where is_retryable) as "retryable_with_unknown!",
     count(*) filter (where not is_unknown) as "cancelable!",
-    count(*) filter (where not is_unknown and may_be_sent) as "cancelable_maybe_sent!"
+    count(*) filter (where not is_unknown and may_be_sent) as "cancelable_maybe_sent!",
+    count(*) filter (where is_scheduled) as "scheduled!"
 from matched

@@ -25,7 +25,7 @@ pub struct Filter {
     pub statuses: Vec<Status>,
     /// The client that sent it.
     pub client: Option<ClientId>,
-    /// The provider tried last.
+    /// The provider tried last. An empty name matches messages whose last attempt, if any, called no provider.
     pub provider: Option<ProviderName>,
     /// An address among its recipients, in upper or lower case.
     pub recipient: Option<String>,
@@ -46,6 +46,9 @@ pub struct Filter {
 }
 
 impl Filter {
+    /// How the console and the audit log write an empty `provider`. No provider can have this name.
+    pub(crate) const NO_PROVIDER: &str = "(none)";
+
     fn lane_id(&self) -> Option<i32> {
         self.lane.as_ref().map(|lane| lane.id.as_i32())
     }
@@ -104,6 +107,8 @@ pub(crate) struct MatchCounts {
     pub cancelable: u64,
     /// Those of them that may have been sent.
     pub cancelable_maybe_sent: u64,
+    /// Those whose `send_at` is still to come.
+    pub scheduled: u64,
 }
 
 impl PageCursor {
@@ -193,6 +198,7 @@ impl Outbox {
             retryable_with_unknown: row.retryable_with_unknown.unsigned_abs(),
             cancelable: row.cancelable.unsigned_abs(),
             cancelable_maybe_sent: row.cancelable_maybe_sent.unsigned_abs(),
+            scheduled: row.scheduled.unsigned_abs(),
         })
     }
 

@@ -93,7 +93,7 @@ matched as (
         and ($10::timestamptz is null or examined.accepted_at >= $10)
         and ($11::timestamptz is null or examined.accepted_at < $11)
         and ($12::text[] is null or coalesce(pending.status, final.status) = any ($12::status[]))
-        and ($13::text is null or coalesce(pending.last_provider, final.last_provider) = $13)
+        and ($13::text is null or coalesce(pending.last_provider, final.last_provider, '') = $13)
         and ($14::text is null or coalesce(pending.last_class, final.last_class) = $14::class)
     order by examined.id desc
     limit $4

@@ -81,7 +81,7 @@ matched as (
         and ($10::timestamptz is null or message.accepted_at >= $10)
         and ($11::timestamptz is null or message.accepted_at < $11)
         and ($12::text[] is null or examined.status = any ($12::status[]))
-        and ($13::text is null or examined.last_provider = $13)
+        and ($13::text is null or coalesce(examined.last_provider, '') = $13)
         and ($14::text is null or examined.last_class = $14::class)
         and ($16::integer is null or examined.lane = $16)
     order by examined.id desc

@@ -117,6 +117,8 @@ pub struct RetryOptions {
     pub longest_wait: Duration,
     /// Whether to only count them.
     pub dry_run: bool,
+    /// The most messages to retry.
+    pub limit: Option<u64>,
 }
 
 impl Outbox {
@@ -124,12 +126,20 @@ impl Outbox {
     /// in each lane. One statement. Repeated after a lost answer, it only counts what was left.
     pub async fn retry(&self, ids: &[MessageId], retry: RetryOptions) -> Result<Vec<(LaneId, u64)>, OutboxError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
-        let RetryOptions { include_outcome_unknown, longest_wait, dry_run } = retry;
+        let RetryOptions { include_outcome_unknown, longest_wait, dry_run, limit } = retry;
+        let limit = limit.and_then(|limit| i64::try_from(limit).ok());
         let statement = || async {
             let longest_wait = interval(longest_wait);
-            sqlx::query_file!("src/outbox/manage/retry.sql", &uuids, include_outcome_unknown, longest_wait, dry_run)
-                .fetch_all(&self.database)
-                .await
+            sqlx::query_file!(
+                "src/outbox/manage/retry.sql",
+                &uuids,
+                include_outcome_unknown,
+                longest_wait,
+                dry_run,
+                limit
+            )
+            .fetch_all(&self.database)
+            .await
         };
         let rows = self.database.repeat("retry", statement).await?;
         self.note_status_changes(if dry_run { 0 } else { rows.len() });

@@ -2,7 +2,7 @@
 -- to those recipients that are not finished.
 --
 -- Left out are messages of unknown outcome unless they are asked for, canceled ones, and those whose `expire_at` has
--- passed: nothing may send them. `count_matching.sql` has the same conditions.
+-- passed: nothing may send them. `count_matching.sql` and `backlog.sql` have the same conditions.
 --
 -- A message of unknown outcome goes first to the provider that may have it, which may recognize its key. Whoever retries it
 -- accepts a duplicate, so it is not held any more.
@@ -13,6 +13,7 @@
 --  $2  whether to include those of unknown outcome
 --  $3  how long they may wait from now on
 --  $4  whether to only count them
+--  $5  the most to retry; null: all
 with asked as materialized (
     select distinct id
     from unnest($1::uuid[]) as wanted (id)
@@ -43,6 +44,7 @@ locked as materialized (
         limit 1
         for update
     ) as found
+    limit $5
 ),
 moved as (
     update pending
