@@ -75,7 +75,12 @@ impl Parameters {
     }
 
     pub fn message_ids(&self, name: &str) -> Result<Vec<MessageId>, InvalidField> {
-        let read = |text: &str| text.parse().map_err(|error| InvalidField::new(name, format!("is {error}")));
+        let read = |text: &str| {
+            let is_short = text.trim_start_matches(['…', '.']).len() == 12;
+            let hint =
+                if is_short { ". Lists show only the end of an ID; the page of a message has all of it" } else { "" };
+            text.parse().map_err(|error| InvalidField::new(name, format!("is {error}{hint}")))
+        };
         self.all(name).map(read).collect()
     }
 

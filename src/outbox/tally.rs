@@ -87,12 +87,20 @@ async fn fold(database: &Database) -> sqlx::Result<u64> {
 impl Outbox {
     /// How many stored messages there are in each status. Exact, and never a scan of the messages.
     pub async fn counts(&self) -> Result<Vec<(Status, u64)>, OutboxError> {
+        self.counts_since(None).await
+    }
+
+    /// The same for the messages that were accepted on that day (UTC) or later.
+    pub(crate) async fn counts_since(&self, day: Option<Date>) -> Result<Vec<(Status, u64)>, OutboxError> {
         let rows = sqlx::query!(
             r#"
             select status::text as "status!", sum(n)::bigint as "n!"
             from tally_sum()
+            where $1::date is null
+                or day >= $1
             group by status
-            "#
+            "#,
+            day
         )
         .fetch_all(&self.slow)
         .await?;

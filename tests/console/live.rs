@@ -86,12 +86,15 @@ async fn pages_say_that_the_database_is_away_and_come_back_with_it() {
     plain.sees("The database does not answer Since ").await;
     live.sees_in("[role=alert]", "The database does not answer. This page shows the state of").await;
     live.sees("1 Success sent").await;
+    assert_eq!(live.texts("#problems .good").await, [""; 0], "it does not say that nothing needs attention");
+    live.wait("return document.title === 'The database does not answer · Postrider'", &[]).await;
 
     server.restart(Mode::Fast).await.unwrap();
     system.sent(email_to("after@example.net")).await;
     plain.sees("before@example.net").await;
     live.sees("2 Success sent").await;
     live.wait("return visible('[role=alert]').length === 0", &[]).await;
+    live.wait("return document.title.endsWith('Overview · Postrider')", &[]).await;
     assert!(live.is_on_marked_page().await);
     plain.finish().await;
     system.finish(live).await;

@@ -50,8 +50,9 @@ async fn each_filter_selects_its_messages_and_is_in_the_address_bar() {
         finds(parameter, &both[..found]).await;
     }
 
-    browser.fill("Message ID", "7").await;
+    browser.fill("Message ID", &short(&id)).await;
     browser.press("Search").await;
+    browser.sees("Lists show only the end of an ID").await;
     assert_eq!(browser.texts(".field:has([aria-invalid]) label").await, ["Message ID"]);
     browser.fill("Message ID", &id).await;
     browser.press("Search").await;

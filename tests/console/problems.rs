@@ -95,9 +95,104 @@ async fn a_call_that_hangs_is_reported() {
     until("the call", || async { system.count("pending where begun_at is not null").await == 1 }).await;
     system.app.database.execute("update pending set begun_at = begun_at - interval '1 minute'").await;
     let overview = Visitor::signed_in(&system.app, KEY).await.get("").await;
-    overview.assert(200, "Provider backup is slow to answer 1 call in progress. Since");
+    overview.assert(200, "Provider backup is slow to answer 1 message in process. Since");
     system.backup.set_fault("none".parse().unwrap()).unwrap();
     system.app.finish().await;
+}
+
+#[tokio::test]
+async fn the_calls_of_a_dispatcher_that_has_died_do_not_make_their_provider_slow() {
+    let System { app: dispatcher, setup, .. } = System::start().await;
+    let app = TestApp::start_on(dispatcher.database.clone(), &setup.set("process.roles", vec!["api"])).await;
+    dispatcher.finish().await;
+    app.send(email_to("a@example.net")).await;
+    let claim = "update pending
+        set status = 'IN_PROCESS', token = 1, provider = 'primary', begun_at = now() - interval '1 minute'";
+    app.database.execute(claim).await;
+    let visitor = Visitor::signed_in(&app, KEY).await;
+    let stopped = "no process with the role dispatch is running";
+    until(stopped, || async { visitor.get("").await.text().contains(stopped) }).await;
+    assert!(!visitor.get("").await.text().contains("slow to answer"));
+    app.database.execute("update pending set status = 'NOT_YET_SENT', token = null, begun_at = null").await;
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_provider_is_slow_from_its_first_slow_minute_until_it_is_fast_again() {
+    let system = System::start().await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    // Ten attempts of about 17 s (bucket 69) or 0.1 s (bucket 40).
+    let add = async |minutes_ago: u32, bucket: u32| -> String {
+        let insert = format!(
+            "insert into statistics_provider
+            select 1, floor(extract(epoch from now()) / 60) - {minutes_ago}, 'primary', 10, 0,
+                array_fill(0::bigint, array[{bucket}]) || 10::bigint
+            returning to_char(to_timestamp(minute * 60) at time zone 'UTC', 'YYYY-MM-DD HH24:MI:SS')"
+        );
+        system.app.database.scalar(&insert).await
+    };
+    add(40, 69).await;
+    add(30, 40).await;
+    let since = add(20, 69).await;
+    visitor.get("").await.assert(200, "Nothing needs attention");
+    add(2, 69).await;
+    visitor
+        .get("")
+        .await
+        .assert(200, &format!("primary is slow to answer The median attempt takes 16 s. Since {since}"));
+    add(1, 40).await;
+    visitor.get("").await.assert(200, "Nothing needs attention");
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn many_bounces_are_reported_with_their_client_and_reason() {
+    let system = System::start().await;
+    let id = system.sent(email_to("a@example.net")).await;
+    let (visitor, database) = (Visitor::signed_in(&system.app, KEY).await, &system.app.database);
+    let add = async |count: u32, kind_and_reason: &str, age: &str| {
+        let insert = format!(
+            "insert into delivery_event (
+                message_id, fingerprint, occurred_at, received_at, kind, bounce_reason, client, provider, code, detail
+            )
+            select '{id}', (select count(*) from delivery_event) + nth, now(), now() - interval '{age}',
+                {kind_and_reason}, 'default', 'primary', '', ''
+            from generate_series(1, {count}) as nth"
+        );
+        database.execute(&insert).await;
+        visitor.get("").await
+    };
+    add(30, "'BOUNCED', 'CONTENT'", "2 hours").await.assert(200, "Nothing needs attention");
+    add(19, "'BOUNCED', 'BLOCKED'", "1 minute").await.assert(200, "Nothing needs attention");
+    let overview = add(1, "'BOUNCED', 'MAILBOX_FULL'", "0").await;
+    overview.assert(200, "Many emails of client default bounce at provider primary 20 bounces in the last hour.");
+    overview.assert(200, "Most frequent reason: blocked. Since");
+    assert!(overview.body.contains(&format!(r#"href="message?id={id}">Show the latest"#)));
+
+    // They are less than 5% of what the provider has sent.
+    let sent = "insert into statistics_provider
+        values (1, floor(extract(epoch from now()) / 60) - 10, 'primary', 5000, 0, '{}')";
+    database.execute(sent).await;
+    visitor.get("").await.assert(200, "Nothing needs attention");
+    add(980, "'DELIVERED', null", "0").await.assert(200, "Nothing needs attention");
+    add(50, "'BOUNCED', 'BLOCKED'", "0").await.assert(200, "50 bounces among the last 1,000 delivery events.");
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn expired_messages_are_reported_and_listed() {
+    let system = System::start().await;
+    system.sent(email_to("sent@example.net")).await;
+    system.set_fault("defer:*");
+    let expire_at = Some((SystemTime::now() + Duration::from_secs(86_400)).into());
+    let ids = [system.app.send(SendEmailRequest { expire_at, ..email_to("late@example.net") }).await];
+    system.reach(&ids, Status::RequiredResend).await;
+    system.app.database.execute("update pending set expire_at = now(), due_at = now()").await;
+    system.reach(&ids, Status::Expired).await;
+    let browser = system.browser(Scripts::Off, "").await;
+    browser.press_near("expired before they could be sent 1 of 2 accepted", "Show messages").await;
+    assert_eq!(column(&browser, "To").await, ["late@example.net"]);
+    system.finish(browser).await;
 }
 
 #[tokio::test]

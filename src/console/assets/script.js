@@ -20,6 +20,7 @@ function warn(reason) {
   const text = `${reason}. This page shows the state of ${document.getElementById("updated").textContent} UTC.`;
   if (outdated.textContent !== text) outdated.textContent = text;
   outdated.hidden = false;
+  document.title = `${reason} · Postrider`;
 }
 
 // Loads this page again, and takes over the parts that are marked with data-live.

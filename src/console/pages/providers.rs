@@ -270,7 +270,10 @@ pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
     let request = pb::SetProviderModeRequest { provider: name.to_owned(), mode: to_proto::mode(mode).into() };
     context.operator().set_provider_mode(context.request(request)).await?;
     if ends_cooldown {
-        let text = format!("Provider {name} counts as available. Only the next email will show whether it works.");
+        let text = format!(
+            "Provider {name} counts as available. The next emails test it. Until they succeed, others may still go \
+             to the next provider."
+        );
         return Ok(Reply::notice("providers", Severity::Neutral, &text));
     }
     let state = if mode == ProviderMode::Drain { "draining" } else { mode.as_str() };

@@ -1,5 +1,6 @@
 //! Delivery events in the database: how they are stored, read and removed.
 
+pub(super) mod bounces;
 mod provider_ids;
 pub(super) mod record;
 pub(super) mod remove;

@@ -46,7 +46,7 @@ pub(crate) struct LaneBacklog {
     pub oldest_not_deferred: Option<OldestWaiting>,
 }
 
-/// The messages that wait for the answer of a provider.
+/// The messages that are in process at a provider: they wait for its answer, or for one of its connections.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CallsInProgress {
     pub count: u64,

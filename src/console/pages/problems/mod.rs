@@ -1,0 +1,110 @@
+//! Finds and lists what needs attention, for the overview.
+
+mod provider_problems;
+mod queue_problems;
+
+use maud::{Markup, html};
+use time::OffsetDateTime;
+
+use super::lanes;
+use crate::{
+    api::{DatabaseState, Readiness},
+    console::{
+        error::PageError,
+        format::{self, Severity},
+        request::PageContext,
+    },
+    outbox::{Backlog, Dispatchers, Statistics},
+};
+
+/// How many groups of messages, lanes and clients are named. The rest are counted.
+const NAMED: usize = 5;
+
+/// Something that needs attention.
+pub struct Problem {
+    severity: Severity,
+    title: String,
+    detail: String,
+    since: Option<OffsetDateTime>,
+    buttons: Markup,
+}
+
+impl Problem {
+    fn new(severity: Severity, title: String) -> Self {
+        Self { severity, title, detail: String::new(), since: None, buttons: Markup::default() }
+    }
+}
+
+pub fn list(context: &PageContext, problems: &[Problem]) -> Markup {
+    html! {
+        @if problems.is_empty() {
+            p.notice.good {
+                strong { "Nothing needs attention." }
+                " All providers are available, and no lane is paused or delayed."
+            }
+        } @else {
+            h2 { "Needs attention" }
+            ul.problems {
+                @for problem in problems {
+                    li.notice.heading.(problem.severity.class()) {
+                        div {
+                            strong { (problem.title) }
+                            p { (context.hide_if_address(&problem.detail)) }
+                            @if let Some(since) = problem.since {
+                                small { "Since " (format::time_and_age(since, context.now)) }
+                            }
+                        }
+                        div.buttons { (problem.buttons) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// Causes come before their effects: the process, providers, lanes, messages, webhooks.
+pub async fn find(context: &PageContext, backlog: &Backlog, last_hour: &Statistics) -> Result<Vec<Problem>, PageError> {
+    let (lanes, mut problems) = (lanes::list(context).await?, process_problems(context));
+    let mut calls = Some(&backlog.calls);
+    // Dispatchers cannot record their heartbeats while the database refuses writes.
+    if context.process.readiness.database == DatabaseState::Healthy
+        && let Dispatchers::Stopped { since } = context.outbox().dispatchers().await?
+    {
+        let title = "Nothing is sent: no process with the role dispatch is running".to_owned();
+        problems.push(Problem { since, ..Problem::new(Severity::Bad, title) });
+        // The calls of a process that has died say nothing about their provider.
+        calls = None;
+    }
+    problems.extend(provider_problems::find(context, &lanes, calls, last_hour).await?);
+    problems.extend(queue_problems::find(context, &lanes, backlog).await?);
+    if let Some(webhook) = context.outbox().failed_webhooks(None, ("", 0), 1).await?.pop() {
+        let detail =
+            format!("For example those of client {}. “postrider webhooks” lists and retries them.", webhook.client);
+        problems.push(Problem { detail, ..Problem::new(Severity::Warning, "Webhooks have failed".to_owned()) });
+    }
+    Ok(problems)
+}
+
+/// Replaces all but the first problems by one that counts them and links to a list.
+fn first_few(mut problems: Vec<Problem>, noun: &str, list: &str) -> Vec<Problem> {
+    if problems.len() > NAMED {
+        let rest = problems.split_off(NAMED);
+        let title = format!("And {}", format::count(rest.len() as u64, noun));
+        problems.push(Problem {
+            buttons: html! { a.button href=(list) { "Show all" } },
+            ..Problem::new(rest[0].severity, title)
+        });
+    }
+    problems
+}
+
+fn process_problems(context: &PageContext) -> Vec<Problem> {
+    // The providers have entries of their own.
+    let readiness = Readiness { providers: true, ..context.process.readiness };
+    let problems = readiness.problems().into_iter().map(|text| Problem::new(Severity::Bad, format::capitalized(&text)));
+    let mut problems: Vec<Problem> = problems.collect();
+    if let Some(database) = problems.first_mut().filter(|_| readiness.database != DatabaseState::Healthy) {
+        database.since = Some(context.process.database_since);
+    }
+    problems
+}

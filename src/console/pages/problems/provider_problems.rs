@@ -1,0 +1,169 @@
+//! Finds providers that are unavailable, slow, fail often, or report many bounces.
+
+use std::collections::{BTreeSet, HashMap};
+
+use maud::html;
+use time::{Duration, OffsetDateTime};
+
+use super::{NAMED, Problem, first_few};
+use crate::{
+    console::{
+        error::PageError,
+        format::{self, Severity},
+        pages::providers::{self, Availability, ProviderView},
+        parameters::link,
+        request::PageContext,
+    },
+    delivery::Status,
+    outbox::{AttemptCounts, CallsInProgress, Lane, RecentBounces, Statistics},
+};
+
+/// A provider is slow if a message has been in process at it for longer …
+const LONG_CALL: Duration = Duration::seconds(30);
+/// … or if its median attempt takes longer, …
+const SLOW_MEDIAN: Duration = Duration::seconds(10);
+/// … in at least this many attempts.
+const SLOW_ATTEMPTS: u64 = 5;
+
+/// An available provider needs attention if in this many minutes …
+const RECENT_MINUTES: usize = 5;
+/// … at least this many attempts have failed, …
+const MANY_FAILURES: u64 = 20;
+/// … and they are at least this percentage of its attempts.
+const FAILURE_PERCENT: u64 = 20;
+
+/// A client's bounces need attention if there are this many in an hour, …
+const MANY_BOUNCES: u32 = 20;
+/// … and they are at least this percentage of what the provider has sent.
+const BOUNCE_PERCENT: u64 = 5;
+
+pub(super) async fn find(
+    context: &PageContext,
+    lanes: &[Lane],
+    calls: Option<&HashMap<String, CallsInProgress>>,
+    last_hour: &Statistics,
+) -> Result<Vec<Problem>, PageError> {
+    let providers = providers::list(context).await?;
+    let impaired = providers.iter().filter(|view| view.state != Availability::Available);
+    let mut problems: Vec<Problem> = impaired.map(|view| impaired_provider(context, view, &providers, lanes)).collect();
+    for view in &providers {
+        let name = &view.provider.name;
+        let hanging = calls.and_then(|calls| calls.get(name)).filter(|calls| context.now - calls.since > LONG_CALL);
+        let slow_since = slow_since(name, last_hour).filter(|_| view.state.takes_messages());
+        problems.extend(slow_provider(name, slow_since, hanging));
+        problems.extend(high_failure_rate(name, last_hour).filter(|_| view.state.takes_messages()));
+    }
+    let bounces = context.outbox().recent_bounces(MANY_BOUNCES).await?;
+    let bounces = bounces.iter().filter_map(|bounces| high_bounce_rate(bounces, last_hour));
+    problems.extend(first_few(bounces.collect(), "more group", "messages"));
+    Ok(problems)
+}
+
+fn impaired_provider(context: &PageContext, view: &ProviderView, all: &[ProviderView], lanes: &[Lane]) -> Problem {
+    let provider = &view.provider;
+    let reason = if provider.reason.is_empty() {
+        "its circuit is half-open: calls have failed, and the next ones will show whether it has recovered"
+    } else {
+        &provider.reason
+    };
+    let (mut severity, mut detail) =
+        (view.state.severity(), format!("{}.", format::capitalized(&format::plain_times(reason))));
+    if view.state == Availability::Partly {
+        detail += " For those senders:";
+    }
+    for effect in providers::chains_without(context, all, &provider.name) {
+        detail += &format!(" {}", effect.text);
+        if effect.severity != Severity::Good {
+            severity = Severity::Bad;
+            detail += &affected_clients(effect.chain, lanes);
+        }
+    }
+    let buttons = html! { a.button href="providers" { "Show providers" } };
+    Problem {
+        severity,
+        title: format!("Provider {} is {}", provider.name, view.state.label()),
+        detail,
+        since: view.since,
+        buttons,
+    }
+}
+
+/// The start of the slow minutes up to now, and the median of the latest. Minutes without attempts are passed over.
+fn slow_since(provider: &str, last_hour: &Statistics) -> Option<(OffsetDateTime, std::time::Duration)> {
+    let minutes = last_hour.providers.get(provider)?;
+    let median = |(nth, minute): (usize, &AttemptCounts)| Some((nth, minute.percentile(50)?));
+    let latest_first = minutes.iter().enumerate().rev().filter_map(median);
+    let slow: Vec<_> = latest_first.take_while(|(_, median)| *median > SLOW_MEDIAN).collect();
+    let (&(latest, median), &(first, _)) = (slow.first()?, slow.last()?);
+    let attempts: u64 = minutes[first..].iter().map(|minute| minute.sent + minute.failures).sum();
+    let is_slow = latest + RECENT_MINUTES >= minutes.len() && attempts >= SLOW_ATTEMPTS;
+    is_slow.then(|| (last_hour.start + last_hour.step * first as u32, median))
+}
+
+/// A call that hangs is in no statistics until it ends, so messages in process count too.
+fn slow_provider(
+    provider: &str,
+    slow_since: Option<(OffsetDateTime, std::time::Duration)>,
+    hanging: Option<&CallsInProgress>,
+) -> Option<Problem> {
+    let (since, detail) = match slow_since {
+        Some((since, median)) => (since, format!("The median attempt takes {}.", format::duration(median))),
+        None => (hanging?.since, format!("{} in process.", format::count(hanging?.count, "message"))),
+    };
+    let messages = link("messages", &[("status", Status::InProcess.as_str())]);
+    Some(Problem {
+        severity: Severity::Warning,
+        title: format!("Provider {provider} is slow to answer"),
+        detail,
+        since: Some(since),
+        buttons: html! { a.button href=(messages) { "Show messages" } },
+    })
+}
+
+/// Bounced messages keep the status `SUCCESS_SENT`, so nothing else on the overview shows them.
+fn high_bounce_rate(bounces: &RecentBounces, last_hour: &Statistics) -> Option<Problem> {
+    let RecentBounces { client, provider, count, sample_size, reason, since, example } = bounces;
+    let totals = last_hour.of_provider(provider);
+    if count * 100 < sample_size.unwrap_or(totals.attempts - totals.failures) * BOUNCE_PERCENT {
+        return None;
+    }
+    let period = match sample_size {
+        Some(events) => format!("among the last {}", format::count(*events, "delivery event")),
+        None => "in the last hour".to_owned(),
+    };
+    let reason = format::label(reason.as_str()).to_lowercase();
+    Some(Problem {
+        severity: Severity::Bad,
+        title: format!("Many emails of client {client} bounce at provider {provider}"),
+        detail: format!("{} {period}. Most frequent reason: {reason}.", format::count(*count, "bounce")),
+        since: Some(*since),
+        buttons: html! { a.button href=(link("message", &[("id", &example.to_string())])) { "Show the latest" } },
+    })
+}
+
+/// Many failures do not always open the circuit: rejections and deferrals never do.
+fn high_failure_rate(provider: &str, last_hour: &Statistics) -> Option<Problem> {
+    let recent = last_hour.providers.get(provider)?.iter().rev().take(RECENT_MINUTES);
+    let (failures, all) = recent
+        .fold((0, 0), |(failures, all), minute| (failures + minute.failures, all + minute.failures + minute.sent));
+    (failures >= MANY_FAILURES && failures * 100 >= all * FAILURE_PERCENT).then(|| Problem {
+        detail: format!(
+            "{} of {} in the last {RECENT_MINUTES} minutes.",
+            format::number(failures),
+            format::number(all)
+        ),
+        buttons: html! { a.button href=(link("messages", &[("provider", provider)])) { "Show messages" } },
+        ..Problem::new(Severity::Warning, format!("Many attempts have failed at provider {provider}"))
+    })
+}
+
+fn affected_clients(chain: &str, lanes: &[Lane]) -> String {
+    let clients: BTreeSet<&str> =
+        lanes.iter().filter(|lane| lane.chain == chain).map(|lane| lane.client.as_str()).collect();
+    let names = clients.iter().copied().take(NAMED).collect::<Vec<_>>().join(", ");
+    match clients.len() {
+        0 => String::new(),
+        1..=NAMED => format!(" Affected clients: {names}."),
+        count => format!(" Affected clients: {names} and {} more.", count - NAMED),
+    }
+}
