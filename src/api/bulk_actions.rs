@@ -29,7 +29,7 @@ pub(crate) struct BulkRequest {
     pub dry_run: bool,
     /// For a retry only.
     pub include_outcome_unknown: bool,
-    /// The most messages of a filter to change. More can come to match it while the action runs.
+    /// Stop after changing this many. While an action runs, further messages can start to match its filter.
     pub limit: Option<u64>,
 }
 

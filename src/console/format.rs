@@ -130,7 +130,8 @@ pub(super) fn plain_times(text: &str) -> String {
 pub(super) fn time_and_age(at: OffsetDateTime, now: OffsetDateTime) -> Markup {
     // `now` is when the request began, so something that has happened since can be a little later.
     let is_ahead = at > now + time::Duration::SECOND;
-    html! { (time(at)) " " span.age { @if is_ahead { "(in " (age(at, now)) ")" } @else { "(" (age(at, now)) " ago)" } } }
+    let age = age(at, now);
+    html! { (time(at)) " " span.age { @if is_ahead { "(in " (age) ")" } @else { "(" (age) " ago)" } } }
 }
 
 pub(super) fn from_timestamp(timestamp: Option<Timestamp>) -> Option<OffsetDateTime> {

@@ -118,7 +118,7 @@ async fn canceling_by_a_filter_says_how_many_messages_are_scheduled() {
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     let all = visitor.get("cancel?all=1").await;
     all.assert(200, "Cancel 3 messages?");
-    all.assert(200, "This includes 1 message scheduled for later.");
+    all.assert(200, "The count includes 1 message scheduled for later.");
     assert!(!visitor.get("cancel?all=1&status=FAILED").await.text().contains("scheduled for later"));
     system.app.finish().await;
 }

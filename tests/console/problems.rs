@@ -174,8 +174,10 @@ async fn many_bounces_are_reported_with_their_client_and_reason() {
         values (1, floor(extract(epoch from now()) / 60) - 10, 'primary', 5000, 0, '{}')";
     database.execute(sent).await;
     visitor.get("").await.assert(200, "Nothing needs attention");
-    add(980, "'DELIVERED', null", "0").await.assert(200, "Nothing needs attention");
-    add(50, "'BOUNCED', 'BLOCKED'", "0").await.assert(200, "50 bounces among the last 1,000 delivery events.");
+    // Once it reports deliveries, the client's own events decide.
+    add(1, "'DELIVERED', null", "0").await.assert(200, "20 bounces among its last 21 delivery events");
+    add(979, "'DELIVERED', null", "0").await.assert(200, "Nothing needs attention");
+    add(50, "'BOUNCED', 'BLOCKED'", "0").await.assert(200, "50 bounces among its last 1,000 delivery events");
     system.app.finish().await;
 }
 

@@ -228,14 +228,14 @@ impl Plan {
                     "Waiting, scheduled and failed messages are canceled, except those with the status "
                     "“Failed: outcome unknown”. They get no further attempt. This cannot be undone."
                 }
-                @if counts.scheduled > 0 {
-                    p.notice.warning {
-                        "This includes " (format::count(counts.scheduled, "message")) " scheduled for later."
-                    }
-                }
                 @if counts.may_have_been_sent > 0 {
                     p.notice.warning {
                         (format::number(counts.may_have_been_sent)) " of them may have been sent already."
+                    }
+                }
+                @if counts.scheduled > 0 {
+                    p.notice.warning {
+                        "The count includes " (format::count(counts.scheduled, "message")) " scheduled for later."
                     }
                 }
             } @else {

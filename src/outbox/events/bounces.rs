@@ -17,8 +17,9 @@ pub(crate) struct RecentBounces {
     pub client: String,
     pub provider: String,
     pub count: u64,
-    /// If the client had more events in that hour than were read: how many of those read were from this provider.
-    pub sample_size: Option<u64>,
+    /// All events of this client and provider that were read, including the bounces. `None` if the provider has
+    /// reported no delivery to any client: a mail server reports only bounces.
+    pub events: Option<u64>,
     /// The most frequent reason.
     pub reason: BounceReason,
     pub since: OffsetDateTime,
@@ -41,7 +42,7 @@ impl Outbox {
                         latest.provider,
                         latest.bounce_reason,
                         latest.kind = 'BOUNCED' as is_bounce,
-                        count(*) over (partition by known.client) = $1 as is_sample
+                        bool_or(latest.kind = 'DELIVERED') over (partition by latest.provider) as reports_deliveries
                     from (select distinct client from lane) as known
                     cross join lateral (
                         select message_id, position, received_at, provider, bounce_reason, kind
@@ -56,26 +57,26 @@ impl Outbox {
                     client as "client!",
                     provider as "provider!",
                     count(*) filter (where is_bounce) as "count!",
-                    case when is_sample then count(*) end as "sample_size?",
+                    case when reports_deliveries then count(*) end as "events?",
                     mode() within group (order by bounce_reason)::text as "reason?",
                     min(received_at) filter (where is_bounce) as "since!",
                     (array_agg(message_id order by position desc) filter (where is_bounce))[1] as "example!"
                 from recent
-                group by client, provider, is_sample
+                group by client, provider, reports_deliveries
                 having count(*) filter (where is_bounce) >= greatest($2::bigint, 1)
                 order by 3 desc, client, provider
                 "#,
                 EVENTS_PER_CLIENT,
                 i64::from(minimum)
             )
-            .fetch_all(&self.database)
+            .fetch_all(&self.slow)
         };
-        let groups = self.database.repeat("recent_bounces", statement).await?.into_iter().map(|row| {
+        let groups = self.slow.repeat("recent_bounces", statement).await?.into_iter().map(|row| {
             Ok(RecentBounces {
                 client: row.client,
                 provider: row.provider,
                 count: row.count.unsigned_abs(),
-                sample_size: row.sample_size.map(i64::unsigned_abs),
+                events: row.events.map(i64::unsigned_abs),
                 reason: row.reason.as_deref().and_then(BounceReason::parse).unwrap_or(BounceReason::Other),
                 since: row.since,
                 example: MessageId::from_uuid(row.example).map_err(unreadable)?,

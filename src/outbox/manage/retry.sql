@@ -13,7 +13,7 @@
 --  $2  whether to include those of unknown outcome
 --  $3  how long they may wait from now on
 --  $4  whether to only count them
---  $5  the most to retry; null: all
+--  $5  how many to retry at most, lowest ids first; null: all
 with asked as materialized (
     select distinct id
     from unnest($1::uuid[]) as wanted (id)

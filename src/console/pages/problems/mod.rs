@@ -4,7 +4,7 @@ mod provider_problems;
 mod queue_problems;
 
 use maud::{Markup, html};
-use time::OffsetDateTime;
+use time::{Duration, OffsetDateTime};
 
 use super::lanes;
 use crate::{
@@ -19,6 +19,9 @@ use crate::{
 
 /// How many groups of messages, lanes and clients are named. The rest are counted.
 const NAMED: usize = 5;
+
+/// A provider is slow if a message has been in process at it for longer.
+const LONG_CALL: Duration = Duration::seconds(30);
 
 /// Something that needs attention.
 pub struct Problem {
@@ -65,7 +68,8 @@ pub fn list(context: &PageContext, problems: &[Problem]) -> Markup {
 /// Causes come before their effects: the process, providers, lanes, messages, webhooks.
 pub async fn find(context: &PageContext, backlog: &Backlog, last_hour: &Statistics) -> Result<Vec<Problem>, PageError> {
     let (lanes, mut problems) = (lanes::list(context).await?, process_problems(context));
-    let mut calls = Some(&backlog.calls);
+    let mut calls = backlog.calls.clone();
+    calls.retain(|_, calls| backlog.counted_at - calls.since > LONG_CALL);
     // Dispatchers cannot record their heartbeats while the database refuses writes.
     if context.process.readiness.database == DatabaseState::Healthy
         && let Dispatchers::Stopped { since } = context.outbox().dispatchers().await?
@@ -73,9 +77,9 @@ pub async fn find(context: &PageContext, backlog: &Backlog, last_hour: &Statisti
         let title = "Nothing is sent: no process with the role dispatch is running".to_owned();
         problems.push(Problem { since, ..Problem::new(Severity::Bad, title) });
         // The calls of a process that has died say nothing about their provider.
-        calls = None;
+        calls.clear();
     }
-    problems.extend(provider_problems::find(context, &lanes, calls, last_hour).await?);
+    problems.extend(provider_problems::find(context, &lanes, &calls, last_hour).await?);
     problems.extend(queue_problems::find(context, &lanes, backlog).await?);
     if let Some(webhook) = context.outbox().failed_webhooks(None, ("", 0), 1).await?.pop() {
         let detail =
@@ -85,13 +89,13 @@ pub async fn find(context: &PageContext, backlog: &Backlog, last_hour: &Statisti
     Ok(problems)
 }
 
-/// Replaces all but the first problems by one that counts them and links to a list.
-fn first_few(mut problems: Vec<Problem>, noun: &str, list: &str) -> Vec<Problem> {
+/// Replaces all but the first problems by one that counts them, and links to their list if there is one.
+fn first_few(mut problems: Vec<Problem>, noun: &str, list: Option<&str>) -> Vec<Problem> {
     if problems.len() > NAMED {
         let rest = problems.split_off(NAMED);
         let title = format!("And {}", format::count(rest.len() as u64, noun));
         problems.push(Problem {
-            buttons: html! { a.button href=(list) { "Show all" } },
+            buttons: html! { @if let Some(list) = list { a.button href=(list) { "Show all" } } },
             ..Problem::new(rest[0].severity, title)
         });
     }

@@ -18,9 +18,7 @@ use crate::{
     outbox::{AttemptCounts, CallsInProgress, Lane, RecentBounces, Statistics},
 };
 
-/// A provider is slow if a message has been in process at it for longer …
-const LONG_CALL: Duration = Duration::seconds(30);
-/// … or if its median attempt takes longer, …
+/// A provider is slow if its median attempt takes longer, …
 const SLOW_MEDIAN: Duration = Duration::seconds(10);
 /// … in at least this many attempts.
 const SLOW_ATTEMPTS: u64 = 5;
@@ -34,13 +32,14 @@ const FAILURE_PERCENT: u64 = 20;
 
 /// A client's bounces need attention if there are this many in an hour, …
 const MANY_BOUNCES: u32 = 20;
-/// … and they are at least this percentage of what the provider has sent.
+/// … and they are at least this percentage of the client's events or, without those, of what the provider has sent.
 const BOUNCE_PERCENT: u64 = 5;
 
+/// `long_calls` has the providers at which a message has been in process for long.
 pub(super) async fn find(
     context: &PageContext,
     lanes: &[Lane],
-    calls: Option<&HashMap<String, CallsInProgress>>,
+    long_calls: &HashMap<String, CallsInProgress>,
     last_hour: &Statistics,
 ) -> Result<Vec<Problem>, PageError> {
     let providers = providers::list(context).await?;
@@ -48,21 +47,20 @@ pub(super) async fn find(
     let mut problems: Vec<Problem> = impaired.map(|view| impaired_provider(context, view, &providers, lanes)).collect();
     for view in &providers {
         let name = &view.provider.name;
-        let hanging = calls.and_then(|calls| calls.get(name)).filter(|calls| context.now - calls.since > LONG_CALL);
-        let slow_since = slow_since(name, last_hour).filter(|_| view.state.takes_messages());
-        problems.extend(slow_provider(name, slow_since, hanging));
+        let slow_since = slow_since(name, last_hour).filter(|_| view.state != Availability::Off);
+        problems.extend(slow_provider(name, slow_since, long_calls.get(name)));
         problems.extend(high_failure_rate(name, last_hour).filter(|_| view.state.takes_messages()));
     }
     let bounces = context.outbox().recent_bounces(MANY_BOUNCES).await?;
     let bounces = bounces.iter().filter_map(|bounces| high_bounce_rate(bounces, last_hour));
-    problems.extend(first_few(bounces.collect(), "more group", "messages"));
+    problems.extend(first_few(bounces.collect(), "more bounce warning", None));
     Ok(problems)
 }
 
 fn impaired_provider(context: &PageContext, view: &ProviderView, all: &[ProviderView], lanes: &[Lane]) -> Problem {
     let provider = &view.provider;
     let reason = if provider.reason.is_empty() {
-        "its circuit is half-open: calls have failed, and the next ones will show whether it has recovered"
+        "its circuit is half-open: calls have failed or were slow, and the next ones will show whether it has recovered"
     } else {
         &provider.reason
     };
@@ -92,7 +90,9 @@ fn impaired_provider(context: &PageContext, view: &ProviderView, all: &[Provider
 fn slow_since(provider: &str, last_hour: &Statistics) -> Option<(OffsetDateTime, std::time::Duration)> {
     let minutes = last_hour.providers.get(provider)?;
     let median = |(nth, minute): (usize, &AttemptCounts)| Some((nth, minute.percentile(50)?));
-    let latest_first = minutes.iter().enumerate().rev().filter_map(median);
+    // In the current minute the fast calls end first, so it cannot show that the provider has recovered.
+    let is_conclusive = |&(nth, median): &(usize, _)| nth + 1 < minutes.len() || median > SLOW_MEDIAN;
+    let latest_first = minutes.iter().enumerate().rev().filter_map(median).filter(is_conclusive);
     let slow: Vec<_> = latest_first.take_while(|(_, median)| *median > SLOW_MEDIAN).collect();
     let (&(latest, median), &(first, _)) = (slow.first()?, slow.last()?);
     let attempts: u64 = minutes[first..].iter().map(|minute| minute.sent + minute.failures).sum();
@@ -122,13 +122,13 @@ fn slow_provider(
 
 /// Bounced messages keep the status `SUCCESS_SENT`, so nothing else on the overview shows them.
 fn high_bounce_rate(bounces: &RecentBounces, last_hour: &Statistics) -> Option<Problem> {
-    let RecentBounces { client, provider, count, sample_size, reason, since, example } = bounces;
+    let RecentBounces { client, provider, count, events, reason, since, example } = bounces;
     let totals = last_hour.of_provider(provider);
-    if count * 100 < sample_size.unwrap_or(totals.attempts - totals.failures) * BOUNCE_PERCENT {
+    if count * 100 < events.unwrap_or(totals.attempts - totals.failures) * BOUNCE_PERCENT {
         return None;
     }
-    let period = match sample_size {
-        Some(events) => format!("among the last {}", format::count(*events, "delivery event")),
+    let period = match events {
+        Some(events) => format!("among its last {} from this provider", format::count(*events, "delivery event")),
         None => "in the last hour".to_owned(),
     };
     let reason = format::label(reason.as_str()).to_lowercase();
@@ -165,5 +165,36 @@ fn affected_clients(chain: &str, lanes: &[Lane]) -> String {
         0 => String::new(),
         1..=NAMED => format!(" Affected clients: {names}."),
         count => format!(" Affected clients: {names} and {} more.", count - NAMED),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The first slow minute. Each minute has a number of attempts, and their duration in seconds.
+    fn first_slow_minute(minutes: &[(usize, u64)]) -> Option<i64> {
+        let counts = minutes.iter().map(|&(attempts, seconds)| {
+            let mut counts = AttemptCounts::default();
+            (0..attempts).for_each(|_| counts.count_sent(std::time::Duration::from_secs(seconds)));
+            counts
+        });
+        let statistics = Statistics {
+            start: OffsetDateTime::UNIX_EPOCH,
+            step: std::time::Duration::from_mins(1),
+            now: OffsetDateTime::UNIX_EPOCH,
+            accepted: Vec::new(),
+            unfinished: Vec::new(),
+            providers: [("relay".to_owned(), counts.collect())].into(),
+        };
+        slow_since("relay", &statistics).map(|(since, _)| since.unix_timestamp() / 60)
+    }
+
+    #[test]
+    fn a_provider_is_slow_until_a_whole_minute_was_fast() {
+        assert_eq!(first_slow_minute(&[(9, 1), (5, 18)]), Some(1));
+        assert_eq!(first_slow_minute(&[(9, 1), (4, 18)]), None);
+        assert_eq!(first_slow_minute(&[(3, 18), (0, 0), (2, 18), (1, 1)]), Some(0));
+        assert_eq!(first_slow_minute(&[(9, 18), (1, 1), (0, 0)]), None);
     }
 }

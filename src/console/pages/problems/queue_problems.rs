@@ -35,14 +35,14 @@ const EXPIRED_PERCENT: u64 = 1;
 
 pub(super) async fn find(context: &PageContext, lanes: &[Lane], backlog: &Backlog) -> Result<Vec<Problem>, PageError> {
     let blocked_lanes = lanes.iter().filter_map(|lane| blocked_lane(context, lane, backlog));
-    let mut problems = first_few(blocked_lanes.collect(), "more lane", "lanes");
+    let mut problems = first_few(blocked_lanes.collect(), "more lane", Some("lanes"));
     let failed_groups = backlog.failed.iter().filter_map(|group| failed_group(context, group));
-    problems.extend(first_few(failed_groups.collect(), "more group", &link("messages", &[("status", FAILED)])));
+    problems.extend(first_few(failed_groups.collect(), "more group", Some(&link("messages", &[("status", FAILED)]))));
     problems.extend(expired_messages(context).await?);
     Ok(problems)
 }
 
-/// They are finished, and so are counted only by the day of their acceptance.
+/// Expired messages are not in the backlog. The tally counts them by the day on which they were accepted.
 async fn expired_messages(context: &PageContext) -> Result<Option<Problem>, PageError> {
     let yesterday = (context.now - Duration::DAY).to_utc().date();
     let counts = context.outbox().counts_since(Some(yesterday)).await?;
@@ -107,7 +107,9 @@ fn failure_cause(group: &FailedGroup) -> String {
     let label = |outcome: OutcomeClass| format::label(outcome.as_str()).to_lowercase();
     let cause = match (group.last_provider.as_str(), group.last_outcome) {
         (_, None) => "No provider was tried.".to_owned(),
-        ("", Some(OutcomeClass::RecipientRejected)) => "The recipients were on the suppression list.".to_owned(),
+        ("", Some(OutcomeClass::RecipientRejected)) => {
+            "The recipients were on the suppression list. A retry helps only after you remove them there.".to_owned()
+        }
         ("", Some(outcome)) => format!("Last outcome: {}, before any provider was called.", label(outcome)),
         (provider, Some(outcome)) => format!("Last outcome: {}, at provider {provider}.", label(outcome)),
     };
