@@ -38,7 +38,9 @@ pub(super) struct Dev {
     /// Address of the gRPC API.
     #[arg(long, default_value = "127.0.0.1:50051", value_name = "ADDRESS")]
     listen: SocketAddr,
-    /// Address of the test providers' inbox. For the operator's console, see --web.
+    /// Address of the test providers' inbox.
+    ///
+    /// For the operator's console, see --web.
     // The help has to list the option under its released name.
     #[arg(long = "console", visible_alias = "inbox", default_value = "127.0.0.1:8025", value_name = "ADDRESS")]
     inbox: SocketAddr,
