@@ -194,6 +194,18 @@ async fn expired_messages_are_reported_and_listed() {
     let browser = system.browser(Scripts::Off, "").await;
     browser.press_near("expired before they could be sent 1 of 2 accepted", "Show messages").await;
     assert_eq!(column(&browser, "To").await, ["late@example.net"]);
+
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    let add_sent = async |count: i32| {
+        let insert =
+            format!("insert into tally (day, status, n) values (day_of('{}'), 'SUCCESS_SENT', {count})", ids[0]);
+        system.app.database.execute(&insert).await;
+        visitor.get("").await
+    };
+    add_sent(98).await.assert(200, "1 of 100 accepted");
+    add_sent(1).await.assert(200, "Nothing needs attention");
+    // `finish` checks that the tally is exact.
+    add_sent(-99).await;
     system.finish(browser).await;
 }
 
