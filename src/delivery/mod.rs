@@ -31,6 +31,7 @@ macro_rules! named_enum {
 pub(crate) use named_enum;
 
 mod cause;
+mod check;
 mod events;
 mod outcome;
 mod recipient;
@@ -42,6 +43,7 @@ mod transition;
 
 pub use crate::config::Growth;
 pub use cause::HealthCause;
+pub use check::{Check, CheckStep, StepResult};
 pub use events::{
     Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, RecordedEvent, SuppressionReason,
     latest_event,

@@ -1,0 +1,45 @@
+//! The result of checking a provider without an email.
+
+use super::{HealthCause, ProviderSignal};
+
+/// What a check found out about a provider.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Check {
+    /// The steps in their order, at least one. Only the last one can have failed.
+    pub steps: Vec<CheckStep>,
+    /// [`ProviderSignal::Healthy`]: our credentials are accepted, or none are needed. [`ProviderSignal::Misconfigured`]:
+    /// the account is not set up. Any other signal: only a message can tell whether the account is set up.
+    pub signal: ProviderSignal,
+    /// Why a step failed, in text that is safe to log.
+    pub cause: Option<HealthCause>,
+}
+
+impl Check {
+    /// The step that failed.
+    pub fn failure(&self) -> Option<&CheckStep> {
+        self.steps.iter().find(|step| step.result == StepResult::Failed)
+    }
+}
+
+/// One step of a check.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CheckStep {
+    /// What was tried, in a word or two: `connection`, `TLS`, `greeting`, `token`, `login`, `email`.
+    pub name: &'static str,
+    /// How it ended.
+    pub result: StepResult,
+    /// One line for operators, with the provider's reply and its text. It may name the account, so it is not logged. It
+    /// holds no secret.
+    pub detail: String,
+}
+
+/// How a step of a check ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepResult {
+    /// It worked.
+    Passed,
+    /// It did not work, and an email would not be sent either.
+    Failed,
+    /// Only an email can tell. For example, the provider has no request for a check, or throttles it.
+    Inconclusive,
+}
