@@ -1,5 +1,7 @@
-"""The scenario `events` of `record`: delivery events, suppressions, queued webhooks and requests by SQL."""
+"""The scenarios `events` and `imports` of `record`: delivery events, suppressions, webhooks and requests by SQL."""
 
+import base64
+from collections.abc import Iterator
 from datetime import datetime, timezone
 
 from .api import Caller, Contract
@@ -117,3 +119,20 @@ class EventStates:
         yield "shop", ["events", "--cursor", self.cursor, "--output", "json"]
         yield "operations", ["suppressions", "list", "--output", "json"]
         yield "operations", ["webhooks", "--output", "json"]
+
+
+class ImportStates(EventStates):
+    """The same, and an import of suppressions that can be undone."""
+
+    def accept(self) -> None:
+        super().accept()
+        csv = base64.b64encode(b"once@example.com\ntwice@example.com\n").decode()
+        self.states.operate("ImportSuppressions", csv=csv, reason="SUPPRESSION_REASON_BOUNCE", importId="first")
+        self.states.operate("AddSuppression", address="twice@example.com")
+
+    def calls(self) -> Iterator[tuple[str, str, str, dict]]:
+        yield from super().calls()
+        imported = {"filter": {"importId": "first"}}
+        yield "an import", "operations", "OperatorService/ListSuppressions", imported
+        yield "undo an import", "operations", "OperatorService/RemoveSuppressions", imported
+        yield "the second reason stays", "operations", "OperatorService/ListSuppressions", {}
