@@ -1,5 +1,6 @@
 //! The adapter of kind `smtp` with real peers: a scripted server, and third-party servers.
 
+mod checks;
 mod disconnects;
 mod encryption;
 mod odd_servers;

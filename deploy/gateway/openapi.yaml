@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: Mail gateway for Postrider
-  version: 1.0.0
+  version: 1.1.0
   license:
     name: MIT OR Apache-2.0
     identifier: MIT OR Apache-2.0
@@ -41,6 +41,21 @@ info:
     complete when only some of the recipients are left. `bcc` is for your information and must not appear in any header.
     Use `internet_message_id` as Message-ID and `date` as Date, so that the recipient's mailbox recognizes a repeated
     email too.
+
+    ## Checks
+
+    Postrider checks your gateway by a request with the header `Postrider-Check: true`. The body has all fields of an
+    email, but `recipients`, `to`, `cc` and `bcc` are empty, and `from` is `check@postrider.invalid`. Each check has its
+    own `Idempotency-Key`, which you need not store. Check the token first, send nothing, and respond with 200. A gateway
+    that does not know checks can treat them as emails.
+
+    | response to a check | result |
+    | --- | --- |
+    | 2xx without an error; 400 or 422 with an `error` as below; an error with the scope `sender_domain` | passed |
+    | 401 | failed |
+    | 429, any other 400 or 422, 500 without `error.class`, an error whose text speaks of recipients or the sender | inconclusive: only an email can tell |
+    | 402, 403, 404, 502, 503, 504, and whatever else is MISCONFIGURED or UNAVAILABLE for an email; no response in 15 s | failed |
+    | the connection is closed without a response | Postrider sends a GET to the same URL: inconclusive if that gets any response, else failed |
 
     ## What Postrider does after your response
 
@@ -101,6 +116,10 @@ paths:
           in: header
           description: The correlation ID of the sender. Put it into your logs.
           schema: {type: string}
+        - name: Postrider-Check
+          in: header
+          description: Only in a check, which has no recipients and is not an email.
+          schema: {type: string, enum: ['true']}
         - name: traceparent
           in: header
           description: >-
@@ -380,8 +399,7 @@ components:
           description: For the header Date. When Postrider accepted the message, in UTC and whole seconds.
         recipients:
           type: array
-          minItems: 1
-          description: The envelope. Deliver to these and to nobody else.
+          description: The envelope. Deliver to these and to nobody else. Empty only in a check.
           items: {$ref: '#/components/schemas/Recipient'}
         from: {$ref: '#/components/schemas/Address'}
         to:

@@ -43,7 +43,7 @@ impl TestProvider {
             Protocol::Smtp => {
                 Self::Smtp(SmtpServer::start(SmtpOptions { name, inbox, ..SmtpOptions::default() }).await?)
             }
-            Protocol::Http => Self::Http(HttpServer::start(HttpOptions { name, inbox }).await?),
+            Protocol::Http => Self::Http(HttpServer::start(HttpOptions { name, inbox, token: None }).await?),
         })
     }
 

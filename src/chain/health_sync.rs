@@ -80,7 +80,7 @@ const CHECKS_PER_PROBE: u32 = 5;
 const MIN_CHECK_PAUSE: Duration = Duration::from_millis(10);
 
 impl ManagedProviders {
-    /// Regularly checks each misconfigured account, if its provider has a call for that.
+    /// Regularly checks each misconfigured account.
     pub async fn check_accounts(&self) {
         join_all(self.providers.values().map(|provider| check_account(provider))).await;
     }
@@ -95,10 +95,8 @@ async fn check_account(provider: &ManagedProvider) {
         if !provider.admission.concurrency.share().is_first() || !health.wants_account_check() {
             continue;
         }
-        // Created only now: it may hold a signature that expires.
-        let Some(check) = provider.adapter.probe() else { return };
-        match AssertUnwindSafe(check).catch_unwind().await {
-            Ok((signal, cause)) => health.finish_account_check(signal, cause),
+        match AssertUnwindSafe(provider.adapter.check()).catch_unwind().await {
+            Ok(check) => health.finish_account_check(check.signal, check.cause),
             Err(_) => tracing::error!(
                 provider = provider.name().as_str(),
                 "the adapter panicked during an account check; will check again"

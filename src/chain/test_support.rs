@@ -23,7 +23,8 @@ use super::{
 use crate::{
     config,
     delivery::{
-        Attempt, HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Skip, Verdict,
+        Attempt, Check, CheckStep, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Skip,
+        StepResult, Verdict,
     },
     message::{Attachment, ClientId, Clock, Email, EmailAddress, Mailbox, Message, RecipientIndex},
     provider::{Capabilities, Provider, Submission},
@@ -75,8 +76,8 @@ pub(super) struct MockProvider {
     capabilities: Capabilities,
     answers: Mutex<VecDeque<MockAnswer>>,
     calls: Mutex<Vec<Submission>>,
-    /// The answers to account checks; `None` if it has no call for that.
-    account_answers: Option<Mutex<VecDeque<ProviderSignal>>>,
+    /// The answers to checks. Further checks are inconclusive.
+    account_answers: Mutex<VecDeque<ProviderSignal>>,
     account_checks: AtomicUsize,
 }
 
@@ -87,7 +88,7 @@ impl MockProvider {
             capabilities: Capabilities::unlimited(),
             answers: Mutex::default(),
             calls: Mutex::default(),
-            account_answers: None,
+            account_answers: Mutex::default(),
             account_checks: AtomicUsize::new(0),
         }
     }
@@ -102,7 +103,7 @@ impl MockProvider {
     }
 
     pub(super) fn with_account_checks(self, answers: impl IntoIterator<Item = ProviderSignal>) -> Self {
-        Self { account_answers: Some(Mutex::new(answers.into_iter().collect())), ..self }
+        Self { account_answers: Mutex::new(answers.into_iter().collect()), ..self }
     }
 
     pub(super) fn account_checks(&self) -> usize {
@@ -135,12 +136,17 @@ impl Provider for MockProvider {
         &self.capabilities
     }
 
-    fn probe(&self) -> Option<BoxFuture<'_, (ProviderSignal, Option<HealthCause>)>> {
-        let answers = self.account_answers.as_ref()?;
-        Some(Box::pin(async move {
+    fn check(&self) -> BoxFuture<'_, Check> {
+        Box::pin(async move {
             self.account_checks.fetch_add(1, Ordering::Relaxed);
-            (answers.lock().pop_front().unwrap_or(ProviderSignal::Neutral), None)
-        }))
+            let signal = self.account_answers.lock().pop_front().unwrap_or(ProviderSignal::Neutral);
+            let result = match signal {
+                ProviderSignal::Healthy => StepResult::Passed,
+                ProviderSignal::Misconfigured | ProviderSignal::Failing { .. } => StepResult::Failed,
+                _ => StepResult::Inconclusive,
+            };
+            Check { steps: vec![CheckStep { name: "login", result, detail: String::new() }], signal, cause: None }
+        })
     }
 
     fn send(&self, submission: Submission) -> BoxFuture<'_, Outcome> {

@@ -180,7 +180,8 @@ impl LocalSystem {
         let postgres = Postgres::start(PostgresOptions { dir, preferred_port, ..PostgresOptions::default() }).await?;
         postgres.create_database(DATABASE).await?;
         let inbox = Inbox::default();
-        let primary = HttpServer::start(HttpOptions { name: PRIMARY.to_owned(), inbox: inbox.clone() }).await?;
+        let primary =
+            HttpServer::start(HttpOptions { name: PRIMARY.to_owned(), inbox: inbox.clone(), token: None }).await?;
         let backup =
             SmtpServer::start(SmtpOptions { name: BACKUP.to_owned(), inbox: inbox.clone(), ..SmtpOptions::default() })
                 .await?;

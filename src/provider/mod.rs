@@ -2,6 +2,7 @@
 
 mod brevo;
 mod capabilities;
+mod check;
 pub mod events;
 pub mod gateway;
 mod http_api;
@@ -31,7 +32,7 @@ use futures_util::future::BoxFuture;
 use tokio::time::Instant;
 
 use crate::{
-    delivery::{HealthCause, Outcome, ProviderName, ProviderSignal},
+    delivery::{Check, Outcome, ProviderName},
     message::{EmailAddress, Message, RecipientIndex, mime::MimeCache},
 };
 
@@ -50,14 +51,9 @@ pub trait Provider: Send + Sync {
     /// Sends the message to the recipients of the submission only.
     fn send(&self, submission: Submission) -> BoxFuture<'_, Outcome>;
 
-    /// Checks with a cheap authenticated request, which sends no email, whether our account is set up. `None` if the
-    /// provider has no such request.
-    ///
-    /// [`ProviderSignal::Healthy`]: messages can be sent again. [`ProviderSignal::Misconfigured`]: the account is not
-    /// set up. Any other signal: only a message can tell. The cause is that of [`Outcome::cause`].
-    fn probe(&self) -> Option<BoxFuture<'_, (ProviderSignal, Option<HealthCause>)>> {
-        None
-    }
+    /// Checks whether the provider works, without sending an email and on a connection of its own. Ends within 20
+    /// seconds, whatever the server does.
+    fn check(&self) -> BoxFuture<'_, Check>;
 
     /// Removes an address from the suppression lists that the provider keeps itself; `None` if it keeps none.
     /// `sender_domain` is for a provider that has lists for each sending domain.

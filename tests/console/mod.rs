@@ -52,7 +52,8 @@ impl System {
 
     async fn start_on(database: Database, change: impl FnOnce(Setup) -> Setup) -> Self {
         let inbox = Inbox::default();
-        let backup = HttpServer::start(HttpOptions { name: "backup".into(), inbox: inbox.clone() }).await.unwrap();
+        let backup =
+            HttpServer::start(HttpOptions { name: "backup".into(), inbox: inbox.clone(), token: None }).await.unwrap();
         let primary = SmtpOptions { name: "primary".into(), inbox: inbox.clone(), ..SmtpOptions::default() };
         let primary = SmtpServer::start(primary).await.unwrap();
         let setup = Setup::new()

@@ -25,6 +25,7 @@ use crate::support::{
     app::TestApp,
     caller::{email_to, emails, history, until},
     certificates::Authority,
+    checks::passing_checks,
     http_peer::{Behaviour, HttpPeer, response},
     postgres::Database,
     process::Process,
@@ -55,7 +56,7 @@ impl Counting {
             at_once.fetch_sub(1, Ordering::SeqCst);
             Json(json!({ "id": "mail" }))
         };
-        let router = Router::new().fallback(answer);
+        let router = passing_checks(Router::new().fallback(answer));
         let serving = tokio::spawn(async move { axum::serve(listener, router).await.unwrap() });
         Self { address, calls, most_at_once, serving }
     }

@@ -10,6 +10,7 @@ use super::{arrived, gateway};
 use crate::support::{
     app::TestApp,
     caller::{email_to, history, until},
+    checks::passing_checks,
     setup::Setup,
 };
 
@@ -55,7 +56,10 @@ async fn reluctant(asked: Arc<Notify>, may_answer: Arc<Notify>) -> (String, Join
     };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/v1/emails", listener.local_addr().unwrap());
-    let serving = tokio::spawn(async move { axum::serve(listener, Router::new().fallback(answer)).await.unwrap() });
+    let serving =
+        tokio::spawn(
+            async move { axum::serve(listener, passing_checks(Router::new().fallback(answer))).await.unwrap() },
+        );
     (url, serving)
 }
 

@@ -16,6 +16,7 @@ use super::gateway;
 use crate::support::{
     app::TestApp,
     caller::{PATIENCE, email_to, emails, has_unknown, history, until},
+    checks::passing_checks,
     database_relay::DatabaseRelay,
     own_server::own_server,
     postgres::Database,
@@ -45,7 +46,7 @@ impl HeldGateway {
         };
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let url = format!("http://{}/", listener.local_addr().expect("an address"));
-        tokio::spawn(async move { axum::serve(listener, axum::Router::new().fallback(answer)).await });
+        tokio::spawn(async move { axum::serve(listener, passing_checks(axum::Router::new().fallback(answer))).await });
         Self { url, asked, answers }
     }
 

@@ -23,6 +23,7 @@ use super::gateway;
 use crate::support::{
     app::TestApp,
     caller::{email_to, emails, held, history, until},
+    checks::passing_checks,
     postgres::Database,
     setup::Setup,
     statements::StatementCounter,
@@ -64,7 +65,9 @@ impl Registrar {
             }
             Json(json!({ "id": "mail" }))
         };
-        let serving = tokio::spawn(async move { axum::serve(listener, Router::new().fallback(answer)).await.unwrap() });
+        let serving = tokio::spawn(async move {
+            axum::serve(listener, passing_checks(Router::new().fallback(answer))).await.unwrap()
+        });
         Self { url, domain, asked, serving }
     }
 

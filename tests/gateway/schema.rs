@@ -8,7 +8,7 @@ use crate::support::installed::PYTHON;
 #[tokio::test]
 #[ignore = "needs python"]
 async fn requests_conform_to_the_published_schema() {
-    let mut peer = HttpPeer::start(&[Behaviour::Answer(response(200, "", ""))]).await;
+    let mut peer = HttpPeer::start(&[Behaviour::Answer(response(200, "", ""))]).await.scripting_checks();
     let provider = provider(&peer.url());
     let mut least = bare(UnknownOutcome::Hold);
     least.email = Email {
@@ -31,6 +31,9 @@ async fn requests_conform_to_the_published_schema() {
         documents.extend(peer.request().await.body);
         documents.push(b'\n');
     }
+    provider.check().await;
+    documents.extend(peer.request().await.body);
+    documents.push(b'\n');
 
     let contract = concat!(env!("CARGO_MANIFEST_DIR"), "/deploy/gateway/openapi.yaml");
     let mut python = std::process::Command::new(PYTHON)
@@ -43,5 +46,5 @@ async fn requests_conform_to_the_published_schema() {
     drop(python.stdin.take().unwrap().write_all(&documents));
     let output = python.wait_with_output().unwrap();
     let printed = String::from_utf8_lossy(&output.stdout);
-    assert_eq!((output.status.code(), printed.trim()), (Some(0), "checked 22"));
+    assert_eq!((output.status.code(), printed.trim()), (Some(0), "checked 23"));
 }

@@ -1,5 +1,6 @@
 //! Behaviour that all adapters of HTTP APIs share. The table of adapters and rows is printed.
 
+mod checks;
 mod rows;
 
 use postrider::{

@@ -3,13 +3,13 @@
 #![allow(clippy::unwrap_used, clippy::print_stderr)]
 
 pub mod brevo;
+mod checks;
 mod conformance;
 mod file_names;
 pub mod gateway;
 pub mod mailgun;
 mod nginx;
 pub mod postmark;
-mod probes;
 mod proxy;
 pub mod resend;
 pub mod sendgrid;

@@ -19,6 +19,7 @@ use crate::support::{
     aws::{Aws, IDENTITY},
     caller::{email_to, history},
     certificates::{Authority, certificates},
+    checks::{detail, steps},
     forward_proxy::{ForwardProxy, PASSWORD, ProxyMode, USERNAME},
     postgres::Database,
     process::Process,
@@ -302,4 +303,29 @@ fn mistakes_in_the_settings_are_named_and_the_password_is_never_shown() {
         let [line] = errors.lines() else { panic!("{errors}") };
         assert!(line.starts_with(&at(key)) && line.contains(expected) && !line.contains("Hemlig"), "{line}");
     }
+}
+
+#[tokio::test]
+async fn checks_go_through_the_proxy() {
+    let trust = Trust::new();
+    let proxy = ForwardProxy::start(ProxyMode::Tunnel, None).await;
+    let api = HttpPeer::start_tls(&[Behaviour::Silent], trust.server()).await;
+    let relay = SmtpPeer::start([Script::default().starttls(trust.acceptor())]).await;
+    let accounts = [trust.account(&super::postmark::SUBJECT, &api), smtp(trust.relay(&relay, SmtpTls::Starttls))];
+    for account in accounts {
+        let check_by = async |proxy| {
+            let mut account = account.clone();
+            match &mut account.kind {
+                ProviderKind::Api(api) => api.proxy = proxy,
+                ProviderKind::Smtp(smtp) => smtp.proxy = proxy,
+                _ => unreachable!("an API or a relay"),
+            }
+            build(&account).check().await
+        };
+        let check = check_by(proxy.settings()).await;
+        assert!(check.failure().is_none() && check.steps[0].detail.ends_with("through the proxy"), "{check:?}");
+        let check = check_by(config::Proxy { password: Some("wrong".into()), ..proxy.settings() }).await;
+        assert_eq!((&*steps(&check), detail(&check)), ("connection failed", "proxy requires other credentials"));
+    }
+    assert_eq!(proxy.targets().len(), 4);
 }

@@ -13,7 +13,7 @@ use super::http::{client, mail, post};
 
 async fn sandbox() -> (InboxServer, HttpServer, SmtpServer) {
     let inbox = Inbox::default();
-    let options = HttpOptions { name: "gateway".into(), inbox: inbox.clone() };
+    let options = HttpOptions { name: "gateway".into(), inbox: inbox.clone(), token: None };
     let http = HttpServer::start(options).await.expect("it starts");
     let options = SmtpOptions { name: "relay".into(), inbox: inbox.clone(), ..SmtpOptions::default() };
     let smtp = SmtpServer::start(options).await.expect("it starts");

@@ -17,6 +17,7 @@ use super::{
 };
 use crate::support::{
     caller::{email_to, history},
+    checks::steps,
     http_peer::{Behaviour, HttpPeer, response},
     postgres::Database,
     process::Process,
@@ -251,4 +252,15 @@ async fn a_refused_client_secret_is_logged_and_listed_while_the_next_provider_se
     assert!(listed.iter().any(|provider| provider.reason.ends_with(&format!("({cause})"))), "{listed:?}");
     assert!(!service.log().contains("Expired-secret"), "{}", service.log());
     service.finish().await;
+}
+
+#[tokio::test]
+async fn a_check_gets_a_token_and_logs_in_with_it() {
+    let server = TokenServer::start(HOUR).await;
+    let relay = relay(&server, "XOAUTH2").await;
+    let mut settings = with_tokens(&relay, &server);
+    assert_eq!(steps(&provider(&settings).check().await), "token, connection, greeting, login passed");
+    settings.oauth.client_secret = Some("wrong".to_owned().into());
+    let check = provider(&settings).check().await;
+    assert_eq!((&*steps(&check), check.signal), ("token failed", ProviderSignal::Misconfigured));
 }

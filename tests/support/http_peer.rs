@@ -1,6 +1,14 @@
 //! An HTTP server over raw TCP, so that it can violate the protocol.
 
-use std::{io, net::SocketAddr, sync::Arc, time::Duration};
+use std::{
+    io,
+    net::SocketAddr,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use tokio::{
     io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
@@ -69,6 +77,7 @@ pub struct HttpPeer {
     scheme: &'static str,
     events: mpsc::UnboundedReceiver<Event>,
     accepting: JoinHandle<()>,
+    scripts_checks: Arc<AtomicBool>,
 }
 
 #[derive(Debug)]
@@ -79,6 +88,7 @@ enum Event {
 
 impl HttpPeer {
     /// A server that uses the nth behaviour for the nth request, and the last one for all further requests.
+    /// Checks of providers are not counted: see [`Script::answer_to_check`].
     pub async fn start(behaviours: &[Behaviour]) -> Self {
         Self::listen(behaviours, None).await
     }
@@ -93,7 +103,8 @@ impl HttpPeer {
         let address = listener.local_addr().expect("its address");
         let scheme = if tls.is_some() { "https" } else { "http" };
         let (sender, events) = mpsc::unbounded_channel();
-        let script = Script { behaviours: behaviours.to_vec(), next: Arc::default() };
+        let script = Script { behaviours: behaviours.to_vec(), next: Arc::default(), has_checks: Arc::default() };
+        let scripts_checks = script.has_checks.clone();
         let accepting = tokio::spawn(async move {
             let mut connections = tokio::task::JoinSet::new();
             for connection in 0.. {
@@ -101,7 +112,13 @@ impl HttpPeer {
                 connections.spawn(serve(stream, tls.clone(), script.clone(), connection, sender.clone()));
             }
         });
-        Self { address, scheme, events, accepting }
+        Self { address, scheme, events, accepting, scripts_checks }
+    }
+
+    /// Treats the checks of providers like other requests.
+    pub fn scripting_checks(self) -> Self {
+        self.scripts_checks.store(true, Ordering::SeqCst);
+        self
     }
 
     /// Where emails are posted.
@@ -148,16 +165,27 @@ impl Drop for HttpPeer {
 struct Script {
     behaviours: Vec<Behaviour>,
     next: Arc<std::sync::atomic::AtomicUsize>,
+    has_checks: Arc<AtomicBool>,
 }
 
 impl Script {
     fn current(&self) -> Behaviour {
-        let next = self.next.load(std::sync::atomic::Ordering::SeqCst);
+        let next = self.next.load(Ordering::SeqCst);
         self.behaviours[next.min(self.behaviours.len() - 1)].clone()
     }
 
+    /// The answer to a check that is not part of the script. It passes at every kind of provider, unless the next email
+    /// would be refused for its credentials.
+    fn answer_to_check(&self, request: &Received) -> Option<String> {
+        request.header("postrider-check").filter(|_| !self.has_checks.load(Ordering::SeqCst))?;
+        Some(match self.current() {
+            Behaviour::Answer(bytes) if matches!(bytes.split(' ').nth(1), Some("401" | "403")) => bytes,
+            _ => response(200, "content-type: application/json\r\n", r#"{"scopes":["mail.send"]}"#),
+        })
+    }
+
     fn advance(&self) {
-        self.next.fetch_add(1, std::sync::atomic::Ordering::SeqCst);
+        self.next.fetch_add(1, Ordering::SeqCst);
     }
 }
 
@@ -201,6 +229,10 @@ async fn converse(
         return std::future::pending().await;
     }
     let Some(request) = read_request(wire, connection).await? else { return Ok(None) };
+    if let Some(bytes) = script.answer_to_check(&request) {
+        wire.write_all(bytes.as_bytes()).await?;
+        return wire.flush().await.map(|()| Some(Behaviour::Answer(bytes)));
+    }
     let behaviour = script.current();
     script.advance();
     // A test that has ended does not receive events.

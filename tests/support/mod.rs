@@ -6,6 +6,7 @@ pub mod aws;
 pub mod browser;
 pub mod caller;
 pub mod certificates;
+pub mod checks;
 pub mod chromium;
 pub mod database_relay;
 pub mod dev;

@@ -16,7 +16,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::{caller::PATIENCE, slow_relay};
+use super::{caller::PATIENCE, checks::passing_checks, slow_relay};
 
 /// The time until it answers, in milliseconds.
 const ANSWERS_AFTER: RangeInclusive<u64> = 1..=200;
@@ -141,5 +141,5 @@ async fn serve_http(listener: TcpListener, recorder: Recorder) {
         recorder.take(message, uri.path().trim_start_matches('/').to_owned()).await;
         Json(json!({ "id": "mail" }))
     };
-    axum::serve(listener, Router::new().fallback(take)).await.expect("it serves");
+    axum::serve(listener, passing_checks(Router::new().fallback(take))).await.expect("it serves");
 }

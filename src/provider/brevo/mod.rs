@@ -11,6 +11,7 @@ use serde_json::Value;
 
 use super::{
     AttachmentNames, Capabilities, RepeatedHeaders, SettingsError, Submission,
+    check::Finding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
         Unsupported, classify,
@@ -112,9 +113,19 @@ impl Api for Brevo {
         Some(classification.with_text(field("code").and_then(|code| fields::plain_code(&code.into())), message))
     }
 
-    /// The account that the key belongs to.
-    fn probe(&self) -> Option<Request> {
-        Some(self.0.get(&["v3", "account"]))
+    /// The account that the key belongs to. Brevo allows 100 such requests an hour.
+    fn check_request(&self) -> Request {
+        self.0.get(&["v3", "account"])
+    }
+
+    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
+        let json = response.json().unwrap_or_default();
+        // Brevo's help pages give this text, but no code.
+        let is_denied = json["message"].as_str().is_some_and(|text| text.starts_with("Access denied for resource"));
+        match is_denied || json["code"] == "permission_denied" {
+            true => Finding::inconclusive(usual.detail).with_note("the key may not read the account"),
+            false => usual,
+        }
     }
 
     fn removal(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {

@@ -1,5 +1,6 @@
 //! The adapter of kind `http`: a user's own mail gateway, whose API is `deploy/gateway/openapi.yaml`.
 
+mod check;
 pub(super) mod events;
 mod request;
 mod response;
@@ -8,6 +9,7 @@ use reqwest::{Url, header::HeaderMap};
 
 use super::{
     Capabilities, SettingsError, Submission,
+    check::Finding,
     http_api::{
         Api, ApiResponse, Classification, ClientOptions, HttpApiProvider, Request, RequestContext, Unsupported,
         classify::{by_status, server_error},
@@ -72,6 +74,18 @@ impl Api for MailGateway {
 
     fn outcome(&self, context: &RequestContext<'_>, response: &ApiResponse) -> Outcome {
         outcome(context, response)
+    }
+
+    fn check_request(&self) -> Request {
+        check::request(self.url.clone(), self.headers.clone())
+    }
+
+    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
+        check::classify(response, usual)
+    }
+
+    fn liveness_request(&self) -> Option<Request> {
+        Some(Request::get(self.url.clone(), self.headers.clone()))
     }
 }
 

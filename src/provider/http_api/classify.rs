@@ -276,18 +276,6 @@ pub(in crate::provider) fn server_error(unknown: UnknownOutcome) -> Classificati
     }
 }
 
-/// Classifies the response to an account check by its status.
-pub(in crate::provider) fn of_probe(response: &ApiResponse) -> (ProviderSignal, Option<HealthCause>) {
-    let classification = by_status(UnknownOutcome::Resend, response);
-    let signal = match classification.class {
-        // An error of a request without a message says nothing about messages.
-        OutcomeClass::UnfitHere => ProviderSignal::Neutral,
-        _ => classification.signal(response),
-    };
-    let code = || HealthCause::of_code(&response.status.to_string());
-    (signal, classification.cause(response).or_else(code))
-}
-
 /// A description for responses without an error text.
 fn describe(response: &ApiResponse) -> String {
     match response.status {

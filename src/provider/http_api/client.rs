@@ -52,19 +52,31 @@ pub(in crate::provider) struct Client {
     http: reqwest::Client,
     /// The longest wait for a complete response, by the settings.
     pub(in crate::provider) timeout: Duration,
+    pub(super) connect_timeout: Duration,
+    pub(super) has_proxy: bool,
 }
 
 impl Client {
     /// Reads the trusted certificates; opens no connection.
     pub(in crate::provider) fn new(options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
-        let mut builder = http_client_builder(options.ca_file)?;
-        if let Some(proxy) = options.proxy.map(Proxy::new).transpose()?.flatten() {
+        Self::build(http_client_builder(options.ca_file)?, options)
+    }
+
+    /// A client that opens a connection for each request.
+    pub(super) fn without_pool(options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
+        Self::build(http_client_builder(options.ca_file)?.pool_max_idle_per_host(0), options)
+    }
+
+    fn build(mut builder: reqwest::ClientBuilder, options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
+        let proxy = options.proxy.map(Proxy::new).transpose()?.flatten();
+        let has_proxy = proxy.is_some();
+        if let Some(proxy) = proxy {
             builder = builder.proxy(proxy.for_https()?);
         }
         builder
             .connect_timeout(options.connect_timeout)
             .build()
-            .map(|http| Self { http, timeout: options.timeout })
+            .map(|http| Self { http, timeout: options.timeout, connect_timeout: options.connect_timeout, has_proxy })
             .map_err(|error| SettingsError::new("HTTP client cannot be created", error))
     }
 

@@ -3,6 +3,7 @@
 
 mod account;
 pub(super) mod body;
+mod check;
 pub(super) mod classify;
 pub(super) mod client;
 pub(super) mod fields;
@@ -33,12 +34,12 @@ pub(super) use self::{
     response::ApiResponse,
 };
 use super::{
-    Capabilities, MissingCapability, OtherRecipients, Provider, SettingsError, Submission,
+    Capabilities, MissingCapability, OtherRecipients, Provider, SettingsError, Submission, check::Finding,
     temporary_credentials::NotIssued,
 };
 use crate::{
     config::ApiProvider,
-    delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
+    delivery::{Check, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
     message::{EmailAddress, RecipientIndex},
 };
 
@@ -65,14 +66,18 @@ pub(super) trait Api: Send + Sync {
         classify::outcome(context, response, self.classify(context, response))
     }
 
-    /// A cheap request that sends no email and shows whether the account is set up.
-    fn probe(&self) -> Option<Request> {
-        None
+    /// The request for [`Provider::check`]: the cheapest one that needs our credentials. It must not send an email.
+    fn check_request(&self) -> Request;
+
+    /// What the response to a check means. `usual` is its meaning by the rules of [`outcome`](Self::outcome): an
+    /// acceptance passes, a refusal of our account and an outage fail, and other errors are inconclusive.
+    fn classify_check(&self, _response: &ApiResponse, usual: Finding) -> Finding {
+        usual
     }
 
-    /// Classifies the response to [`probe`](Self::probe).
-    fn classify_probe(&self, response: &ApiResponse) -> (ProviderSignal, Option<HealthCause>) {
-        classify::of_probe(response)
+    /// For a server that may close the connection because of a check: a request that it answers if it runs.
+    fn liveness_request(&self) -> Option<Request> {
+        None
     }
 
     /// The requests for [`Provider::unsuppress`].
@@ -189,6 +194,8 @@ pub struct HttpApiProvider {
     capabilities: Capabilities,
     api: Box<dyn Api>,
     client: Client,
+    /// Keeps no connections, so that each check makes its own.
+    check_client: Client,
 }
 
 impl HttpApiProvider {
@@ -198,7 +205,8 @@ impl HttpApiProvider {
         options: ClientOptions<'_>,
         api: Box<dyn Api>,
     ) -> Result<Self, SettingsError> {
-        Ok(Self { name, capabilities: api.capabilities(), api, client: Client::new(&options)? })
+        let (client, check_client) = (Client::new(&options)?, Client::without_pool(&options)?);
+        Ok(Self { name, capabilities: api.capabilities(), api, client, check_client })
     }
 
     async fn deliver(&self, submission: Submission) -> Outcome {
@@ -248,19 +256,6 @@ impl HttpApiProvider {
             _ => Ok(request),
         }
     }
-
-    async fn check_account(&self, request: Request) -> (ProviderSignal, Option<HealthCause>) {
-        let end = Instant::now() + self.client.timeout;
-        let request = match timeout_at(end, self.api.authorize(request)).await {
-            Ok(Ok(request)) => request,
-            Ok(Err(NotIssued { signal, cause })) => return (signal, Some(cause)),
-            Err(_) => return RequestFailure::Timeout.signal(),
-        };
-        match self.client.exchange(request, end).await {
-            Ok(response) => self.api.classify_probe(&response),
-            Err(failure) => failure.signal(),
-        }
-    }
 }
 
 impl Provider for HttpApiProvider {
@@ -276,9 +271,8 @@ impl Provider for HttpApiProvider {
         Box::pin(self.deliver(submission))
     }
 
-    fn probe(&self) -> Option<BoxFuture<'_, (ProviderSignal, Option<HealthCause>)>> {
-        let request = self.api.probe()?;
-        Some(Box::pin(self.check_account(request)))
+    fn check(&self) -> BoxFuture<'_, Check> {
+        Box::pin(self.check_account())
     }
 
     fn unsuppress(&self, address: &EmailAddress, sender_domain: Option<&str>) -> Option<BoxFuture<'_, Removal>> {

@@ -45,6 +45,12 @@ impl<'a> RequestContext<'a> {
         }
     }
 
+    /// For the response to a check: one recipient, whose address is in no response.
+    pub(super) fn of_check() -> Self {
+        let recipients = vec![(RecipientIndex(0), "nobody@postrider.invalid")];
+        Self { recipients, unknown_outcome: UnknownOutcome::Resend, sender: "", lines: Vec::new(), to: 1, cc: 0 }
+    }
+
     /// Moves the recipients below that index to To.
     pub(super) fn with_end_of_to(self, end: usize) -> Self {
         Self { to: end, cc: (self.to + self.cc).saturating_sub(end), ..self }

@@ -14,6 +14,7 @@ use secrecy::{ExposeSecret, SecretString};
 
 use super::{
     Capabilities, SettingsError, Submission,
+    check::Finding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, RemovalRequests, Request, RequestContext, Unsupported,
         body::MultipartForm,
@@ -23,7 +24,7 @@ use super::{
 };
 use crate::{
     config::{ApiProvider, MailgunRegion},
-    delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal},
+    delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, StepResult},
     message::EmailAddress,
 };
 
@@ -127,19 +128,28 @@ impl Api for Mailgun {
     }
 
     /// A message without sender, recipient and content, in test mode: refused with 400 if the key is valid. Keys that
-    /// may only send cannot read anything. Without a configured domain there is no URL for this request.
-    fn probe(&self) -> Option<Request> {
-        let form = MultipartForm::new("postrider-probe".to_owned()).field("o:testmode", "yes");
-        Some(self.post(self.domain.as_deref()?, form, "messages"))
+    /// may only send cannot read anything. Without a configured domain there is no URL for this request, so the domains
+    /// of the account are read.
+    fn check_request(&self) -> Request {
+        let Some(domain) = &self.domain else {
+            let mut request = self.endpoint.get(&["v4", "domains"]);
+            request.url.query_pairs_mut().append_pair("limit", "1");
+            return request;
+        };
+        self.post(domain, MultipartForm::new("postrider-check".to_owned()).field("o:testmode", "yes"), "messages")
     }
 
-    fn classify_probe(&self, response: &ApiResponse) -> (ProviderSignal, Option<HealthCause>) {
-        match response.json() {
-            Some(json) if response.status == 400 && json["message"].is_string() => (ProviderSignal::Healthy, None),
-            _ if (200..300).contains(&response.status) && is_greeting(response) => {
-                (ProviderSignal::Misconfigured, Some(WRONG_PATH))
+    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
+        let has_message = response.json().is_some_and(|json| json["message"].is_string());
+        match (&self.domain, response.status) {
+            (Some(_), 400) if has_message && usual.result == StepResult::Inconclusive => {
+                Finding::passed("the key is accepted")
             }
-            _ => classify::of_probe(response),
+            // A domain sending key gets the same response as a wrong key, so an email must still be tried.
+            (None, 401) => Finding { signal: ProviderSignal::Refusing, ..usual }
+                .with_note("if this is a domain sending key, set domain so that it can be checked"),
+            (None, 403) => Finding::inconclusive(usual.detail).with_note("set domain so that the key can be checked"),
+            _ => usual,
         }
     }
 

@@ -101,8 +101,8 @@ impl Api for Postmark {
     }
 
     /// The server that the token belongs to.
-    fn probe(&self) -> Option<Request> {
-        Some(self.endpoint.get(&["server"]))
+    fn check_request(&self) -> Request {
+        self.endpoint.get(&["server"])
     }
 
     fn removal(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::{
     AttachmentNames, Capabilities, RepeatedHeaders, SettingsError, Submission,
+    check::Finding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
         Unsupported, classify, fields,
@@ -17,7 +18,7 @@ use super::{
 };
 use crate::{
     config::ApiProvider,
-    delivery::{HealthCause, OutcomeClass, ProviderSignal},
+    delivery::{HealthCause, OutcomeClass},
     message::{Attachment, EmailAddress, Mailbox},
 };
 
@@ -106,18 +107,16 @@ impl Api for Resend {
     }
 
     /// The domains of the account.
-    fn probe(&self) -> Option<Request> {
-        Some(self.0.get(&["domains"]))
+    fn check_request(&self) -> Request {
+        self.0.get(&["domains"])
     }
 
-    fn classify_probe(&self, response: &ApiResponse) -> (ProviderSignal, Option<HealthCause>) {
+    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
         match response.json() {
-            // The key is valid, but may only send, not read the domains.
-            Some(json) if json["name"] == "restricted_api_key" => (ProviderSignal::Healthy, None),
-            Some(json) if mentions_the_key(&json) => {
-                (ProviderSignal::Misconfigured, Some(HealthCause::CREDENTIALS_REFUSED))
+            Some(json) if response.status == 401 && json["name"] == "restricted_api_key" => {
+                Finding::passed("the key is valid, and may only send")
             }
-            _ => classify::of_probe(response),
+            _ => usual,
         }
     }
 

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::{
     Capabilities, RepeatedHeaders, SettingsError, Submission,
+    check::Finding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
         Unsupported, classify,
@@ -18,7 +19,7 @@ use super::{
 };
 use crate::{
     config::{ApiProvider, SendgridRegion},
-    delivery::{HealthCause, OutcomeClass, ProviderSignal},
+    delivery::{HealthCause, OutcomeClass, StepResult},
     message::{Attachment, EmailAddress, Mailbox, MediaType, RecipientIndex, mime},
 };
 
@@ -103,20 +104,22 @@ impl Api for Sendgrid {
         Some(classification.with_text(errors.first().and_then(|error| error.code.clone()), message))
     }
 
-    /// The permissions of the key, which every key may read.
-    fn probe(&self) -> Option<Request> {
-        Some(self.0.get(&["v3", "scopes"]))
+    /// The permissions of the key.
+    fn check_request(&self) -> Request {
+        self.0.get(&["v3", "scopes"])
     }
 
-    fn classify_probe(&self, response: &ApiResponse) -> (ProviderSignal, Option<HealthCause>) {
-        let (health, cause) = classify::of_probe(response);
-        match response.json() {
-            Some(json) if health == ProviderSignal::Healthy => match json["scopes"].as_array() {
-                Some(scopes) if scopes.iter().any(|scope| scope == "mail.send") => (ProviderSignal::Healthy, None),
-                Some(_) => (ProviderSignal::Misconfigured, Some(HealthCause::new("key may not send"))),
-                None => (ProviderSignal::Neutral, None),
-            },
-            _ => (health, cause),
+    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
+        let json = response.json().unwrap_or_default();
+        let lacks_permission = errors(response).iter().any(|error| error.message.starts_with("access forbidden"));
+        match json["scopes"].as_array() {
+            _ if response.status == 403 && lacks_permission => {
+                Finding::inconclusive(usual.detail).with_note("the key may not read its permissions")
+            }
+            _ if usual.result != StepResult::Passed => usual,
+            Some(scopes) if scopes.iter().any(|scope| scope == "mail.send") => usual.with_note("the key may send"),
+            Some(_) => Finding::misconfigured(HealthCause::new("key may not send")),
+            None => Finding::inconclusive(usual.detail).with_note("the response lists no permissions"),
         }
     }
 

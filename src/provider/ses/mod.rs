@@ -26,6 +26,7 @@ use self::{
 };
 use super::{
     AttachmentNames, Capabilities, RepeatedHeaders, SettingsError, Submission,
+    check::Finding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
         Unsupported, classify, fields, request_context,
@@ -241,21 +242,21 @@ impl Api for Ses {
     }
 
     /// The state of the account.
-    fn probe(&self) -> Option<Request> {
-        Some(self.endpoint.get(&["v2", "email", "account"]))
+    fn check_request(&self) -> Request {
+        self.endpoint.get(&["v2", "email", "account"])
     }
 
-    fn classify_probe(&self, response: &ApiResponse) -> (ProviderSignal, Option<HealthCause>) {
+    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
         match (error_type(response), response.json()) {
-            // The key is valid, but may only send.
-            (Some(kind), _) if kind.starts_with("AccessDenied") => (ProviderSignal::Neutral, None),
-            (Some(kind), _) if CREDENTIALS.contains(&kind.as_str()) => {
-                (ProviderSignal::Misconfigured, Some(HealthCause::CREDENTIALS_REFUSED))
-            }
+            // AWS checks the signature before the policy. Whether the policy allows sending stays unknown.
+            (Some(kind), _) if kind.starts_with("AccessDenied") => Finding {
+                signal: ProviderSignal::Neutral,
+                ..Finding::passed("the key is valid, but may not read the account (ses:GetAccount)")
+            },
             (None, Some(json)) if json["SendingEnabled"] == false => {
-                (ProviderSignal::Misconfigured, Some(HealthCause::ACCOUNT_BLOCKED))
+                Finding::misconfigured(HealthCause::ACCOUNT_BLOCKED)
             }
-            _ => classify::of_probe(response),
+            _ => usual,
         }
     }
 

@@ -82,6 +82,26 @@ impl SmtpServer {
         })
     }
 
+    /// The user name of the login, if there is one.
+    pub(super) fn username(&self) -> Option<&str> {
+        self.account.as_ref().map(|account| account.username.as_str())
+    }
+
+    /// The steps of [`open`](Self::open) before the login, as a check shows them if they pass.
+    pub(super) fn steps(&self) -> Vec<(&'static str, String)> {
+        let has_tokens = matches!(self.account, Some(Account { secret: Secret::Tokens(_), .. }));
+        let way = if self.dialer.has_proxy() { " through the proxy" } else { "" };
+        let tls = || ("TLS", "certificate verified".to_owned());
+        let steps = [
+            has_tokens.then(|| ("token", "issued".to_owned())),
+            Some(("connection", format!("{}:{}{way}", self.host, self.port))),
+            matches!(self.security, Security::Implicit(_)).then(tls),
+            Some(("greeting", "accepted".to_owned())),
+            matches!(self.security, Security::StartTls(_)).then(tls),
+        ];
+        steps.into_iter().flatten().collect()
+    }
+
     /// Opens a session that is ready for MAIL.
     pub(super) async fn open(&self, limits: &StageTimeouts) -> Result<Session, SmtpFailure> {
         let Some(account) = &self.account else { return self.open_as(None, limits).await };
@@ -122,7 +142,7 @@ impl SmtpServer {
             session.hello(&self.hello_name, limits).await?;
         }
         if let Some(login) = &login {
-            session.authenticate(login, limits).await?;
+            session.authenticate(login, limits).await.map_err(|failure| login.hidden_in(failure))?;
         }
         Ok(session)
     }

@@ -13,6 +13,9 @@ pub(super) struct Connections {
     pub(super) leaving: usize,
     /// How many commands the server has completed, over all connections.
     pub(super) done: u64,
+    /// How many checks are running. Their connections are not in `all`.
+    pub(super) checks: usize,
+    pub(super) checks_ended: u64,
 }
 
 /// A connection that is counted until this is dropped.
@@ -43,6 +46,25 @@ impl Drop for Counted {
         self.connections.send_modify(|connections| {
             connections.all.remove(&self.number);
             connections.leaving -= usize::from(self.is_leaving);
+        });
+    }
+}
+
+/// A check that is counted as running until this is dropped.
+pub(super) struct RunningCheck(pub(super) watch::Sender<Connections>);
+
+impl RunningCheck {
+    /// Call this when the server has accepted the session.
+    pub(super) fn note_accepted(&self) {
+        self.0.send_modify(|connections| connections.done += 1);
+    }
+}
+
+impl Drop for RunningCheck {
+    fn drop(&mut self) {
+        self.0.send_modify(|connections| {
+            connections.checks -= 1;
+            connections.checks_ended += 1;
         });
     }
 }

@@ -47,6 +47,10 @@ impl Dialer {
         Ok(Self { host: without_brackets(&settings.host).to_owned(), port, tunnel })
     }
 
+    pub(super) fn has_proxy(&self) -> bool {
+        self.tunnel.is_some()
+    }
+
     /// A connection on which the server has yet to greet.
     pub(super) async fn dial(&self, until: Instant) -> Result<SmtpStream, SmtpFailure> {
         let Some(tunnel) = &self.tunnel else {

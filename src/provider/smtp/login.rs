@@ -10,12 +10,12 @@ use lettre::transport::smtp::{
 use secrecy::{ExposeSecret, SecretString};
 
 use super::{
-    failure::{ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
+    failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     reply::Reply,
     session::Session,
     stream::StageTimeouts,
 };
-use crate::config::SmtpAuth;
+use crate::{config::SmtpAuth, provider::check::without_secrets};
 
 /// The longest command line, in bytes (RFC 5321, section 4.5.3.1.4). A longer response to AUTH goes on a line of its
 /// own (RFC 4954, section 4).
@@ -32,6 +32,21 @@ pub(super) enum Proof<'a> {
     Password(&'a SecretString),
     /// An access token, with the host name and port of the server.
     Token(&'a SecretString, &'a str, u16),
+}
+
+impl Login<'_> {
+    /// Removes the password or token from a reply that repeats it, in clear text or in base64.
+    pub(super) fn hidden_in(&self, mut failure: SmtpFailure) -> SmtpFailure {
+        let Cause::Reply(reply) = &mut failure.cause else { return failure };
+        let (Proof::Password(secret) | Proof::Token(secret, ..)) = self.proof;
+        let secret = secret.expose_secret();
+        // The base64 of a token depends on how many bytes are before it.
+        let before = ["", " ", "  ", &format!("\0{}\0", self.username)];
+        let encoded = before.map(|before| BASE64_STANDARD.encode(format!("{before}{secret}")));
+        let secrets: Vec<String> = encoded.into_iter().chain([secret.to_owned()]).collect();
+        reply.lines.iter_mut().for_each(|line| *line = without_secrets(line, &secrets));
+        failure
+    }
 }
 
 impl Proof<'_> {

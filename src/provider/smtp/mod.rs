@@ -8,6 +8,7 @@
 //! Here a send owns its `Session`. A session returns to the pool only if every command has its reply, so a send that
 //! is dropped closes the connection.
 
+mod check;
 mod classify;
 mod connect;
 mod connection_count;
@@ -48,7 +49,7 @@ use self::{
 use super::{Capabilities, Provider, SettingsError, Submission};
 use crate::{
     config,
-    delivery::{Outcome, ProviderName, ProviderSignal},
+    delivery::{Check, Outcome, ProviderName, ProviderSignal},
     message::RecipientIndex,
 };
 
@@ -108,6 +109,10 @@ impl Provider for SmtpProvider {
 
     fn send(&self, submission: Submission) -> BoxFuture<'_, Outcome> {
         Box::pin(self.prepare_and_deliver(submission))
+    }
+
+    fn check(&self) -> BoxFuture<'_, Check> {
+        Box::pin(self.check_server())
     }
 }
 
@@ -183,12 +188,18 @@ impl SmtpProvider {
 
     /// Opens a connection.
     ///
-    /// The server may refuse it because we have too many. If one of them has just sent QUIT, wait until it is closed
-    /// and try again. Otherwise the refusal means too many connections if the server still works on others, whatever it
-    /// says, and an outage if not.
+    /// The server may refuse it because we have too many. If one of them belongs to a check or has just sent QUIT, wait
+    /// until it is closed and try again. Otherwise the refusal means too many connections if the server still works on
+    /// others, whatever it says, and an outage if not.
     async fn open(&self, limits: &StageTimeouts) -> Result<Session, ReplyMeaning> {
         let (done, counted) = (self.pool.done(), self.pool.count());
+        let checks_ended = self.pool.checks_ended();
         let mut opened = self.server.open(limits).await;
+        if opened.as_ref().is_err_and(may_be_one_too_many)
+            && self.pool.wait_for_checks(checks_ended, limits.deadline).await
+        {
+            opened = self.server.open(limits).await;
+        }
         if opened.as_ref().is_err_and(may_be_one_too_many) && self.pool.wait_for_leaving(limits.deadline).await {
             opened = self.server.open(limits).await;
         }

@@ -12,7 +12,7 @@ use tokio::{
 };
 
 use super::{
-    connection_count::{Connections, Counted},
+    connection_count::{Connections, Counted, RunningCheck},
     session::{QUIT_TIMEOUT, Session},
 };
 
@@ -88,6 +88,40 @@ impl Pool {
         let until = deadline.min(Instant::now() + QUIT_TIMEOUT);
         drop(timeout_at(until, connections.wait_for(|connections| connections.leaving == 0)).await);
         Instant::now() < deadline
+    }
+
+    /// Counts a check that is about to open its connection.
+    pub(super) fn count_check(&self) -> RunningCheck {
+        self.connections.send_modify(|connections| connections.checks += 1);
+        RunningCheck(self.connections.clone())
+    }
+
+    /// How many checks have ended.
+    pub(super) fn checks_ended(&self) -> u64 {
+        self.connections.borrow().checks_ended
+    }
+
+    /// Waits for running checks. Returns whether any ran since `ended_before` and the deadline has not passed.
+    pub(super) async fn wait_for_checks(&self, ended_before: u64, deadline: Instant) -> bool {
+        let mut connections = self.connections.subscribe();
+        // Checks that begin later are not awaited.
+        let awaited = {
+            let now = connections.borrow();
+            now.checks_ended + now.checks as u64
+        };
+        awaited > ended_before
+            && timeout_at(deadline, connections.wait_for(|now| now.checks_ended >= awaited)).await.is_ok()
+    }
+
+    /// Like [`works_for_others`](Self::works_for_others), for the connections of running checks.
+    pub(super) async fn works_for_other_checks(&self, done_before: u64, deadline: Instant) -> bool {
+        self.wait_for_checks(0, deadline).await;
+        self.done() > done_before
+    }
+
+    /// Whether an idle session is still open.
+    pub(super) fn has_idle(&self) -> bool {
+        self.idle_sessions.lock().idle.iter_mut().any(|idle| idle.session.stream.is_quiet())
     }
 
     /// The session used last, if one is still usable. Drops those that the server closed or sent something to.

@@ -180,15 +180,24 @@ impl Session {
     pub(super) fn close(mut self) {
         if self.is_in_sync() {
             self.counted.iter_mut().for_each(Counted::leave);
-            tokio::spawn(async move {
-                let quit = async {
-                    self.stream.write(Quit.to_string().as_bytes()).await?;
-                    self.stream.reply().await
-                };
-                drop(timeout(QUIT_TIMEOUT, quit).await);
-                drop(self);
-            });
+            tokio::spawn(async move { timeout(QUIT_TIMEOUT, self.send_quit()).await });
         }
+    }
+
+    /// Sends QUIT and waits until the server has closed the connection, and so has room for another one.
+    pub(super) async fn quit(mut self) {
+        if self.is_in_sync() {
+            let closed = async {
+                self.send_quit().await?;
+                self.stream.read_byte().await
+            };
+            drop(timeout(QUIT_TIMEOUT, closed).await);
+        }
+    }
+
+    async fn send_quit(&mut self) -> Result<Reply, ConnectionLoss> {
+        self.stream.write(Quit.to_string().as_bytes()).await?;
+        self.stream.reply().await
     }
 }
 
@@ -243,6 +252,11 @@ impl Extensions {
             Some(mechanism) => Some(mechanism).filter(offered),
             None => usual.into_iter().find(offered),
         }
+    }
+
+    /// Whether a login or STARTTLS is offered, which the server may also require.
+    pub(super) fn may_require_more(&self) -> bool {
+        self.starttls || !self.mechanisms.is_empty()
     }
 
     pub(super) fn is_too_large(&self, bytes: usize) -> bool {

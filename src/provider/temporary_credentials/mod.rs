@@ -10,6 +10,7 @@ use std::{sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use tokio::{sync::OwnedMutexGuard, time::Instant};
 
+use super::check::Finding;
 use crate::{
     delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
     message::RecipientIndex,
@@ -64,6 +65,14 @@ impl NotIssued {
             _ => (OutcomeClass::Unavailable, OutcomeScope::Provider),
         };
         Verdict::new(class, scope, "credentials", self.cause.as_str())
+    }
+
+    /// What this means for a check.
+    pub(super) fn finding(&self) -> Finding {
+        match self.signal {
+            signal @ ProviderSignal::Resting { .. } => Finding { signal, ..Finding::inconclusive(self.cause.as_str()) },
+            signal => Finding::failed(self.cause.as_str(), signal, Some(self.cause.clone())),
+        }
     }
 
     pub(super) fn outcome(&self, recipients: &[RecipientIndex]) -> Outcome {

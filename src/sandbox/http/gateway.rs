@@ -1,4 +1,4 @@
-//! How the HTTP gateway answers emails, repeated and invalid requests, depending on the active fault.
+//! How the HTTP gateway answers emails, checks, repeated and invalid requests, depending on the active fault.
 
 use std::{
     collections::{HashMap, VecDeque},
@@ -29,6 +29,7 @@ const CREDENTIALS: [header::HeaderName; 3] = [header::AUTHORIZATION, header::COO
 /// The provider with its memory of earlier answers.
 pub(super) struct Gateway {
     server: Arc<ServerState<Fault>>,
+    token: Option<String>,
     answers: Mutex<IdempotencyStore>,
 }
 
@@ -57,8 +58,24 @@ struct Address {
 type Answer = (StatusCode, Json<Value>);
 
 impl Gateway {
-    pub(super) fn new(server: Arc<ServerState<Fault>>) -> Self {
-        Self { server, answers: Mutex::default() }
+    pub(super) fn new(server: Arc<ServerState<Fault>>, token: Option<String>) -> Self {
+        Self { server, token, answers: Mutex::default() }
+    }
+
+    /// The answer to a request that is not an email of a known client.
+    fn answer_to_other(&self, method: &Method, headers: &HeaderMap) -> Option<Answer> {
+        let text = |name| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let token = text(header::AUTHORIZATION).strip_prefix("Bearer ");
+        if self.token.is_some() && token != self.token.as_deref() {
+            return Some(refusal(StatusCode::UNAUTHORIZED, "TOKEN", "the token is missing or wrong"));
+        }
+        if method != Method::POST {
+            return Some(refusal(StatusCode::METHOD_NOT_ALLOWED, "METHOD", "emails are sent with POST"));
+        }
+        if !text(header::CONTENT_TYPE).starts_with("application/json") {
+            return Some(refusal(StatusCode::UNSUPPORTED_MEDIA_TYPE, "MEDIA_TYPE", "emails are sent as JSON"));
+        }
+        headers.contains_key("postrider-check").then(|| (StatusCode::OK, Json(json!({}))))
     }
 
     /// Keeps the email for the recipients that have no final answer under this key yet, and answers for all.
@@ -132,13 +149,8 @@ pub(super) async fn answer(
         Fault::Status { code, retry_after } => return faulty(code, retry_after),
         _ => {}
     }
-    if method != Method::POST {
-        return refusal(StatusCode::METHOD_NOT_ALLOWED, "METHOD", "emails are sent with POST").into_response();
-    }
-    let is_json =
-        headers.get(header::CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/json"));
-    if !is_json {
-        return refusal(StatusCode::UNSUPPORTED_MEDIA_TYPE, "MEDIA_TYPE", "emails are sent as JSON").into_response();
+    if let Some(answer) = gateway.answer_to_other(&method, &headers) {
+        return answer.into_response();
     }
     let answer = gateway.receive(&headers, body, &fault);
     match *fault {

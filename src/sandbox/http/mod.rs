@@ -24,11 +24,13 @@ pub struct HttpOptions {
     pub name: String,
     /// Where received emails are kept. Several providers can share an inbox.
     pub inbox: Inbox,
+    /// The bearer token that clients must use; without it anybody may send.
+    pub token: Option<String>,
 }
 
 impl Default for HttpOptions {
     fn default() -> Self {
-        Self { name: "http".to_owned(), inbox: Inbox::default() }
+        Self { name: "http".to_owned(), inbox: Inbox::default(), token: None }
     }
 }
 
@@ -42,7 +44,7 @@ impl HttpServer {
         let router = Router::new()
             .fallback(gateway::answer)
             .layer(DefaultBodyLimit::max(LARGEST))
-            .with_state(Arc::new(Gateway::new(state.clone())));
+            .with_state(Arc::new(Gateway::new(state.clone(), options.token)));
         let accepting = AcceptLoop::start(&state.listener, serve_http(router));
         Ok(Self::new(state, accepting))
     }

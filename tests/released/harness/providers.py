@@ -68,6 +68,8 @@ class Providers:
                     if status == 200:
                         providers.webhooks.append((self.headers, text))
                     return self.answer(status, {})
+                if self.headers["Postrider-Check"]:
+                    return self.answer(200, {})
                 body = json.loads(text)
                 provider, key = self.path.strip("/"), self.headers["Idempotency-Key"]
                 headers = {header["name"]: header["value"] for header in body["headers"]}

@@ -1,0 +1,105 @@
+//! What the checks of all adapters share: their time limit, their steps, and the removal of secrets from replies.
+
+use std::time::Duration;
+
+use crate::delivery::{Check, CheckStep, HealthCause, ProviderSignal, StepResult, Verdict};
+
+/// The longest wait for the result of a check. Shorter timeouts in the settings apply too.
+pub(super) const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// How many consecutive bytes of a secret are recognized. A reply may be cut, or may escape some characters.
+const RECOGNIZED_PART: usize = 12;
+
+/// The result of the last step of a check.
+#[derive(Debug)]
+pub(super) struct Finding {
+    pub(super) result: StepResult,
+    pub(super) detail: String,
+    pub(super) signal: ProviderSignal,
+    pub(super) cause: Option<HealthCause>,
+}
+
+impl Finding {
+    /// Our credentials are accepted, or none are needed.
+    pub(super) fn passed(detail: impl Into<String>) -> Self {
+        Self { result: StepResult::Passed, detail: detail.into(), signal: ProviderSignal::Healthy, cause: None }
+    }
+
+    /// Only an email can tell whether the provider works.
+    pub(super) fn inconclusive(detail: impl Into<String>) -> Self {
+        Self { result: StepResult::Inconclusive, signal: ProviderSignal::Neutral, ..Self::passed(detail) }
+    }
+
+    /// An email would not be sent either.
+    pub(super) fn failed(detail: impl Into<String>, signal: ProviderSignal, cause: Option<HealthCause>) -> Self {
+        Self { result: StepResult::Failed, detail: detail.into(), signal, cause }
+    }
+
+    /// Our account is not set up, for this reason.
+    pub(super) fn misconfigured(cause: HealthCause) -> Self {
+        Self::failed(cause.as_str(), ProviderSignal::Misconfigured, Some(cause.clone()))
+    }
+
+    /// Adds an explanation to the provider's reply.
+    pub(super) fn with_note(self, note: &str) -> Self {
+        Self { detail: format!("{} ({note})", self.detail), ..self }
+    }
+
+    /// The check that ends with this finding in the step `name`. `steps` has the names of all steps in their order,
+    /// each with its detail if it passes.
+    pub(super) fn ends(self, name: &'static str, steps: Vec<(&'static str, String)>) -> Check {
+        let earlier = steps.into_iter().take_while(|(step, _)| *step != name);
+        let passed = earlier.map(|(name, detail)| CheckStep { name, result: StepResult::Passed, detail });
+        let last = CheckStep { name, result: self.result, detail: self.detail };
+        Check { steps: passed.chain([last]).collect(), signal: self.signal, cause: self.cause }
+    }
+}
+
+/// The code and the text of a provider's reply: `503 100 Maintenance`.
+pub(super) fn reply_line(verdict: &Verdict) -> String {
+    format!("{} {}", verdict.code, verdict.detail.trim()).trim_end().to_owned()
+}
+
+/// Replaces each of the secrets in a text, and each long part of one.
+pub(super) fn without_secrets(text: &str, secrets: &[String]) -> String {
+    let mut is_secret = vec![false; text.len()];
+    for secret in secrets.iter().filter(|secret| !secret.is_empty()) {
+        let length = secret.len().min(RECOGNIZED_PART);
+        for (start, part) in text.as_bytes().windows(length).enumerate() {
+            if memchr::memmem::find(secret.as_bytes(), part).is_some() {
+                is_secret[start..start + length].fill(true);
+            }
+        }
+    }
+    let (mut shown, mut is_hiding) = (String::new(), false);
+    for (at, character) in text.char_indices() {
+        match (is_secret[at], is_hiding) {
+            (false, _) => shown.push(character),
+            (true, false) => shown.push_str("[secret]"),
+            (true, true) => {}
+        }
+        is_hiding = is_secret[at];
+    }
+    shown
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secrets_and_their_long_parts_are_replaced() {
+        let secrets = ["SG.0123456789abcdef/ghijklmnopqrstuv", "pässword", ""].map(str::to_owned);
+        let table = [
+            ("no such key: SG.0123456789abcdef/ghijklmnopqrstuv.", "no such key: [secret]."),
+            ("cut: SG.0123456789ab", "cut: [secret]"),
+            (r"SG.0123456789abcdef\/ghijklmnopqrstuv", r"[secret]\[secret]"),
+            ("é pässword, pässword", "é [secret], [secret]"),
+            ("keys begin with SG.", "keys begin with SG."),
+            ("", ""),
+        ];
+        for (text, expected) in table {
+            assert_eq!(without_secrets(text, &secrets), expected);
+        }
+    }
+}

@@ -1,0 +1,65 @@
+//! The check of a gateway: an email without any recipient (`deploy/gateway/openapi.yaml`).
+//!
+//! A gateway need not know checks. The request takes the way of an email, so it reaches the code that reads the token;
+//! with another method or a smaller body, many frameworks would answer first. An error that the missing recipients or
+//! the placeholder for the sender may have caused is no failure.
+
+use reqwest::{Url, header::HeaderMap};
+use serde_json::json;
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+
+use super::response::GatewayResponse;
+use crate::{
+    delivery::{ProviderSignal, StepResult},
+    message::MessageId,
+    provider::{
+        check::Finding,
+        http_api::{ApiResponse, Request, RequestBody, body::Piece, fields},
+    },
+};
+
+/// A reserved domain (RFC 2606).
+const DOMAIN: &str = "postrider.invalid";
+
+/// The request of a check, with every field that an email must have.
+pub(super) fn request(url: Url, mut headers: HeaderMap) -> Request {
+    let now = OffsetDateTime::now_utc();
+    let id = MessageId::new_at(now).to_string();
+    fields::insert_text(&mut headers, "idempotency-key", &id);
+    let json = json!({
+        "message_id": id,
+        "internet_message_id": format!("<{id}@{DOMAIN}>"),
+        "date": now.truncate_to_second().format(&Rfc3339).unwrap_or_default(),
+        "recipients": [],
+        "from": {"address": format!("check@{DOMAIN}")},
+        "to": [], "cc": [], "bcc": [], "reply_to": [],
+        "subject": "Check by Postrider",
+        "text": "This is not an email.",
+        "headers": [], "tags": [], "metadata": {}, "attachments": [],
+    });
+    Request::post(url, headers, RequestBody::new(vec![Piece::Plain(json.to_string().into())]))
+}
+
+/// What the response to a check means; `usual` is what it would mean for an email.
+pub(super) fn classify(response: &ApiResponse, usual: Finding) -> Finding {
+    let refusal = GatewayResponse::read(response.bytes()).and_then(|read| read.refusal).unwrap_or_default();
+    let words = usual.detail.to_lowercase();
+    let is_about_the_check = ["recipient", "sender", DOMAIN].iter().any(|word| words.contains(word));
+    let unclear = |usual: Finding| Finding::inconclusive(usual.detail).with_note("the check has no recipients");
+    match response.status {
+        401 | 429 => usual,
+        // The gateway's own code has read the request.
+        _ if refusal.about_sender_domain => Finding::passed("the request is authorized"),
+        400 | 422 if refusal.is_by_contract && usual.result == StepResult::Inconclusive => {
+            Finding::passed("the request is authorized")
+        }
+        200..300 | 500 if refusal.class.is_none() && matches!(usual.signal, ProviderSignal::Failing { .. }) => {
+            unclear(usual)
+        }
+        _ if usual.result == StepResult::Failed && is_about_the_check => unclear(usual),
+        400 | 422 if usual.result == StepResult::Inconclusive => unclear(usual),
+        // Only an email may keep the gateway out of use for a reason other than its token.
+        _ if usual.signal == ProviderSignal::Misconfigured => Finding { signal: ProviderSignal::Refusing, ..usual },
+        _ => usual,
+    }
+}

@@ -1,0 +1,121 @@
+//! Checks an account at an HTTP API without an email: connection, TLS, and one authenticated request.
+
+use base64::{Engine, prelude::BASE64_STANDARD};
+use reqwest::header::{HeaderMap, HeaderValue};
+use tokio::time::{Instant, timeout_at};
+
+use super::{Api, ApiResponse, HttpApiProvider, Request, RequestContext, body::BodyProgress, client::RequestFailure};
+use crate::{
+    delivery::{Check, HealthCause, OutcomeClass, ProviderSignal, StepResult},
+    message::RecipientIndex,
+    provider::check::{CHECK_TIMEOUT, Finding, reply_line, without_secrets},
+};
+
+/// The header by which a server can tell a check from other requests.
+const CHECK_HEADER: &str = "postrider-check";
+
+impl HttpApiProvider {
+    pub(super) async fn check_account(&self) -> Check {
+        let end = Instant::now() + self.client.timeout.min(CHECK_TIMEOUT);
+        let request = match self.authorize_check(self.api.check_request(), end).await {
+            Ok(request) => request,
+            Err(finding) => return finding.ends("token", Vec::new()),
+        };
+        let (steps, secrets) = (self.steps(&request), secrets_in(&request.headers));
+        let (begun, connected_by) = (request.body.begun(), Instant::now() + self.check_client.connect_timeout);
+        let (step, mut finding) = match self.check_client.exchange(request, end).await {
+            Ok(response) => ("login", self.api.classify_check(&response, by_response(&*self.api, &response))),
+            Err(RequestFailure::Timeout) if connected_by < end || begun.progress() == BodyProgress::Something => {
+                ("login", by_failure(RequestFailure::Timeout))
+            }
+            Err(failure) => self.unanswered(failure, end).await,
+        };
+        if finding.signal == ProviderSignal::Misconfigured {
+            self.api.forget_credentials();
+        }
+        finding.detail = without_secrets(&finding.detail, &secrets);
+        finding.cause = finding.cause.filter(|cause| without_secrets(cause.as_str(), &secrets) == cause.as_str());
+        finding.ends(step, steps)
+    }
+
+    async fn authorize_check(&self, mut request: Request, end: Instant) -> Result<Request, Finding> {
+        request.headers.insert(CHECK_HEADER, HeaderValue::from_static("true"));
+        match timeout_at(end, self.api.authorize(request)).await {
+            Ok(Ok(request)) => Ok(request),
+            Ok(Err(reason)) => Err(reason.finding()),
+            Err(_) => Err(by_failure(RequestFailure::Timeout)),
+        }
+    }
+
+    /// The steps before the response, as they are shown if they pass.
+    fn steps(&self, request: &Request) -> Vec<(&'static str, String)> {
+        let url = &request.url;
+        let (host, port) = (url.host_str().unwrap_or_default(), url.port_or_known_default().unwrap_or_default());
+        let way = if self.check_client.has_proxy { " through the proxy" } else { "" };
+        let tls = (url.scheme() == "https").then(|| ("TLS", "certificate verified".to_owned()));
+        [("connection", format!("{host}:{port}{way}"))].into_iter().chain(tls).collect()
+    }
+
+    /// The step at which a request failed, and what that means.
+    async fn unanswered(&self, failure: RequestFailure, end: Instant) -> (&'static str, Finding) {
+        let step = match &failure {
+            RequestFailure::BadCertificate { .. } | RequestFailure::Broken { code: "tls", .. } => "TLS",
+            RequestFailure::Broken { code: "connection_lost", .. } => "login",
+            _ => "connection",
+        };
+        if step == "login"
+            && let Some(request) = self.api.liveness_request()
+            && let Ok(request) = self.authorize_check(request, end).await
+            && self.check_client.exchange(request, end).await.is_ok()
+        {
+            return (step, Finding::inconclusive("the server runs, but closed the connection instead of answering"));
+        }
+        (step, by_failure(failure))
+    }
+}
+
+/// What a response to a check means, by the rules for the response to an email.
+fn by_response(api: &dyn Api, response: &ApiResponse) -> Finding {
+    let outcome = api.outcome(&RequestContext::of_check(), response);
+    let (status, signal) = (response.status, outcome.signal);
+    let Some((_, verdict)) = outcome.verdicts.first() else { return Finding::inconclusive(status.to_string()) };
+    let line = reply_line(verdict);
+    let cause = outcome.why().or_else(|| HealthCause::of_code(&status.to_string()));
+    match (status, verdict.class) {
+        (500.., _) => Finding::failed(line, signal, cause),
+        (429, _) | (_, OutcomeClass::Throttled) => Finding { signal, ..Finding::inconclusive(line) },
+        (_, OutcomeClass::Accepted) => Finding::passed(line),
+        (_, OutcomeClass::Misconfigured) => Finding::failed(line, ProviderSignal::Misconfigured, cause),
+        (_, OutcomeClass::QuotaUsedUp | OutcomeClass::Unavailable) => Finding::failed(line, signal, cause),
+        _ if response.is_broken() => Finding::failed(line, signal, cause),
+        // An error of a request without an email says nothing about emails.
+        _ => Finding::inconclusive(line),
+    }
+}
+
+fn by_failure(failure: RequestFailure) -> Finding {
+    let outcome = failure.outcome(&[RecipientIndex(0)], BodyProgress::Nothing);
+    let detail = outcome.verdicts.first().map(|(_, verdict)| verdict.detail.clone()).unwrap_or_default();
+    Finding { result: StepResult::Failed, detail, signal: outcome.signal, cause: outcome.why() }
+}
+
+/// The credentials in the headers of a request, in each form in which a response may repeat them.
+fn secrets_in(headers: &HeaderMap) -> Vec<String> {
+    let mut secrets = Vec::new();
+    for value in headers.values().filter(|value| value.is_sensitive()) {
+        let value = String::from_utf8_lossy(value.as_bytes());
+        let secret = match value.split_once(' ') {
+            Some(("Basic", encoded)) => {
+                let login = BASE64_STANDARD.decode(encoded).unwrap_or_default();
+                secrets.extend(String::from_utf8_lossy(&login).split_once(':').map(|(_, key)| key.to_owned()));
+                encoded
+            }
+            Some(("Bearer", token)) => token,
+            // The rest names the region and the signed headers, which explanations repeat.
+            Some(("AWS4-HMAC-SHA256", fields)) => fields.rsplit('=').next().unwrap_or(fields),
+            _ => &value,
+        };
+        secrets.push(secret.to_owned());
+    }
+    secrets
+}

@@ -1,0 +1,95 @@
+//! Checks an SMTP server without an email, on a connection of its own.
+
+use tokio::time::Instant;
+
+use super::{
+    SmtpProvider, SmtpTimeouts,
+    classify::{classify, may_be_one_too_many},
+    failure::{Cause, LocalRefusal, SmtpFailure, Stage},
+    session::Session,
+    stream::StageTimeouts,
+};
+use crate::{
+    delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
+    provider::{
+        check::{CHECK_TIMEOUT, Finding, reply_line},
+        temporary_credentials::NotIssued,
+    },
+};
+
+impl SmtpProvider {
+    pub(super) async fn check_server(&self) -> Check {
+        let SmtpTimeouts { connect, command, data } = self.timeouts;
+        let limits = StageTimeouts { connect, command, data, deadline: Instant::now() + CHECK_TIMEOUT };
+        let done = self.pool.done();
+        let running = self.pool.count_check();
+        let mut opened = self.server.open(&limits).await;
+        if opened.as_ref().is_err_and(may_be_one_too_many) && self.pool.wait_for_leaving(limits.deadline).await {
+            opened = self.server.open(&limits).await;
+        }
+        let (step, finding) = match opened {
+            Ok(mut session) => {
+                running.note_accepted();
+                let finding = match self.server.username() {
+                    Some(username) => Finding::passed(format!("logged in as {username}")),
+                    None => without_login(&mut session, &limits).await,
+                };
+                session.quit().await;
+                ("login", finding)
+            }
+            Err(failure) => {
+                // Sends that wait for this check continue at once.
+                drop(running);
+                let is_one_too_many = may_be_one_too_many(&failure)
+                    && (self.pool.has_idle()
+                        || self.pool.works_for_other_checks(done, limits.deadline).await
+                        || self.pool.works_for_others(done, limits.until(Stage::Connect)).await);
+                let (step, finding) = by_failure(&failure);
+                match is_one_too_many {
+                    true => (step, Finding::inconclusive(finding.detail).with_note("other connections are open")),
+                    false => (step, finding),
+                }
+            }
+        };
+        finding.ends(step, self.server.steps())
+    }
+}
+
+/// Finds out whether a server takes emails although the settings have no login.
+///
+/// A server that requires a login or STARTTLS answers MAIL with 530 (RFC 4954, section 6; RFC 3207, section 4). Some
+/// refuse only the recipient, so any other reply proves nothing.
+async fn without_login(session: &mut Session, limits: &StageTimeouts) -> Finding {
+    if !session.offers.may_require_more() {
+        return Finding::passed("none is set, and the server offers none");
+    }
+    match session.execute(Stage::Mail, "MAIL FROM:<>\r\n", limits).await {
+        Err(failure) if matches!(&failure.cause, Cause::Reply(reply) if reply.code == 530) => {
+            let cause = HealthCause::new("server requires a login or TLS");
+            Finding::failed(reply_line(&classify(&failure).verdict), ProviderSignal::Misconfigured, Some(cause))
+        }
+        _ => Finding::inconclusive("none is set; only an email can tell whether the server requires one"),
+    }
+}
+
+/// The step at which a session could not be opened, and what that means.
+fn by_failure(failure: &SmtpFailure) -> (&'static str, Finding) {
+    let step = match (&failure.cause, failure.stage) {
+        (Cause::Local(LocalRefusal::NoToken(reason)), _) => return ("token", reason.finding()),
+        (Cause::Local(LocalRefusal::TooLate), _) => return ("token", NotIssued::failing("no token in time").finding()),
+        (_, Stage::Connect) => "connection",
+        (_, Stage::Banner | Stage::Hello) => "greeting",
+        (_, Stage::Tls) => "TLS",
+        _ => "login",
+    };
+    let meaning = classify(failure);
+    let detail = match failure.cause {
+        Cause::Reply(_) => reply_line(&meaning.verdict),
+        Cause::Lost(_) | Cause::Local(_) => meaning.verdict.detail.clone(),
+    };
+    if meaning.verdict.class == OutcomeClass::Throttled {
+        return (step, Finding { signal: meaning.signal, ..Finding::inconclusive(detail) });
+    }
+    let cause = meaning.cause.or_else(|| HealthCause::of_code(&meaning.verdict.code));
+    (step, Finding::failed(detail, meaning.signal, cause))
+}
