@@ -97,7 +97,7 @@ pub(super) fn check_file<T>(
 ) {
     let Some(file) = file else { return };
     if let Err(wrong) = read(file) {
-        problems.add(path, Some(&file.to_owned().show()), &wrong.to_string());
+        problems.add_of_file(path, file, &wrong.to_string());
     }
 }
 
@@ -111,7 +111,7 @@ pub(super) fn check_identity(path: &str, certificate: Option<&Path>, key: Option
         (None, Some(_)) => problems.add_missing(&certificate_path, &key_path),
         (Some(certificate), Some(key)) if problems.is_valid(&certificate_path) && problems.is_valid(&key_path) => {
             if let Err(wrong) = read_identity(certificate, key) {
-                problems.add(&key_path, Some(&key.to_owned().show()), &wrong.to_string());
+                problems.add_of_file(&key_path, key, &wrong.to_string());
             }
         }
         _ => {}

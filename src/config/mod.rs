@@ -209,6 +209,7 @@ fn load_tables<K: Into<OsString>, V: Into<OsString>>(
     if !unreadable.is_empty() && !matches!(tables, Tables::One(table) if tree.contains_key(table)) {
         return Err(unreadable.into_errors(file));
     }
+    reader::paths::locate_files(&mut tree, file.as_deref(), &mut problems);
     let settings = SettingsReader::read(String::new(), tree, Settings::default(), &mut problems);
     environment.find_single_underscores(&section::entries(settings.clone()), &mut problems);
     settings.check(&mut problems);

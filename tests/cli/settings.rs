@@ -4,7 +4,10 @@ use postrider::config::KeyHash;
 use secrecy::ExposeSecret;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
-use crate::support::program::{DATABASE_PASSWORD, NOBODY, Workspace, postrider, run, terminate};
+use crate::support::{
+    certificates::Authority,
+    program::{DATABASE_PASSWORD, NOBODY, Workspace, postrider, run, terminate},
+};
 
 /// Every setting here is wrong except the secrets.
 const BROKEN: &str = "[retry]\nmax_rouns = 3\npause = \"soon\"\n\
@@ -35,6 +38,46 @@ async fn all_wrong_settings_are_reported_at_once_also_by_serve() {
         messages.push(output.err);
     }
     assert!(messages.iter().all(|message| *message == messages[0]), "each says the same");
+}
+
+/// Settings that name three files by relative paths.
+const RELATIVE: &str = "[database]\nurl_file = \"secrets/url\"\n\
+                        [providers.relay]\nkind = \"smtp\"\nhost = \"127.0.0.1\"\nusername = \"user\"\n\
+                        password_file = \"./password\"\nca_file = \"ca.pem\"\n[chains]\ndefault = [\"relay\"]\n";
+
+#[tokio::test]
+async fn a_relative_path_is_tried_in_the_working_directory_and_then_beside_the_settings() {
+    let root = tempfile::tempdir().unwrap();
+    let here = root.path().canonicalize().unwrap();
+    let write = |name: &str, content: &str| std::fs::write(here.join(name), content).unwrap();
+    let check = || {
+        let mut command = postrider(["check-config", "--config", "etc/postrider.toml"]);
+        command.current_dir(&here);
+        run(command)
+    };
+    std::fs::create_dir_all(here.join("etc/secrets")).unwrap();
+    write("etc/postrider.toml", RELATIVE);
+    let missing = check().await;
+    for file in ["secrets/url", "password", "ca.pem"] {
+        let tried = format!("tried {:?} and {:?}", here.join(file), here.join("etc").join(file));
+        assert!(missing.code == 2 && missing.err.contains(&tried), "{tried}: {missing:?}");
+    }
+
+    write("etc/secrets/url", "postgres://postrider@127.0.0.1:1/postrider");
+    write("etc/password", "Hemlig-relay");
+    write("etc/ca.pem", &Authority::new().pem());
+    let beside = check().await;
+    assert!(beside.well().contains(&format!("ca_file = {:?}", here.join("etc/ca.pem"))), "{beside:?}");
+
+    write("ca.pem", "no certificate");
+    let shadowed = check().await;
+    assert!(shadowed.err.contains(&format!("in PEM; tried {:?} (line", here.join("ca.pem"))), "{shadowed:?}");
+    write("ca.pem", &Authority::new().pem());
+    assert!(check().await.well().contains("ca_file = \"ca.pem\""));
+
+    write("etc/secrets/url", "postgres://postrider@127.0.0.1:1/postrider?sslmode=verify-full&sslrootcert=root.crt");
+    let in_url = check().await;
+    assert!(in_url.err.contains(&format!("the path is relative to {}", here.display())), "{in_url:?}");
 }
 
 #[tokio::test]

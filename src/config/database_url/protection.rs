@@ -1,7 +1,7 @@
 //! Decides which protection a database URL asks for. It gets what it has in libpq (PostgreSQL documentation, "SSL
 //! Support"), or it is refused.
 
-use std::{fmt, path::Path};
+use std::{env, fmt, path::Path};
 
 use rustls::{crypto::ring, sign::CertifiedKey};
 use rustls_pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer, pem::PemObject};
@@ -127,9 +127,15 @@ impl PemSource {
 
     fn read<T: PemObject>(&self, what: &str) -> Result<Vec<T>, String> {
         let pem = self.file().map_or_else(|| Ok(self.value.clone().into_bytes()), read_pem);
-        let pem = pem.map_err(|error| format!("{}: the file cannot be read: {error}", self.name))?;
+        let pem = pem.map_err(|error| format!("{}: the file cannot be read: {error}{}", self.name, self.folder()))?;
         let items = T::pem_slice_iter(&pem).collect::<Result<Vec<T>, _>>().ok().filter(|items| !items.is_empty());
         items.ok_or_else(|| format!("{}: expected a file with {what} in PEM", self.name))
+    }
+
+    /// For an error: the folder in which a relative path begins. The path is left out, since it may be a damaged key.
+    fn folder(&self) -> String {
+        let folder = env::current_dir().ok().filter(|_| self.file().is_some_and(Path::is_relative));
+        folder.map(|folder| format!("; the path is relative to {}", folder.display())).unwrap_or_default()
     }
 
     fn is_missing(&self) -> bool {

@@ -1,12 +1,16 @@
 //! Reads a tree of values into the settings structs and collects all problems: settings that are unknown, missing,
 //! unreadable, of the wrong type or out of bounds.
 
+pub(super) mod paths;
 mod problems;
 pub(super) mod section;
 pub(super) mod source;
 mod value;
 
-use std::{collections::BTreeMap, path::PathBuf};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+};
 
 use secrecy::SecretString;
 
@@ -94,13 +98,13 @@ impl<'a> SettingsReader<'a> {
         }
     }
 
-    fn secret_in(&mut self, key: &str, file: &PathBuf) -> Option<SecretString> {
+    fn secret_in(&mut self, key: &str, file: &Path) -> Option<SecretString> {
         let wrong = match source::read_secret(file) {
             Ok(Some(secret)) => return Some(secret),
             Ok(None) => "the file is empty".to_owned(),
             Err(error) => format!("the file cannot be read: {error}"),
         };
-        self.problems.add(&self.path_of(key), Some(&file.show()), &wrong);
+        self.problems.add_of_file(&self.path_of(key), file, &wrong);
         None
     }
 }
@@ -130,7 +134,7 @@ impl Visitor for SettingsReader<'_> {
         let file_key = &format!("{key}_file");
         self.override_by_environment(key, file_key);
         let secret;
-        (secret, *file) = match (self.secret_value(key), self.optional(file_key, None)) {
+        (secret, *file) = match (self.secret_value(key), self.optional::<PathBuf>(file_key, None)) {
             (given, None) => (given.or(value), None),
             (None, Some(file)) => (self.secret_in(file_key, &file), Some(file)),
             (given, Some(_)) => {

@@ -1,6 +1,10 @@
 //! The problems found in the settings, and the checks of names and domains.
 
-use std::{collections::BTreeMap, fmt, path::PathBuf};
+use std::{
+    collections::BTreeMap,
+    fmt,
+    path::{Path, PathBuf},
+};
 
 use super::value::{Origin, Value};
 
@@ -77,6 +81,8 @@ impl fmt::Display for SettingsErrors {
 pub struct Problems {
     found: Vec<Problem>,
     origins: BTreeMap<String, Origin>,
+    /// For each setting with a relative path, the full paths at which its file was looked for.
+    tried: BTreeMap<String, Vec<PathBuf>>,
 }
 
 struct Problem {
@@ -90,6 +96,11 @@ impl Problems {
     /// Remembers the source of a setting, for later problem messages.
     pub fn set_origin(&mut self, path: &str, origin: &Origin) {
         self.origins.insert(path.to_owned(), origin.clone());
+    }
+
+    /// Remembers where the file of a setting was looked for, for later problem messages.
+    pub fn set_tried(&mut self, path: &str, files: Vec<PathBuf>) {
+        self.tried.insert(path.to_owned(), files);
     }
 
     /// Whether the setting was given, and not left at its default.
@@ -108,6 +119,13 @@ impl Problems {
         let place = self.origins.get(path).map(|origin| format!(" ({origin})")).unwrap_or_default();
         let table = path.split(['.', '[']).next().unwrap_or_default().to_owned();
         self.found.push(Problem { table, path: path.to_owned(), line: format!("{path}{value}: {what}{place}") });
+    }
+
+    /// Adds a problem of the file that a setting names. For a relative path, it says which full paths were tried.
+    pub fn add_of_file(&mut self, path: &str, file: &Path, what: &str) {
+        let tried: Vec<String> = self.tried.get(path).into_iter().flatten().map(Value::show).collect();
+        let what = if tried.is_empty() { what.to_owned() } else { format!("{what}; tried {}", tried.join(" and ")) };
+        self.add(path, Some(&file.to_owned().show()), &what);
     }
 
     /// Adds a problem at the first path unless `holds`. Does nothing if one of the paths already has a problem, since

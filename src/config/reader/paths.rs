@@ -1,0 +1,55 @@
+//! Finds the files that settings name by a relative path: in the working directory, or else beside the settings file.
+
+use std::path::{self, Path, PathBuf};
+
+use super::{Problems, RawValue, Table};
+
+/// Replaces each relative path whose file is only beside the settings file. For the others, `problems` learns where
+/// they were looked for.
+pub fn locate_files(tree: &mut Table, settings_file: Option<&Path>, problems: &mut Problems) {
+    let settings_file = settings_file.and_then(|file| path::absolute(file).ok());
+    // The keys of `chains` are names, which may end like a setting for a file.
+    for (name, node) in tree.iter_mut().filter(|(name, _)| *name != "chains") {
+        locate_below(name, &mut node.value, settings_file.as_deref().and_then(Path::parent), problems);
+    }
+}
+
+fn locate_below(setting: &str, value: &mut RawValue, folder: Option<&Path>, problems: &mut Problems) {
+    match value {
+        RawValue::Table(table) => {
+            for (key, node) in table {
+                locate_below(&format!("{setting}.{key}"), &mut node.value, folder, problems);
+            }
+        }
+        RawValue::Text(file) | RawValue::Word(file) if setting.ends_with("_file") && !file.is_empty() => {
+            match locate(Path::new(file), folder) {
+                Location::Absolute => {}
+                Location::BesideSettings(found) => *file = found,
+                Location::Tried(paths) => problems.set_tried(setting, paths),
+            }
+        }
+        _ => {}
+    }
+}
+
+enum Location {
+    Absolute,
+    BesideSettings(String),
+    /// The file is in the working directory, or it is missing. These are the full paths that were tried.
+    Tried(Vec<PathBuf>),
+}
+
+fn locate(file: &Path, folder: Option<&Path>) -> Location {
+    if file.is_absolute() {
+        return Location::Absolute;
+    }
+    // A secret may come from a named pipe.
+    let is_there = |file: &Path| file.metadata().is_ok_and(|found| !found.is_dir());
+    let beside = folder.filter(|_| !is_there(file)).and_then(|folder| path::absolute(folder.join(file)).ok());
+    if let Some(found) = beside.as_deref().filter(|beside| is_there(beside)).and_then(Path::to_str) {
+        return Location::BesideSettings(found.to_owned());
+    }
+    let mut tried: Vec<PathBuf> = path::absolute(file).into_iter().chain(beside).collect();
+    tried.dedup();
+    Location::Tried(tried)
+}
