@@ -29,6 +29,8 @@ section! {
         document_types: Vec<String> => any,
         /// The allowed media types of attachments: `application/pdf`, `image/*`.
         attachment_types: Vec<String> = ATTACHMENT_TYPES.map(str::to_owned).to_vec() => any,
+        /// Media types that are allowed besides those of `attachment_types`.
+        extra_attachment_types: Vec<String> => any,
     }
 }
 
@@ -71,6 +73,8 @@ section! {
         document_types: Option<Vec<String>> => optional,
         /// Replaces [`Policy::attachment_types`].
         attachment_types: Option<Vec<String>> => optional,
+        /// Replaces [`Policy::extra_attachment_types`].
+        extra_attachment_types: Option<Vec<String>> => optional,
     }
 }
 
@@ -78,6 +82,8 @@ impl ClientPolicy {
     /// The client's complete policy: these settings over those for all.
     pub fn over(&self, all: &Policy) -> Policy {
         let list = |own: &Option<Vec<String>>, all: &Vec<String>| own.as_ref().unwrap_or(all).clone();
+        // A client with its own list of types may send no others.
+        let extra = if self.attachment_types.is_some() { &Vec::new() } else { &all.extra_attachment_types };
         Policy {
             max_recipients: self.max_recipients.unwrap_or(all.max_recipients),
             max_message_bytes: self.max_message_bytes.unwrap_or(all.max_message_bytes),
@@ -86,6 +92,7 @@ impl ClientPolicy {
             recipients: list(&self.recipients, &all.recipients),
             document_types: list(&self.document_types, &all.document_types),
             attachment_types: list(&self.attachment_types, &all.attachment_types),
+            extra_attachment_types: list(&self.extra_attachment_types, extra),
         }
     }
 }
@@ -106,6 +113,7 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
         problems.require_each(&at("document_types"), &policy.document_types, is_document_type, what);
         let what = "expected a media type in small letters, such as \"application/pdf\" or \"image/*\"";
         problems.require_each(&at("attachment_types"), &policy.attachment_types, is_media_type, what);
+        problems.require_each(&at("extra_attachment_types"), &policy.extra_attachment_types, is_media_type, what);
         problems.require_each(&at("sender_domains"), &policy.sender_domains, is_domain_pattern, DOMAIN_PATTERN);
         let what = "expected an address, a domain such as \"example.com\", or \"*.example.com\" for all its subdomains";
         problems.require_each(&at("recipients"), &policy.recipients, is_recipient, what);
@@ -121,10 +129,11 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
 pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     let mut warnings = Vec::new();
     for (path, policy) in policies(settings) {
-        for word in policy.attachment_types {
+        let extra = policy.extra_attachment_types.iter().map(|word| ("extra_attachment_types", word));
+        for (key, word) in policy.attachment_types.iter().map(|word| ("attachment_types", word)).chain(extra) {
             let is_container = word.starts_with("multipart/") || word.starts_with("message/");
             if is_container && !matches!(word.as_str(), "message/rfc822" | "message/*") {
-                warnings.push(format!("{path}.attachment_types: {word:?} has no effect, since it cannot be attached"));
+                warnings.push(format!("{path}.{key}: {word:?} has no effect, since it cannot be attached"));
             }
         }
     }

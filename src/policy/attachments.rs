@@ -66,16 +66,15 @@ fn content_type(draft: &DraftAttachment, declared: Option<&MediaType>, checked: 
 
 fn report(field: &str, checked: &MediaTypeCheck<'_>, allowed: &AllowedTypes, violations: &mut Violations) {
     let MediaTypeCheck { found, declared, .. } = checked;
-    let listed = allowed.listed();
+    let allows = || format!("the settings allow {}, and policy.extra_attachment_types adds more", allowed.listed());
     if !checked.content_allowed {
         let declared = declared.filter(|declared| declared != found);
         let declared = declared.map(|declared| format!(" and declared {declared}")).unwrap_or_default();
-        let description = format!("is detected as {found}{declared}; the settings allow {listed}");
+        let description = format!("is detected as {found}{declared}; {}", allows());
         violations.add(format!("{field}.content"), description);
     }
     if let Some(inside) = &checked.inside {
-        let description =
-            format!("is an email that contains {inside}, which may not be attached; the settings allow {listed}");
+        let description = format!("is an email that contains {inside}, which may not be attached; {}", allows());
         violations.add(format!("{field}.content"), description);
     }
     if let Some(extension) = checked.refused_extension {
@@ -85,7 +84,7 @@ fn report(field: &str, checked: &MediaTypeCheck<'_>, allowed: &AllowedTypes, vio
     // If the content has the same type, the problem has been reported already.
     let is_named = |declared: &str| !checked.content_allowed && declared == *found;
     if let Some(declared) = declared.filter(|declared| !checked.declared_allowed && !is_named(declared)) {
-        let description = format!("is {declared}, but the file is detected as {found}; the settings allow {listed}");
+        let description = format!("is {declared}, but the file is detected as {found}; {}", allows());
         violations.add(format!("{field}.content_type"), description);
     }
     if checked.is_renamed {

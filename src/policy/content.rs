@@ -188,6 +188,6 @@ pub(super) fn check_document_type(document_type: &str, listed: &HashSet<String>,
         violations.add(field, format!("must be at most {MAX_DOCUMENT_TYPE} of A-Z, 0-9 and \"_\""));
     } else if !listed.is_empty() && !listed.contains(document_type) {
         let problem = if document_type.is_empty() { "is required" } else { "is not one that the settings allow" };
-        violations.add(field, format!("{problem}; there are {} document types in the settings", listed.len()));
+        violations.add(field, format!("{problem}; there are {} document types in policy.document_types", listed.len()));
     }
 }

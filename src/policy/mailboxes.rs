@@ -25,7 +25,10 @@ pub(super) fn sender(
     };
     let from = parse("email.from", draft, violations)?;
     if !domains.matches(from.address.domain()) {
-        violations.add("email.from.address", "has a domain that the settings do not allow for this client");
+        violations.add(
+            "email.from.address",
+            "has a domain that the settings do not allow for this client (policy.sender_domains)",
+        );
     }
     Some(from)
 }
@@ -54,7 +57,8 @@ pub(super) fn recipients(
             let field = format!("email.{name}[{index}]");
             let mailbox = parse(&field, draft, violations)?;
             if !allowlist.allows(&mailbox.address) {
-                violations.add(format!("{field}.address"), "is not a recipient that the settings allow");
+                let description = "is not a recipient that the settings allow (policy.recipients)";
+                violations.add(format!("{field}.address"), description);
                 return None;
             }
             // RFC 5321 makes local parts case-sensitive, but real mailboxes are not.

@@ -93,7 +93,9 @@ impl Policy {
             senders: DomainPatterns::new(&settings.sender_domains),
             recipients: RecipientAllowlist::new(&settings.recipients),
             document_types: settings.document_types.iter().cloned().collect(),
-            attachment_types: AllowedTypes::new(&settings.attachment_types),
+            attachment_types: AllowedTypes::new(
+                &[&settings.attachment_types[..], &settings.extra_attachment_types].concat(),
+            ),
         }
     }
 

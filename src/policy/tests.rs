@@ -265,10 +265,10 @@ fn only_listed_document_types_are_accepted() {
     let typed = |document_type: &str| Draft { document_type: document_type.into(), ..draft() };
     assert_eq!(problems_under(&listed, typed("REMINDER")), [""; 0]);
     let table = [
-        ("", "email.document_type is required; there are 2 document types in the settings"),
+        ("", "email.document_type is required; there are 2 document types in policy.document_types"),
         (
             "CONTRACT",
-            "email.document_type is not one that the settings allow; there are 2 document types in the settings",
+            "email.document_type is not one that the settings allow; there are 2 document types in policy.document_types",
         ),
     ];
     for (given, expected) in table {
@@ -285,7 +285,8 @@ fn attachments_are_refused_with_the_reason() {
                        an address, without angle brackets";
     let executable = b"MZ\x90\0\x03\0\0\0\x04\0\0\0\xff\xff\0\0";
     let allowed = "pdf, image/*, txt, csv, ics, vcf, docx, xlsx, pptx, odt, ods, odp, pkpass, eml";
-    let not_allowed = |what: &str| format!("{what}; the settings allow {allowed}");
+    let not_allowed =
+        |what: &str| format!("{what}; the settings allow {allowed}, and policy.extra_attachment_types adds more");
     let table = [
         (vec![file("a.txt", b"x"); 51], " has 51 attachments; the limit is 50"),
         (vec![file("", b"x")], "[0].filename is empty"),

@@ -173,6 +173,30 @@ async fn a_validated_email_is_not_stored() {
 }
 
 #[tokio::test]
+async fn the_setting_that_a_refusal_names_adds_attachment_types() {
+    let key = |client: &str| format!("keys = [\"{}\"]\n", KeyHash::of(client.as_bytes()));
+    let (shop, scanner, export) = (key("shop"), key("scanner"), key("export"));
+    let settings = format!(
+        "{NOBODY}[policy]\nextra_attachment_types = [\"application/xml\"]\n[clients.shop]\n{shop}\
+         [clients.scanner]\n{scanner}policy.attachment_types = [\"application/pdf\"]\n\
+         [clients.export]\n{export}policy.extra_attachment_types = [\"application/json\"]\n"
+    );
+    let program = Program::serve(&settings).await;
+    program.workspace.write("invoice.pdf", PDF);
+    program.workspace.write("invoice.xml", "<?xml version=\"1.0\"?><Invoice/>");
+    program.workspace.write("export.json", "{\"orders\": []}");
+    for (client, allowed) in [("shop", "pdf xml"), ("scanner", "pdf"), ("export", "pdf json")] {
+        for (file, extension) in [("invoice.pdf", "pdf"), ("invoice.xml", "xml"), ("export.json", "json")] {
+            let options = ["--validate-only", "--api-key", client, "--attach", file];
+            let output = program.run([&EMAIL[..], &options].concat()).await;
+            assert_eq!(output.code == 0, allowed.contains(extension), "{client}, {file}: {output:?}");
+            assert_eq!(output.err.contains("policy.extra_attachment_types"), output.code != 0, "{output:?}");
+        }
+    }
+    program.stop().await;
+}
+
+#[tokio::test]
 async fn waiting_exits_with_the_code_of_the_final_status() {
     let (gateway, program) = service().await;
     let send = |more: &'static [&'static str]| program.run([&EMAIL[..], more].concat());
