@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, EmailClient},
-    output::Format,
+    output::{self, Format},
 };
 use crate::proto::v1::{self, GetStatusRequest, GetStatusResponse, WatchStatusRequest};
 
@@ -38,16 +38,21 @@ impl ShowStatus {
     }
 }
 
+/// An email that is sent within this time needs no report of its progress.
+const USUAL_WAIT: Duration = Duration::from_millis(300);
+
 /// Polls until the message is finished or has failed, or the time is up, and returns the last status. It continues
-/// while the service is unavailable, since the message is already accepted.
+/// while the service is unavailable, since the message is already accepted. What happens meanwhile goes to standard
+/// error.
 pub(super) async fn wait(
     service: &ConnectionOptions,
     client: &mut EmailClient,
     message_id: &str,
     longest: Duration,
 ) -> Result<GetStatusResponse, CommandError> {
-    let deadline = Instant::now() + longest;
+    let (deadline, quiet_until) = (Instant::now() + longest, Instant::now() + USUAL_WAIT);
     let mut pause = Duration::from_millis(50);
+    let mut shown = Vec::new();
     loop {
         let answer = get(service, client, message_id).await;
         let goes_on = match &answer {
@@ -57,9 +62,30 @@ pub(super) async fn wait(
         if !goes_on || Instant::now() + pause > deadline {
             return answer;
         }
+        let lines = answer.as_ref().map_or_else(|failure| vec![format!("    no status: {failure}")], progress_lines);
+        for line in lines.into_iter().filter(|_| Instant::now() >= quiet_until) {
+            if !shown.contains(&line) {
+                output::step(&line)?;
+                shown.push(line);
+            }
+        }
         tokio::time::sleep(pause).await;
         pause = (pause * 2).min(Duration::from_secs(1));
     }
+}
+
+/// The history of an unfinished message, and what it waits for.
+fn progress_lines(response: &GetStatusResponse) -> Vec<String> {
+    let mut lines = Vec::new();
+    for event in &response.events {
+        lines.push(event_line(event));
+        lines.extend(event.skipped.iter().map(skipped_line));
+    }
+    lines.extend(response.skipped.iter().map(skipped_line));
+    if response.status() != v1::Status::InProcess && !response.waiting_for.is_empty() {
+        lines.push(format!("    waiting for {}", response.waiting_for));
+    }
+    lines
 }
 
 async fn get(

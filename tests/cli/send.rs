@@ -1,11 +1,17 @@
 //! `postrider send`.
 
+use std::time::Duration;
+
 use base64::{Engine, prelude::BASE64_STANDARD};
 use postrider::{
     config::KeyHash,
     sandbox::http::{Fault, HttpServer},
 };
 use serde_json::{Value, json};
+use tokio::{
+    io::{AsyncBufReadExt, BufReader},
+    time::timeout,
+};
 use uuid::Uuid;
 
 use super::{EMAIL, service};
@@ -192,6 +198,20 @@ async fn the_setting_that_a_refusal_names_adds_attachment_types() {
             assert_eq!(output.code == 0, allowed.contains(extension), "{client}, {file}: {output:?}");
             assert_eq!(output.err.contains("policy.extra_attachment_types"), output.code != 0, "{output:?}");
         }
+    }
+    program.stop().await;
+}
+
+#[tokio::test]
+async fn waiting_shows_an_attempt_and_the_reason_to_wait_at_once() {
+    let (gateway, program) = service().await;
+    gateway.set_fault(Fault::Status { code: 401, retry_after: None }).expect("a fault");
+    // The second email gets no attempt, since the first has shown that the provider is misconfigured.
+    for expected in ["401", "misconfigured"] {
+        let mut waiting = program.postrider([&EMAIL[..], &["--wait", "3600"]].concat()).spawn().expect("it starts");
+        let mut lines = BufReader::new(waiting.stderr.take().expect("a pipe")).lines();
+        let shown = async { while !lines.next_line().await.expect("text").expect("it waits").contains(expected) {} };
+        timeout(Duration::from_secs(60), shown).await.expect(expected);
     }
     program.stop().await;
 }
