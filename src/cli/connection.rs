@@ -6,6 +6,7 @@ use std::{
     ffi::OsStr,
     io,
     path::{Path, PathBuf},
+    sync::Arc,
     time::Duration,
 };
 
@@ -15,12 +16,12 @@ use clap::{
     parser::ValueSource,
 };
 use http::{Uri, uri::Authority};
-use rustls::CertificateError;
+use rustls::{CertificateError, RootCertStore};
 use secrecy::{ExposeSecret, SecretString};
 use tonic::{
     metadata::{Ascii, MetadataValue},
     service::{Interceptor, interceptor::InterceptedService},
-    transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity},
+    transport::{Channel, ClientTlsConfig, Endpoint, Identity},
 };
 
 use super::CommandError;
@@ -304,10 +305,14 @@ fn secure(endpoint: Endpoint, profile: &Profile) -> Result<Endpoint, CommandErro
             false => Ok(endpoint),
         };
     }
-    let tls = match &profile.ca_file {
-        Some(file) => ClientTlsConfig::new().ca_certificate(Certificate::from_pem(read_pem(file, read_certificates)?)),
-        None => ClientTlsConfig::new().with_webpki_roots(),
+    let roots = match profile.ca_file {
+        Some(_) => RootCertStore::empty(),
+        None => RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() },
     };
+    let ca_file = profile.ca_file.as_deref();
+    let verifier = config::ServerVerifier::with_file(roots, ca_file)
+        .map_err(|error| CommandError::Usage(format!("{}: {error}", ca_file.unwrap_or(Path::new("")).display())))?;
+    let tls = ClientTlsConfig::new();
     let tls = match (&profile.certificate_file, &profile.key_file) {
         (Some(certificate), Some(key)) => tls
             .identity(Identity::from_pem(read_pem(certificate, read_certificates)?, read_pem(key, read_private_key)?)),
@@ -321,7 +326,9 @@ fn secure(endpoint: Endpoint, profile: &Profile) -> Result<Endpoint, CommandErro
         Some(name) => tls.domain_name(name),
         None => tls,
     };
-    endpoint.tls_config(tls).map_err(|error| CommandError::Usage(format!("TLS: {}", root_cause(&error))))
+    endpoint
+        .tls_config_with_verifier(tls, Arc::new(verifier))
+        .map_err(|error| CommandError::Usage(format!("TLS: {}", root_cause(&error))))
 }
 
 /// Reads a PEM file, after `check` has found its content valid.
@@ -351,7 +358,10 @@ fn no_connection(address: &str, error: &tonic::transport::Error) -> CommandError
         rustls::Error::AlertReceived(_) => {
             "the service may require another client certificate: --certificate-file, --key-file"
         }
-        _ => return CommandError::Other(format!("no TLS connection to {address}: {cause}")),
+        _ => {
+            let cause = config::explain_certificate(tls, "--ca-file").unwrap_or(cause);
+            return CommandError::Other(format!("no TLS connection to {address}: {cause}"));
+        }
     };
     CommandError::Other(format!("no TLS connection to {address}: {cause}\n  {advice}"))
 }

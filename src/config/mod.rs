@@ -24,6 +24,7 @@ mod profile;
 mod providers;
 mod reader;
 mod server;
+mod server_verifier;
 mod sql_intake;
 #[cfg(test)]
 mod tests;
@@ -55,6 +56,7 @@ pub use providers::{
 };
 pub use reader::{SettingsErrors, source::read_secret};
 pub use server::{PlainText, Server, ServerTls};
+pub use server_verifier::{ServerVerifier, explain_certificate, is_for_another_name, is_of_an_authority};
 pub use sql_intake::{IntakeReader, IntakeSource};
 pub use text_file::{EncodingError, decode_text, find_typographic, read_text};
 pub use webhook::Webhook;

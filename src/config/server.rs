@@ -10,6 +10,7 @@ use super::{
     Role, Settings,
     credentials::{check_file, check_identity, read_authorities},
     reader::{EnumValue, GIB, MINUTE, Problems, SECOND, Value, YEAR, millis, section},
+    server_verifier,
 };
 
 section! {
@@ -117,7 +118,15 @@ pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     let server = &settings.server;
     let is_unused = server.plain_text == PlainText::Anywhere && server.tls.certificate_file.is_some();
     let warning = "server.plain_text: has no effect, since there is a certificate in [server.tls]: only TLS is spoken";
-    is_unused.then(|| warning.to_owned()).into_iter().collect()
+    let flaws = server.tls.certificate_file.as_deref().map(server_verifier::flaws).unwrap_or_default();
+    let of_certificate = (!flaws.is_empty()).then(|| {
+        format!(
+            "server.tls.certificate_file: {}, so some gRPC clients refuse it; give openssl req -x509 the options \
+             -addext basicConstraints=critical,CA:FALSE -addext subjectAltName=DNS:HOST",
+            flaws.join(" and ")
+        )
+    });
+    is_unused.then(|| warning.to_owned()).into_iter().chain(of_certificate).collect()
 }
 
 section! {

@@ -1,8 +1,8 @@
 //! TLS settings for connections to providers: trusted certificates and our client certificate.
 
-use std::{fmt::Display, path::Path, sync::Arc};
+use std::{fmt::Display, path::Path};
 
-use rustls::{CertificateError as Refused, ClientConfig, ConfigBuilder, client::WantsClientCert, crypto::ring};
+use rustls::{CertificateError as Refused, ClientConfig, ConfigBuilder, client::WantsClientCert};
 
 use super::SettingsError;
 use crate::{config, delivery::HealthCause};
@@ -32,35 +32,27 @@ pub(super) fn bad_file(setting: &str, path: &Path, reason: &dyn Display) -> Sett
 
 /// Why the certificate of a server was refused; `None` for other errors.
 pub(super) fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
-    let rustls::Error::InvalidCertificate(error) = error else { return None };
-    Some(match error {
+    let rustls::Error::InvalidCertificate(refusal) = error else { return None };
+    Some(match refusal {
         Refused::Expired | Refused::ExpiredContext { .. } => HealthCause::CERTIFICATE_EXPIRED,
         Refused::NotValidYet | Refused::NotValidYetContext { .. } => HealthCause::CERTIFICATE_NOT_YET_VALID,
         // A bad signature means that the issuer has the name of a trusted authority, but another key.
         Refused::UnknownIssuer | Refused::BadSignature => HealthCause::CERTIFICATE_ISSUER_UNKNOWN,
         Refused::NotValidForName | Refused::NotValidForNameContext { .. } => HealthCause::CERTIFICATE_FOR_ANOTHER_NAME,
         Refused::Revoked => HealthCause::CERTIFICATE_REVOKED,
-        Refused::Other(other) if is_of_an_authority(other) => HealthCause::CERTIFICATE_OF_AN_AUTHORITY,
+        _ if config::is_of_an_authority(error) => HealthCause::CERTIFICATE_OF_AN_AUTHORITY,
         _ => HealthCause::CERTIFICATE_INVALID,
     })
 }
 
-/// Whether a server uses a CA certificate as its own, as most self-signed certificates are.
-fn is_of_an_authority(error: &rustls::OtherError) -> bool {
-    matches!(error.0.downcast_ref(), Some(webpki::Error::CaUsedAsEndEntity))
+/// The text of an error, with advice where that of rustls has none.
+pub(super) fn describe(error: &rustls::Error) -> String {
+    config::explain_certificate(error, "ca_file").unwrap_or_else(|| error.to_string())
 }
 
 fn trusting(ca_file: Option<&Path>) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, SettingsError> {
-    let mut roots = config::trusted_roots();
-    if let Some(path) = ca_file {
-        for certificate in config::read_certificates(path).map_err(|reason| bad_file("ca_file", path, &reason))? {
-            roots.add(certificate).map_err(|reason| bad_file("ca_file", path, &reason))?;
-        }
-    }
-    Ok(ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
-        .with_safe_default_protocol_versions()
-        .map_err(|reason| SettingsError::new("TLS cannot be set up", reason))?
-        .with_root_certificates(roots))
+    let verifier = config::ServerVerifier::with_file(config::trusted_roots(), ca_file);
+    Ok(verifier.map_err(|reason| bad_file("ca_file", ca_file.unwrap_or(Path::new("")), &reason))?.into_client())
 }
 
 #[cfg(test)]

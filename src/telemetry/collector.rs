@@ -1,8 +1,8 @@
 //! Connects to an OpenTelemetry collector, by gRPC or by HTTP, with the certificates that the variables name
 //! (<https://opentelemetry.io/docs/specs/otel/protocol/exporter/>).
 //!
-//! The exporters read the endpoint, the headers and the compression themselves. Create them inside the runtime that is
-//! to run their connections.
+//! The exporters read the headers and the compression themselves. Create them inside the runtime that is to run their
+//! connections.
 
 use std::{env, error::Error, fmt::Display, path::Path, sync::Arc, time::Duration};
 
@@ -12,14 +12,14 @@ use opentelemetry_otlp::{
     WithHttpConfig, WithTonicConfig,
 };
 use rustls::{
-    ClientConfig, RootCertStore,
+    ClientConfig,
     crypto::ring,
     sign::{CertifiedKey, SingleCertAndKey},
 };
 use tokio::runtime::Handle;
-use tonic::transport::{ClientTlsConfig, Identity};
+use tonic::transport::{ClientTlsConfig, Endpoint, Identity};
 
-use crate::config;
+use crate::config::{self, ServerVerifier};
 
 /// How a signal is sent to the collector.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,6 +47,22 @@ impl Signal {
         names.into_iter().find_map(|name| variable(&name).map(|value| (name, value)))
     }
 
+    /// The URL of a gRPC endpoint that has TLS, and its variable. One without a scheme has TLS unless it is insecure.
+    fn endpoint_with_tls(self) -> Option<(String, String)> {
+        let (variable, url) = self.option("ENDPOINT", |name| env::var(name).ok().filter(|url| !url.is_empty()))?;
+        let insecure = self.option("INSECURE", |name| env::var(name).ok());
+        match url.split_once("://") {
+            Some((scheme, _)) => scheme.eq_ignore_ascii_case("https").then(|| (variable, url.clone())),
+            None if insecure.is_some_and(|(_, word)| word.eq_ignore_ascii_case("true")) => None,
+            None => Some((variable, format!("https://{url}"))),
+        }
+    }
+
+    fn timeout(self) -> Duration {
+        let timeout_ms = self.option("TIMEOUT", |name| env::var(name).ok()?.parse().ok().filter(|ms: &u64| *ms > 0));
+        timeout_ms.map_or(OTEL_EXPORTER_OTLP_TIMEOUT_DEFAULT, |(_, ms)| Duration::from_millis(ms))
+    }
+
     /// Reads the file that an option names. An error names the variable.
     fn read_file<T, E: Display>(self, option: &str, read: impl Fn(&Path) -> Result<T, E>) -> Result<Option<T>, String> {
         let named = self.option(option, |name| env::var_os(name).filter(|file| !file.is_empty()));
@@ -58,7 +74,7 @@ impl Signal {
 pub(super) fn span_exporter(protocol: Protocol, warnings: &mut Vec<String>) -> Result<SpanExporter, String> {
     let (tls, builder) = (Tls::read(Signal::TRACES, warnings)?, SpanExporter::builder());
     let exporter = match protocol {
-        Protocol::Grpc => builder.with_tonic().with_tls_config(tls.for_grpc()).build(),
+        Protocol::Grpc => tls.secure(Signal::TRACES, builder.with_tonic())?.build(),
         Protocol::HttpProtobuf => {
             builder.with_http().with_protocol(HttpBinary).with_http_client(Http::new(Signal::TRACES, tls)?).build()
         }
@@ -70,7 +86,7 @@ pub(super) fn span_exporter(protocol: Protocol, warnings: &mut Vec<String>) -> R
 pub(super) fn metric_exporter(protocol: Protocol, warnings: &mut Vec<String>) -> Result<MetricExporter, String> {
     let (tls, builder) = (Tls::read(Signal::METRICS, warnings)?, MetricExporter::builder());
     let exporter = match protocol {
-        Protocol::Grpc => builder.with_tonic().with_tls_config(tls.for_grpc()).build(),
+        Protocol::Grpc => tls.secure(Signal::METRICS, builder.with_tonic())?.build(),
         Protocol::HttpProtobuf => {
             builder.with_http().with_protocol(HttpBinary).with_http_client(Http::new(Signal::METRICS, tls)?).build()
         }
@@ -80,8 +96,8 @@ pub(super) fn metric_exporter(protocol: Protocol, warnings: &mut Vec<String>) ->
 
 /// The certificates for a collector with https.
 struct Tls {
-    /// Those trusted for providers, and those in OpenTelemetry's variable.
-    roots: RootCertStore,
+    /// Trusts the authorities that are trusted for providers, and the certificates in OpenTelemetry's variable.
+    verifier: ServerVerifier,
     client: Option<ClientCertificate>,
 }
 
@@ -94,31 +110,37 @@ struct ClientCertificate {
 impl Tls {
     /// A client certificate that cannot be used is only a warning, since the collector may not ask for one.
     fn read(signal: Signal, warnings: &mut Vec<String>) -> Result<Self, String> {
-        let mut roots = config::trusted_roots();
-        roots.extend(signal.read_file("CERTIFICATE", config::read_authorities)?.into_iter().flat_map(|own| own.roots));
+        let trusting = |file: Option<&Path>| ServerVerifier::with_file(config::trusted_roots(), file);
+        let verifier = match signal.read_file("CERTIFICATE", |file| trusting(Some(file)))? {
+            Some(verifier) => verifier,
+            None => trusting(None).map_err(|error| error.to_string())?,
+        };
         let client = ClientCertificate::read(signal).unwrap_or_else(|error| {
             warnings.push(format!("{} are exported without a client certificate: {error}", signal.items));
             None
         });
-        Ok(Self { roots, client })
+        Ok(Self { verifier, client })
     }
 
-    fn for_grpc(self) -> ClientTlsConfig {
-        let config = ClientTlsConfig::new().trust_anchors(self.roots.roots);
+    /// Gives a gRPC exporter its channel if the endpoint has TLS, since the exporter takes no verifier.
+    fn secure<B: WithTonicConfig>(self, signal: Signal, builder: B) -> Result<B, String> {
+        let Some((variable, url)) = signal.endpoint_with_tls() else { return Ok(builder) };
+        let config = match self.client {
+            Some(client) => ClientTlsConfig::new().identity(client.for_grpc),
+            None => ClientTlsConfig::new(),
+        };
+        let endpoint =
+            Endpoint::from_shared(url).and_then(|it| it.tls_config_with_verifier(config, Arc::new(self.verifier)));
+        let endpoint = endpoint.map_err(|error| format!("{variable}: {}", innermost(&error)))?;
+        Ok(builder.with_channel(endpoint.timeout(signal.timeout()).connect_lazy()))
+    }
+
+    fn for_http(self) -> ClientConfig {
+        let config = self.verifier.into_client();
         match self.client {
-            Some(client) => config.identity(client.for_grpc),
-            None => config,
-        }
-    }
-
-    fn for_http(self) -> Result<ClientConfig, rustls::Error> {
-        let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
-            .with_safe_default_protocol_versions()?
-            .with_root_certificates(self.roots);
-        Ok(match self.client {
             Some(client) => config.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(client.for_http))),
             None => config.with_no_client_auth(),
-        })
+        }
     }
 }
 
@@ -151,13 +173,12 @@ struct Http {
 
 impl Http {
     fn new(signal: Signal, tls: Tls) -> Result<Self, String> {
-        let timeout_ms = signal.option("TIMEOUT", |name| env::var(name).ok()?.parse().ok().filter(|ms: &u64| *ms > 0));
         let client = reqwest::Client::builder()
-            .tls_backend_preconfigured(tls.for_http().map_err(|error| error.to_string())?)
+            .tls_backend_preconfigured(tls.for_http())
             .no_proxy()
             // The headers may contain a key, which is meant for this host only.
             .redirect(reqwest::redirect::Policy::none())
-            .timeout(timeout_ms.map_or(OTEL_EXPORTER_OTLP_TIMEOUT_DEFAULT, |(_, ms)| Duration::from_millis(ms)));
+            .timeout(signal.timeout());
         Ok(Self { client: client.build().map_err(|error| error.to_string())?, runtime: Handle::current() })
     }
 }

@@ -81,6 +81,30 @@ async fn a_relative_path_is_tried_in_the_working_directory_and_then_beside_the_s
 }
 
 #[tokio::test]
+async fn a_certificate_from_openssl_serves_the_commands_and_the_warning_says_how_to_make_a_better_one() {
+    let settings = format!("{NOBODY}[server.tls]\ncertificate_file = \"tls.crt\"\nkey_file = \"tls.key\"\n");
+    let plain =
+        "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key -out tls.crt -subj /CN=localhost";
+    let advice = "-addext basicConstraints=critical,CA:FALSE -addext subjectAltName=DNS:HOST";
+    for options in ["", advice] {
+        let workspace = Workspace::new(&settings).await;
+        let mut openssl = tokio::process::Command::new("openssl");
+        openssl.args(plain.split(' ')).args(options.replace("HOST", "localhost").split_whitespace());
+        assert!(openssl.current_dir(workspace.path()).output().await.unwrap().status.success());
+        let warnings = run(workspace.postrider(["check-config"])).await.err;
+        let is_warned = ["(CA:TRUE) and has no subjectAltName", advice].iter().all(|part| warnings.contains(part));
+        assert!(if options.is_empty() { is_warned } else { warnings.is_empty() }, "{options}: {warnings}");
+
+        let program = workspace.serve().await;
+        let address = program.address.replace("http://127.0.0.1", "https://localhost");
+        program.run(["overview", "--address", &address, "--ca-file", "tls.crt"]).await.well();
+        let untrusted = program.run(["overview", "--address", &address]).await;
+        assert!(untrusted.code != 0 && untrusted.err.contains("--ca-file"), "{untrusted:?}");
+        program.stop().await;
+    }
+}
+
+#[tokio::test]
 async fn effective_settings_are_printed_without_secrets() {
     let settings = format!(
         "{NOBODY}[providers.relay]\nkind = \"smtp\"\nhost = \"mail.example\"\nusername = \"user\"\n\

@@ -1,7 +1,7 @@
 //! Verification of the gateway's certificate.
 
 use super::*;
-use crate::support::certificates::{Authority, certificates};
+use crate::support::certificates::{Authority, Pair, certificates};
 
 async fn outcome_with(certified: &str, trusted: bool) -> Outcome {
     let (authority, config) = certificates(certified);
@@ -42,13 +42,54 @@ async fn problems_with_a_certificate_are_reported_to_operators() {
         (authority.issue_early("localhost"), "certificate not yet valid"),
         (authority.issue("other.example"), "certificate for another host name"),
         (other.issue("localhost"), "certificate of an unknown issuer"),
-        (authority.itself(), "certificate of an authority, not of a server"),
+        (authority.itself(), "certificate for another host name"),
+        (other.itself(), "certificate of an authority, not of a server"),
     ] {
         let peer = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], shown.serving()).await;
         let provider = provider_with(&peer.url(), |s| s.ca_file = Some(file.path().to_owned()));
         let outcome = provider.send(submission(message(), &[0])).await;
         assert_eq!(outcome.why().as_ref().map(|cause| cause.as_str()), Some(cause));
     }
+}
+
+#[tokio::test]
+async fn a_self_signed_certificate_in_the_file_is_trusted_for_its_name_and_time() {
+    let with_name = |common_name, name: &str| {
+        let name = rcgen::SanType::DnsName(name.try_into().unwrap());
+        Pair::self_signed(common_name, |it| it.subject_alt_names.push(name))
+    };
+    let (another_name, past) = (Some("certificate for another host name"), rcgen::date_time_ymd(2001, 1, 1));
+    for (nth, (shown, cause)) in [
+        (with_name("gateway", "localhost"), None),
+        (Pair::self_signed("LocalHost", |_| {}), None),
+        (Pair::self_signed("localhost", |it| it.is_ca = rcgen::IsCa::ExplicitNoCa), None),
+        (with_name("localhost", "other.example"), another_name),
+        (Pair::self_signed("localhost.example", |_| {}), another_name),
+        (Pair::self_signed("localhost", |it| it.not_after = past), Some("certificate expired")),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), Authority::new().pem() + &shown.certificate).unwrap();
+        let peer = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], shown.serving()).await;
+        let provider = provider_with(&peer.url(), |s| s.ca_file = Some(file.path().to_owned()));
+        let outcome = provider.send(submission(message(), &[0])).await;
+        assert_eq!(outcome.why().as_ref().map(|cause| cause.as_str()), cause, "row {nth}");
+        assert_eq!(outcome.signal == ProviderSignal::Healthy, cause.is_none(), "row {nth}");
+    }
+}
+
+#[tokio::test]
+async fn another_self_signed_certificate_with_the_same_name_is_refused_with_advice() {
+    let [trusted, shown] = [(); 2].map(|()| Pair::self_signed("localhost", |_| {}));
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), trusted.certificate).unwrap();
+    let peer = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], shown.serving()).await;
+    let provider = provider_with(&peer.url(), |s| s.ca_file = Some(file.path().to_owned()));
+    let (_, verdict) = provider.send(submission(message(), &[0])).await.verdicts.remove(0);
+    assert_eq!(verdict.class, OutcomeClass::Misconfigured);
+    assert!(verdict.detail.contains("name this very certificate in ca_file"), "{}", verdict.detail);
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair, SanType};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, SanType};
 use tokio_rustls::rustls::{
     RootCertStore, ServerConfig,
     crypto::ring,
@@ -73,6 +73,15 @@ pub fn certificates(name: &str) -> (String, ServerConfig) {
 }
 
 impl Pair {
+    /// A self-signed certificate that is marked as an authority's, as those of `openssl req -x509` are.
+    pub fn self_signed(common_name: &str, change: impl FnOnce(&mut CertificateParams)) -> Self {
+        let (mut params, key) = (CertificateParams::default(), KeyPair::generate().unwrap());
+        params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        params.distinguished_name.push(DnType::CommonName, common_name);
+        change(&mut params);
+        Self { certificate: params.self_signed(&key).unwrap().pem(), key: key.serialize_pem() }
+    }
+
     /// The settings of a server with this certificate.
     pub fn serving(&self) -> ServerConfig {
         self.verifying(WebPkiClientVerifier::no_client_auth())

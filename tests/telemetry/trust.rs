@@ -1,5 +1,5 @@
 //! Trusted certificates: a collector, a gateway and a relay whose certificates were issued by an authority of this
-//! machine.
+//! machine, or are self-signed.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use tokio_rustls::TlsAcceptor;
 use super::collector;
 use crate::support::{
     caller::{email_to, history, until},
-    certificates::Authority,
+    certificates::{Authority, Pair},
     http_peer::{Behaviour, HttpPeer, response},
     postgres::Database,
     process::Process,
@@ -60,5 +60,30 @@ async fn authorities_that_this_machine_trusts_are_trusted_for_every_connection()
     service.send(email_to("eve@example.net")).await;
     service.wrote("certificate of an unknown issuer").await;
     until("spans are exported", || async { received.spans().len() > before }).await;
+    service.finish().await;
+}
+
+#[tokio::test]
+async fn a_self_signed_certificate_is_trusted_by_each_connection_that_names_it() {
+    let certificate = Pair::self_signed("localhost", |_| {});
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, &certificate.certificate).unwrap();
+    let file = file.path().to_str().unwrap();
+    let (address, received) = collector::start_tls(&certificate).await;
+    let acceptor = TlsAcceptor::from(Arc::new(certificate.serving()));
+    let relay = SmtpPeer::start([Script::default().starttls(acceptor)]).await;
+    let setup = Setup::new()
+        .smtp("relay", relay.address)
+        .set("providers.relay.host", "localhost")
+        .set("providers.relay.tls", "starttls")
+        .set("providers.relay.ca_file", file)
+        .env("OTEL_EXPORTER_OTLP_ENDPOINT", &format!("localhost:{}", address.port()))
+        .env("OTEL_EXPORTER_OTLP_CERTIFICATE", file)
+        .env("OTEL_BSP_SCHEDULE_DELAY", "50");
+    let database = Database::new().await;
+    let service = Process::start(&database, &setup).await;
+    let id = service.send(email_to("ada@example.net")).await;
+    service.wait_for(&id, Status::SuccessSent).await;
+    until("spans are exported", || async { received.names().iter().any(|name| name == "attempt") }).await;
     service.finish().await;
 }

@@ -202,7 +202,7 @@ fn chain<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn 
 
 fn bad_certificate(error: &(dyn Error + 'static)) -> Option<RequestFailure> {
     let error = error.downcast_ref::<rustls::Error>()?;
-    Some(RequestFailure::BadCertificate { detail: error.to_string(), cause: tls::cause_of(error)? })
+    Some(RequestFailure::BadCertificate { detail: tls::describe(error), cause: tls::cause_of(error)? })
 }
 
 /// The error of the tunnels that reqwest opens, which has no path of its own.

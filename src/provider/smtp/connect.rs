@@ -181,7 +181,7 @@ impl Tls {
             }
             Some(reason) => SmtpFailure::local(
                 Stage::Tls,
-                LocalRefusal::BadTls { why: reason.to_string(), cause: tls::cause_of(reason) },
+                LocalRefusal::BadTls { why: tls::describe(reason), cause: tls::cause_of(reason) },
             ),
         })
     }

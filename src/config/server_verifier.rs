@@ -1,0 +1,193 @@
+//! Verifies the certificates of servers. Like OpenSSL, and unlike rustls alone, it accepts a self-signed certificate
+//! that is itself in the file of trusted ones.
+
+use std::{path::Path, sync::Arc};
+
+use rustls::{
+    CertificateError, ClientConfig, ConfigBuilder, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
+    client::{
+        VerifierBuilderError, WantsClientCert, WebPkiServerVerifier,
+        danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
+        verify_server_name,
+    },
+    crypto::ring,
+    server::ParsedCertificate,
+};
+use rustls_pki_types::{CertificateDer, CertificateRevocationListDer, ServerName, UnixTime};
+use webpki::EndEntityCert;
+
+use super::credentials;
+
+/// The verifier of rustls, with a difference for the certificates that the user has named: a server may show one of
+/// them although it is marked as an authority's, or has the host only as its common name. `openssl req -x509` makes
+/// such certificates. Times and name are still checked.
+#[derive(Debug)]
+pub struct ServerVerifier {
+    standard: Arc<WebPkiServerVerifier>,
+    named: Vec<CertificateDer<'static>>,
+    checks_name: bool,
+}
+
+impl ServerVerifier {
+    /// Trusts `roots` and the `named` certificates, except those that are `revoked`. Fails if nothing is trusted, or a
+    /// revocation list is invalid.
+    pub fn new(
+        mut roots: RootCertStore,
+        named: Vec<CertificateDer<'static>>,
+        revoked: Vec<CertificateRevocationListDer<'static>>,
+    ) -> Result<Self, VerifierBuilderError> {
+        roots.add_parsable_certificates(named.iter().cloned());
+        let builder = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(ring::default_provider()));
+        Ok(Self {
+            standard: builder.with_crls(revoked).enforce_revocation_expiration().build()?,
+            named,
+            checks_name: true,
+        })
+    }
+
+    /// Trusts `roots`, and the certificates in the file if one is given.
+    pub fn with_file(roots: RootCertStore, file: Option<&Path>) -> Result<Self, credentials::CertificateError> {
+        let named = file.map(credentials::read_certificates).transpose()?.unwrap_or_default();
+        let are_valid = named.iter().all(|certificate| webpki::anchor_from_trusted_cert(certificate).is_ok());
+        Self::new(roots, named, Vec::new())
+            .ok()
+            .filter(|_| are_valid)
+            .ok_or(credentials::CertificateError::NoCertificate)
+    }
+
+    /// Accepts a trusted certificate for any host.
+    pub fn for_any_name(self) -> Self {
+        Self { checks_name: false, ..self }
+    }
+
+    /// The settings of a client that uses this verifier.
+    pub fn into_client(self) -> ConfigBuilder<ClientConfig, WantsClientCert> {
+        ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+            .with_safe_default_protocol_versions()
+            .expect("ring has the cipher suites of TLS 1.2 and 1.3")
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(self))
+    }
+
+    fn is_named(&self, certificate: &CertificateDer<'_>) -> bool {
+        self.named.iter().any(|named| named.as_ref() == certificate.as_ref())
+    }
+}
+
+impl ServerCertVerifier for ServerVerifier {
+    fn verify_server_cert(
+        &self,
+        certificate: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        name: &ServerName<'_>,
+        ocsp_response: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        match self.standard.verify_server_cert(certificate, intermediates, name, ocsp_response, now) {
+            // The times are checked before both, and the name last.
+            Err(error) if is_for_another_name(&error) || (is_of_an_authority(&error) && self.is_named(certificate)) => {
+            }
+            verified => return verified,
+        }
+        let is_common_name =
+            || common_name(certificate).is_some_and(|own| own.eq_ignore_ascii_case(name.to_str().as_bytes()));
+        match verify_server_name(&ParsedCertificate::try_from(certificate)?, name) {
+            Err(error) if has_no_names(&error) && self.is_named(certificate) && is_common_name() => {}
+            Err(error) if self.checks_name => return Err(error),
+            _ => {}
+        }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.standard.verify_tls12_signature(message, certificate, signature)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        self.standard.verify_tls13_signature(message, certificate, signature)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.standard.supported_verify_schemes()
+    }
+}
+
+/// Whether a server has shown a certificate that is marked as an authority's, as most self-signed ones are.
+pub fn is_of_an_authority(error: &Error) -> bool {
+    matches!(webpki_error(error), Some(webpki::Error::CaUsedAsEndEntity))
+}
+
+/// Whether a server's certificate is not for the host that was asked for.
+pub fn is_for_another_name(error: &Error) -> bool {
+    use CertificateError::{NotValidForName, NotValidForNameContext};
+    matches!(error, Error::InvalidCertificate(NotValidForName | NotValidForNameContext { .. }))
+}
+
+/// What is wrong with a certificate and what helps, for the errors that rustls prints only by their names. `setting`
+/// is where the user names trusted certificates.
+pub fn explain_certificate(error: &Error, setting: &str) -> Option<String> {
+    Some(match webpki_error(error)? {
+        webpki::Error::UnsupportedCertVersion => {
+            "a certificate is of X.509 version 1, which is not supported: issue it again as version 3, with a \
+             subjectAltName (give openssl x509 -req an -extfile)"
+                .to_owned()
+        }
+        webpki::Error::CaUsedAsEndEntity => format!(
+            "the server's certificate is that of an authority (CA:TRUE): name this very certificate in {setting}, or \
+             issue one with CA:FALSE"
+        ),
+        _ => return None,
+    })
+}
+
+/// Why clients of other programs may refuse the certificate in this file even if they trust it.
+pub(super) fn flaws(file: &Path) -> Vec<&'static str> {
+    let Some(own) = credentials::read_certificates(file).ok().and_then(|chain| chain.into_iter().next()) else {
+        return Vec::new();
+    };
+    let any_name = ServerName::from(std::net::Ipv4Addr::UNSPECIFIED);
+    let verifier = ServerVerifier::new(RootCertStore::empty(), vec![own.clone()], Vec::new()).ok();
+    let as_server =
+        verifier.and_then(|it| it.standard.verify_server_cert(&own, &[], &any_name, &[], UnixTime::now()).err());
+    let by_name = ParsedCertificate::try_from(&own).and_then(|parsed| verify_server_name(&parsed, &any_name)).err();
+    let flaws = [
+        as_server.filter(is_of_an_authority).map(|_| "is marked as an authority's (CA:TRUE)"),
+        by_name.filter(has_no_names).map(|_| "has no subjectAltName"),
+    ];
+    flaws.into_iter().flatten().collect()
+}
+
+fn webpki_error(error: &Error) -> Option<&webpki::Error> {
+    let Error::InvalidCertificate(CertificateError::Other(other)) = error else { return None };
+    other.0.downcast_ref()
+}
+
+/// Whether the name was refused because the certificate has no subjectAltName.
+fn has_no_names(error: &Error) -> bool {
+    let Error::InvalidCertificate(CertificateError::NotValidForNameContext { presented, .. }) = error else {
+        return false;
+    };
+    presented.is_empty()
+}
+
+/// The first common name of the subject. It has at most 64 characters (RFC 5280, appendix A.1), so for a host name
+/// its length is one byte.
+fn common_name(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
+    /// The object identifier 2.5.4.3 in DER.
+    const COMMON_NAME: &[u8] = &[6, 3, 0x55, 4, 3];
+    let certificate = EndEntityCert::try_from(certificate).ok()?;
+    let subject = certificate.subject();
+    let start = memchr::memmem::find(subject, COMMON_NAME)? + COMMON_NAME.len();
+    let [_string_type, length, rest @ ..] = &subject[start..] else { return None };
+    rest.get(..usize::from(*length)).map(<[u8]>::to_vec)
+}
