@@ -33,12 +33,13 @@
 //! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | message, delivery |
 //! | [`suppression_csv`] | the suppression list as CSV | provider, delivery, message |
 //! | [`chain`] | failover between providers, circuit breakers, rate and concurrency limits | provider, delivery, message, provider_health |
+//! | [`checks`] | checks providers and sends test emails, regularly and on request; reports the results | store, chain, provider, policy, delivery, message, provider_health |
 //! | [`dispatcher`] | the claim loop, sending, settling, leases, draining | store, chain, provider, delivery, message |
 //! | [`webhooks`] | posts delivery events to the endpoints of clients: signing, retries, allowed addresses | store, provider, message |
 //! | [`clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
 //! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, policy, delivery, message |
 //! | [`status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, delivery, message, provider_health |
-//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule | status, intake, provider, suppression_csv, store, policy, delivery, message, provider_health |
+//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule | checks, status, intake, provider, suppression_csv, store, policy, delivery, message, provider_health |
 //! | [`contract`] | conversion between protobuf and domain types; requests as JSON | status, intake, store, policy, delivery, message, provider_health |
 //! | [`readiness`] | what the readiness of a process depends on, and its problems in words | |
 //! | [`net`] | parts of servers: TLS certificates that are reloaded, the closing of unauthenticated connections | |
@@ -48,7 +49,7 @@
 //! | [`web`] | the HTTP port for metrics, health checks and the console | readiness, console |
 //! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery |
 //! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | |
-//! | [`app`] | assembles the service; startup and shutdown order | operator, clients, status, readiness, message, delivery, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, sql_intake, console, web, event_receiver |
+//! | [`app`] | assembles the service; startup and shutdown order | checks, operator, clients, status, readiness, message, delivery, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, sql_intake, console, web, event_receiver |
 //! | [`bench`] | load tests, baselines with SQL of their own, the table of results | app, sql_intake, sandbox, message, delivery, store, provider, provider_health |
 //! | [`cli`] | the commands and their output | contract, app, sql_intake, web, sandbox, bench, suppression_csv, provider, eml, policy, delivery, message |
 //!
@@ -65,6 +66,7 @@ pub mod api;
 pub mod app;
 pub mod bench;
 pub mod chain;
+pub mod checks;
 pub mod cli;
 pub mod clients;
 pub mod config;

@@ -6,6 +6,7 @@ mod access;
 mod api;
 mod bad_input;
 mod bench;
+mod checks;
 mod cli;
 mod config;
 mod console;

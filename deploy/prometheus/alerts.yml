@@ -300,6 +300,36 @@ groups:
             provider, because provider {{ $labels.provider }} failed in chain {{ $labels.chain }}.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderfailingover
 
+      # One failed email of an idle provider counts for up to 10 minutes.
+      - alert: PostriderProviderFailing
+        expr: |
+          max by (job, provider) (postrider_provider_condition{state="failing"}) == 1
+          unless on (job, provider)
+          max by (job, provider) (postrider_provider_out{reason="OFF"}) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Provider {{ $labels.provider }} does not work
+          description: >-
+            Its checks, emails or test emails fail. It may not take over when another provider fails.
+          runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderproviderfailing
+
+      # A chain that has only one provider is meant to be so.
+      - alert: PostriderNoSecondProvider
+        expr: |
+          max by (job, chain) (postrider_chain_providers{state="working"}) < 2
+          and on (job, chain)
+          sum by (job, chain) (max by (job, chain, state) (postrider_chain_providers)) >= 2
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: Chain {{ $labels.chain }} has no working second provider
+          description: >-
+            Fewer than two of its providers are on and known to work. If one more fails, its emails may have to wait.
+          runbook_url: https://runbooks.example.com/postrider/runbook.md#postridernosecondprovider
+
       # After the first refusal, the provider gets no traffic for 5 minutes and may work after that. If it gets none for
       # most of a quarter of an hour, it was tried again and refused again.
       - alert: PostriderQuotaUsedUp

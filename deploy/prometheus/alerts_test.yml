@@ -588,6 +588,60 @@ tests:
                 chain, or wait if there is none.
               runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderquotausedup
 
+  # The key of the backup is wrong. Another provider fails too, and an operator has turned it off.
+  - name: PostriderProviderFailing
+    interval: 1m
+    input_series:
+      - series: 'postrider_provider_condition{job="postrider", provider="backup", state="failing"}'
+        values: 0x10 1x30
+      - series: 'postrider_provider_condition{job="postrider", provider="old", state="failing"}'
+        values: 1x40
+      - series: 'postrider_provider_out{job="postrider", provider="old", reason="OFF"}'
+        values: 1x40
+    alert_rule_test:
+      - alertname: PostriderProviderFailing
+        eval_time: 20m
+      - alertname: PostriderProviderFailing
+        eval_time: 27m
+        exp_alerts:
+          - exp_labels:
+              job: postrider
+              provider: backup
+              severity: warning
+            exp_annotations:
+              summary: Provider backup does not work
+              description: >-
+                Its checks, emails or test emails fail. It may not take over when another provider fails.
+              runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderproviderfailing
+
+  # Nothing shows that the backup works. The other chains have two working providers, and only one provider.
+  - name: PostriderNoSecondProvider
+    interval: 1m
+    input_series:
+      - series: 'postrider_chain_providers{job="postrider", chain="default", state="working"}'
+        values: 1x70
+      - series: 'postrider_chain_providers{job="postrider", chain="default", state="unknown"}'
+        values: 1x70
+      - series: 'postrider_chain_providers{job="postrider", chain="bulk", state="working"}'
+        values: 2x70
+      - series: 'postrider_chain_providers{job="postrider", chain="single", state="working"}'
+        values: 1x70
+    alert_rule_test:
+      - alertname: PostriderNoSecondProvider
+        eval_time: 50m
+      - alertname: PostriderNoSecondProvider
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels:
+              job: postrider
+              chain: default
+              severity: warning
+            exp_annotations:
+              summary: Chain default has no working second provider
+              description: >-
+                Fewer than two of its providers are on and known to work. If one more fails, its emails may have to wait.
+              runbook_url: https://runbooks.example.com/postrider/runbook.md#postridernosecondprovider
+
   # An API key was revoked.
   - name: PostriderMisconfigured
     interval: 1m

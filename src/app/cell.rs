@@ -20,6 +20,7 @@ use super::{
 use crate::{
     api::ApiContext,
     chain::{Chain, ManagedProviders},
+    checks::Checker,
     clients::DEFAULT_CLIENT,
     config::{Role, Settings},
     delivery::RetryPolicy,
@@ -138,6 +139,20 @@ impl<'a> Cell<'a> {
         (Some(express), while_it_runs(dispatcher.run(receiver, stop.clone()), watching).boxed())
     }
 
+    /// Checks the providers until `stop`, if this process sends.
+    pub(super) fn checks(&self, stop: &CancellationToken) -> BoxFuture<'static, ()> {
+        match self.checker() {
+            Some(checker) => stop.clone().run_until_cancelled_owned(checker.run()).map(drop).boxed(),
+            None => async {}.boxed(),
+        }
+    }
+
+    fn checker(&self) -> Option<Checker> {
+        let settings = Arc::new(self.settings.clone());
+        let checker = || Checker::new(settings, self.providers.clone(), self.registry.clone(), self.store.clone());
+        self.has(Role::Dispatch).then(checker)
+    }
+
     /// Posts the webhooks of clients until `stop`, if there are any and this process sends.
     pub(super) async fn webhooks(&self, stop: &CancellationToken) -> Result<BoxFuture<'static, ()>, StartError> {
         if self.has(Role::Dispatch)
@@ -235,6 +250,7 @@ impl<'a> Cell<'a> {
         let statuses = StatusLookup::new(store.outbox.clone(), self.registry.clone(), &settings.retention);
         let provider_lists = ProviderLists(self.providers.adapters());
         let operator = Operator::new(settings, store.clone(), statuses.clone(), provider_lists, self.notifier.clone());
+        let operator = operator.with_checker(self.checker());
         ApiContext { store, intake, statuses, operator, max_watchers: settings.server.max_watchers }
     }
 }

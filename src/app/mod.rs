@@ -7,6 +7,7 @@
 
 mod cell;
 mod cluster;
+mod connections;
 mod event_listener;
 mod faults;
 mod maintenance;
@@ -36,6 +37,7 @@ use crate::{
 };
 use cell::Cell;
 
+pub use connections::{ConnectionTests, test_connections};
 pub use providers::check_providers;
 
 /// Why Postrider did not start.
@@ -172,7 +174,7 @@ impl App {
             address,
             events_address,
             web,
-            sending: spawn(sending, &failed),
+            sending: spawn(while_it_runs(sending, cell.checks(&stop)), &failed),
             webhooks: spawn(webhooks, &failed),
             maintenance: spawn(stop.clone().run_until_cancelled_owned(maintenance.run()), &failed),
             api: spawn(while_it_runs(api, watching), &failed),

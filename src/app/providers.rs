@@ -39,7 +39,7 @@ pub(super) fn build_chains(
 /// Why `serve` could not build providers: the errors, then the warnings. The variables of an AWS role exist only where
 /// its service runs, so their absence is a warning. Opens no connection.
 pub fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>) {
-    let (mut errors, mut warnings) = (Vec::new(), Vec::new());
+    let (mut errors, mut warnings) = (Vec::new(), Vec::from_iter(super::connections::test_email_warning(settings)));
     for (name, provider) in &settings.providers {
         let Err(error) = provider::registry::build(name, provider) else { continue };
         match &provider.kind {

@@ -1,6 +1,11 @@
 //! Shares provider health with other processes.
 
-use std::{collections::BTreeMap, panic::AssertUnwindSafe, sync::atomic::Ordering, time::Duration};
+use std::{
+    collections::BTreeMap,
+    panic::AssertUnwindSafe,
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 
 use futures_util::{FutureExt, future::join_all};
 use tokio::time::sleep;
@@ -11,7 +16,8 @@ use super::{
     managed_provider::{ManagedProvider, cooldown::WORTH_SHARING},
 };
 use crate::{
-    delivery::ProviderName,
+    delivery::{Check, ProviderName, ProviderSignal},
+    provider::Provider,
     provider_health::{HealthChange, LimitShare, ProviderStatus},
 };
 
@@ -64,6 +70,19 @@ impl ManagedProviders {
         if let Some(provider) = self.providers.get(&state.provider) {
             let known = state.known.map(|time| times.moment_of(time));
             provider.health.merge(known, state.mode, state.version, state.reenabled_at_version);
+        }
+    }
+
+    /// Passes a check that was made elsewhere to an account that is known to be misconfigured. It can end that state or
+    /// correct its cause, and never begins or extends it.
+    pub fn note_check(&self, adapter: &Arc<dyn Provider>, check: &Check) {
+        let Some(provider) = self.get(adapter.name()).filter(|provider| Arc::ptr_eq(&provider.adapter, adapter)) else {
+            return;
+        };
+        match check.signal {
+            ProviderSignal::Healthy => provider.health.finish_account_check(check.signal, None),
+            ProviderSignal::Misconfigured => provider.health.correct_account_cause(check.cause.clone()),
+            _ => {}
         }
     }
 

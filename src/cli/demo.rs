@@ -10,12 +10,15 @@ use tonic::transport::Channel;
 
 use super::{
     CommandError, ExitStatus,
-    dev::{BACKUP, LocalSystem, PRIMARY, STARTING},
+    dev::{BACKUP, LocalSystem, PRIMARY, SPARE},
     output,
 };
 use crate::{
     config::{Telemetry, Web},
-    proto::v1::{self, GetStatusRequest, email_service_client::EmailServiceClient},
+    proto::v1::{
+        self, GetStatusRequest, email_service_client::EmailServiceClient,
+        operator_service_client::OperatorServiceClient,
+    },
     sandbox::{Inbox, http::Fault},
     telemetry,
 };
@@ -59,7 +62,8 @@ fn invoice(nth: u32) -> Bytes {
 
 /// Demonstrate a failover.
 ///
-/// Sends 200 emails, lets a provider fail and recover, and checks every inbox.
+/// Sends 200 emails, lets a provider fail and recover, and checks every inbox. Also shows the
+/// warning for a provider with a wrong password.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -82,7 +86,7 @@ impl Demo {
         let quiet = Telemetry { log_level: "error".into(), ..Telemetry::default() };
         let telemetry = telemetry::init(&quiet, &Web::default())
             .map_err(|error| CommandError::Usage(format!("telemetry: {error}")))?;
-        output::print_result(STARTING)?;
+        output::print_result("Starting a private Postgres, three providers and Postrider …\n")?;
         let system = LocalSystem::start(None).await?;
         let (start, mut circuit) = (Instant::now(), Vec::new());
         let report = tokio::select! {
@@ -125,6 +129,7 @@ impl Demo {
         }
         report.unsent = count_unsent(client, &report).await?;
         report.read_inbox(&system.inbox, start);
+        report.warning = wait_for_warning(system).await?;
         Ok(report)
     }
 
@@ -158,6 +163,21 @@ async fn count_unsent(mut client: EmailServiceClient<Channel>, report: &DemoRepo
     Ok(unsent)
 }
 
+/// What the check of the third provider has found; `None` if it has found nothing in time.
+async fn wait_for_warning(system: &LocalSystem) -> Result<Option<v1::ProviderProblem>, CommandError> {
+    let client = OperatorServiceClient::connect(format!("http://{}", system.app.address())).await;
+    let mut client = client.map_err(|error| CommandError::Unavailable(error.to_string()))?;
+    let deadline = Instant::now() + LONGEST;
+    loop {
+        let providers = client.list_providers(v1::ListProvidersRequest {}).await?.into_inner().providers;
+        let problem = providers.into_iter().find(|provider| provider.name == SPARE).and_then(|spare| spare.problem);
+        if problem.is_some() || Instant::now() > deadline {
+            return Ok(problem);
+        }
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+}
+
 /// Notes each change of the first provider's circuit. It misses a change that is undone between two polls.
 async fn watch_circuit(system: &LocalSystem, start: Instant, notes: &mut Vec<Note>) -> Infallible {
     let mut last = "closed";
@@ -186,6 +206,8 @@ struct DemoReport {
     unsent: usize,
     notes: Vec<Note>,
     arrivals: Vec<Arrival>,
+    /// The problem of the third provider.
+    warning: Option<v1::ProviderProblem>,
 }
 
 /// An email in an inbox.
@@ -216,10 +238,11 @@ impl DemoReport {
         }
     }
 
-    /// Whether every email is SUCCESS_SENT and arrived exactly once, and both providers were used.
+    /// Whether every email is SUCCESS_SENT and arrived exactly once, both working providers were used, and the broken one
+    /// was found.
     fn has_passed(&self) -> bool {
         let is_used = |provider| self.through(provider).next().is_some();
-        self.unsent == 0 && self.misdelivered() == 0 && is_used(BACKUP) && is_used(PRIMARY)
+        self.warning.is_some() && self.unsent == 0 && self.misdelivered() == 0 && is_used(BACKUP) && is_used(PRIMARY)
     }
 
     /// Emails that did not arrive exactly once, and arrivals that belong to no email.
@@ -257,6 +280,11 @@ impl fmt::Display for DemoReport {
             let ms = |delay: Option<&Duration>| delay.map_or(0.0, |delay| delay.as_secs_f64() * 1000.0);
             let (count, median, max) = (delays.len(), ms(delays.get(delays.len() / 2)), ms(delays.last()));
             writeln!(f, "  {provider:<8} {kind}  {count:>5} emails   median {median:>6.1} ms   longest {max:>6.1} ms")?;
+        }
+        writeln!(f, "\nThe third provider, {SPARE}, has a wrong password. No email was needed to find that out:\n")?;
+        match &self.warning {
+            Some(problem) => writeln!(f, "  Warning: {SPARE} does not work: {}\n  {}", problem.summary, problem.reply)?,
+            None => writeln!(f, "  NO warning was given")?,
         }
         let total = self.accepted.len();
         let verdict = |bad: usize| if bad == 0 { "yes".to_owned() } else { format!("NO, {bad} are not") };

@@ -23,7 +23,7 @@ use crate::{
         http::{HttpOptions, HttpServer},
         inbox_server::InboxServer,
         postgres::{Mode, Postgres, PostgresOptions},
-        smtp::{SmtpOptions, SmtpServer},
+        smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
     },
     sql_intake, telemetry,
 };
@@ -140,8 +140,11 @@ pub(super) const PRIMARY: &str = "primary";
 /// The second provider of the chain, over SMTP.
 pub(super) const BACKUP: &str = "backup";
 
+/// The third provider of the demo, which has a wrong password.
+pub(super) const SPARE: &str = "spare";
+
 /// Printed before the start, which takes some seconds.
-pub(super) const STARTING: &str = "Starting a private Postgres, two providers and Postrider …\n";
+const STARTING: &str = "Starting a private Postgres, two providers and Postrider …\n";
 
 const DATABASE: &str = "postrider";
 
@@ -168,12 +171,15 @@ pub(super) struct LocalSystem {
     pub(super) backup: SmtpServer,
     pub(super) inbox: Inbox,
     pub(super) app: App,
+    /// Only the demo has it.
+    _spare: Option<SmtpServer>,
     postgres: Postgres,
     console_key: String,
 }
 
 impl LocalSystem {
-    /// Without options, it has a temporary database, a free port, no console, no metrics and no SQL function.
+    /// Without options, it has a temporary database, a free port, no console, no metrics and no SQL function, and
+    /// a third provider that does not work.
     pub(super) async fn start(options: Option<&Dev>) -> Result<Self, CommandError> {
         let dir = options.and_then(|options| options.data.clone());
         let preferred_port = options.map(|_| POSTGRES_PORT);
@@ -202,6 +208,10 @@ impl LocalSystem {
         ]
         .into();
         settings.chains = [(DEFAULT_CHAIN.to_owned(), [PRIMARY, BACKUP].into_iter().collect())].into();
+        let spare = match options {
+            Some(_) => None,
+            None => Some(add_spare(&mut settings).await?),
+        };
 
         app::migrate(&settings).await?;
         if options.is_some() {
@@ -212,7 +222,7 @@ impl LocalSystem {
             primary.report_to(EventEndpoint::new(listener, PRIMARY, &secret)?);
             backup.report_to(EventEndpoint::new(listener, BACKUP, &secret)?);
         }
-        Ok(Self { primary, backup, inbox, app, postgres, console_key })
+        Ok(Self { primary, backup, inbox, app, _spare: spare, postgres, console_key })
     }
 
     /// The link that signs in to the console.
@@ -229,6 +239,18 @@ impl LocalSystem {
         self.postgres.stop(Mode::Fast).await?;
         Ok(())
     }
+}
+
+/// Starts a relay, and makes it the last provider of the chain, with a password that it refuses.
+async fn add_spare(settings: &mut Settings) -> Result<SmtpServer, CommandError> {
+    let credentials = Some(SmtpCredentials { username: "shop".to_owned(), password: random_secret() });
+    let server =
+        SmtpServer::start(SmtpOptions { name: SPARE.to_owned(), credentials, ..SmtpOptions::default() }).await?;
+    let mut spare = relay(server.address());
+    (spare.username, spare.password) = (Some("shop".to_owned()), Some(random_secret().into()));
+    settings.providers.insert(SPARE.to_owned(), Provider::new(ProviderKind::Smtp(spare)));
+    settings.chains.insert(DEFAULT_CHAIN.to_owned(), [PRIMARY, BACKUP, SPARE].into_iter().collect());
+    Ok(server)
 }
 
 /// Makes the database a source, with a role that may send from it.

@@ -3,6 +3,7 @@
 mod bench;
 mod bounce;
 mod bulk;
+mod check_config;
 mod confirmation;
 mod connection;
 mod demo;
@@ -14,6 +15,7 @@ mod input_files;
 mod messages;
 mod operator;
 mod output;
+mod providers;
 mod retry;
 mod send;
 mod serve;
@@ -68,14 +70,7 @@ Examples:
   postrider migrate --config /etc/postrider/postrider.toml
   POSTRIDER_DATABASE__URL=postgres://postrider@localhost/postrider postrider migrate")]
     Migrate(ConfigFile),
-    /// Check the settings, report every mistake, and print those in effect.
-    ///
-    /// The output can be used as a settings file once its secrets are filled in.
-    #[command(after_help = "\
-Examples:
-  postrider check-config
-  postrider check-config --config /etc/postrider/postrider.toml")]
-    CheckConfig(ConfigFile),
+    CheckConfig(check_config::CheckConfig),
     /// Create an API key for a client, and its hash for the server's settings.
     ///
     /// The setting clients.NAME.scopes says what the key may do. Applications need send and read, which is the default.
@@ -95,7 +90,7 @@ Examples:
     List(messages::List),
     Show(messages::Show),
     Retry(retry::Retry),
-    Providers(operator::Providers),
+    Providers(providers::Providers),
     Watch(status::Watch),
     Events(events::Events),
     Cancel(bulk::Cancel),
@@ -135,7 +130,7 @@ impl Cli {
         match self.command {
             Command::Serve(serve) => serve.run().await,
             Command::Migrate(file) => serve::migrate(&file).await,
-            Command::CheckConfig(file) => serve::run_check_config(&file),
+            Command::CheckConfig(check) => check.run().await,
             Command::Key => run_key(),
             Command::Ready(file) => serve::run_ready(&file).await,
             Command::Intake(intake) => intake.run().await,

@@ -1,8 +1,8 @@
-//! `postrider lanes`, `postrider overview` and `postrider providers`.
+//! `postrider lanes` and `postrider overview`.
 
 use std::time::Duration;
 
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Subcommand};
 use serde_json::{Map, Value, json};
 
 use super::{
@@ -13,8 +13,7 @@ use super::{
     status::{or_null, strip, time, word},
 };
 use crate::proto::v1::{
-    GetOverviewRequest, GetOverviewResponse, Lane, ListLanesRequest, ListProvidersRequest, OldestDue, Priority,
-    Provider, ProviderMode, SetLaneModeRequest, SetProviderModeRequest,
+    GetOverviewRequest, GetOverviewResponse, Lane, ListLanesRequest, OldestDue, Priority, SetLaneModeRequest,
 };
 
 /// Show the lanes (queues of one chain, priority and client), or pause one.
@@ -154,101 +153,10 @@ fn overview_text(overview: &GetOverviewResponse) -> String {
     format!("{}\n{}", table(["STATUS", "MESSAGES"], counts), table(["PRIORITY", "OLDEST DUE FOR"], oldest))
 }
 
-/// Show the state of each provider, or turn one off or on.
-#[derive(Debug, Args)]
-#[command(after_help = "\
-Examples:
-  postrider providers
-  postrider providers set primary off
-  postrider providers set primary on")]
-pub(super) struct Providers {
-    #[command(flatten)]
-    format: Format,
-    #[command(flatten)]
-    service: ConnectionOptions,
-    #[command(subcommand)]
-    action: Option<ProvidersAction>,
-}
-
-#[derive(Debug, Subcommand)]
-enum ProvidersAction {
-    /// Turn a provider off or on, in every process.
-    Set {
-        /// Name of the provider in the settings.
-        name: String,
-        /// The new mode.
-        #[arg(value_enum, ignore_case = true)]
-        mode: ModeWord,
-    },
-}
-
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum ModeWord {
-    /// In use. The provider is tried at once, even if it was unavailable.
-    On,
-    /// Not called. Calls in progress are completed.
-    Off,
-    /// No new messages: the provider gets only those that it deferred or may have accepted.
-    Drain,
-}
-
-impl From<ModeWord> for ProviderMode {
-    fn from(word: ModeWord) -> Self {
-        match word {
-            ModeWord::On => Self::On,
-            ModeWord::Off => Self::Off,
-            ModeWord::Drain => Self::Drain,
-        }
-    }
-}
-
-impl Providers {
-    pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        let mut client = self.service.connect_as_operator().await?;
-        let providers = match &self.action {
-            None => client.list_providers(self.service.request(ListProvidersRequest {})).await?.into_inner().providers,
-            Some(ProvidersAction::Set { name, mode }) => {
-                let request = SetProviderModeRequest { provider: name.clone(), mode: ProviderMode::from(*mode).into() };
-                let provider = client.set_provider_mode(self.service.request(request)).await?.into_inner().provider;
-                provider.into_iter().collect()
-            }
-        };
-        self.format.print(&providers.iter().map(provider_json).collect(), &providers_table(&providers))?;
-        Ok(ExitStatus::Done)
-    }
-}
-
-fn provider_mode(provider: &Provider) -> String {
-    strip(provider.mode().as_str_name(), "PROVIDER_MODE_").to_ascii_lowercase()
-}
-
-fn circuit(provider: &Provider) -> String {
-    strip(provider.circuit().as_str_name(), "CIRCUIT_STATE_").to_ascii_lowercase().replace('_', "-")
-}
-
-fn provider_json(provider: &Provider) -> Value {
-    json!({
-        "name": provider.name,
-        "kind": provider.kind,
-        "mode": provider_mode(provider),
-        "circuit": circuit(provider),
-        "resting_until": or_null(time(provider.resting_until)),
-        "reason": or_null(provider.reason.clone()),
-    })
-}
-
-fn providers_table(providers: &[Provider]) -> String {
-    let row = |provider: &Provider| {
-        let Provider { name, kind, reason, .. } = provider;
-        [name.clone(), kind.clone(), provider_mode(provider), circuit(provider), cell(reason)]
-    };
-    table(["NAME", "KIND", "MODE", "CIRCUIT", "WHY UNAVAILABLE"], providers.iter().map(row))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::proto::v1::{CircuitState, Priority, Status, StatusCount};
+    use crate::proto::v1::{Priority, Status, StatusCount};
 
     #[test]
     fn the_overview_is_printed_as_tables() {
@@ -270,37 +178,5 @@ BULK      1m 15s
 ";
         assert_eq!(overview_text(&overview), expected);
         assert_eq!(overview_json(&overview)["oldest_due_seconds"]["BULK"], 75.5);
-    }
-
-    fn provider(name: &str, mode: ProviderMode, circuit: CircuitState, reason: &str) -> Provider {
-        Provider {
-            name: name.into(),
-            kind: "http".into(),
-            mode: mode.into(),
-            circuit: circuit.into(),
-            resting_until: None,
-            reason: reason.into(),
-        }
-    }
-
-    #[test]
-    fn providers_are_printed_as_a_table() {
-        let providers = [
-            provider("primary", ProviderMode::On, CircuitState::HalfOpen, ""),
-            provider("backup", ProviderMode::Drain, CircuitState::Closed, "provider backup is being drained"),
-        ];
-        let expected = "\
-NAME     KIND  MODE   CIRCUIT    WHY UNAVAILABLE
-primary  http  on     half-open  -
-backup   http  drain  closed     provider backup is being drained
-";
-        assert_eq!(providers_table(&providers), expected);
-    }
-
-    #[test]
-    fn missing_values_are_null_in_json() {
-        let json = provider_json(&provider("primary", ProviderMode::Off, CircuitState::Open, ""));
-        assert_eq!((&json["mode"], &json["circuit"]), (&json!("off"), &json!("open")));
-        assert!(json["resting_until"].is_null() && json["reason"].is_null());
     }
 }

@@ -1,4 +1,4 @@
-//! `postrider serve`, `migrate`, `check-config` and `ready`: the commands that read the server's settings.
+//! `postrider serve`, `migrate` and `ready`: commands that read the server's settings.
 
 use std::{env, ffi::OsString, process, thread, time::Duration};
 
@@ -145,28 +145,10 @@ fn listen(kind: SignalKind) -> Result<Signal, CommandError> {
 
 /// Loads and checks the settings; the error lists every mistake. `roles` replace those in the settings, since they
 /// decide which settings are required.
-fn load_for(file: &ConfigFile, roles: Option<&Roles>) -> Result<Settings, CommandError> {
+pub(super) fn load_for(file: &ConfigFile, roles: Option<&Roles>) -> Result<Settings, CommandError> {
     let roles = roles.map(|roles| (OsString::from("POSTRIDER_PROCESS__ROLES"), OsString::from(roles.to_string())));
     let variables = env::vars_os().chain(roles);
     config::load(file.config.as_deref(), variables).map_err(CommandError::usage)
-}
-
-/// Checks all that `serve` would refuse or warn of, and prints the settings in effect. Warnings go to standard error, so
-/// that standard output can be saved as a settings file.
-pub(super) fn run_check_config(file: &ConfigFile) -> Result<ExitStatus, CommandError> {
-    let settings = load_for(file, None)?;
-    let mut warnings = telemetry::check(&settings.telemetry, &settings.web).map_err(CommandError::usage)?;
-    let (errors, provider_warnings) = app::check_providers(&settings);
-    if !errors.is_empty() {
-        return Err(CommandError::Usage(errors.join("\n")));
-    }
-    warnings.extend(provider_warnings);
-    warnings.extend(settings.warnings());
-    output::print_result(&settings.summary())?;
-    for warning in warnings {
-        output::print_note(&warning)?;
-    }
-    Ok(ExitStatus::Done)
 }
 
 /// Reads the log level again at each SIGHUP, until the handle is dropped. Other settings are not reloaded.

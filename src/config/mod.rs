@@ -10,6 +10,7 @@
 
 mod addresses;
 mod chains;
+mod checks;
 mod clients;
 mod console;
 mod credentials;
@@ -36,6 +37,7 @@ use std::{collections::BTreeMap, ffi::OsString, path::Path};
 
 pub use addresses::{is_loopback, is_public};
 pub use chains::{Chain, Position, Route};
+pub use checks::Checks;
 pub use clients::{Client, ClientScope, is_client_name};
 pub use console::ConsoleSettings;
 pub use credentials::{
@@ -98,6 +100,8 @@ section! {
         events: Events => section,
         /// The suppression list.
         suppression: Suppression => section,
+        /// The checks of providers.
+        checks: Checks => section,
         /// The databases in which callers send by SQL, by name.
         intake: BTreeMap<String, IntakeSource> => sections(IntakeSource::default),
         /// The providers, by name.
@@ -136,6 +140,7 @@ impl Settings {
         policy::check(self, problems);
         process::check_telemetry(&self.telemetry, problems);
         providers::check(self, problems);
+        checks::check(self, problems);
         chains::check(self, problems);
     }
 }

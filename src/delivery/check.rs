@@ -19,6 +19,12 @@ impl Check {
     pub fn failure(&self) -> Option<&CheckStep> {
         self.steps.iter().find(|step| step.result == StepResult::Failed)
     }
+
+    /// How it ended as a whole: it has passed only if every step has.
+    pub fn result(&self) -> StepResult {
+        let has = |result: &StepResult| self.steps.iter().any(|step| step.result == *result);
+        [StepResult::Failed, StepResult::Inconclusive].into_iter().find(has).unwrap_or(StepResult::Passed)
+    }
 }
 
 /// One step of a check.
@@ -33,13 +39,15 @@ pub struct CheckStep {
     pub detail: String,
 }
 
-/// How a step of a check ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StepResult {
-    /// It worked.
-    Passed,
-    /// It did not work, and an email would not be sent either.
-    Failed,
-    /// Only an email can tell. For example, the provider has no request for a check, or throttles it.
-    Inconclusive,
+named_enum! {
+    /// How a step of a check ended.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum StepResult {
+        /// It worked.
+        Passed = "PASSED",
+        /// It did not work, and an email would not be sent either.
+        Failed = "FAILED",
+        /// Only an email can tell. For example, the provider has no request for a check, or throttles it.
+        Inconclusive = "INCONCLUSIVE",
+    }
 }

@@ -140,7 +140,7 @@ impl AttemptLog for LeasedAttemptLog {
         // The provider has capacity again, even if this message goes on to the next one.
         self.slots.notify();
         if let Some(attempt) = finished.last() {
-            self.statistics.count_attempt(attempt);
+            self.statistics.count_attempt(self.lease.lease.id, attempt);
         }
         let mut steps = self.progress.0.lock();
         (steps.finished, steps.in_flight) = (finished.to_vec(), None);

@@ -107,6 +107,7 @@ impl Operator {
     ) -> Result<ErasedPage, Error> {
         if erasure == ErasureMode::Erase && from.is_none() {
             self.store.suppressions.erase_suppression_details(address).await?;
+            self.store.checks.erase_test_emails(address).await?;
             self.store.audit.erase_from_audit_log(address).await?;
         }
 

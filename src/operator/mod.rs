@@ -1,5 +1,5 @@
 //! What operators can do: list and read messages; retry, cancel and erase them; set the modes of providers and lanes;
-//! manage suppressions and failed webhooks. gRPC and the console both call it, so they have the same rules and the same
+//! test providers; manage suppressions and failed webhooks. gRPC and the console both call it, so they have the same rules and the same
 //! audit log. They check the scope of the client themselves.
 //!
 //! To add an action:
@@ -14,13 +14,15 @@ mod error;
 pub(crate) mod input;
 mod messages;
 mod modes;
+mod provider_tests;
 mod providers;
 mod suppressions;
 mod webhooks;
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use crate::{
+    checks::Checker,
     config::Settings,
     provider::ProviderLists,
     status::StatusLookup,
@@ -30,6 +32,7 @@ pub(crate) use bulk_actions::{BulkCounts, BulkRequest, NotRetryable, Selection};
 pub(crate) use error::Error;
 pub(crate) use messages::{Content, FilterText};
 pub(crate) use modes::LaneName;
+pub(crate) use provider_tests::ProviderTest;
 pub(crate) use providers::ProviderSummary;
 pub(crate) use suppressions::{AddressRemoval, EntryRemoval, ImportRequest};
 
@@ -47,6 +50,9 @@ pub struct Operator {
     pub(crate) statuses: StatusLookup,
     provider_lists: ProviderLists,
     notifier: Notifier,
+    settings: Arc<Settings>,
+    /// Set if this process sends.
+    checker: Option<Checker>,
     /// The longest time that a retried message may wait (`retry.longest_wait`).
     longest_wait: Duration,
 }
@@ -67,7 +73,24 @@ impl Operator {
         provider_lists: ProviderLists,
         notifier: Notifier,
     ) -> Self {
-        Self { store, statuses, provider_lists, notifier, longest_wait: settings.retry.longest_wait }
+        Self {
+            store,
+            statuses,
+            provider_lists,
+            notifier,
+            longest_wait: settings.retry.longest_wait,
+            settings: Arc::new(settings.clone()),
+            checker: None,
+        }
+    }
+
+    /// Lets it test the providers of this process itself. Without a checker it asks the processes that send.
+    pub fn with_checker(self, checker: Option<Checker>) -> Self {
+        Self { checker, ..self }
+    }
+
+    fn settings(&self) -> Arc<Settings> {
+        self.settings.clone()
     }
 }
 

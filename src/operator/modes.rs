@@ -34,6 +34,9 @@ impl Operator {
         let entry = self.begin_audit(actor, AuditAction::SetProviderMode, target).await?;
         let set = async {
             let state = self.store.cluster.set_provider_mode(&name, mode).await?.ok_or_else(unknown)?;
+            if mode == ProviderMode::On {
+                self.store.checks.clear_failures(&name).await?;
+            }
             tracing::info!(target: LOG_TARGET, provider, mode = mode.as_str(), "a provider's mode was set");
             self.notifier.provider_modes_changed();
             Ok::<_, Error>(state)
@@ -43,7 +46,7 @@ impl Operator {
             (before, mode) => format!("{}, was {}", mode.as_str(), before.as_str()),
         };
         let state = entry.close(set.await, |_| result).await?;
-        Ok(ProviderSummary::new(&state, self.store.outbox.clock().now()))
+        self.summaries(&[state]).await?.pop().ok_or_else(unknown)
     }
 
     /// Sets the mode for all processes. The chain must be known.

@@ -1,10 +1,17 @@
 //! Describes the state of providers. It is read from the database, since a process that answers calls need not send.
 
+use std::collections::BTreeMap;
+
 use time::OffsetDateTime;
 
 use super::{Error, Operator};
-use crate::provider_health::{
-    CircuitState, ProviderMode, ProviderStatus, UnavailableReason, registry::rfc3339_rounded_up, with_cause,
+use crate::{
+    delivery::StepResult,
+    provider_health::{
+        Assessment, ChainCondition, CircuitState, ProblemSource, ProviderMode, ProviderStatus, UnavailableReason,
+        registry::rfc3339_rounded_up, with_cause,
+    },
+    store::ProviderRecord,
 };
 
 /// The state of a provider at one moment.
@@ -17,19 +24,57 @@ pub(crate) struct ProviderSummary {
     pub resting_until: Option<OffsetDateTime>,
     /// All reasons why it is not used; empty if there is none.
     pub reason: String,
+    pub assessment: Assessment,
+    /// When it last accepted an email or a test email.
+    pub accepted_at: Option<OffsetDateTime>,
+    /// When its last check began, and how that ended.
+    pub check: Option<(OffsetDateTime, StepResult)>,
+    /// The chains that have it, as the processes that send have stored them.
+    chains: Vec<String>,
 }
 
 impl Operator {
     /// The providers of all processes.
     pub(crate) async fn providers(&self) -> Result<Vec<ProviderSummary>, Error> {
-        let states = self.store.cluster.provider_states().await?;
-        let now = self.store.outbox.clock().now();
-        Ok(states.iter().map(|state| ProviderSummary::new(state, now)).collect())
+        self.summaries(&self.store.cluster.provider_states().await?).await
+    }
+
+    /// The chains of the settings. A process without any has those of the processes that send.
+    pub(crate) fn chains<'a>(&self, providers: impl IntoIterator<Item = &'a ProviderSummary>) -> Vec<ChainCondition> {
+        let (settings, providers) = (self.settings(), providers.into_iter().collect::<Vec<_>>());
+        let mut chains: BTreeMap<&str, Vec<&str>> =
+            settings.chains.iter().map(|(name, chain)| (name.as_str(), chain.providers().collect())).collect();
+        for provider in providers.iter().filter(|_| settings.chains.is_empty()) {
+            provider.chains.iter().for_each(|chain| chains.entry(chain).or_default().push(&provider.name));
+        }
+        let state = |name: &str| {
+            let provider = providers.iter().find(|provider| provider.name == name)?;
+            Some((provider.mode, provider.assessment.condition))
+        };
+        chains.into_iter().map(|(chain, members)| ChainCondition::new(chain, members, state)).collect()
+    }
+
+    pub(super) async fn summaries(&self, states: &[ProviderStatus]) -> Result<Vec<ProviderSummary>, Error> {
+        let names: Vec<&str> = states.iter().map(|state| state.provider.as_str()).collect();
+        let mut records = self.store.checks.records(&names).await?;
+        let mut summaries = Vec::new();
+        for (state, name) in states.iter().zip(names) {
+            let record = records.remove(name).unwrap_or_default();
+            let mut summary = ProviderSummary::new(state, record, self.store.outbox.clock().now());
+            if let Some(problem) = &mut summary.assessment.problem
+                && problem.source == ProblemSource::Emails
+                && let Some(latest) = self.store.checks.failed_attempts(name).await?.into_iter().next()
+            {
+                problem.reply = latest.reply;
+            }
+            summaries.push(summary);
+        }
+        Ok(summaries)
     }
 }
 
 impl ProviderSummary {
-    pub(super) fn new(state: &ProviderStatus, now: OffsetDateTime) -> Self {
+    fn new(state: &ProviderStatus, record: ProviderRecord, now: OffsetDateTime) -> Self {
         // Nobody knows when an operator will turn a provider on again.
         let unavailable = state.known.unavailable(now).filter(|_| state.mode != ProviderMode::Off);
         Self {
@@ -39,6 +84,10 @@ impl ProviderSummary {
             circuit: state.known.circuit_state(now),
             resting_until: unavailable.map(|(_, until)| until),
             reason: reasons(state, now).join("; "),
+            assessment: record.findings.assess(&state.known, now),
+            accepted_at: record.findings.accepted_at,
+            check: record.findings.check,
+            chains: record.chains,
         }
     }
 }
@@ -67,8 +116,6 @@ fn reasons(state: &ProviderStatus, now: OffsetDateTime) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use time::{Duration, macros::datetime};
 
     use super::*;
@@ -92,7 +139,8 @@ mod tests {
 
     #[test]
     fn an_available_provider_has_no_reason() {
-        let shown = ProviderSummary::new(&state(ProviderMode::On, ProviderHealth::default()), NOW);
+        let shown =
+            ProviderSummary::new(&state(ProviderMode::On, ProviderHealth::default()), ProviderRecord::default(), NOW);
         assert_eq!((shown.mode, shown.circuit), (ProviderMode::On, CircuitState::Closed));
         assert_eq!((shown.resting_until, shown.reason.as_str()), (None, ""));
     }
@@ -111,9 +159,13 @@ mod tests {
         };
         let end = Some(NOW + Duration::HOUR);
         for (mode, until) in [(ProviderMode::On, end), (ProviderMode::Drain, end), (ProviderMode::Off, None)] {
-            assert_eq!(ProviderSummary::new(&state(mode, known.clone()), NOW).resting_until, until, "{mode:?}");
+            assert_eq!(
+                ProviderSummary::new(&state(mode, known.clone()), ProviderRecord::default(), NOW).resting_until,
+                until,
+                "{mode:?}"
+            );
         }
-        let shown = ProviderSummary::new(&state(ProviderMode::Off, known), NOW);
+        let shown = ProviderSummary::new(&state(ProviderMode::Off, known), ProviderRecord::default(), NOW);
         assert_eq!((shown.mode, shown.circuit), (ProviderMode::Off, CircuitState::Open));
         assert_eq!(
             shown.reason,
@@ -132,7 +184,7 @@ mod tests {
             rest: Some(Cooldown { reason: UnavailableReason::Throttled, until: NOW }),
             ..ProviderHealth::default()
         };
-        let shown = ProviderSummary::new(&state(ProviderMode::Drain, known), NOW);
+        let shown = ProviderSummary::new(&state(ProviderMode::Drain, known), ProviderRecord::default(), NOW);
         assert_eq!(shown.circuit, CircuitState::HalfOpen);
         assert_eq!(shown.reason, "provider primary is being drained for an operator");
         assert_eq!(shown.resting_until, None);

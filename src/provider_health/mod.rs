@@ -1,6 +1,7 @@
 //! Provider health that processes share, so that a process that has just started does not call a provider that others
 //! know to be down.
 
+mod condition;
 mod limit_share;
 pub mod registry;
 
@@ -9,6 +10,9 @@ use std::{collections::BTreeMap, fmt};
 use time::OffsetDateTime;
 
 use crate::delivery::{HealthCause, ProviderName, named_enum};
+pub use condition::{
+    Assessment, ChainCondition, Condition, Failure, FailureKind, Findings, ProblemSource, ProviderProblem,
+};
 pub use limit_share::LimitShare;
 
 named_enum! {

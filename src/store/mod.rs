@@ -4,6 +4,7 @@
 //! The docs of each call say how many statements or transactions it makes. All are committed when it returns.
 
 mod audit;
+mod checks;
 mod cluster;
 mod database;
 mod day;
@@ -24,6 +25,9 @@ use crate::config;
 
 pub use audit::{Actor, AuditAction, AuditEntry, AuditFilter, AuditLog, AuditSource, remove::AuditRetention};
 pub(crate) use audit::{AuditKey, AuditTarget};
+pub use checks::requests::TestStep;
+pub use checks::test_emails::{TestAddresses, TestEmailAnswer};
+pub use checks::{CheckStore, FailedAttempt, ProviderRecord};
 pub(crate) use cluster::Dispatchers;
 pub use cluster::notifier::{DueWork, Notifier, PeerEvents};
 pub use cluster::pg_notify::PeerListener;
@@ -68,6 +72,8 @@ pub struct Store {
     pub statistics: StatisticsStore,
     /// The other processes, and the states of providers.
     pub cluster: Cluster,
+    /// What shows whether providers work.
+    pub checks: CheckStore,
     /// How far the SQL intake has read its sources.
     pub intake_positions: IntakePositions,
 }
@@ -98,6 +104,7 @@ impl Store {
             sessions: SessionStore { database: database.clone() },
             statistics,
             cluster: Cluster { database: database.clone() },
+            checks: CheckStore { database: database.clone() },
             intake_positions: IntakePositions { database: database.clone() },
             database,
         }

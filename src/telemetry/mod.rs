@@ -55,6 +55,7 @@ pub use metrics::{
     count_sent, count_settle, metrics_text, note_attempt, note_statement, observe_connections, observe_database,
     observe_providers, observe_send_slots,
 };
+pub use metrics::{CheckGauges, observe_checks};
 pub use metrics::{
     SourceGauges, count_intake_refusal, count_unsigned_requests, observe_intake_refusals, observe_sources,
 };

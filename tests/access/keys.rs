@@ -147,6 +147,7 @@ async fn each_call_needs_its_scope() {
                 "ExportSuppressions",
                 "GetOverview",
                 "ListProviders",
+                "TestProvider",
                 "SetProviderMode",
                 "ListLanes",
                 "SetLaneMode",
@@ -177,7 +178,7 @@ async fn inspect_and_monitor_allow_only_their_reading_calls() {
     .await;
     let channel = lazy(&service);
     let changes = "RetryMessages CancelMessages EraseMessages RetryWebhooks AddSuppression RemoveSuppression \
-        RemoveSuppressions ImportSuppressions SetProviderMode SetLaneMode";
+        RemoveSuppressions ImportSuppressions TestProvider SetProviderMode SetLaneMode";
     let reads = "ListMessages GetMessage ListFailedWebhooks ListSuppressions ExportSuppressions";
     // The scope that the error names for a client with read, with monitor and with inspect.
     for (part, methods, missing) in [

@@ -40,7 +40,7 @@ async fn a_message_is_found_and_retried_and_a_provider_turned_off_by_keyboard_al
     system.reach(&ids[..1], Status::SuccessSent).await;
     system.reach(&ids[1..], Status::FailedNotRetryable).await;
 
-    for name in ["Providers", "Turn off…", "Turn off primary", "Sign out"] {
+    for name in ["Providers", "Test…", "Test now", "Show providers", "Turn off…", "Turn off primary", "Sign out"] {
         activate(name).await;
     }
     until("it is off", || async { system.app.mode_is("primary", "off") }).await;

@@ -13,9 +13,10 @@ use crate::support::{
 };
 
 /// Each action, with fields that make it change something.
-const ACTIONS: [(&str, &str); 6] = [
+const ACTIONS: [(&str, &str); 7] = [
     ("lane-mode", "client=shop&chain=default&priority=NORMAL&mode=pause"),
     ("provider-mode", "provider=primary&mode=off"),
+    ("test-provider", "provider=backup"),
     ("retry", "all=1&count=1"),
     ("cancel", "all=1&count=1"),
     ("add-suppression", "address=ada@example.org"),
@@ -49,9 +50,10 @@ async fn every_action_needs_a_session_its_token_the_own_site_and_the_scope() {
     beside.finish().await;
 
     for (page, fields) in ACTIONS {
-        assert_eq!(operator.post(page, fields).await.status, 303, "{page}");
+        let expected = if page == "test-provider" { 200 } else { 303 };
+        assert_eq!(operator.post(page, fields).await.status, expected, "{page}");
     }
-    assert_eq!(system.count(CHANGES).await, 6);
+    assert_eq!(system.count(CHANGES).await, 7);
     system.app.finish().await;
 }
 

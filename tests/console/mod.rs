@@ -4,6 +4,7 @@
 mod access;
 mod accessibility;
 mod bulk;
+mod checks;
 mod database;
 mod guards;
 mod inbox;
@@ -50,7 +51,20 @@ impl System {
         Self::start_on(Database::new().await, |setup| setup).await
     }
 
+    /// Returns when both providers are known to work.
     async fn start_on(database: Database, change: impl FnOnce(Setup) -> Setup) -> Self {
+        let system = Self::open(database, change).await;
+        let passed = "insert into provider_check (provider, passed_at) values ('primary', now()), ('backup', now()) \
+                      on conflict (provider) do update set passed_at = now()";
+        system.app.database.execute(passed).await;
+        system
+    }
+
+    async fn start_unchecked() -> Self {
+        Self::open(Database::new().await, |setup| setup).await
+    }
+
+    async fn open(database: Database, change: impl FnOnce(Setup) -> Setup) -> Self {
         let inbox = Inbox::default();
         let backup =
             HttpServer::start(HttpOptions { name: "backup".into(), inbox: inbox.clone(), token: None }).await.unwrap();

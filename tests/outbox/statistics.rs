@@ -7,8 +7,10 @@ use postrider::{
         Attempt,
         OutcomeClass::{self, Accepted, RecipientRejected, Unavailable},
     },
+    message::MessageId,
     store::{ProviderTotals, RetryOptions, StatisticsWriter, Store, UnfinishedCounts},
 };
+use time::OffsetDateTime;
 
 use super::{DAY, Draft, HOUR, SECOND, attempt, claim, settlement};
 use crate::support::{caller::until, postgres::Database, statements::StatementCounter};
@@ -19,7 +21,7 @@ async fn write(store: &Store) {
 
 async fn accept_and_count_attempt(store: &Store) {
     Draft::default().accept(&store.outbox, 1).await;
-    store.statistics.count_attempt(&earlier(SECOND, Accepted));
+    store.statistics.count_attempt(MessageId::new_at(OffsetDateTime::now_utc()), &earlier(SECOND, Accepted));
 }
 
 async fn accepted_and_attempts(db: &Database, hours: u32) -> (u64, u64) {
@@ -43,9 +45,12 @@ async fn counts_and_histograms_of_processes_are_added_up() {
         outbox.accept(&[Draft::keyed("key", "request").new_message(outbox)]).await.unwrap();
         let mut partly = attempt("primary", &[Accepted, RecipientRejected]);
         partly.started_at -= SECOND;
-        statistics.count_attempt(&partly);
+        statistics.count_attempt(MessageId::new_at(OffsetDateTime::now_utc()), &partly);
     }
-    other.statistics.count_attempt(&Attempt { duration: 2 * SECOND, ..earlier(3 * SECOND, Unavailable) });
+    other.statistics.count_attempt(
+        MessageId::new_at(OffsetDateTime::now_utc()),
+        &Attempt { duration: 2 * SECOND, ..earlier(3 * SECOND, Unavailable) },
+    );
     tokio::join!(write(&db.store), write(&other));
     for (hours, intervals, minutes) in [(0, 61, 1), (1, 61, 1), (6, 73, 5), (24, 73, 20), (u32::MAX, 73, 20)] {
         let statistics = other.statistics.read(hours).await.unwrap();
@@ -66,7 +71,7 @@ fn earlier(by: Duration, class: OutcomeClass) -> Attempt {
 async fn an_attempt_that_is_written_late_is_in_the_interval_in_which_it_ended() {
     let db = Database::new().await;
     let attempt = earlier(3 * HOUR, Accepted);
-    db.store.statistics.count_attempt(&attempt);
+    db.store.statistics.count_attempt(MessageId::new_at(OffsetDateTime::now_utc()), &attempt);
     write(&db.store).await;
     for hours in [6, 24] {
         let statistics = db.store.statistics.read(hours).await.unwrap();

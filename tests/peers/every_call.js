@@ -102,6 +102,8 @@ async function operate(operators, { sent, waiting, failed }) {
   assert.equal(drained.provider.mode, "PROVIDER_MODE_DRAIN");
   const { providers } = await operators.ListProviders({});
   assert.deepEqual(providers.map(({ name, mode }) => [name, mode]), [["gateway", "PROVIDER_MODE_DRAIN"]]);
+  const [test] = (await operators.TestProvider({ provider: "gateway" })).tests;
+  assert.deepEqual([test.provider, test.steps[0].result], ["gateway", "TEST_STEP_RESULT_PASSED"]);
   const lane = { chain: "default", priority: "PRIORITY_BULK", client: "shop", paused: true };
   assert.equal((await operators.SetLaneMode(lane)).paused, true);
   const { lanes } = await operators.ListLanes({});

@@ -106,6 +106,8 @@ def operate(operators, sent, waiting, failed):
     equal(operators.SetProviderMode(drain).provider.mode, operator.PROVIDER_MODE_DRAIN)
     [provider] = operators.ListProviders(operator.ListProvidersRequest()).providers
     equal((provider.name, provider.mode), ("gateway", operator.PROVIDER_MODE_DRAIN))
+    [test] = operators.TestProvider(operator.TestProviderRequest(provider="gateway")).tests
+    equal((test.failed, test.steps[0].result), (False, operator.TEST_STEP_RESULT_PASSED))
     lane = operator.SetLaneModeRequest(chain="default", priority=words.PRIORITY_BULK, client="shop", paused=True)
     equal(operators.SetLaneMode(lane).paused, True)
     lanes = operators.ListLanes(operator.ListLanesRequest()).lanes

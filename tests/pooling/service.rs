@@ -5,11 +5,13 @@ use std::{sync::Arc, time::Duration};
 use postrider::{
     config::{self, Pooling, Retention},
     delivery::OutcomeClass,
+    message::MessageId,
     proto::v1::Status,
     sandbox::http::{Fault, HttpOptions, HttpServer},
     store::{RetentionJob, StatisticsWriter, Store, StoreError},
 };
 use secrecy::ExposeSecret;
+use time::OffsetDateTime;
 use tokio::{task::JoinSet, time::timeout};
 
 use super::{BOTH, Pooled, claim_of};
@@ -102,7 +104,7 @@ async fn statistics_are_written_and_read_behind_a_transaction_pooler() {
     // It must not end in the next minute.
     let mut ended = attempt("gateway", &[OutcomeClass::Accepted]);
     ended.started_at -= time::Duration::SECOND;
-    store.statistics.count_attempt(&ended);
+    store.statistics.count_attempt(MessageId::new_at(OffsetDateTime::now_utc()), &ended);
     StatisticsWriter::new(store.statistics.clone()).write().await.unwrap();
     let statistics = store.statistics.read(1).await.unwrap();
     assert_eq!((statistics.accepted.iter().sum::<u64>(), statistics.of_provider("gateway").attempts), (2, 1));

@@ -99,7 +99,8 @@ pub struct Workspace {
 impl Workspace {
     /// With those settings, besides the ones that every test needs.
     pub async fn new(settings: &str) -> Self {
-        let common = "[server]\nlisten = \"127.0.0.1:0\"\n[telemetry]\nlog_format = \"json\"\n";
+        let common = "[server]\nlisten = \"127.0.0.1:0\"\n[telemetry]\nlog_format = \"json\"\n\
+                      [checks]\ninterval = \"0s\"\n";
         let workspace = Self { database: Database::new().await, folder: tempfile::tempdir().expect("a folder") };
         workspace.write("postrider.toml", format!("{common}{settings}"));
         workspace

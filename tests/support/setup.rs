@@ -20,7 +20,7 @@ pub struct Setup {
 
 impl Setup {
     /// Settings without a provider, and with short polls, pauses and leases. No circuit opens by chance, and no
-    /// provider times out because the machine is busy.
+    /// provider times out because the machine is busy. Providers are not checked, so they see only the requests of a test.
     pub fn new() -> Self {
         let (settings, chain, rest, environment) = Default::default();
         let setup = Self { settings, chain, rest, environment };
@@ -33,6 +33,7 @@ impl Setup {
             .set("dispatch.lease_renewal", "200ms")
             .set("dispatch.attempt_timeout", "2m")
             .set("dispatch.drain_limit", "20s")
+            .set("checks.interval", "0s")
             .set("retry.pause", "50ms")
             .set("retry.jitter", 0.0)
             .set("retention.days_ahead", 2)

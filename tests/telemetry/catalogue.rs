@@ -68,6 +68,8 @@ async fn after_traffic() -> (Traffic, Metrics) {
     let unreported = ["postrider_outbox_unreported", "postrider_outbox_oldest_unreported_seconds"];
     let has_unreported = |metrics: Metrics| unreported.iter().all(|name| is_given(name, &metrics));
     until("unreported messages are counted", || async { has_unreported(traffic.web.metrics().await) }).await;
+    let has_worked = || async { is_given("postrider_provider_success_age_seconds", &traffic.web.metrics().await) };
+    until("a provider has worked", has_worked).await;
     let metrics = traffic.web.metrics().await;
     (traffic, metrics)
 }

@@ -95,6 +95,11 @@ impl<S> Auth<S> {
             check_scope(client, scope)?;
         }
         client.count_call()?;
+        if needs == RequiredAccess::Scope(ClientScope::Monitor)
+            && !client.scopes.iter().any(|scope| scope.includes(ClientScope::Inspect))
+        {
+            request.extensions_mut().insert(SeesNoAddresses);
+        }
         let name =
             HeaderValue::from_str(&client.name).expect("the settings only allow names that are valid in a header");
         request.headers_mut().insert(CLIENT_ID, name);
@@ -126,6 +131,10 @@ impl<S> Auth<S> {
         }
     }
 }
+
+/// Marks a call of a client that may monitor, but not inspect.
+#[derive(Clone, Copy)]
+pub(in crate::api) struct SeesNoAddresses;
 
 /// The most bytes of metadata in one call, counted as HTTP/2 does. More than any proxy adds, and small enough for many
 /// calls at once.

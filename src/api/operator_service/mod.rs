@@ -4,6 +4,7 @@
 //! names another. Its rules and its entry in the audit log belong in [`crate::operator`].
 
 mod messages;
+mod providers;
 mod suppressions;
 mod webhooks;
 
@@ -12,13 +13,14 @@ use tonic::{Request, Response, Status};
 use super::{
     context::{ApiContext, Reply, client_id, read_id},
     errors,
+    layers::auth::SeesNoAddresses,
 };
 use crate::{
     clients::DEFAULT_CLIENT,
     contract::{from_proto, to_proto},
     delivery::SuppressionReason,
     message::ClientId,
-    operator::{BulkRequest, Content, LaneName, Operator, ProviderSummary, input},
+    operator::{BulkRequest, Content, LaneName, Operator, input},
     proto::{v1 as pb, v1::operator_service_server::OperatorService},
     provider_health::ProviderMode,
     store::{Actor, AuditSource, ErasureMode, LaneMode},
@@ -203,9 +205,23 @@ impl OperatorService for OperatorApi {
         Ok(Response::new(to_proto::overview(&counts, &oldest_due)))
     }
 
-    async fn list_providers(&self, _: Request<pb::ListProvidersRequest>) -> Reply<pb::ListProvidersResponse> {
-        let providers = self.operator().providers().await?.into_iter().map(provider).collect();
-        Ok(Response::new(pb::ListProvidersResponse { providers }))
+    async fn list_providers(&self, request: Request<pb::ListProvidersRequest>) -> Reply<pb::ListProvidersResponse> {
+        let mut providers = self.operator().providers().await?;
+        if request.extensions().get::<SeesNoAddresses>().is_some() {
+            providers
+                .iter_mut()
+                .flat_map(|provider| &mut provider.assessment.problem)
+                .for_each(|problem| problem.reply.clear());
+        }
+        let chains = self.operator().chains(&providers).into_iter().map(providers::chain).collect();
+        let providers = providers.into_iter().map(providers::provider).collect();
+        Ok(Response::new(pb::ListProvidersResponse { providers, chains }))
+    }
+
+    async fn test_provider(&self, request: Request<pb::TestProviderRequest>) -> Reply<pb::TestProviderResponse> {
+        let (actor, pb::TestProviderRequest { provider, from, to }) = of_actor(request);
+        let tests = self.operator().test_providers(&actor, &provider, &from, &to).await?;
+        Ok(Response::new(pb::TestProviderResponse { tests: tests.into_iter().map(providers::test).collect() }))
     }
 
     async fn set_provider_mode(
@@ -214,7 +230,7 @@ impl OperatorService for OperatorApi {
     ) -> Reply<pb::SetProviderModeResponse> {
         let (actor, request) = of_actor(request);
         let state = self.operator().set_provider_mode(&actor, &request.provider, parse_mode(request.mode)?).await?;
-        Ok(Response::new(pb::SetProviderModeResponse { provider: Some(provider(state)) }))
+        Ok(Response::new(pb::SetProviderModeResponse { provider: Some(providers::provider(state)) }))
     }
 
     async fn list_lanes(&self, _: Request<pb::ListLanesRequest>) -> Reply<pb::ListLanesResponse> {
@@ -242,17 +258,6 @@ fn of_actor<T>(request: Request<T>) -> (Actor, T) {
 fn read_page_size(size: i32) -> Result<Option<usize>, Status> {
     let size = usize::try_from(size).map_err(|_| errors::invalid_field("page_size", "is below 0"))?;
     Ok((size > 0).then_some(size))
-}
-
-fn provider(summary: ProviderSummary) -> pb::Provider {
-    pb::Provider {
-        name: summary.name,
-        kind: summary.kind,
-        mode: to_proto::mode(summary.mode).into(),
-        circuit: to_proto::circuit(summary.circuit).into(),
-        resting_until: summary.resting_until.map(to_proto::timestamp),
-        reason: summary.reason,
-    }
 }
 
 fn parse_mode(mode: i32) -> Result<ProviderMode, Status> {

@@ -20,9 +20,25 @@ pub(super) struct LoggedHealth {
     /// Whether the account is misconfigured, even if it is being probed.
     pub(super) is_misconfigured: bool,
     pub(super) mode: ProviderMode,
+    /// Why the account is misconfigured, if it is.
+    pub(super) account_cause: Option<HealthCause>,
+    /// Whether that was stored before this process started, and nothing has confirmed it since.
+    pub(super) is_from_before_start: bool,
+    /// Why the circuit is not closed, if it is not.
+    pub(super) circuit_cause: Option<HealthCause>,
 }
 
 impl LoggedHealth {
+    pub(super) const HEALTHY: Self = Self {
+        circuit: CircuitState::Closed,
+        unavailable: None,
+        is_misconfigured: false,
+        mode: ProviderMode::On,
+        account_cause: None,
+        is_from_before_start: false,
+        circuit_cause: None,
+    };
+
     pub(super) fn is_healthy(&self) -> bool {
         self.circuit == CircuitState::Closed && self.unavailable.is_none() && !self.is_misconfigured
     }
@@ -36,8 +52,8 @@ impl LoggedHealth {
     }
 }
 
-/// Logs what has changed. A misconfigured account is an error, since only a person can fix it; it is not logged again
-/// while it lasts.
+/// Logs what has changed. A misconfigured account is an error, since only a person can fix it; while it lasts, it is
+/// logged again only with another cause.
 pub(super) fn log_changes(
     name: &ProviderName,
     before: &LoggedHealth,
@@ -63,11 +79,10 @@ pub(super) fn log_changes(
             CircuitState::HalfOpen => tracing::info!(provider, "circuit is half-open"),
             CircuitState::Closed => tracing::info!(provider, "circuit closed"),
         }
+    } else if let Some(cause) = after.circuit_cause.as_ref().filter(|_| before.circuit_cause != after.circuit_cause) {
+        tracing::warn!(provider, cause = cause.as_str(), "the cause of an open circuit has changed");
     }
-    if after.is_misconfigured && !before.is_misconfigured {
-        let reason = UnavailableReason::Misconfigured;
-        tracing::error!(provider, %reason, for_ms, cause = cause_of(&reason), "provider left out");
-    }
+    log_account(provider, before, after, for_ms);
     match after.cooldown() {
         Some(cooldown) if before.cooldown() != Some(cooldown) => {
             let reason = &cooldown.reason;
@@ -75,5 +90,19 @@ pub(super) fn log_changes(
         }
         None if before.is_left_out() && !after.is_left_out() => tracing::info!(provider, "provider available again"),
         _ => {}
+    }
+}
+
+fn log_account(provider: &str, before: &LoggedHealth, after: &LoggedHealth, for_ms: Option<u64>) {
+    let has_another_cause = after.account_cause.is_some() && after.account_cause != before.account_cause;
+    let is_confirmed = before.is_from_before_start && !after.is_from_before_start;
+    if !after.is_misconfigured || (before.is_misconfigured && !has_another_cause && !is_confirmed) {
+        return;
+    }
+    let (reason, cause) = (UnavailableReason::Misconfigured, after.account_cause.as_ref().map(HealthCause::as_str));
+    if after.is_from_before_start {
+        tracing::warn!(provider, %reason, cause, "provider was left out before the start; it is tried again");
+    } else {
+        tracing::error!(provider, %reason, for_ms, cause, "provider left out");
     }
 }

@@ -21,7 +21,7 @@ use crate::{
     delivery::{HealthCause, Outcome, ProviderName, ProviderSignal},
     message::{ClientId, Clock, Message, MessageId, Priority},
     provider_health::{
-        CircuitState, HealthChange, ProviderHealth, ProviderMode, UnavailableReason,
+        HealthChange, ProviderHealth, ProviderMode, UnavailableReason,
         registry::{ProviderRegistry, ProviderState},
     },
 };
@@ -95,6 +95,8 @@ struct TrackerState {
     mode: ProviderMode,
     /// The cause of each reason why the provider is unavailable.
     causes: BTreeMap<UnavailableReason, HealthCause>,
+    /// Whether the account is misconfigured only by what was stored before this process started.
+    is_from_before_start: bool,
     logged: LoggedHealth,
     /// When a message was last sent through another provider in the current outage.
     failed_over: Option<Instant>,
@@ -122,7 +124,8 @@ impl HealthTracker {
             unclear_refusals: UnclearRefusals::default(),
             mode,
             causes: BTreeMap::new(),
-            logged: LoggedHealth { circuit: CircuitState::Closed, unavailable: None, is_misconfigured: false, mode },
+            is_from_before_start: false,
+            logged: LoggedHealth::HEALTHY,
             failed_over: None,
             unshared: HealthChange::default(),
             collected: ProviderHealth::default(),
@@ -221,6 +224,19 @@ impl HealthTracker {
         });
     }
 
+    /// Replaces the cause of an account that is known to be misconfigured.
+    pub(in crate::chain) fn correct_account_cause(&self, cause: Option<HealthCause>) {
+        self.shared.change(Instant::now(), |state| {
+            if state.cooldowns.is_misconfigured() && cause.is_some() {
+                if state.causes.get(&UnavailableReason::Misconfigured) != cause.as_ref() {
+                    state.unshared.causes.insert(UnavailableReason::Misconfigured, cause.clone());
+                    self.shared.context.changed.notify_one();
+                }
+                state.set_cause(UnavailableReason::Misconfigured, cause);
+            }
+        });
+    }
+
     /// Takes the changes to share with other processes.
     pub(in crate::chain) fn take_unshared(&self) -> HealthChange<Instant> {
         let mut state = self.shared.state.lock();
@@ -257,6 +273,17 @@ impl HealthTracker {
         remote.apply(&state.unshared);
         let cooldown = remote.rest.as_ref().map_or(Duration::ZERO, |rest| rest.until.saturating_duration_since(now));
         let jitter = jitter(cooldown, self.shared.context.random);
+        let misconfigured = UnavailableReason::Misconfigured;
+        state.is_from_before_start = match state.version {
+            0 => remote.misconfigured_until.is_some() && !state.cooldowns.is_misconfigured(),
+            _ => {
+                let is_same = remote
+                    .causes
+                    .get(&misconfigured)
+                    .is_none_or(|cause| state.causes.get(&misconfigured) == Some(cause));
+                state.is_from_before_start && state.cooldowns.is_misconfigured() && is_same
+            }
+        };
         state.version = version;
         state.mode = mode;
         // Causes that others do not report stay.
@@ -334,6 +361,7 @@ impl TrackerState {
     }
 
     fn set_cause(&mut self, reason: UnavailableReason, cause: Option<HealthCause>) {
+        self.is_from_before_start &= reason != UnavailableReason::Misconfigured;
         match cause {
             Some(cause) => _ = self.causes.insert(reason, cause),
             None => _ = self.causes.remove(&reason),
@@ -372,10 +400,15 @@ impl TrackerState {
 
     fn to_log(&self, now: Instant) -> LoggedHealth {
         let open = self.breaker.check(now).err().filter(|unavailable| unavailable.has_known_end);
+        let cause = |reason, applies: bool| applies.then(|| self.causes.get(&reason).cloned()).flatten();
+        let is_misconfigured = self.cooldowns.is_misconfigured();
         LoggedHealth {
+            account_cause: cause(UnavailableReason::Misconfigured, is_misconfigured),
+            is_from_before_start: self.is_from_before_start && is_misconfigured,
+            circuit_cause: cause(UnavailableReason::CircuitOpen, self.breaker.snapshot().is_some()),
             circuit: self.breaker.circuit_state(now),
             unavailable: self.cooldowns.unavailable(now).into_iter().chain(open).max_by_key(|reason| reason.until),
-            is_misconfigured: self.cooldowns.is_misconfigured(),
+            is_misconfigured,
             mode: self.mode,
         }
     }
@@ -448,8 +481,10 @@ impl HealthPermit {
             let Some(report) = report else { return false };
             let Some(call) = cooldowns.take() else { return false };
             let (revision, reason) = (state.cooldowns.revision(), report.reason(domain));
-            let domain_failed = state.cooldowns.finish_call(call, domain, report, now);
+            let mut domain_failed = state.cooldowns.finish_call(call, domain, report, now);
             if let Some(reason) = reason.filter(|_| state.cooldowns.revision() != revision) {
+                let is_of_domain = matches!(reason, UnavailableReason::MisconfiguredForSenderDomain(_));
+                domain_failed |= is_of_domain && cause.is_some() && state.causes.get(&reason) != cause.as_ref();
                 state.set_cause(reason, cause.clone());
             }
             domain_failed

@@ -9,6 +9,7 @@ pub mod message;
 pub mod messages;
 pub mod overview;
 mod problems;
+pub mod provider_checks;
 pub mod providers;
 pub mod sign_in;
 pub mod suppressions;

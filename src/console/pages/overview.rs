@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use super::{lanes, problems};
+use super::{lanes, problems, providers};
 use crate::{
     console::{
         charts,
@@ -23,13 +23,14 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let (_, hours) = context.parameters().choice("hours", &PERIODS, |(word, _)| word)?.unwrap_or(PERIODS[0]);
     let backlog = context.console.backlog.get().await?;
     let last_hour = context.store().statistics.read(1).await?;
-    let problems = problems::find(context, &backlog, &last_hour).await?;
+    let providers = providers::list(context).await?;
+    let problems = problems::find(context, &providers, &backlog, &last_hour).await?;
     let statistics = if hours == 1 { last_hour } else { context.store().statistics.read(hours).await? };
     let counts = context.outbox().counts().await?;
     let body = html! {
         h1 { "Overview" }
         section #problems .stack data-live {
-            (problems::list(context, &problems)) (lanes::count_time(context, &backlog))
+            (problems::list(context, &providers, &problems)) (lanes::count_time(context, &backlog))
         }
         section #statuses .stack data-live { (statuses(context, &counts, &backlog)) }
         div #activity .heading {

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use time::OffsetDateTime;
 
+use super::provider_checks;
 use crate::{
     config::{self, WhenBusy},
     console::{
@@ -15,8 +16,8 @@ use crate::{
         session::Access,
     },
     operator::ProviderSummary,
-    provider_health::{CircuitState, ProviderMode},
-    store::ProviderTotals,
+    provider_health::{CircuitState, Condition, ProblemSource, ProviderMode},
+    store::{FailedAttempt, ProviderTotals},
 };
 
 /// A provider as the pages show it.
@@ -31,6 +32,10 @@ pub struct ProviderView {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Availability {
     Available,
+    /// It gets messages, and nothing has shown yet that it works.
+    Untested,
+    /// It gets messages, though a check, an email or a test email has failed.
+    Failing,
     /// It refuses some sender domains, and takes all other messages.
     Partly,
     /// It has failed, and the next calls will show whether it has recovered.
@@ -45,6 +50,8 @@ impl Availability {
     pub fn label(self) -> &'static str {
         match self {
             Self::Available => "available",
+            Self::Untested => "not known to work",
+            Self::Failing => "not working",
             Self::Partly => "partly available",
             Self::Probing => "being tested",
             Self::Unavailable => "unavailable",
@@ -57,12 +64,13 @@ impl Availability {
         match self {
             Self::Available => Severity::Good,
             Self::Partly | Self::Probing | Self::Draining | Self::Off => Severity::Warning,
-            Self::Unavailable => Severity::Bad,
+            Self::Untested => Severity::Neutral,
+            Self::Unavailable | Self::Failing => Severity::Bad,
         }
     }
 
     pub fn takes_messages(self) -> bool {
-        matches!(self, Self::Available | Self::Partly)
+        matches!(self, Self::Available | Self::Untested | Self::Failing | Self::Partly)
     }
 }
 
@@ -81,13 +89,20 @@ pub async fn list(context: &PageContext) -> Result<Vec<ProviderView>, PageError>
     let view = |provider: ProviderSummary| {
         let times = times.get(&provider.name).copied().unwrap_or_default();
         let is_probing = provider.circuit == CircuitState::HalfOpen || times.unavailable_since.is_some();
+        let problem = provider.assessment.problem.as_ref();
+        let has_failed_test = problem.is_some_and(|problem| problem.source != ProblemSource::Emails);
         let (state, since) = match provider.mode {
             ProviderMode::Off => (Availability::Off, times.mode_since),
             ProviderMode::Drain => (Availability::Draining, times.mode_since),
             _ if provider.resting_until.is_some() => (Availability::Unavailable, times.unavailable_since),
+            _ if has_failed_test => (Availability::Failing, None),
             _ if is_probing => (Availability::Probing, times.unavailable_since),
             _ if !provider.reason.is_empty() => (Availability::Partly, None),
-            _ => (Availability::Available, None),
+            _ => match provider.assessment.condition {
+                Condition::Working => (Availability::Available, None),
+                Condition::Failing => (Availability::Failing, None),
+                Condition::Unknown => (Availability::Untested, None),
+            },
         };
         ProviderView { provider, state, since }
     };
@@ -106,11 +121,15 @@ pub fn chains_without<'a>(context: &'a PageContext, all: &[ProviderView], name: 
             };
             members.providers().filter(has_state).collect::<Vec<_>>().join(", ")
         };
-        let others = [Availability::Available, Availability::Partly, Availability::Probing].map(others);
+        let others =
+            [Availability::Available, Availability::Untested, Availability::Partly, Availability::Probing].map(others);
         let (severity, text) = match others.each_ref().map(String::as_str) {
-            ["", "", ""] => (Severity::Bad, "has no other available provider".to_owned()),
-            ["", "", probing] => (Severity::Warning, format!("depends on {probing}, which may not have recovered")),
-            ["", partly, _] => (Severity::Warning, format!("depends on {partly}, which refuses some sender domains")),
+            ["", "", "", ""] => (Severity::Bad, "has no other available provider".to_owned()),
+            ["", "", "", probing] => (Severity::Warning, format!("depends on {probing}, which may not have recovered")),
+            ["", "", partly, _] => {
+                (Severity::Warning, format!("depends on {partly}, which refuses some sender domains"))
+            }
+            ["", untested, ..] => (Severity::Warning, format!("depends on {untested}, which is not known to work")),
             [available, ..] => (Severity::Good, format!("continues with {available}")),
         };
         let text = format!("Chain {chain} {text}.");
@@ -122,23 +141,37 @@ pub fn chains_without<'a>(context: &'a PageContext, all: &[ProviderView], name: 
 
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let (providers, statistics) = (list(context).await?, context.store().statistics.read(1).await?);
+    let mut cards = Vec::new();
+    for view in &providers {
+        let (name, checks) = (&view.provider.name, &context.store().checks);
+        cards.push(card(context, view, &statistics.of_provider(name), &checks.failed_attempts(name).await?));
+    }
+    let chains = context.operator().chains(providers.iter().map(|view| &view.provider));
     let body = html! {
         h1 { "Providers" }
         div #providers .columns data-live {
             @if providers.is_empty() {
                 p.notice.bad { "No process with the role dispatch has reported its providers." }
             }
-            @for view in &providers { (card(context, view, &statistics.of_provider(&view.provider.name))) }
+            @for card in cards { (card) }
         }
-        section.card {
+        section #chains .card data-live {
             h2 { "Chains" }
-            dl { @for (name, chain) in &context.console.settings.chains { (dl_item(name, &order(chain))) } }
+            dl {
+                @for chain in &chains {
+                    dt { (chain.chain) }
+                    dd {
+                        @if let Some(settings) = context.console.settings.chains.get(&chain.chain) { (order(settings)) " " }
+                        (provider_checks::second_provider(chain))
+                    }
+                }
+            }
         }
     };
     Ok(Page::live("Providers", body).into())
 }
 
-fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals) -> Markup {
+fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, failed: &[FailedAttempt]) -> Markup {
     let provider = &view.provider;
     let attempts = format!("{}, {} failed", format::count(totals.attempts, "attempt"), format::number(totals.failures));
     html! {
@@ -154,11 +187,15 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals) -> 
                     (format::capitalized(&format::plain_times(context.hide_if_address(&provider.reason)))) "."
                 }
             }
+            @if let Some(problem) = &provider.assessment.problem {
+                p.notice.bad { (provider_checks::problem_text(context, problem)) }
+            }
             dl {
                 @if let Some(since) = view.since { dt { "Since" } dd { (format::time_and_age(since, context.now)) } }
                 @if let Some(end) = provider.resting_until {
                     dt { "Cooldown ends" } dd { "In " (format::age(end, context.now)) }
                 }
+                (provider_checks::times(context, provider))
                 (dl_item("Kind", &provider.kind))
                 (dl_item("Circuit", match provider.circuit {
                     CircuitState::Open => "Open: it gets no calls",
@@ -172,6 +209,7 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals) -> 
                 }
                 @if let Some(settings) = context.console.settings.providers.get(&provider.name) { (limits(settings)) }
             }
+            (provider_checks::failed_attempts(context, failed))
             p { a href=(link("messages", &[("provider", &provider.name)])) { "Messages last tried here" } }
         }
     }
@@ -211,10 +249,13 @@ fn switches(context: &PageContext, view: &ProviderView) -> Markup {
                 (post(to(ProviderMode::On), "Turn on"))
             } @else if matches!(view.state, Availability::Unavailable | Availability::Partly) {
                 (post(to(ProviderMode::On).with("only_if_on", "1"), "End the cooldown"))
+            } @else if view.state == Availability::Failing {
+                (post(to(ProviderMode::On).with("only_if_on", "1"), "Clear the problem"))
             } @else if view.state == Availability::Probing {
                 // A provider that is not first in any chain may get no calls that could show its recovery.
                 (post(to(ProviderMode::On).with("only_if_on", "1"), "Mark as available"))
             }
+            a.button href=(link("test-provider", &[("provider", &view.provider.name)])) { "Test…" }
             @if mode != ProviderMode::Drain {
                 a.button href=(to(ProviderMode::Drain).link("provider-mode")) { "Drain…" }
             }

@@ -51,6 +51,8 @@ named_enum! {
         RetryWebhooks = "RETRY_WEBHOOKS",
         /// Turned a provider off or on, or drained it.
         SetProviderMode = "SET_PROVIDER_MODE",
+        /// Checked providers, or sent test emails through them.
+        TestProvider = "TEST_PROVIDER",
         /// Paused or resumed a lane.
         SetLaneMode = "SET_LANE_MODE",
         /// Suppressed an address.

@@ -121,6 +121,23 @@ impl Cluster {
         })
     }
 
+    /// The providers that a running process sends through, by name. One statement.
+    pub(crate) async fn providers_in_use(&self) -> Result<Vec<String>, StoreError> {
+        let statement = || {
+            sqlx::query_scalar!(
+                r#"
+                select distinct unnest(providers) as "provider!"
+                from dispatcher
+                where seen_at > now() - $1::interval
+                order by 1
+                "#,
+                interval(LIVES_FOR)
+            )
+            .fetch_all(&self.database.general)
+        };
+        Ok(self.database.general.repeat("dispatchers", statement).await?)
+    }
+
     /// Records that this process has stopped. Its row is kept for a while, so that its chains still count as configured
     /// during a restart. One statement.
     pub async fn leave(&self, member: &Member) -> Result<(), StoreError> {

@@ -57,11 +57,18 @@ pub struct EventLog {
 }
 
 impl EventLog {
-    /// The addresses that a message is for; none if it is not stored.
+    /// The addresses that a message or a test email is for; none if it is not stored.
     pub async fn recipient_addresses(&self, id: MessageId) -> Result<Vec<String>, StoreError> {
         let statement = || {
-            sqlx::query_scalar!("select recipients from message where id = $1", id.as_uuid())
-                .fetch_optional(&self.database.general)
+            sqlx::query_scalar!(
+                r#"
+                select recipients as "recipients!" from message where id = $1
+                union all
+                select array[recipient] from test_email where id = $1
+                "#,
+                id.as_uuid()
+            )
+            .fetch_optional(&self.database.general)
         };
         Ok(self.database.general.repeat("query", statement).await?.unwrap_or_default())
     }

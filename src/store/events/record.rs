@@ -18,6 +18,7 @@ use crate::{
     message::{EmailAddress, MessageId},
     store::{
         ERASED_ADDRESS, StoreError,
+        checks::test_emails::note_test_events,
         database::{BY_INDEX, Tx, transaction},
         day::{Day, id_range},
     },
@@ -90,6 +91,9 @@ impl EventLog {
         let no_erasure = format!("{BY_INDEX} select pg_advisory_xact_lock_shared({});", transaction::ERASE_EVENTS);
         let mut begun = self.database.general.begin(&no_erasure).await?;
         let messages = find_messages(&mut begun, events).await?;
+        let has_message =
+            |incoming: &IncomingEvent| incoming.message_id.is_some_and(|id| messages.contains_key(&id.as_uuid()));
+        note_test_events(&mut begun, events.iter().copied().filter(|incoming| !has_message(incoming))).await?;
         let (mut columns, mut suppressions) = (EventColumns::default(), SuppressionColumns::default());
         let now = self.database.clock.now();
         for incoming in events {

@@ -4,8 +4,11 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 
-use super::{AttemptCounts, KEPT_MINUTES, StatisticsStore, minute_of};
-use crate::delivery::{Attempt, OutcomeClass, ProviderName};
+use super::{AttemptCounts, KEPT_MINUTES, StatisticsStore, minute_of, traffic::Traffic};
+use crate::{
+    delivery::{Attempt, OutcomeClass, ProviderName},
+    message::MessageId,
+};
 
 /// Counts by minute since 1970.
 pub(super) type Minutes = BTreeMap<i64, MinuteCounts>;
@@ -13,7 +16,7 @@ pub(super) type Minutes = BTreeMap<i64, MinuteCounts>;
 #[derive(Default)]
 pub(super) struct MinuteCounts {
     pub(super) accepted: u64,
-    pub(super) providers: BTreeMap<ProviderName, AttemptCounts>,
+    pub(super) providers: BTreeMap<ProviderName, (AttemptCounts, Traffic)>,
 }
 
 /// Has an entry for each minute in which something happened, up to as many as the tables keep.
@@ -36,10 +39,11 @@ impl Counters {
 
 impl StatisticsStore {
     /// Counts an attempt at a provider, in the minute in which it ended. No statement.
-    pub fn count_attempt(&self, attempt: &Attempt) {
+    pub fn count_attempt(&self, message: MessageId, attempt: &Attempt) {
         let Some(provider) = &attempt.provider else { return };
         self.counters.update(minute_of(attempt.started_at + attempt.duration), |minute| {
-            let counts = minute.providers.entry(provider.clone()).or_default();
+            let (counts, traffic) = minute.providers.entry(provider.clone()).or_default();
+            traffic.note(message, attempt);
             match attempt.left_any(OutcomeClass::Accepted) {
                 true => counts.count_sent(attempt.duration),
                 false => counts.count_failure(attempt.duration),

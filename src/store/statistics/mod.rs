@@ -3,6 +3,7 @@
 
 mod attempts;
 mod counters;
+mod traffic;
 mod writer;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};

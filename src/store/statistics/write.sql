@@ -8,6 +8,7 @@
 --  $5 … $10  rows of statistics_provider, with each histogram as the text of an array
 --  $11       how many intervals of each length are kept
 --  $12       how many minutes are kept in the other tables
+--  $13, $14  rows of provider_traffic as JSON, and how many failed messages a row keeps
 with clock as (
     select floor(extract(epoch from now()) / 60)::bigint as minute
 ),
@@ -46,6 +47,25 @@ attempts as (
             from unnest(known.latency, excluded.latency) with ordinality as bucket (stored, added, nth)
             order by nth
         )
+),
+traffic as (
+    insert into provider_traffic as known (provider, accepted_at, failed_at, failure_kind, failure_cause, failed_messages)
+    select provider, accepted_at, failed_at, failure_kind, failure_cause, failed_messages
+    from jsonb_populate_recordset(null::provider_traffic, $13)
+    where exists (select from new_batch)
+    order by provider
+    on conflict (provider) do update
+    set accepted_at = greatest(known.accepted_at, excluded.accepted_at),
+        failed_at = greatest(known.failed_at, excluded.failed_at),
+        failure_kind = case
+            when excluded.failed_at > coalesce(known.failed_at, '-infinity') then excluded.failure_kind
+            else known.failure_kind
+        end,
+        failure_cause = case
+            when excluded.failed_at > coalesce(known.failed_at, '-infinity') then excluded.failure_cause
+            else known.failure_cause
+        end,
+        failed_messages = (excluded.failed_messages || known.failed_messages)[:$14::integer]
 ),
 old_accepted as (
     delete from statistics_accepted

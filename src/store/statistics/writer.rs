@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use uuid::Uuid;
 
-use super::{AttemptCounts, KEPT_INTERVALS, KEPT_MINUTES, STEPS, StatisticsStore, counters::Minutes};
-use crate::store::StoreError;
+use super::{AttemptCounts, KEPT_INTERVALS, KEPT_MINUTES, STEPS, StatisticsStore, counters::Minutes, traffic::Traffic};
+use crate::store::{StoreError, checks::FAILED_ATTEMPTS};
 
 /// Writes what this process has counted, in numbered batches.
 pub struct StatisticsWriter {
@@ -37,6 +37,7 @@ impl StatisticsWriter {
         let accepted = self.unconfirmed.iter().map(|(minute, counts)| (*minute, counts.accepted.cast_signed()));
         let (minutes, accepted): (Vec<i64>, Vec<i64>) = accepted.filter(|(_, messages)| *messages > 0).unzip();
         let attempts = ProviderColumns::of(&self.unconfirmed);
+        let traffic = traffic_rows(&self.unconfirmed);
         let statement = || {
             sqlx::query_file!(
                 "src/store/statistics/write.sql",
@@ -51,7 +52,9 @@ impl StatisticsWriter {
                 &attempts.failures,
                 &attempts.latency,
                 KEPT_INTERVALS,
-                KEPT_MINUTES
+                KEPT_MINUTES,
+                &traffic,
+                FAILED_ATTEMPTS as i32
             )
             .execute(&self.statistics.database.general)
         };
@@ -60,6 +63,14 @@ impl StatisticsWriter {
         self.batch += 1;
         Ok(())
     }
+}
+
+fn traffic_rows(minutes: &Minutes) -> serde_json::Value {
+    let mut rows: BTreeMap<_, Traffic> = BTreeMap::new();
+    for (provider, (_, traffic)) in minutes.values().flat_map(|counts| &counts.providers) {
+        rows.entry(provider.as_str()).or_default().add(traffic);
+    }
+    rows.iter().map(|(provider, traffic)| traffic.row(provider)).collect()
 }
 
 #[derive(Default)]
@@ -77,7 +88,7 @@ impl ProviderColumns {
     fn of(minutes: &Minutes) -> Self {
         let mut rows: BTreeMap<_, AttemptCounts> = BTreeMap::new();
         for (minute, counts) in minutes {
-            for (provider, attempts) in &counts.providers {
+            for (provider, (attempts, _)) in &counts.providers {
                 for step in STEPS {
                     rows.entry((step, minute / step * step, provider)).or_default().add(attempts);
                 }

@@ -6,7 +6,10 @@ mod queue_problems;
 use maud::{Markup, html};
 use time::{Duration, OffsetDateTime};
 
-use super::lanes;
+use super::{
+    lanes,
+    providers::{Availability, ProviderView},
+};
 use crate::{
     console::{
         error::PageError,
@@ -38,12 +41,18 @@ impl Problem {
     }
 }
 
-pub fn list(context: &PageContext, problems: &[Problem]) -> Markup {
+pub fn list(context: &PageContext, providers: &[ProviderView], problems: &[Problem]) -> Markup {
+    let untested = providers.iter().filter(|view| view.state == Availability::Untested);
+    let untested = untested.map(|view| view.provider.name.as_str()).collect::<Vec<_>>().join(", ");
     html! {
         @if problems.is_empty() {
             p.notice.good {
                 strong { "Nothing needs attention." }
-                " All providers are available, and no lane is paused or delayed."
+                @if untested.is_empty() {
+                    " All providers are available, and no lane is paused or delayed."
+                } @else {
+                    " No lane is paused or delayed. " a href="providers" { "Not known to work yet" } ": " (untested) "."
+                }
             }
         } @else {
             h2 { "Needs attention" }
@@ -66,7 +75,12 @@ pub fn list(context: &PageContext, problems: &[Problem]) -> Markup {
 }
 
 /// Causes come before their effects: the process, providers, lanes, messages, webhooks.
-pub async fn find(context: &PageContext, backlog: &Backlog, last_hour: &Statistics) -> Result<Vec<Problem>, PageError> {
+pub async fn find(
+    context: &PageContext,
+    providers: &[ProviderView],
+    backlog: &Backlog,
+    last_hour: &Statistics,
+) -> Result<Vec<Problem>, PageError> {
     let (lanes, mut problems) = (lanes::list(context).await?, process_problems(context));
     let mut calls = backlog.calls.clone();
     calls.retain(|_, calls| backlog.counted_at - calls.since > LONG_CALL);
@@ -79,7 +93,7 @@ pub async fn find(context: &PageContext, backlog: &Backlog, last_hour: &Statisti
         // The calls of a process that has died say nothing about their provider.
         calls.clear();
     }
-    problems.extend(provider_problems::find(context, &lanes, &calls, last_hour).await?);
+    problems.extend(provider_problems::find(context, providers, &lanes, &calls, last_hour).await?);
     problems.extend(queue_problems::find(context, &lanes, backlog).await?);
     if let Some(webhook) = context.store().webhooks.failed_webhooks(None, ("", 0), 1).await?.pop() {
         let detail =

@@ -10,7 +10,10 @@ use crate::{
     console::{
         error::PageError,
         format::{self, Severity},
-        pages::providers::{self, Availability, ProviderView},
+        pages::{
+            provider_checks,
+            providers::{self, Availability, ProviderView},
+        },
         parameters::link,
         request::PageContext,
     },
@@ -38,14 +41,15 @@ const BOUNCE_PERCENT: u64 = 5;
 /// `long_calls` has the providers at which a message has been in process for long.
 pub(super) async fn find(
     context: &PageContext,
+    providers: &[ProviderView],
     lanes: &[Lane],
     long_calls: &HashMap<String, CallsInProgress>,
     last_hour: &Statistics,
 ) -> Result<Vec<Problem>, PageError> {
-    let providers = providers::list(context).await?;
-    let impaired = providers.iter().filter(|view| view.state != Availability::Available);
-    let mut problems: Vec<Problem> = impaired.map(|view| impaired_provider(context, view, &providers, lanes)).collect();
-    for view in &providers {
+    let impaired =
+        providers.iter().filter(|view| !matches!(view.state, Availability::Available | Availability::Untested));
+    let mut problems: Vec<Problem> = impaired.map(|view| impaired_provider(context, view, providers, lanes)).collect();
+    for view in providers {
         let name = &view.provider.name;
         let slow_since = slow_since(name, last_hour).filter(|_| view.state != Availability::Off);
         problems.extend(slow_provider(name, slow_since, long_calls.get(name)));
@@ -59,13 +63,17 @@ pub(super) async fn find(
 
 fn impaired_provider(context: &PageContext, view: &ProviderView, all: &[ProviderView], lanes: &[Lane]) -> Problem {
     let provider = &view.provider;
-    let reason = if provider.reason.is_empty() {
-        "its circuit is half-open: calls have failed or were slow, and the next ones will show whether it has recovered"
-    } else {
-        &provider.reason
+    let reason = match provider.reason.as_str() {
+        "" if view.state == Availability::Failing => None,
+        "" => Some(
+            "its circuit is half-open: calls have failed or were slow, and the next ones will show whether it has recovered",
+        ),
+        reason => Some(reason),
     };
+    let reason = reason.map(|reason| format!("{}.", format::capitalized(&format::plain_times(reason))));
+    let problem = provider.assessment.problem.as_ref().map(|problem| provider_checks::problem_text(context, problem));
     let (mut severity, mut detail) =
-        (view.state.severity(), format!("{}.", format::capitalized(&format::plain_times(reason))));
+        (view.state.severity(), reason.into_iter().chain(problem).collect::<Vec<_>>().join(" "));
     if view.state == Availability::Partly {
         detail += " For those senders:";
     }

@@ -1,0 +1,61 @@
+//! Converts providers, chains and tests of providers to protobuf.
+
+use crate::{
+    contract::to_proto,
+    delivery::StepResult,
+    operator::{ProviderSummary, ProviderTest},
+    proto::v1 as pb,
+    provider_health::{ChainCondition, Condition},
+    store::TestStep,
+};
+
+pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
+    let condition = match summary.assessment.condition {
+        Condition::Working => pb::ProviderCondition::Working,
+        Condition::Failing => pb::ProviderCondition::Failing,
+        Condition::Unknown => pb::ProviderCondition::Unknown,
+    };
+    let problem = summary.assessment.problem.map(|problem| pb::ProviderProblem {
+        summary: problem.summary,
+        reply: problem.reply,
+        seen_at: problem.at.map(to_proto::timestamp),
+    });
+    pb::Provider {
+        name: summary.name,
+        kind: summary.kind,
+        mode: to_proto::mode(summary.mode).into(),
+        circuit: to_proto::circuit(summary.circuit).into(),
+        resting_until: summary.resting_until.map(to_proto::timestamp),
+        reason: summary.reason,
+        condition: condition.into(),
+        worked_at: summary.assessment.worked_at.map(to_proto::timestamp),
+        accepted_at: summary.accepted_at.map(to_proto::timestamp),
+        checked_at: summary.check.map(|(at, _)| to_proto::timestamp(at)),
+        problem,
+    }
+}
+
+pub(super) fn chain(chain: ChainCondition) -> pb::ProviderChain {
+    pb::ProviderChain {
+        has_second_provider: chain.has_second_provider(),
+        name: chain.chain,
+        working_providers: chain.working,
+        other_providers: [chain.failing, chain.unknown, chain.off].concat(),
+    }
+}
+
+pub(super) fn test(test: ProviderTest) -> pb::ProviderTest {
+    let step = |TestStep { name, result, detail }| {
+        let result = match result {
+            StepResult::Passed => pb::TestStepResult::Passed,
+            StepResult::Failed => pb::TestStepResult::Failed,
+            StepResult::Inconclusive => pb::TestStepResult::Inconclusive,
+        };
+        pb::TestStep { name, result: result.into(), detail }
+    };
+    pb::ProviderTest {
+        failed: test.has_failed(),
+        provider: test.provider,
+        steps: test.steps.into_iter().map(step).collect(),
+    }
+}

@@ -1,0 +1,83 @@
+//! Tests the database and the providers of the settings, without starting a process or changing the database.
+
+use futures_util::future::join_all;
+use time::OffsetDateTime;
+
+use super::StartError;
+use crate::{
+    checks::{test_message, test_unrecorded},
+    config::Settings,
+    delivery::StepResult,
+    provider::registry,
+    store::{Store, StoreError, TestAddresses, TestStep},
+};
+
+/// The steps of testing the database, and those of each provider.
+pub struct ConnectionTests {
+    /// The steps for the database.
+    pub database: Vec<TestStep>,
+    /// The name and the steps of each provider.
+    pub providers: Vec<(String, Vec<TestStep>)>,
+}
+
+/// Tests the database, then all providers at once. With a sender and a recipient, each provider also gets a test email.
+/// Fails if they are invalid or not allowed, with the field `from` or `to` in the text.
+pub async fn test_connections(settings: &Settings, email: Option<(String, String)>) -> Result<ConnectionTests, String> {
+    let addresses = email.map(|(from, to)| TestAddresses { from, to });
+    let message = |provider: &str| {
+        let message = addresses.as_ref().map(|to| test_message(settings, provider, to, OffsetDateTime::now_utc()));
+        message.transpose().map_err(|violations| violations.summary())
+    };
+    let sample = message("")?;
+    let (database, store) = test_database(settings).await;
+    let is_suppressed = match (&store, &sample) {
+        (Some(store), Some(sample)) => match store.suppressions.suppressed(sample).await {
+            Ok(suppressed) => Some(!suppressed.0.is_empty()),
+            // Before the first migration there is no list.
+            Err(StoreError::NotSetUp(_)) => Some(false),
+            Err(_) => store.database.missing_migrations().await.is_ok_and(|missing| missing > 0).then_some(false),
+        },
+        _ => None,
+    };
+    if let Some(store) = store {
+        store.close().await;
+    }
+    let test = async |name: &String, provider| {
+        let email = message(name).ok().flatten().filter(|_| is_suppressed.is_some());
+        let mut steps = match registry::build(name, provider) {
+            Ok(adapter) => test_unrecorded(&*adapter, email, is_suppressed == Some(true)).await,
+            Err(error) => vec![TestStep::new("settings", StepResult::Failed, error.to_string())],
+        };
+        if sample.is_some() && is_suppressed.is_none() {
+            steps.push(TestStep::new("email", StepResult::Failed, "not sent: the suppression list cannot be read"));
+        }
+        (name.clone(), steps)
+    };
+    let providers = join_all(settings.providers.iter().map(|(name, provider)| test(name, provider))).await;
+    Ok(ConnectionTests { database, providers })
+}
+
+/// Why the regular test email cannot be sent, if its addresses are invalid or not allowed.
+pub(super) fn test_email_warning(settings: &Settings) -> Option<String> {
+    let addresses = TestAddresses { from: settings.checks.from.clone()?, to: settings.checks.to.clone()? };
+    let violations = test_message(settings, "", &addresses, OffsetDateTime::now_utc()).err()?;
+    Some(format!("checks: no test email can be sent: {}", violations.summary()))
+}
+
+async fn test_database(settings: &Settings) -> (Vec<TestStep>, Option<Store>) {
+    let connected = match &settings.database.url {
+        Some(url) => Store::connect(&settings.database, url).await.map_err(StartError::from),
+        None => Err(StartError::NoDatabase),
+    };
+    let store = match connected {
+        Ok(store) => store,
+        Err(error) => return (vec![TestStep::new("connection", StepResult::Failed, error.to_string())], None),
+    };
+    let (result, detail) = match store.database.missing_migrations().await {
+        Ok(0) => (StepResult::Passed, "they are up to date".to_owned()),
+        Ok(missing) => (StepResult::Failed, StartError::NotMigrated(missing).to_string()),
+        Err(error) => (StepResult::Failed, error.to_string()),
+    };
+    let connection = TestStep::new("connection", StepResult::Passed, "connected and logged in");
+    (vec![connection, TestStep::new("tables", result, detail)], Some(store))
+}

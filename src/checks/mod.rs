@@ -1,0 +1,100 @@
+//! Finds out whether providers work before they are needed: by checks without an email, and by test emails.
+//!
+//! `steps.rs` talks to the provider, [`Checker`] also records what it said, `schedule.rs` decides when, and `report.rs`
+//! logs and exports the results. [`crate::provider_health::Findings`] has the rules for what counts as working.
+
+mod report;
+mod schedule;
+mod steps;
+
+use std::sync::Arc;
+
+use tokio::time::Instant;
+
+use crate::{
+    chain::ManagedProviders,
+    config::Settings,
+    delivery::{Check, StepResult},
+    message::MessageId,
+    provider::Provider,
+    provider_health::registry::ProviderRegistry,
+    store::{Store, StoreError, TestAddresses, TestEmailAnswer, TestStep},
+};
+use steps::TestEmailResult;
+pub use steps::{test_message, test_unrecorded};
+
+/// Checks the providers that this process sends through, and records the results. Cheap to clone.
+#[derive(Clone)]
+pub struct Checker {
+    settings: Arc<Settings>,
+    providers: ManagedProviders,
+    registry: ProviderRegistry,
+    store: Store,
+}
+
+impl Checker {
+    /// It does nothing until it is asked, or [run](Self::run).
+    pub fn new(settings: Arc<Settings>, providers: ManagedProviders, registry: ProviderRegistry, store: Store) -> Self {
+        Self { settings, providers, registry, store }
+    }
+
+    /// Checks a provider now, and sends a test email if there are addresses. `None` if this process does not have it.
+    pub async fn test(&self, provider: &str, email: Option<&TestAddresses>) -> Option<Vec<TestStep>> {
+        let adapter = self.providers.adapters().into_iter().find(|adapter| adapter.name().as_str() == provider)?;
+        let began = Instant::now();
+        let check = self.check(&adapter, false).await;
+        let mut steps: Vec<TestStep> = check.steps.into_iter().map(TestStep::from).collect();
+        if let Some(addresses) = email.filter(|_| steps::has_time_for_email(began)) {
+            let sent = self.send_test_email(&*adapter, addresses).await;
+            steps.extend(sent.unwrap_or_else(|error| vec![steps::without_database(&error)]));
+        }
+        Some(steps)
+    }
+
+    /// `is_first`: this process has not checked this adapter before.
+    async fn check(&self, adapter: &Arc<dyn Provider>, is_first: bool) -> Check {
+        let began_at = self.store.database.clock().now();
+        let check = steps::check(&**adapter).await;
+        self.providers.note_check(adapter, &check);
+        if let Err(error) = self.store.checks.save_check(adapter.name(), &check, began_at, is_first).await {
+            tracing::debug!(provider = adapter.name().as_str(), %error, "a check was not recorded; it is repeated");
+        }
+        check
+    }
+
+    /// Fails only if the email was not sent.
+    async fn send_test_email(
+        &self,
+        adapter: &dyn Provider,
+        addresses: &TestAddresses,
+    ) -> Result<Vec<TestStep>, StoreError> {
+        let (settings, checks, name) = (self.settings(), &self.store.checks, adapter.name());
+        let now = self.store.database.clock().now();
+        let message = test_message(&settings, name.as_str(), addresses, now);
+        let id = message.as_ref().map_or_else(|_| MessageId::new_at(now), |message| message.id);
+        let is_suppressed = match &message {
+            Ok(message) => !self.store.suppressions.suppressed(message).await?.0.is_empty(),
+            Err(_) => false,
+        };
+        checks.add_test_email(id, name, addresses).await?;
+        let TestEmailResult { mut answer, step } = steps::send(adapter, message, is_suppressed).await;
+        let mut steps = vec![step];
+        if let TestEmailAnswer::Accepted { awaited_until, .. } = &mut answer
+            && settings.providers.get(name.as_str()).is_some_and(|provider| provider.reports_deliveries())
+        {
+            let limit = settings.events.report_timeout;
+            *awaited_until = Some(self.store.database.clock().now() + limit);
+            let limit = humantime::format_duration(limit);
+            let detail = format!("the provider counts as failing unless it reports the delivery within {limit}");
+            steps.push(TestStep::new("delivery", StepResult::Inconclusive, detail));
+        }
+        if let Err(error) = checks.finish_test_email(id, &answer, &steps[0].detail).await {
+            tracing::warn!(provider = name.as_str(), %error, "the result of a test email was not recorded");
+        }
+        Ok(steps)
+    }
+
+    fn settings(&self) -> Arc<Settings> {
+        self.settings.clone()
+    }
+}

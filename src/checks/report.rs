@@ -1,0 +1,80 @@
+//! Exports as metrics whether providers and chains work, and logs each change once.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use parking_lot::Mutex;
+use time::OffsetDateTime;
+
+use crate::{
+    config::Settings,
+    delivery::ProviderName,
+    message::Clock,
+    provider_health::{Assessment, ChainCondition, Condition, ProblemSource, registry::ProviderRegistry},
+    store::ProviderRecord,
+    telemetry::{self, CheckGauges},
+};
+
+pub(super) struct Report {
+    clock: Clock,
+    started_at: OffsetDateTime,
+    gauges: Arc<Mutex<CheckGauges>>,
+    /// The problem that was last logged for each provider, and whether it was found before the start.
+    logged: BTreeMap<String, (String, bool)>,
+}
+
+impl Report {
+    pub(super) fn exported(clock: Clock) -> Self {
+        let gauges: Arc<Mutex<CheckGauges>> = Arc::default();
+        let exported = gauges.clone();
+        telemetry::observe_checks(move || exported.lock().clone());
+        Self { started_at: clock.now(), clock, gauges, logged: BTreeMap::new() }
+    }
+
+    pub(super) fn update(
+        &mut self,
+        settings: &Settings,
+        records: &BTreeMap<String, ProviderRecord>,
+        registry: &ProviderRegistry,
+    ) {
+        let (now, mut gauges, mut states) = (self.clock.now(), CheckGauges::default(), BTreeMap::new());
+        self.logged.retain(|provider, _| records.contains_key(provider));
+        for (provider, record) in records {
+            let state = registry.provider(&ProviderName::new(provider)).unwrap_or_default();
+            let assessment = record.findings.assess(&state.health, now);
+            self.log_change(provider, &assessment);
+            states.insert(provider.as_str(), (state.mode, assessment.condition));
+            let values =
+                Condition::ALL.map(|each| (provider.clone(), each.as_str(), (each == assessment.condition).into()));
+            gauges.conditions.extend(values);
+            let age = assessment.worked_at.map(|at| (now - at).whole_seconds().max(0).unsigned_abs());
+            gauges.seconds_since_success.extend(age.map(|age| (provider.clone(), age)));
+        }
+        for (name, chain) in &settings.chains {
+            let ChainCondition { chain, working, failing, unknown, off } =
+                ChainCondition::new(name, chain.providers(), |provider| states.get(provider).copied());
+            let counts = [("working", working), ("failing", failing), ("unknown", unknown), ("off", off)];
+            gauges.chains.extend(counts.map(|(state, providers)| (chain.clone(), state, providers.len() as u64)));
+        }
+        *self.gauges.lock() = gauges;
+    }
+
+    fn log_change(&mut self, provider: &str, assessment: &Assessment) {
+        let Some(problem) = &assessment.problem else {
+            if self.logged.remove(provider).is_some() {
+                tracing::info!(provider, condition = assessment.condition.as_str(), "provider no longer fails");
+            }
+            return;
+        };
+        // The chain logs the failures of emails.
+        if problem.source == ProblemSource::Emails {
+            return;
+        }
+        let current = (problem.summary.clone(), problem.at < Some(self.started_at));
+        if self.logged.insert(provider.to_owned(), current.clone()).as_ref() != Some(&current) {
+            match current {
+                (cause, true) => tracing::warn!(provider, cause, "provider did not work before the start"),
+                (cause, false) => tracing::error!(provider, cause, "provider does not work"),
+            }
+        }
+    }
+}

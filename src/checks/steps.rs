@@ -1,0 +1,146 @@
+//! Checks one provider and sends it a test email, each within a time limit. Nothing is recorded here.
+//!
+//! The calls go to the adapter itself. So they reach a provider that is off or left out, and never open its circuit.
+
+use std::{panic::AssertUnwindSafe, sync::Arc, time::Duration};
+
+use futures_util::FutureExt as _;
+use time::OffsetDateTime;
+use tokio::time::{Instant, timeout};
+
+use crate::{
+    config::{self, Settings},
+    delivery::{Check, CheckStep, HealthCause, Outcome, OutcomeClass, ProviderSignal, StepResult},
+    message::{ClientId, Message, RecipientIndex, mime::MimeCache},
+    policy::{Draft, DraftMailbox, Policy, Violations},
+    provider::{OtherRecipients, Provider, Submission},
+    provider_health::FailureKind,
+    store::{StoreError, TestAddresses, TestEmailAnswer, TestStep},
+};
+
+/// The longest time for a check, and for a test email. It is below the default limit of a gRPC call.
+pub(super) const LIMIT: Duration = Duration::from_secs(20);
+
+/// The client that providers are told as the origin of a test email.
+const CLIENT: &str = "postrider";
+
+const EMAIL: &str = "email";
+
+/// What became of a test email.
+pub(super) struct TestEmailResult {
+    pub(super) answer: TestEmailAnswer,
+    pub(super) step: TestStep,
+}
+
+impl TestEmailResult {
+    fn failed(kind: FailureKind, cause: &str, detail: impl Into<String>) -> Self {
+        let answer = TestEmailAnswer::Failed { kind, cause: cause.to_owned() };
+        Self { answer, step: TestStep::new(EMAIL, StepResult::Failed, detail) }
+    }
+}
+
+/// The test email for a provider. Fails if an address is invalid, or if the general policy does not allow it. The
+/// fields of the violations are `from` and `to`.
+pub fn test_message(
+    settings: &Settings,
+    provider: &str,
+    addresses: &TestAddresses,
+    now: OffsetDateTime,
+) -> Result<Message, Violations> {
+    let mailbox = |address: &String| DraftMailbox { address: address.clone(), name: String::new() };
+    let draft = Draft {
+        from: Some(mailbox(&addresses.from)),
+        to: vec![mailbox(&addresses.to)],
+        subject: format!("Postrider test of provider {provider}"),
+        text: format!("Postrider sent this email to test the provider {provider}. No action is needed.\n"),
+        ..Draft::default()
+    };
+    let policy = Policy::new(&config::Policy { document_types: Vec::new(), ..settings.policy.clone() });
+    let email = policy.admit(draft).map_err(|found| {
+        let mut violations = Violations::default();
+        for violation in found.listed() {
+            let field = if violation.field.starts_with("email.from") { "from" } else { "to" };
+            violations.add(field, violation.description.clone());
+        }
+        violations
+    })?;
+    Ok(Message::new(ClientId::new(CLIENT), now, email))
+}
+
+/// Checks a provider, and sends it the test email if there is one. For a process that is not running as a service.
+pub async fn test_unrecorded(adapter: &dyn Provider, email: Option<Message>, is_suppressed: bool) -> Vec<TestStep> {
+    let began = Instant::now();
+    let mut steps: Vec<TestStep> = check(adapter).await.steps.into_iter().map(TestStep::from).collect();
+    if let Some(message) = email.filter(|_| has_time_for_email(began)) {
+        steps.push(send(adapter, Ok(message), is_suppressed).await.step);
+    }
+    steps
+}
+
+/// An email follows a failed check too, since only it can show that the check is wrong. It does not follow a check that
+/// got no answer.
+pub(super) fn has_time_for_email(check_began: Instant) -> bool {
+    check_began.elapsed() < LIMIT
+}
+
+pub(super) fn without_database(error: &StoreError) -> TestStep {
+    tracing::debug!(%error, "a test email was not sent");
+    TestStep::new(EMAIL, StepResult::Failed, "not sent: the database is not available")
+}
+
+pub(super) async fn check(adapter: &dyn Provider) -> Check {
+    let unfinished = |result, detail: String, cause| Check {
+        steps: vec![CheckStep { name: "connection", result, detail }],
+        signal: ProviderSignal::Neutral,
+        cause,
+    };
+    match timeout(LIMIT, AssertUnwindSafe(async { adapter.check().await }).catch_unwind()).await {
+        Ok(Ok(check)) => check,
+        Ok(Err(_)) => unfinished(StepResult::Inconclusive, "the adapter panicked".to_owned(), None),
+        Err(_) => {
+            let detail = format!("the provider did not complete the check within {} s", LIMIT.as_secs());
+            unfinished(StepResult::Failed, detail, Some(HealthCause::new("timeout")))
+        }
+    }
+}
+
+pub(super) async fn send(
+    adapter: &dyn Provider,
+    message: Result<Message, Violations>,
+    is_suppressed: bool,
+) -> TestEmailResult {
+    let refused = |cause, why: &str| TestEmailResult::failed(FailureKind::Refusal, cause, format!("not sent: {why}"));
+    let message = match message {
+        Ok(_) if is_suppressed => return refused("recipient suppressed", "the recipient is on the suppression list"),
+        Ok(message) => message,
+        Err(violations) => return refused("address not allowed", &violations.summary()),
+    };
+    let recipients = vec![RecipientIndex(0)];
+    if let Some(missing) = adapter.capabilities().missing(&message.email, &recipients, OtherRecipients::Refused) {
+        return refused("the provider cannot carry it", &missing.to_string());
+    }
+    let submission = Submission {
+        message: Arc::new(message),
+        mime: MimeCache::default(),
+        recipients,
+        deadline: Instant::now() + LIMIT,
+        traceparent: String::new(),
+    };
+    match AssertUnwindSafe(async { adapter.send(submission).await }).catch_unwind().await {
+        Ok(outcome) => result_of(outcome),
+        Err(_) => TestEmailResult::failed(FailureKind::Outage, "panic", "the adapter panicked"),
+    }
+}
+
+fn result_of(outcome: Outcome) -> TestEmailResult {
+    let verdict = outcome.overall_verdict();
+    let reply = verdict.map(|verdict| format!("{} {}", verdict.code, verdict.detail)).unwrap_or_default();
+    if verdict.is_some_and(|verdict| verdict.class == OutcomeClass::Accepted) {
+        return TestEmailResult {
+            step: TestStep::new(EMAIL, StepResult::Passed, format!("accepted: {}", reply.trim())),
+            answer: TestEmailAnswer::Accepted { provider_message_id: outcome.provider_message_id, awaited_until: None },
+        };
+    }
+    let (kind, cause) = (FailureKind::of(&outcome).unwrap_or(FailureKind::Refusal), outcome.why());
+    TestEmailResult::failed(kind, cause.as_ref().map_or("no cause is known", HealthCause::as_str), reply.trim())
+}

@@ -1,0 +1,69 @@
+//! `postrider check-config`.
+
+use clap::Args;
+
+use super::{
+    CommandError, ConfigFile, ExitStatus,
+    output::{self, cell, table},
+    providers::{TestEmailOptions, end_of_tests},
+    serve::load_for,
+};
+use crate::{app, config::Settings, delivery::StepResult, telemetry};
+
+/// Check the settings, report every mistake, and print those in effect.
+///
+/// The output can be used as a settings file once its secrets are filled in.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  postrider check-config
+  postrider check-config --config /etc/postrider/postrider.toml
+  postrider check-config --connect --from shop@example.com --to ops@example.com")]
+pub(super) struct CheckConfig {
+    #[command(flatten)]
+    file: ConfigFile,
+    /// Also test the database and each provider. Exits with 1 if a step fails.
+    ///
+    /// The steps are printed to standard error. The database is not changed.
+    #[arg(long)]
+    connect: bool,
+    #[command(flatten)]
+    email: TestEmailOptions,
+}
+
+impl CheckConfig {
+    /// Checks all that `serve` would refuse or warn of, and prints the settings in effect. All else goes to standard
+    /// error, so that standard output can be saved as a settings file.
+    pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
+        if self.email.addresses().is_some() && !self.connect {
+            return Err(CommandError::usage("--from and --to send an email, so they need --connect"));
+        }
+        let settings = load_for(&self.file, None)?;
+        let mut warnings = telemetry::check(&settings.telemetry, &settings.web).map_err(CommandError::usage)?;
+        let (errors, provider_warnings) = app::check_providers(&settings);
+        if !errors.is_empty() {
+            return Err(CommandError::Usage(errors.join("\n")));
+        }
+        warnings.extend(provider_warnings);
+        warnings.extend(settings.warnings());
+        output::print_result(&settings.summary())?;
+        for warning in warnings {
+            output::print_note(&warning)?;
+        }
+        if self.connect { self.test_connections(&settings).await } else { Ok(ExitStatus::Done) }
+    }
+
+    async fn test_connections(&self, settings: &Settings) -> Result<ExitStatus, CommandError> {
+        let tests = app::test_connections(settings, self.email.addresses()).await.map_err(CommandError::Usage)?;
+        let providers = tests.providers.into_iter().map(|(name, steps)| (format!("provider {name}"), steps));
+        let tests: Vec<_> = [("database".to_owned(), tests.database)].into_iter().chain(providers).collect();
+        let rows = tests.iter().flat_map(|(what, steps)| {
+            steps
+                .iter()
+                .map(|step| [what.clone(), step.name.clone(), step.result.as_str().to_lowercase(), cell(&step.detail)])
+        });
+        output::step(table(["TESTED", "STEP", "RESULT", "DETAIL"], rows).trim_end())?;
+        let failed = tests.iter().filter(|(_, steps)| steps.iter().any(|step| step.result == StepResult::Failed));
+        end_of_tests(failed.map(|(what, _)| what.as_str()))
+    }
+}

@@ -1,0 +1,276 @@
+//! `postrider providers`, and how the steps of a test are printed.
+
+use clap::{Args, Subcommand, ValueEnum};
+use serde_json::{Value, json};
+
+use super::{
+    CommandError, ExitStatus,
+    connection::{ConnectionOptions, OperatorClient},
+    output::{Format, cell, table},
+    status::{or_null, strip, time},
+};
+use crate::proto::v1::{
+    ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain, ProviderCondition, ProviderMode,
+    ProviderTest, SetProviderModeRequest, TestProviderRequest, TestStep,
+};
+
+/// Show the state of each provider, test providers, or turn one off or on.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  postrider providers
+  postrider providers test
+  postrider providers test backup --from shop@example.com --to ops@example.com
+  postrider providers set primary off
+  postrider providers set primary on")]
+pub(super) struct Providers {
+    #[command(flatten)]
+    format: Format,
+    #[command(flatten)]
+    service: ConnectionOptions,
+    #[command(subcommand)]
+    action: Option<ProvidersAction>,
+}
+
+#[derive(Debug, Subcommand)]
+enum ProvidersAction {
+    /// Turn a provider off or on, in every process.
+    Set {
+        /// Name of the provider in the settings.
+        name: String,
+        /// The new mode.
+        #[arg(value_enum, ignore_case = true)]
+        mode: ModeWord,
+    },
+    /// Check providers now and print each step. Exits with 1 if a step fails.
+    Test {
+        /// Name of the provider in the settings. Default: all providers.
+        name: Option<String>,
+        #[command(flatten)]
+        email: TestEmailOptions,
+    },
+}
+
+/// The options for a test email.
+#[derive(Debug, Args)]
+pub(super) struct TestEmailOptions {
+    /// Also send an email from this address through each tested provider.
+    #[arg(long, requires = "to", value_name = "ADDRESS")]
+    from: Option<String>,
+    /// The recipient of that email.
+    #[arg(long, requires = "from", value_name = "ADDRESS")]
+    to: Option<String>,
+}
+
+impl TestEmailOptions {
+    /// The sender and the recipient.
+    pub(super) fn addresses(&self) -> Option<(String, String)> {
+        self.from.clone().zip(self.to.clone())
+    }
+}
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum ModeWord {
+    /// In use. The provider is tried at once, even if it was unavailable.
+    On,
+    /// Not called. Calls in progress are completed.
+    Off,
+    /// No new messages: the provider gets only those that it deferred or may have accepted.
+    Drain,
+}
+
+impl From<ModeWord> for ProviderMode {
+    fn from(word: ModeWord) -> Self {
+        match word {
+            ModeWord::On => Self::On,
+            ModeWord::Off => Self::Off,
+            ModeWord::Drain => Self::Drain,
+        }
+    }
+}
+
+impl Providers {
+    pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
+        let mut client = self.service.connect_as_operator().await?;
+        let shown = match &self.action {
+            None => client.list_providers(self.service.request(ListProvidersRequest {})).await?.into_inner(),
+            Some(ProvidersAction::Set { name, mode }) => {
+                let request = SetProviderModeRequest { provider: name.clone(), mode: ProviderMode::from(*mode).into() };
+                let provider = client.set_provider_mode(self.service.request(request)).await?.into_inner().provider;
+                ListProvidersResponse { providers: provider.into_iter().collect(), chains: Vec::new() }
+            }
+            Some(ProvidersAction::Test { name, email }) => return self.test(&mut client, name.as_deref(), email).await,
+        };
+        let json = shown.providers.iter().map(|provider| provider_json(provider, &shown.chains)).collect();
+        self.format.print(&json, &providers_text(&shown))?;
+        Ok(ExitStatus::Done)
+    }
+
+    async fn test(
+        &self,
+        client: &mut OperatorClient,
+        name: Option<&str>,
+        email: &TestEmailOptions,
+    ) -> Result<ExitStatus, CommandError> {
+        let (from, to) = email.addresses().unwrap_or_default();
+        let request = TestProviderRequest { provider: name.unwrap_or_default().to_owned(), from, to };
+        let tests = client.test_provider(self.service.request(request)).await?.into_inner().tests;
+        let rows = tests.iter().flat_map(|test| {
+            test.steps
+                .iter()
+                .map(|step| [test.provider.clone(), step.name.clone(), step_result(step), cell(&step.detail)])
+        });
+        self.format
+            .print(&tests.iter().map(test_json).collect(), &table(["PROVIDER", "STEP", "RESULT", "DETAIL"], rows))?;
+        end_of_tests(tests.iter().filter(|test| test.failed).map(|test| test.provider.as_str()))
+    }
+}
+
+/// Fails if anything has failed its test.
+pub(super) fn end_of_tests<'a>(failed: impl Iterator<Item = &'a str>) -> Result<ExitStatus, CommandError> {
+    match failed.collect::<Vec<_>>().join(", ") {
+        names if names.is_empty() => Ok(ExitStatus::Done),
+        names => Err(CommandError::Other(format!("the test has failed for: {names}"))),
+    }
+}
+
+fn step_result(step: &TestStep) -> String {
+    strip(step.result().as_str_name(), "TEST_STEP_RESULT_").to_ascii_lowercase()
+}
+
+fn test_json(test: &ProviderTest) -> Value {
+    let step = |step: &TestStep| json!({ "name": step.name, "result": step_result(step), "detail": step.detail });
+    json!({ "provider": test.provider, "failed": test.failed, "steps": test.steps.iter().map(step).collect::<Value>() })
+}
+
+fn provider_mode(provider: &Provider) -> String {
+    strip(provider.mode().as_str_name(), "PROVIDER_MODE_").to_ascii_lowercase()
+}
+
+fn circuit(provider: &Provider) -> String {
+    strip(provider.circuit().as_str_name(), "CIRCUIT_STATE_").to_ascii_lowercase().replace('_', "-")
+}
+
+/// A server of an earlier version does not say.
+fn condition(provider: &Provider) -> &'static str {
+    match provider.condition() {
+        ProviderCondition::Working => "working",
+        ProviderCondition::Failing => "failing",
+        ProviderCondition::Unknown | ProviderCondition::Unspecified => "unknown",
+    }
+}
+
+fn provider_json(provider: &Provider, chains: &[ProviderChain]) -> Value {
+    let problem = provider.problem.as_ref().map(|problem| {
+        json!({
+            "summary": problem.summary,
+            "reply": or_null(problem.reply.clone()),
+            "seen_at": or_null(time(problem.seen_at)),
+        })
+    });
+    let has_it = |chain: &&ProviderChain| {
+        chain.working_providers.contains(&provider.name) || chain.other_providers.contains(&provider.name)
+    };
+    let chain = |chain: &ProviderChain| json!({ "name": chain.name, "has_second_provider": chain.has_second_provider });
+    json!({
+        "name": provider.name,
+        "kind": provider.kind,
+        "mode": provider_mode(provider),
+        "circuit": circuit(provider),
+        "resting_until": or_null(time(provider.resting_until)),
+        "reason": or_null(provider.reason.clone()),
+        "condition": condition(provider),
+        "worked_at": or_null(time(provider.worked_at)),
+        "accepted_at": or_null(time(provider.accepted_at)),
+        "checked_at": or_null(time(provider.checked_at)),
+        "problem": problem,
+        "chains": chains.iter().filter(has_it).map(chain).collect::<Value>(),
+    })
+}
+
+/// The providers, then their problems, then the chains.
+fn providers_text(shown: &ListProvidersResponse) -> String {
+    let row = |provider: &Provider| {
+        let Provider { name, kind, reason, .. } = provider;
+        let is_unused = provider.accepted_at.is_none() && provider.condition() != ProviderCondition::Unspecified;
+        [
+            name.clone(),
+            kind.clone(),
+            provider_mode(provider),
+            circuit(provider),
+            condition(provider).to_owned(),
+            cell(&time_to_second(provider.worked_at)),
+            if is_unused { "not used yet".to_owned() } else { cell(&time_to_second(provider.accepted_at)) },
+            cell(reason),
+        ]
+    };
+    let heads = ["NAME", "KIND", "MODE", "CIRCUIT", "CONDITION", "LAST WORKED", "LAST EMAIL", "WHY UNAVAILABLE"];
+    let problems = shown.providers.iter().filter_map(|provider| {
+        let problem = provider.problem.as_ref()?;
+        let reply = if problem.reply.is_empty() { String::new() } else { format!("\n  {}", problem.reply) };
+        Some(format!("{}: {}{reply}\n", provider.name, problem.summary))
+    });
+    let chain_row = |chain: &ProviderChain| {
+        let second = if chain.has_second_provider { "yes" } else { "no" };
+        [chain.name.clone(), second.to_owned(), cell(&chain.working_providers.join(", "))]
+    };
+    let chains = match shown.chains.is_empty() {
+        true => String::new(),
+        false => table(["CHAIN", "WORKING SECOND PROVIDER", "KNOWN TO WORK"], shown.chains.iter().map(chain_row)),
+    };
+    let parts = [table(heads, shown.providers.iter().map(row)), problems.collect(), chains];
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
+}
+
+fn time_to_second(at: Option<prost_types::Timestamp>) -> String {
+    time(at.map(|at| prost_types::Timestamp { nanos: 0, ..at }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::v1::{CircuitState, ProviderProblem};
+
+    fn provider(name: &str, condition: ProviderCondition) -> Provider {
+        Provider {
+            name: name.into(),
+            kind: "http".into(),
+            mode: ProviderMode::On.into(),
+            circuit: CircuitState::HalfOpen.into(),
+            condition: condition.into(),
+            ..Provider::default()
+        }
+    }
+
+    #[test]
+    fn providers_are_printed_with_their_problems_and_chains() {
+        let at = Some(prost_types::Timestamp { seconds: 1_796_126_400, nanos: 5_000_000 });
+        let problem =
+            ProviderProblem { summary: "emails fail: 503".into(), reply: "503 Maintenance".into(), seen_at: at };
+        let providers = vec![
+            Provider { worked_at: at, accepted_at: at, ..provider("primary", ProviderCondition::Working) },
+            Provider { problem: Some(problem), ..provider("backup", ProviderCondition::Failing) },
+        ];
+        let chain =
+            ProviderChain { name: "default".into(), working_providers: vec!["primary".into()], ..Default::default() };
+        let expected = "\
+NAME     KIND  MODE  CIRCUIT    CONDITION  LAST WORKED           LAST EMAIL            WHY UNAVAILABLE
+primary  http  on    half-open  working    2026-12-01T12:00:00Z  2026-12-01T12:00:00Z  -
+backup   http  on    half-open  failing    -                     not used yet          -
+
+backup: emails fail: 503
+  503 Maintenance
+
+CHAIN    WORKING SECOND PROVIDER  KNOWN TO WORK
+default  no                       primary
+";
+        assert_eq!(providers_text(&ListProvidersResponse { providers, chains: vec![chain] }), expected);
+    }
+
+    #[test]
+    fn missing_values_are_null_in_json() {
+        let json = provider_json(&provider("primary", ProviderCondition::Unspecified), &[]);
+        assert_eq!((&json["circuit"], &json["condition"]), (&json!("half-open"), &json!("unknown")));
+        assert!(["resting_until", "reason", "worked_at", "problem"].iter().all(|key| json[key].is_null()));
+    }
+}

@@ -1,0 +1,44 @@
+//! Settings of the checks of providers, and of the regular test email.
+
+use std::time::Duration;
+
+use super::{
+    Settings,
+    reader::{DAY, MINUTE, Problems, SECOND, is_domain_pattern, section},
+};
+
+section! {
+    /// How providers are checked before they are needed.
+    #[derive(Clone, Debug)]
+    pub struct Checks {
+        /// How often a provider that carries no email is checked; zero turns the checks off.
+        interval: Duration = 5 * MINUTE => within(Duration::ZERO..=DAY),
+        /// The sender of the regular test email.
+        from: Option<String> => optional,
+        /// Its recipient. Without one, no regular test email is sent.
+        to: Option<String> => optional,
+        /// How often it is sent through each provider.
+        email_interval: Duration = DAY => within(SECOND..=30 * DAY),
+    }
+}
+
+pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+    let Checks { interval, from, to, .. } = &settings.checks;
+    let what = "expected \"1s\" at least, or \"0s\" for no checks";
+    problems.require(interval.is_zero() || *interval >= SECOND, &["checks.interval"], interval, what);
+    for (path, address, other) in [("checks.from", from, to), ("checks.to", to, from)] {
+        match address {
+            Some(address) => problems.require(is_address(address), &[path], address, "expected an email address"),
+            None if other.is_some() && !problems.is_given(path) => {
+                problems.add(path, None, "missing, expected both checks.from and checks.to, or neither");
+            }
+            None => {}
+        }
+    }
+}
+
+fn is_address(text: &str) -> bool {
+    text.rsplit_once('@').is_some_and(|(local, domain)| {
+        !local.is_empty() && !local.contains([' ', '<', ',']) && !domain.starts_with('*') && is_domain_pattern(domain)
+    })
+}

@@ -1,0 +1,126 @@
+//! Whether providers work: what their cards say about it, and the page that tests one.
+
+use http::StatusCode;
+use maud::{Markup, html};
+
+use crate::{
+    console::{
+        error::PageError,
+        format::{self, Severity},
+        forms::{self, Fields},
+        layout::{Page, Reply},
+        parameters::{InvalidField, Parameters},
+        request::PageContext,
+    },
+    delivery::StepResult,
+    operator::{ProviderSummary, ProviderTest},
+    provider_health::{ChainCondition, ProviderProblem},
+    store::FailedAttempt,
+};
+
+/// A problem as sentences, with the provider's reply for those who may see it.
+pub fn problem_text(context: &PageContext, problem: &ProviderProblem) -> String {
+    let summary = format::capitalized(&problem.summary);
+    match context.hide_from_monitor(problem.reply.trim_end_matches('.')) {
+        "" => format!("{summary}."),
+        reply => format!("{summary}. Reply: {reply}."),
+    }
+}
+
+/// The entries of a provider's card on when it last worked.
+pub fn times(context: &PageContext, provider: &ProviderSummary) -> Markup {
+    let time_or = |at: Option<_>, otherwise: &str| {
+        at.map_or_else(|| html! { (otherwise) }, |at| format::time_and_age(at, context.now))
+    };
+    html! {
+        dt { "Last worked" } dd { (time_or(provider.assessment.worked_at, "Not known to have worked")) }
+        dt { "Last email accepted" } dd { (time_or(provider.accepted_at, "Not used yet")) }
+        dt { "Last check" }
+        dd {
+            @if let Some((_, result)) = provider.check { (format::label(result.as_str())) ", " }
+            (time_or(provider.check.map(|(at, _)| at), "None yet"))
+        }
+    }
+}
+
+pub fn failed_attempts(context: &PageContext, attempts: &[FailedAttempt]) -> Markup {
+    html! {
+        @if !attempts.is_empty() {
+            h3 { "Last failed attempts" }
+            ol.timeline {
+                @for attempt in attempts {
+                    li.bad {
+                        p { (context.hide_from_monitor(&attempt.reply)) }
+                        small {
+                            (format::time(attempt.at)) " · message "
+                            (format::message_link(&attempt.message_id.to_string()))
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+pub fn second_provider(chain: &ChainCondition) -> Markup {
+    match &chain.working[..] {
+        [] => Severity::Warning.badge("No provider is known to work"),
+        [_] => Severity::Warning.badge("No working second provider"),
+        _ => Severity::Good.badge("Has a working second provider"),
+    }
+}
+
+pub fn test_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
+    let (name, fields) = (context.parameters().get("provider"), Fields { values: context.parameters(), invalid });
+    let controls = html! {
+        div.stack {
+            (fields.error())
+            p {
+                "Postrider connects and logs in. With both addresses, it also sends an email through this provider "
+                "alone. Only that shows whether the sender's domain is set up."
+            }
+            (fields.text("from", "From (optional)"))
+            (fields.text("to", "To (optional)"))
+            (forms::confirm_buttons("primary", "Test now", "providers"))
+        }
+    };
+    let hidden = Parameters::of(&[("provider", name)]);
+    let title = if name.is_empty() { "Test all providers".to_owned() } else { format!("Test provider {name}") };
+    Page::dialog(&title, forms::post(&context.session, "test-provider", &hidden, controls))
+}
+
+pub async fn test(context: &PageContext) -> Result<Reply, PageError> {
+    let [provider, from, to] = ["provider", "from", "to"].map(|name| context.parameters().get(name));
+    match context.operator().test_providers(&context.session.actor(), provider, from, to).await {
+        Ok(tests) => {
+            let body = html! {
+                @for test in &tests { (steps(test)) }
+                div.buttons { a.button href="providers" { "Show providers" } }
+            };
+            Ok(Page::dialog("Result of the test", body).into())
+        }
+        Err(error) => {
+            let invalid = PageError::from(error).into_field()?;
+            Ok(test_form(context, Some(&invalid)).with_status(StatusCode::BAD_REQUEST).into())
+        }
+    }
+}
+
+fn steps(test: &ProviderTest) -> Markup {
+    let severity = |result| match result {
+        StepResult::Passed => Severity::Good,
+        StepResult::Failed => Severity::Bad,
+        StepResult::Inconclusive => Severity::Neutral,
+    };
+    html! {
+        h2 { (test.provider) }
+        ol.timeline {
+            @for step in &test.steps {
+                li.(severity(step.result).class()) {
+                    strong { (format::capitalized(&step.name)) ": " (step.result.as_str().to_lowercase()) }
+                    p { (step.detail) }
+                }
+            }
+        }
+    }
+}

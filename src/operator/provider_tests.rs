@@ -1,0 +1,107 @@
+//! Tests providers for an operator. A provider that this process does not send through is tested by one that does.
+
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use tokio::time::{Instant, sleep};
+
+use super::{Error, Operator, audit::target, input};
+use crate::{
+    checks::test_message,
+    delivery::StepResult,
+    policy::Violations,
+    store::{Actor, AuditAction, AuditTarget, TestAddresses, TestStep},
+};
+
+/// How long another process has for a test. It is below the limits of a call and of a page.
+const ANSWER_LIMIT: Duration = Duration::from_secs(24);
+
+const ANSWER_POLL: Duration = Duration::from_millis(200);
+
+/// The test of one provider.
+pub(crate) struct ProviderTest {
+    pub provider: String,
+    pub steps: Vec<TestStep>,
+}
+
+impl ProviderTest {
+    pub(crate) fn has_failed(&self) -> bool {
+        self.steps.iter().any(|step| step.result == StepResult::Failed)
+    }
+}
+
+impl Operator {
+    /// Tests one provider, or all if `provider` is empty. With `from` and `to`, each also gets a test email.
+    pub(crate) async fn test_providers(
+        &self,
+        actor: &Actor,
+        provider: &str,
+        from: &str,
+        to: &str,
+    ) -> Result<Vec<ProviderTest>, Error> {
+        let email = self.read_test_addresses(from, to)?;
+        let names = self.providers_to_test(provider).await?;
+        let which = if provider.is_empty() { "all providers".to_owned() } else { format!("provider {provider}") };
+        let target = match &email {
+            Some(_) => AuditTarget {
+                address: Some(input::address("to", to)?),
+                ..target::described(format!("{which}: check and test email"))
+            },
+            None => target::described(format!("{which}: check")),
+        };
+        let (operator, actor) = (self.clone(), actor.clone());
+        // In a task of its own, so that a caller who stops waiting does not cut an email short.
+        let tests = tokio::spawn(async move {
+            let entry = operator.begin_audit(&actor, AuditAction::TestProvider, target).await?;
+            let tests = try_join_all(names.into_iter().map(|name| operator.test_provider(name, email.as_ref()))).await;
+            entry.close(tests, |tests: &Vec<ProviderTest>| describe(tests)).await
+        });
+        tests.await.map_err(|_| Error::panicked())?
+    }
+
+    fn read_test_addresses(&self, from: &str, to: &str) -> Result<Option<TestAddresses>, Error> {
+        let missing = |field| Error::Invalid(Violations::one(field, "is missing: a test email needs both addresses"));
+        let addresses = match (from, to) {
+            ("", "") => return Ok(None),
+            ("", _) => return Err(missing("from")),
+            (_, "") => return Err(missing("to")),
+            _ => TestAddresses { from: from.to_owned(), to: to.to_owned() },
+        };
+        test_message(&self.settings(), "", &addresses, self.store.outbox.clock().now()).map_err(Error::Invalid)?;
+        Ok(Some(addresses))
+    }
+
+    async fn providers_to_test(&self, provider: &str) -> Result<Vec<String>, Error> {
+        let mut names = self.store.cluster.providers_in_use().await?;
+        names.retain(|name| provider.is_empty() || name == provider);
+        match (names.is_empty(), provider) {
+            (false, _) => Ok(names),
+            (true, "") => Err(Error::invalid("provider", "no running process has the role dispatch")),
+            (true, _) => Err(Error::invalid("provider", "is not a provider of any running process")),
+        }
+    }
+
+    async fn test_provider(&self, provider: String, email: Option<&TestAddresses>) -> Result<ProviderTest, Error> {
+        if let Some(checker) = &self.checker
+            && let Some(steps) = checker.test(&provider, email).await
+        {
+            return Ok(ProviderTest { provider, steps });
+        }
+        let checks = &self.store.checks;
+        let (id, deadline) = (checks.request_test(&provider, email).await?, Instant::now() + ANSWER_LIMIT);
+        let mut answer = Ok(None);
+        while matches!(answer, Ok(None)) && Instant::now() < deadline {
+            sleep(ANSWER_POLL).await;
+            answer = checks.request_answer(id).await;
+        }
+        checks.remove_request(id).await?;
+        let detail = "no process that sends through it has answered in time; its state may show the result later";
+        let steps = answer?.unwrap_or_else(|| vec![TestStep::new("request", StepResult::Failed, detail)]);
+        Ok(ProviderTest { provider, steps })
+    }
+}
+
+fn describe(tests: &[ProviderTest]) -> String {
+    let failed: Vec<&str> = tests.iter().filter(|test| test.has_failed()).map(|test| test.provider.as_str()).collect();
+    if failed.is_empty() { "no step failed".to_owned() } else { format!("a step failed at {}", failed.join(", ")) }
+}

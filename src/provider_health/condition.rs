@@ -1,0 +1,332 @@
+//! Decides from checks, emails and test emails whether a provider works. The result is only reported: it has no effect
+//! on which provider gets a message.
+
+use time::{Duration, OffsetDateTime};
+
+use super::{ProviderHealth, ProviderMode, UnavailableReason, with_cause};
+use crate::delivery::{HealthCause, Outcome, OutcomeClass, ProviderSignal, StepResult, named_enum};
+
+/// A failed email counts once the provider has accepted none for this long. So a busy provider that fails now and then
+/// is not reported.
+const QUIET: Duration = Duration::seconds(10);
+
+/// An outage is over if a check passes this long after the last failed email. Sooner, the provider may only accept
+/// logins.
+const OUTAGE_LASTS: Duration = Duration::minutes(5);
+
+/// A check that failed up to this long before an email did has the same cause.
+const SAME_CAUSE_WITHIN: Duration = Duration::MINUTE;
+
+named_enum! {
+    /// Whether a provider is known to work.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Condition {
+        /// It has passed a check or accepted an email, and nothing has failed since.
+        Working = "working",
+        /// It has a [`ProviderProblem`].
+        Failing = "failing",
+        /// Nothing has shown yet that it works.
+        Unknown = "unknown",
+    }
+}
+
+named_enum! {
+    /// Why an email failed, by what can show that the cause is gone.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum FailureKind {
+        /// The provider was down, which can pass by itself.
+        Outage = "OUTAGE",
+        /// Our credentials or settings were wrong.
+        Setup = "SETUP",
+        /// The provider accepts our login, and refuses to send. Only an accepted email shows that this is over.
+        Refusal = "REFUSAL",
+    }
+}
+
+impl FailureKind {
+    /// The kind of a failure that lies with the provider or our account; `None` for any other outcome.
+    pub fn of(outcome: &Outcome) -> Option<Self> {
+        let refusals =
+            [HealthCause::ACCOUNT_BLOCKED, HealthCause::ACCOUNT_IN_SANDBOX, HealthCause::SENDER_NOT_VERIFIED];
+        let class = outcome.overall_verdict()?.class;
+        match outcome.signal {
+            ProviderSignal::MisconfiguredForSenderDomain => Some(Self::Refusal),
+            ProviderSignal::Misconfigured if outcome.cause.as_ref().is_some_and(|cause| refusals.contains(cause)) => {
+                Some(Self::Refusal)
+            }
+            ProviderSignal::Misconfigured => Some(Self::Setup),
+            ProviderSignal::Failing { .. } => Some(Self::Outage),
+            ProviderSignal::Deferring if class == OutcomeClass::Unavailable => Some(Self::Outage),
+            ProviderSignal::Resting { .. } if class == OutcomeClass::QuotaUsedUp => Some(Self::Outage),
+            _ => None,
+        }
+    }
+}
+
+named_enum! {
+    /// What has shown a problem.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum ProblemSource {
+        /// A check.
+        Check = "check",
+        /// The emails of clients.
+        Emails = "emails",
+        /// A test email, or its delivery.
+        TestEmail = "test_email",
+    }
+}
+
+/// Why a provider does not work. No `Debug`, since the reply may hold an address.
+#[derive(Clone, PartialEq, Eq)]
+pub struct ProviderProblem {
+    /// What has shown it.
+    pub source: ProblemSource,
+    /// When it was last seen, if that is known.
+    pub at: Option<OffsetDateTime>,
+    /// What has failed, in text that is safe to log: "the check failed at login (credentials refused)".
+    pub summary: String,
+    /// The provider's reply with its text; may be empty. It is never logged.
+    pub reply: String,
+}
+
+/// Something that has failed.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Failure {
+    /// When.
+    pub at: OffsetDateTime,
+    /// Its cause, in text that is safe to log.
+    pub cause: String,
+    /// The provider's reply with its text; may be empty.
+    pub reply: String,
+}
+
+/// What is recorded about a provider.
+#[derive(Clone, Default)]
+pub struct Findings {
+    /// When its last check began, and how that ended.
+    pub check: Option<(OffsetDateTime, StepResult)>,
+    /// The last check that failed. Cause and reply are kept only until the next check.
+    pub failed_check: Option<Failure>,
+    /// When a check last passed.
+    pub passed_at: Option<OffsetDateTime>,
+    /// When the first check with the settings of some process last passed.
+    pub first_passed_at: Option<OffsetDateTime>,
+    /// When it last accepted an email or a test email.
+    pub accepted_at: Option<OffsetDateTime>,
+    /// The last email that failed because of it. The reply is in the history of the message.
+    pub failed_email: Option<(FailureKind, Failure)>,
+    /// The last test email, if that was not accepted.
+    pub failed_test_email: Option<(FailureKind, Failure)>,
+    /// The last test email whose delivery is no longer awaited, if it bounced or was not reported.
+    pub failed_delivery: Option<Failure>,
+    /// When an operator last cleared its problems.
+    pub cleared_at: Option<OffsetDateTime>,
+}
+
+/// Whether a provider works, and since when that is known.
+#[derive(Clone)]
+pub struct Assessment {
+    /// Whether it works.
+    pub condition: Condition,
+    /// When it last passed a check or accepted an email.
+    pub worked_at: Option<OffsetDateTime>,
+    /// Set if, and only if, it is failing.
+    pub problem: Option<ProviderProblem>,
+}
+
+impl Findings {
+    /// Whether the provider works. `health` is what its circuit breaker and cooldowns know.
+    pub fn assess(&self, health: &ProviderHealth, now: OffsetDateTime) -> Assessment {
+        let problem = self.check_problem().or_else(|| self.test_email_problem());
+        let problem = problem.or_else(|| self.email_problem(health, now)).or_else(|| self.delivery_problem());
+        let worked_at = self.passed_at.max(self.accepted_at);
+        let condition = match &problem {
+            Some(_) => Condition::Failing,
+            None if worked_at > self.failed_check.as_ref().map(|failure| failure.at) => Condition::Working,
+            None => Condition::Unknown,
+        };
+        Assessment { condition, worked_at, problem }
+    }
+
+    /// Whether the last check or the last email has failed, with no email accepted since.
+    pub fn has_recent_failure(&self) -> bool {
+        self.check_problem().is_some() || self.standing_email_failure().is_some()
+    }
+
+    fn check_problem(&self) -> Option<ProviderProblem> {
+        let failure = self.failed_check.as_ref().filter(|failure| self.last_check_failed() && self.stands(failure))?;
+        Some(failure.problem(ProblemSource::Check, format!("the check failed at {}", failure.cause)))
+    }
+
+    fn test_email_problem(&self) -> Option<ProviderProblem> {
+        let (kind, failure) = self.failed_test_email.as_ref()?;
+        let summary = format!("the last test email was not accepted ({})", failure.cause);
+        (self.stands(failure) && !self.has_recovered(*kind, failure))
+            .then(|| failure.problem(ProblemSource::TestEmail, summary))
+    }
+
+    /// That the provider accepts other emails does not show that it delivers them.
+    fn delivery_problem(&self) -> Option<ProviderProblem> {
+        let failure = self.failed_delivery.as_ref().filter(|failure| Some(failure.at) > self.cleared_at)?;
+        Some(failure.problem(ProblemSource::TestEmail, failure.cause.clone()))
+    }
+
+    fn email_problem(&self, health: &ProviderHealth, now: OffsetDateTime) -> Option<ProviderProblem> {
+        let failure = self.standing_email_failure();
+        let left_out = [UnavailableReason::CircuitOpen, UnavailableReason::Misconfigured];
+        let cause = match health.unavailable(now).filter(|(reason, _)| left_out.contains(reason)) {
+            Some((reason, _)) => with_cause(&reason, health.causes.get(&reason)),
+            None => failure.filter(|_| self.accepted_at < Some(now - QUIET))?.cause.clone(),
+        };
+        let (at, summary) = (failure.map(|failure| failure.at), format!("emails fail: {cause}"));
+        Some(ProviderProblem { source: ProblemSource::Emails, at, summary, reply: String::new() })
+    }
+
+    fn standing_email_failure(&self) -> Option<&Failure> {
+        let (kind, failure) = self.failed_email.as_ref()?;
+        let has_new_settings = self.first_passed_at > Some(failure.at);
+        let is_over = match kind {
+            FailureKind::Outage => self.passed_at > Some(failure.at + OUTAGE_LASTS),
+            FailureKind::Setup => has_new_settings,
+            FailureKind::Refusal => false,
+        };
+        (self.stands(failure) && !is_over && !self.has_recovered(*kind, failure)).then_some(failure)
+    }
+
+    /// Whether no email was accepted since, and no operator has cleared it.
+    fn stands(&self, failure: &Failure) -> bool {
+        Some(failure.at) > self.accepted_at.max(self.cleared_at)
+    }
+
+    /// Whether checks have failed too, and have stopped failing since. A check that never noticed the failure says
+    /// nothing about its end.
+    fn has_recovered(&self, kind: FailureKind, failure: &Failure) -> bool {
+        let has_noticed = self.failed_check.as_ref().is_some_and(|check| check.at > failure.at - SAME_CAUSE_WITHIN);
+        let is_checked_since = self.check.is_some_and(|(at, _)| at > failure.at);
+        kind != FailureKind::Refusal && has_noticed && is_checked_since && !self.last_check_failed()
+    }
+
+    fn last_check_failed(&self) -> bool {
+        matches!(self.check, Some((_, StepResult::Failed)))
+    }
+}
+
+impl Failure {
+    fn problem(&self, source: ProblemSource, summary: String) -> ProviderProblem {
+        ProviderProblem { source, at: Some(self.at), summary, reply: self.reply.clone() }
+    }
+}
+
+/// The providers of a chain, by whether they would carry its messages.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ChainCondition {
+    /// The name of the chain.
+    pub chain: String,
+    /// Those that are on, and known to work.
+    pub working: Vec<String>,
+    /// Those that are on, and fail.
+    pub failing: Vec<String>,
+    /// Those that are on, and not known to work.
+    pub unknown: Vec<String>,
+    /// Those that an operator has turned off or is draining.
+    pub off: Vec<String>,
+}
+
+impl ChainCondition {
+    /// Sorts the providers of a chain. `state` returns `None` for one that no process sends through.
+    pub fn new<'a>(
+        chain: &str,
+        providers: impl IntoIterator<Item = &'a str>,
+        state: impl Fn(&str) -> Option<(ProviderMode, Condition)>,
+    ) -> Self {
+        let mut sorted = Self { chain: chain.to_owned(), ..Self::default() };
+        for provider in providers {
+            let list = match state(provider) {
+                Some((ProviderMode::Off | ProviderMode::Drain, _)) => &mut sorted.off,
+                Some((_, Condition::Working)) => &mut sorted.working,
+                Some((_, Condition::Failing)) => &mut sorted.failing,
+                Some((_, Condition::Unknown)) | None => &mut sorted.unknown,
+            };
+            list.push(provider.to_owned());
+        }
+        sorted
+    }
+
+    /// Whether a provider that is known to work is left if any one fails.
+    pub fn has_second_provider(&self) -> bool {
+        self.working.len() >= 2
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use time::macros::datetime;
+
+    use super::*;
+    use crate::provider_health::OpenCircuit;
+
+    fn at(seconds: i64) -> OffsetDateTime {
+        datetime!(2026-12-01 12:00 UTC) + Duration::seconds(seconds)
+    }
+
+    /// The condition at second 1,000 after these things have happened, each at its second.
+    fn after(story: &[(i64, &str)]) -> Condition {
+        let mut found = Findings::default();
+        for &(second, what) in story {
+            let (now, failure) = (at(second), Failure { at: at(second), cause: "503".into(), reply: String::new() });
+            match what.split_once(' ').unwrap_or((what, "")) {
+                ("passed", first) => {
+                    (found.check, found.passed_at) = (Some((now, StepResult::Passed)), Some(now));
+                    found.first_passed_at = found.first_passed_at.max((first == "first").then_some(now));
+                }
+                ("failed", _) => (found.check, found.failed_check) = (Some((now, StepResult::Failed)), Some(failure)),
+                ("inconclusive", _) => found.check = Some((now, StepResult::Inconclusive)),
+                ("accepted", _) => found.accepted_at = Some(now),
+                ("email", kind) => found.failed_email = Some((FailureKind::parse(kind).unwrap(), failure)),
+                ("test", kind) => found.failed_test_email = Some((FailureKind::parse(kind).unwrap(), failure)),
+                ("bounced", _) => found.failed_delivery = Some(failure),
+                ("on", _) => found.cleared_at = Some(now),
+                _ => unreachable!("{what}"),
+            }
+        }
+        found.assess(&ProviderHealth::default(), at(1_000)).condition
+    }
+
+    #[test]
+    fn a_failure_counts_until_something_shows_that_its_cause_is_gone() {
+        use Condition::{Failing, Unknown, Working};
+        let stories: &[(&[(i64, &str)], Condition)] = &[
+            (&[], Unknown),
+            (&[(0, "inconclusive")], Unknown),
+            (&[(0, "passed")], Working),
+            (&[(0, "accepted"), (1, "inconclusive")], Working),
+            (&[(0, "accepted"), (1, "failed")], Failing),
+            (&[(0, "accepted"), (1, "failed"), (2, "inconclusive")], Unknown),
+            (&[(0, "failed"), (1, "accepted")], Working),
+            (&[(0, "failed"), (1, "on")], Unknown),
+            (&[(0, "email OUTAGE"), (60, "passed")], Failing),
+            (&[(0, "email OUTAGE"), (301, "passed")], Working),
+            (&[(0, "email OUTAGE"), (1, "failed"), (60, "passed")], Working),
+            (&[(995, "accepted"), (996, "email OUTAGE")], Working),
+            (&[(0, "email SETUP"), (900, "passed")], Failing),
+            (&[(0, "email SETUP"), (9, "passed first")], Working),
+            (&[(0, "email REFUSAL"), (1, "failed"), (900, "passed first")], Failing),
+            (&[(0, "email REFUSAL"), (1, "accepted")], Working),
+            (&[(0, "test OUTAGE"), (900, "passed first")], Failing),
+            (&[(0, "failed"), (1, "test SETUP"), (9, "passed")], Working),
+            (&[(0, "bounced"), (1, "accepted"), (2, "passed")], Failing),
+            (&[(0, "passed"), (1, "bounced"), (2, "on")], Working),
+        ];
+        for (story, expected) in stories {
+            assert_eq!(after(story), *expected, "{story:?}");
+        }
+    }
+
+    #[test]
+    fn a_provider_with_an_open_circuit_fails_whatever_its_check_says() {
+        let found = Findings { passed_at: Some(at(0)), ..Findings::default() };
+        let circuit = Some(OpenCircuit { until: at(5), reopened: 0 });
+        let problem = found.assess(&ProviderHealth { circuit, ..ProviderHealth::default() }, at(1)).problem;
+        assert_eq!(problem.unwrap().summary, "emails fail: circuit is open");
+    }
+}

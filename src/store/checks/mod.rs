@@ -1,0 +1,249 @@
+//! What shows whether providers work: checks, the last emails and test emails. Processes also decide here which of them
+//! makes a check that is due.
+
+pub(super) mod requests;
+pub(super) mod test_emails;
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use super::{Database, StoreError};
+use crate::{
+    delivery::{Check, ProviderName, StepResult},
+    provider_health::{Failure, FailureKind, Findings, with_cause},
+};
+
+/// The records of checks and test emails.
+#[derive(Clone)]
+pub struct CheckStore {
+    pub(super) database: Arc<Database>,
+}
+
+/// What is stored about one provider.
+#[derive(Clone, Default)]
+pub struct ProviderRecord {
+    /// What shows whether it works.
+    pub findings: Findings,
+    /// The chains that have it.
+    pub chains: Vec<String>,
+    /// When a process last claimed a check.
+    pub check_claimed_at: Option<OffsetDateTime>,
+    /// When a process last claimed the regular test email.
+    pub email_claimed_at: Option<OffsetDateTime>,
+    /// Whether another process waits for a test of it.
+    pub has_request: bool,
+}
+
+/// An attempt in which a provider accepted no recipient. No `Debug`, since the reply may hold an address.
+pub struct FailedAttempt {
+    /// Its message.
+    pub message_id: Uuid,
+    /// When it began.
+    pub at: OffsetDateTime,
+    /// The provider's code and text. The text of an erased message is gone.
+    pub reply: String,
+}
+
+/// How many failed attempts of a provider are kept track of.
+pub(super) const FAILED_ATTEMPTS: usize = 5;
+
+impl CheckStore {
+    /// The record of each of these providers. One statement.
+    pub async fn records(&self, providers: &[&str]) -> Result<BTreeMap<String, ProviderRecord>, StoreError> {
+        let statement = || {
+            sqlx::query_file_as!(RecordRow, "src/store/checks/read.sql", providers as _)
+                .fetch_all(&self.database.general)
+        };
+        let rows = self.database.general.repeat("provider_checks", statement).await?;
+        Ok(rows.into_iter().map(|row| (row.provider.clone(), row.into_record())).collect())
+    }
+
+    /// Takes the right to check a provider. Returns `false` if another process has done so since `record` was read. One
+    /// statement.
+    pub async fn claim_check(&self, provider: &ProviderName, record: &ProviderRecord) -> Result<bool, StoreError> {
+        let statement = sqlx::query!(
+            r#"
+            insert into provider_check as known (provider, check_claimed_at)
+            values ($1, $3)
+            on conflict (provider) do update
+            set check_claimed_at = excluded.check_claimed_at
+            where known.check_claimed_at is not distinct from $2
+            "#,
+            provider.as_str(),
+            record.check_claimed_at,
+            // The same clock gives the beginning of the check, which must not be earlier.
+            self.database.clock.now()
+        );
+        Ok(statement.execute(&self.database.general).await?.rows_affected() == 1)
+    }
+
+    /// The same for the regular test email.
+    pub async fn claim_email(&self, provider: &ProviderName, record: &ProviderRecord) -> Result<bool, StoreError> {
+        let statement = sqlx::query!(
+            r#"
+            insert into provider_check as known (provider, email_claimed_at)
+            values ($1, now())
+            on conflict (provider) do update
+            set email_claimed_at = excluded.email_claimed_at
+            where known.email_claimed_at is not distinct from $2
+            "#,
+            provider.as_str(),
+            record.email_claimed_at
+        );
+        Ok(statement.execute(&self.database.general).await?.rows_affected() == 1)
+    }
+
+    /// Saves a check that began at that time. `is_first`: this process has not checked these settings before. One
+    /// statement.
+    pub async fn save_check(
+        &self,
+        provider: &ProviderName,
+        check: &Check,
+        began_at: OffsetDateTime,
+        is_first: bool,
+    ) -> Result<(), StoreError> {
+        let cause = check.failure().map(|step| with_cause(step.name, check.cause.as_ref())).unwrap_or_default();
+        let reply = check.failure().map(|step| step.detail.replace('\0', " ")).unwrap_or_default();
+        let statement = || {
+            sqlx::query_file!(
+                "src/store/checks/save_check.sql",
+                provider.as_str(),
+                began_at,
+                check.result().as_str(),
+                cause,
+                reply,
+                is_first
+            )
+            .execute(&self.database.general)
+        };
+        self.database.general.repeat("provider_checks", statement).await?;
+        Ok(())
+    }
+
+    /// Saves which chains have a provider. One statement.
+    pub async fn save_chains(&self, provider: &ProviderName, chains: &[String]) -> Result<(), StoreError> {
+        let statement = sqlx::query!(
+            r#"
+            insert into provider_check (provider, chains)
+            values ($1, $2)
+            on conflict (provider) do update
+            set chains = excluded.chains
+            "#,
+            provider.as_str(),
+            chains
+        );
+        statement.execute(&self.database.general).await?;
+        Ok(())
+    }
+
+    /// Lets the failures of a provider up to now no longer count. One statement.
+    pub async fn clear_failures(&self, provider: &ProviderName) -> Result<(), StoreError> {
+        let statement = || {
+            sqlx::query!(
+                r#"
+                insert into provider_check (provider, cleared_at)
+                values ($1, now())
+                on conflict (provider) do update
+                set cleared_at = excluded.cleared_at
+                "#,
+                provider.as_str()
+            )
+            .execute(&self.database.general)
+        };
+        self.database.general.repeat("provider_checks", statement).await?;
+        Ok(())
+    }
+
+    /// The last failed attempts of a provider, newest first. Rejections of a recipient are left out. At most two
+    /// statements, which read the history of a few messages.
+    pub async fn failed_attempts(&self, provider: &str) -> Result<Vec<FailedAttempt>, StoreError> {
+        let general = &self.database.general;
+        let statement = || {
+            sqlx::query_scalar!("select failed_messages from provider_traffic where provider = $1", provider)
+                .fetch_optional(general)
+        };
+        let ids = general.repeat("provider_checks", statement).await?.unwrap_or_default();
+        if ids.is_empty() {
+            return Ok(Vec::new());
+        }
+        let statement = || {
+            sqlx::query_as!(
+                FailedAttempt,
+                r#"
+                select message_id, at, concat_ws(' ', code, nullif(detail, '')) as "reply!"
+                from event
+                where message_id = any ($1)
+                    and provider = $2
+                    and kind in ('ATTEMPT', 'LATE_OUTCOME')
+                    and class not in ('ACCEPTED', 'RECIPIENT_REJECTED')
+                order by at desc
+                limit $3
+                "#,
+                &ids,
+                provider,
+                FAILED_ATTEMPTS as i64
+            )
+            .fetch_all(general)
+        };
+        Ok(general.repeat("provider_checks", statement).await?)
+    }
+}
+
+struct RecordRow {
+    provider: String,
+    chains: Vec<String>,
+    check_claimed_at: Option<OffsetDateTime>,
+    email_claimed_at: Option<OffsetDateTime>,
+    checked_at: Option<OffsetDateTime>,
+    result: Option<String>,
+    check_cause: String,
+    check_reply: String,
+    passed_at: Option<OffsetDateTime>,
+    check_failed_at: Option<OffsetDateTime>,
+    first_passed_at: Option<OffsetDateTime>,
+    cleared_at: Option<OffsetDateTime>,
+    accepted_at: Option<OffsetDateTime>,
+    email_failed_at: Option<OffsetDateTime>,
+    email_kind: Option<String>,
+    email_cause: String,
+    test_failed_at: Option<OffsetDateTime>,
+    test_kind: Option<String>,
+    test_cause: String,
+    test_reply: String,
+    bounced_at: Option<OffsetDateTime>,
+    bounce_reply: String,
+    missed_at: Option<OffsetDateTime>,
+    has_request: bool,
+}
+
+impl RecordRow {
+    /// Words that only a later version knows are read as those that claim the least.
+    fn into_record(self) -> ProviderRecord {
+        let failure = |at: Option<OffsetDateTime>, cause: &str, reply: &str| {
+            at.map(|at| Failure { at, cause: cause.to_owned(), reply: reply.to_owned() })
+        };
+        let kind = |word: Option<String>| word.as_deref().and_then(FailureKind::parse).or(Some(FailureKind::Refusal));
+        let result = self.result.as_deref().and_then(StepResult::parse).unwrap_or(StepResult::Inconclusive);
+        let bounce = failure(self.bounced_at, "the last test email bounced", &self.bounce_reply);
+        let missed = failure(self.missed_at, "the delivery of a test email was not reported in time", "");
+        let findings = Findings {
+            check: self.checked_at.map(|at| (at, result)),
+            failed_check: failure(self.check_failed_at, &self.check_cause, &self.check_reply),
+            passed_at: self.passed_at,
+            first_passed_at: self.first_passed_at,
+            accepted_at: self.accepted_at,
+            failed_email: kind(self.email_kind).zip(failure(self.email_failed_at, &self.email_cause, "")),
+            failed_test_email: kind(self.test_kind).zip(failure(
+                self.test_failed_at,
+                &self.test_cause,
+                &self.test_reply,
+            )),
+            failed_delivery: bounce.or(missed),
+            cleared_at: self.cleared_at,
+        };
+        let Self { chains, check_claimed_at, email_claimed_at, has_request, .. } = self;
+        ProviderRecord { findings, chains, check_claimed_at, email_claimed_at, has_request }
+    }
+}

@@ -1,0 +1,55 @@
+-- What is recorded about providers, with a row also for one of which nothing is.
+--
+--  $1  the providers
+select
+    wanted.provider as "provider!",
+    coalesce(checks.chains, '{}') as "chains!",
+    checks.check_claimed_at as "check_claimed_at?",
+    checks.email_claimed_at as "email_claimed_at?",
+    checks.checked_at as "checked_at?",
+    checks.result as "result?",
+    coalesce(checks.cause, '') as "check_cause!",
+    coalesce(checks.reply, '') as "check_reply!",
+    checks.passed_at as "passed_at?",
+    checks.failed_at as "check_failed_at?",
+    checks.first_passed_at as "first_passed_at?",
+    checks.cleared_at as "cleared_at?",
+    traffic.accepted_at as "accepted_at?",
+    traffic.failed_at as "email_failed_at?",
+    traffic.failure_kind as "email_kind?",
+    coalesce(traffic.failure_cause, '') as "email_cause!",
+    case when not answered.accepted then answered.sent_at end as "test_failed_at?",
+    answered.failure_kind as "test_kind?",
+    coalesce(answered.cause, '') as "test_cause!",
+    coalesce(answered.reply, '') as "test_reply!",
+    case when not decided.delivered then decided.sent_at end as "bounced_at?",
+    coalesce(decided.bounce_reply, '') as "bounce_reply!",
+    case when decided.delivered is null then decided.awaited_until end as "missed_at?",
+    exists (
+        select
+        from provider_test_request as request
+        where request.provider = wanted.provider
+            and not request.is_claimed
+    ) as "has_request!"
+from unnest($1::text[]) as wanted (provider)
+left join provider_check as checks
+    on checks.provider = wanted.provider
+left join provider_traffic as traffic
+    on traffic.provider = wanted.provider
+left join lateral (
+    select sent_at, accepted, failure_kind, cause, reply
+    from test_email
+    where test_email.provider = wanted.provider
+        and accepted is not null
+    order by sent_at desc
+    limit 1
+) as answered on true
+left join lateral (
+    select sent_at, delivered, bounce_reply, awaited_until
+    from test_email
+    where test_email.provider = wanted.provider
+        and accepted
+        and (delivered is not null or awaited_until is null or awaited_until <= now())
+    order by sent_at desc
+    limit 1
+) as decided on true

@@ -1,0 +1,188 @@
+//! Test emails, with the provider's answer and what its events report. They belong to no client, and are not in the
+//! outbox.
+
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use super::CheckStore;
+use crate::{
+    delivery::{DeliveryEventKind, IncomingEvent, ProviderName, Verdict, one_line},
+    message::{EmailAddress, MessageId},
+    provider_health::FailureKind,
+    store::{ERASED_ADDRESS, StoreError, database::Tx},
+};
+
+/// The sender and the recipient of a test email, as an operator wrote them.
+#[derive(Clone)]
+pub struct TestAddresses {
+    /// The sender.
+    pub from: String,
+    /// The recipient.
+    pub to: String,
+}
+
+/// What became of handing a test email to its provider.
+pub enum TestEmailAnswer {
+    /// The provider has accepted it.
+    Accepted {
+        /// The provider's own ID of it.
+        provider_message_id: Option<String>,
+        /// Until when an event has to report its delivery, if the provider reports deliveries.
+        awaited_until: Option<OffsetDateTime>,
+    },
+    /// It was not sent, or may not have been.
+    Failed {
+        /// What can show that the cause is gone.
+        kind: FailureKind,
+        /// The cause, in text that is safe to log.
+        cause: String,
+    },
+}
+
+impl CheckStore {
+    /// Records a test email before it is sent, and removes old ones. The newest of those that are a day old stays: it
+    /// may be the last one whose delivery is no longer awaited. One statement.
+    pub async fn add_test_email(
+        &self,
+        id: MessageId,
+        provider: &ProviderName,
+        addresses: &TestAddresses,
+    ) -> Result<(), StoreError> {
+        let statement = || {
+            sqlx::query!(
+                r#"
+                with removed as (
+                    delete from test_email
+                    where provider = $2
+                        and sent_at < (
+                            select max(sent_at)
+                            from test_email
+                            where provider = $2
+                                and sent_at < now() - interval '1 day'
+                        )
+                )
+                insert into test_email (id, provider, sender, recipient, sent_at)
+                values ($1, $2, $3, $4, $5)
+                on conflict (id) do nothing
+                "#,
+                id.as_uuid(),
+                provider.as_str(),
+                addresses.from,
+                addresses.to,
+                self.database.clock.now()
+            )
+            .execute(&self.database.general)
+        };
+        self.database.general.repeat("provider_checks", statement).await?;
+        Ok(())
+    }
+
+    /// Adds the provider's answer, and the text of its reply. One statement.
+    pub async fn finish_test_email(
+        &self,
+        id: MessageId,
+        answer: &TestEmailAnswer,
+        reply: &str,
+    ) -> Result<(), StoreError> {
+        let (provider_message_id, awaited_until, kind, cause) = match answer {
+            TestEmailAnswer::Accepted { provider_message_id: id, awaited_until } => {
+                (id.as_deref().filter(|id| !id.contains('\0')), *awaited_until, None, "")
+            }
+            TestEmailAnswer::Failed { kind, cause } => (None, None, Some(kind.as_str()), cause.as_str()),
+        };
+        let statement = || {
+            sqlx::query!(
+                r#"
+                with finished as (
+                    update test_email
+                    set accepted = $4::text is null, provider_message_id = $2, awaited_until = $3, failure_kind = $4,
+                        cause = $5, reply = case when $7 in (sender, recipient) then '' else $6 end
+                    where id = $1
+                    returning provider, accepted, sent_at
+                )
+                insert into provider_traffic as known (provider, accepted_at)
+                select provider, sent_at
+                from finished
+                where accepted
+                on conflict (provider) do update
+                set accepted_at = greatest(known.accepted_at, excluded.accepted_at)
+                "#,
+                id.as_uuid(),
+                provider_message_id,
+                awaited_until,
+                kind,
+                cause,
+                reply,
+                ERASED_ADDRESS
+            )
+            .execute(&self.database.general)
+        };
+        self.database.general.repeat("provider_checks", statement).await?;
+        Ok(())
+    }
+
+    /// Removes an address from the test emails that have it, with the provider's replies. One statement.
+    pub async fn erase_test_emails(&self, address: &EmailAddress) -> Result<(), StoreError> {
+        let statement = || {
+            sqlx::query!(
+                r#"
+                with requests as (
+                    delete from provider_test_request
+                    where lower($1) in (lower(sender), lower(recipient))
+                )
+                update test_email
+                set sender = $2, recipient = $2, reply = '', bounce_reply = '', provider_message_id = null
+                where lower($1) in (lower(sender), lower(recipient))
+                "#,
+                address.as_str(),
+                ERASED_ADDRESS
+            )
+            .execute(&self.database.general)
+        };
+        self.database.general.repeat("provider_checks", statement).await?;
+        Ok(())
+    }
+}
+
+/// Notes those of the events that are about a test email. A bounce counts even after a delivery. One statement, or none
+/// if no event says how an email ended.
+pub(in crate::store) async fn note_test_events(
+    begun: &mut Tx,
+    events: impl Iterator<Item = &IncomingEvent>,
+) -> sqlx::Result<()> {
+    let events: Vec<_> = events.filter(|incoming| incoming.event.kind != DeliveryEventKind::Delayed).collect();
+    if events.is_empty() {
+        return Ok(());
+    }
+    let ids: Vec<Option<Uuid>> = events.iter().map(|incoming| incoming.message_id.map(MessageId::as_uuid)).collect();
+    let providers: Vec<&str> = events.iter().map(|incoming| incoming.event.provider.as_str()).collect();
+    let provider_ids = events.iter().map(|incoming| incoming.provider_message_id.as_deref());
+    let provider_ids: Vec<Option<&str>> = provider_ids.map(|id| id.filter(|id| !id.contains('\0'))).collect();
+    let bounces = events.iter().map(|IncomingEvent { event, .. }| {
+        event.bounce.map(|_| one_line(format!("{} {}", event.code, event.detail).trim(), Verdict::DETAIL_LIMIT))
+    });
+    let statement = sqlx::query!(
+        r#"
+        update test_email
+        set delivered = matched.bounce is null,
+            bounce_reply = case when recipient = $5 then '' else coalesce(matched.bounce, '') end
+        from (
+            select sent.id, max(reported.bounce) as bounce
+            from unnest($1::uuid[], $2::text[], $3::text[], $4::text[]) as reported (id, provider, provider_id, bounce)
+            join test_email as sent
+                on sent.id = reported.id
+                or (sent.provider = reported.provider and sent.provider_message_id = reported.provider_id
+                    and reported.id is null)
+            group by sent.id
+        ) as matched
+        where test_email.id = matched.id
+            and test_email.delivered is not false
+        "#,
+        &ids as _,
+        &providers as _,
+        &provider_ids as _,
+        &bounces.collect::<Vec<_>>() as _,
+        ERASED_ADDRESS
+    );
+    statement.execute(begun).await.map(drop)
+}

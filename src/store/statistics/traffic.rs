@@ -1,0 +1,61 @@
+//! When a provider last accepted an email, and its last failed attempts. They are written with the statistics.
+
+use serde_json::{Value, json};
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+
+use crate::{
+    delivery::{Attempt, HealthCause, OutcomeClass},
+    message::MessageId,
+    provider_health::FailureKind,
+    store::checks::FAILED_ATTEMPTS,
+};
+
+/// The latest attempts of one provider.
+#[derive(Default)]
+pub(super) struct Traffic {
+    accepted_at: Option<OffsetDateTime>,
+    failure: Option<(OffsetDateTime, FailureKind, Option<HealthCause>)>,
+    /// Newest first.
+    failed_messages: Vec<MessageId>,
+}
+
+impl Traffic {
+    pub(super) fn note(&mut self, message: MessageId, attempt: &Attempt) {
+        let ended_at = attempt.started_at + attempt.duration;
+        if attempt.left_any(OutcomeClass::Accepted) {
+            self.accepted_at = Some(ended_at);
+            return;
+        }
+        if let Some(kind) = FailureKind::of(&attempt.outcome) {
+            self.failure = Some((ended_at, kind, attempt.outcome.why()));
+        }
+        // Wrong addresses are common, and would push out the failures of the provider.
+        if attempt.outcome.verdicts.iter().any(|(_, verdict)| verdict.class != OutcomeClass::RecipientRejected) {
+            self.failed_messages.retain(|earlier| *earlier != message);
+            self.failed_messages.insert(0, message);
+            self.failed_messages.truncate(FAILED_ATTEMPTS);
+        }
+    }
+
+    /// Adds the attempts of a later minute.
+    pub(super) fn add(&mut self, later: &Self) {
+        self.accepted_at = self.accepted_at.max(later.accepted_at);
+        self.failure = later.failure.clone().or(self.failure.take());
+        self.failed_messages.splice(..0, later.failed_messages.iter().copied());
+        self.failed_messages.truncate(FAILED_ATTEMPTS);
+    }
+
+    /// A row of `provider_traffic`, as `write.sql` reads it.
+    pub(super) fn row(&self, provider: &str) -> Value {
+        let text = |time: OffsetDateTime| time.format(&Rfc3339).ok();
+        let failure = self.failure.as_ref();
+        json!({
+            "provider": provider,
+            "accepted_at": self.accepted_at.and_then(text),
+            "failed_at": failure.and_then(|(at, ..)| text(*at)),
+            "failure_kind": failure.map(|(_, kind, _)| kind.as_str()),
+            "failure_cause": failure.map(|(.., cause)| cause.as_ref().map_or("no cause is known", HealthCause::as_str)),
+            "failed_messages": self.failed_messages.iter().map(MessageId::to_string).collect::<Vec<_>>(),
+        })
+    }
+}

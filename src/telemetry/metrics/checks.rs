@@ -1,0 +1,39 @@
+//! Metrics of whether providers and chains are known to work.
+
+use opentelemetry::KeyValue;
+
+use super::gauge_by;
+
+/// What was last read about the providers and chains of this process.
+#[derive(Clone, Debug, Default)]
+pub struct CheckGauges {
+    /// A provider, a condition, and 1 if the provider is in it.
+    pub conditions: Vec<(String, &'static str, u64)>,
+    /// The providers that have ever worked, each with the time since then.
+    pub seconds_since_success: Vec<(String, u64)>,
+    /// A chain, a state, and how many of its providers are in it.
+    pub chains: Vec<(String, &'static str, u64)>,
+}
+
+/// Exports the gauges.
+pub fn observe_checks(read: impl Fn() -> CheckGauges + Clone + Send + Sync + 'static) {
+    let by_state = |key: &'static str| {
+        move |(name, state, value): (String, &'static str, u64)| {
+            (value, [KeyValue::new(key, name), KeyValue::new("state", state)])
+        }
+    };
+    let (conditions, chains) = (read.clone(), read.clone());
+    let description = "Whether each provider is known to work: 1 for the current state.";
+    gauge_by("postrider.provider.condition", description, "{provider}", move || {
+        conditions().conditions.into_iter().map(by_state("provider"))
+    });
+    let description = "The providers of each chain, by whether they are known to work.";
+    gauge_by("postrider.chain.providers", description, "{provider}", move || {
+        chains().chains.into_iter().map(by_state("chain"))
+    });
+    let description = "The time since a provider last passed a check or accepted an email.";
+    gauge_by("postrider.provider.success.age", description, "s", move || {
+        let ages = read().seconds_since_success.into_iter();
+        ages.map(|(provider, seconds)| (seconds, [KeyValue::new("provider", provider)]))
+    });
+}

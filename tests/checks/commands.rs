@@ -1,0 +1,85 @@
+//! `postrider providers test`, and `postrider check-config --connect`.
+
+use postrider::{config::KeyHash, sandbox::smtp::SmtpServer};
+use serde_json::Value;
+
+use super::{FROM, PASSWORD, TO, relay};
+use crate::support::program::{Program, Workspace, run};
+
+/// The providers `good` and `bad`, which has a wrong password.
+fn settings(relay: &SmtpServer) -> String {
+    let provider = |name: &str, password: &str| {
+        format!(
+            "[providers.{name}]\nkind = \"smtp\"\nhost = \"127.0.0.1\"\nport = {}\ntls = \"none\"\n\
+             username = \"shop\"\npassword = \"{password}\"\n",
+            relay.address().port()
+        )
+    };
+    provider("good", PASSWORD) + &provider("bad", "wrong-passw0rd") + "[chains]\ndefault = [\"good\", \"bad\"]\n"
+}
+
+#[track_caller]
+fn assert_lines(text: &str, beginnings: &[&str]) {
+    let lines: Vec<String> = text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
+    for beginning in beginnings {
+        assert!(lines.iter().any(|line| line.starts_with(beginning)), "{beginning}\n{text}");
+    }
+    assert!(!text.contains("passw0rd"), "{text}");
+}
+
+#[tokio::test]
+async fn providers_test_prints_each_step_and_fails_if_one_does() {
+    let relay = relay().await;
+    let client = |name: &str| {
+        format!("[clients.{name}]\nkeys = [\"{}\"]\nscopes = [\"{name}\"]\n", KeyHash::of(name.as_bytes()))
+    };
+    let program = Program::serve(&(settings(&relay) + &client("operate") + &client("monitor"))).await;
+    let call = async |key: &str, words: &[&str]| program.run([&["providers", "--api-key", key], words].concat()).await;
+    let all = call("operate", &["test"]).await;
+    assert_eq!((all.code, all.err.trim()), (1, "postrider: the test has failed for: bad"));
+    assert_lines(&all.out, &["bad connection passed", "bad login failed", "good login passed"]);
+    assert_lines(call("operate", &["test", "good", "--from", FROM, "--to", TO]).await.well(), &["good email passed"]);
+    assert_eq!(relay.inbox().count(), 1);
+    assert_eq!(call("operate", &["test", "good", "--to", TO]).await.code, 2);
+
+    let shown = call("operate", &[]).await;
+    assert_lines(
+        shown.well(),
+        &["bad smtp on closed failing - not used yet", "bad: the check failed", "default no good"],
+    );
+    for (key, sees_reply) in [("operate", true), ("monitor", false)] {
+        let json: Value = serde_json::from_str(call(key, &["--json"]).await.well()).unwrap();
+        assert_eq!(
+            (json[0]["condition"].as_str(), json[0]["problem"]["reply"].is_string()),
+            (Some("failing"), sees_reply)
+        );
+    }
+    program.stop().await;
+}
+
+#[tokio::test]
+async fn check_config_tests_the_database_and_the_providers_and_changes_nothing() {
+    let relay = relay().await;
+    let workspace = Workspace::new(&settings(&relay)).await;
+    let connect = |options: &[&str]| workspace.postrider([&["check-config", "--connect"], options].concat());
+    let plain = run(workspace.postrider(["check-config"])).await;
+    assert_eq!((plain.code, relay.connections()), (0, 0));
+    let tested = run(connect(&["--from", FROM, "--to", TO])).await;
+    assert_eq!((tested.code, &tested.out, relay.inbox().count()), (1, &plain.out, 1));
+    assert_lines(&tested.err, &["database tables passed", "provider good email passed", "provider bad login failed"]);
+    assert_eq!(workspace.database.count("provider_check").await + workspace.database.count("test_email").await, 0);
+
+    let with = |name: &str, value: &str, options: &[&str]| {
+        let mut command = connect(options);
+        command.env("POSTRIDER_PROVIDERS__BAD__PASSWORD", PASSWORD).env(name, value);
+        run(command)
+    };
+    assert_eq!(with("NO_COLOR", "1", &[]).await.code, 0);
+    let empty = with("POSTRIDER_DATABASE__SCHEMA", "other", &["--from", FROM, "--to", TO]).await;
+    assert_lines(&empty.err, &["database tables failed the database's tables are not up", "provider bad email passed"]);
+    assert_eq!(workspace.database.count("pg_namespace where nspname = 'other'").await, 0);
+    let away = with("POSTRIDER_DATABASE__URL", "postgres://shop@127.0.0.1:1/mail", &[]).await;
+    assert_eq!(away.code, 1);
+    assert_lines(&away.err, &["database connection failed", "provider good login passed"]);
+    assert_eq!(run(connect(&["--from", "nobody", "--to", TO])).await.code, 2);
+}

@@ -1,0 +1,145 @@
+//! The checks that nobody asks for.
+
+use std::{sync::Arc, time::Duration};
+
+use postrider::proto::v1::{
+    CircuitState,
+    ProviderCondition::{Failing, Unknown, Working},
+    ProviderMode, Status,
+};
+use tokio::time::{Instant, sleep};
+
+use super::{FROM, PASSWORD, TO, becomes, gateway, list, provider, relay, test, with_relay};
+use crate::support::{
+    app::TestApp,
+    caller::{email_to, until},
+    postgres::Database,
+    process::Process,
+    setup::Setup,
+    web::WebPort,
+};
+
+fn checked_every(interval: &str) -> Setup {
+    Setup::new().set("checks.interval", interval)
+}
+
+#[tokio::test]
+async fn a_wrong_password_is_found_at_the_start_and_a_corrected_one_at_the_next() {
+    let (database, primary, relay) = (Database::new().await, gateway().await, relay().await);
+    let setup = checked_every("1h").set("web.listen", "127.0.0.1:0").http("primary", &primary.url());
+    let service = Process::start(&database, &with_relay(setup.clone(), &relay, "wrong-passw0rd")).await;
+    let broken = becomes(&service, "relay", Failing).await;
+    let problem = broken.problem.clone().unwrap();
+    assert_eq!(problem.summary, "the check failed at login (credentials refused)");
+    assert!(problem.reply.contains("535"), "{problem:?}");
+    assert_eq!((broken.worked_at, broken.reason.as_str(), broken.circuit()), (None, "", CircuitState::Closed));
+    let unused = becomes(&service, "primary", Working).await;
+    assert!(unused.worked_at.is_some() && unused.accepted_at.is_none());
+    let chain = list(&service).await.chains.remove(0);
+    assert_eq!((chain.has_second_provider, chain.working_providers), (false, vec!["primary".to_owned()]));
+
+    let line = service.wrote("provider does not work").await;
+    assert!(line.contains("credentials refused") && !service.log().contains(&problem.reply), "{line}");
+    let web = WebPort::of(&service).await;
+    let failing = || async {
+        let metrics = web.metrics().await;
+        metrics.value("postrider_provider_condition", &[("provider", "relay"), ("state", "failing")])
+            + metrics.value("postrider_chain_providers", &[("chain", "default"), ("state", "working")])
+    };
+    until("the metrics show it", || async { failing().await == 2.0 }).await;
+    assert_eq!(service.log().matches("provider does not work").count(), 1);
+    service.finish().await;
+
+    let service = Process::start(&database, &with_relay(setup, &relay, PASSWORD)).await;
+    becomes(&service, "relay", Working).await;
+    assert!(list(&service).await.chains[0].has_second_provider);
+    service.wrote("provider no longer fails").await;
+    assert!(service.log().contains("did not work before the start") && !service.log().contains("ERROR"));
+    assert_eq!(primary.inbox().count() + relay.inbox().count(), 0);
+    service.finish().await;
+}
+
+#[tokio::test]
+async fn processes_share_the_checks_and_take_over_those_of_one_that_died() {
+    let (database, relay, other) = (Database::new().await, relay().await, gateway().await);
+    let setup = with_relay(checked_every("2s"), &relay, PASSWORD);
+    // The oldest process does not have the provider.
+    let without = Process::start(&database, &checked_every("2s").http("other", &other.url())).await;
+    let (one, two) = tokio::join!(Process::start(&database, &setup), Process::start(&database, &setup));
+    until("both have made their first check", || async { relay.connections() >= 2 }).await;
+    let (before, began) = (relay.connections(), Instant::now());
+    until("three more checks are made", || async { relay.connections() >= before + 3 }).await;
+    assert!(relay.connections() - before <= began.elapsed().as_secs() / 2 + 1, "one check in each interval");
+
+    one.kill().await;
+    relay.set_fault("refuse".parse().unwrap()).unwrap();
+    assert!(becomes(&without, "relay", Failing).await.problem.unwrap().summary.contains("at connection"));
+    relay.set_fault("none".parse().unwrap()).unwrap();
+    becomes(&without, "relay", Working).await;
+    tokio::join!(without.finish(), two.finish());
+}
+
+#[tokio::test]
+async fn a_provider_whose_check_failed_still_gets_messages_and_one_that_it_accepts_clears_the_failure() {
+    let relay = relay().await;
+    relay.set_fault("refuse".parse().unwrap()).unwrap();
+    let app = TestApp::start(&with_relay(checked_every("1h"), &relay, PASSWORD)).await;
+    let checked_at = becomes(&app, "relay", Failing).await.checked_at;
+    relay.set_fault("none".parse().unwrap()).unwrap();
+    let sent = app.wait_for(&app.send(email_to(TO)).await, Status::SuccessSent).await;
+    assert_eq!(sent.rounds, 1);
+    let relay = becomes(&app, "relay", Working).await;
+    assert_eq!((relay.worked_at, relay.checked_at), (relay.accepted_at, checked_at));
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_passed_login_does_not_hide_that_emails_fail() {
+    let (relay, backup) = (relay().await, gateway().await);
+    let setup = with_relay(checked_every("1s"), &relay, PASSWORD).http("backup", &backup.url());
+    let app = TestApp::start(&setup).await;
+    becomes(&app, "relay", Working).await;
+    relay.set_fault("status:mail:421 4.3.2 Maintenance".parse().unwrap()).unwrap();
+    app.wait_for(&app.send(email_to(TO)).await, Status::SuccessSent).await;
+    let checked_at = becomes(&app, "relay", Failing).await.checked_at;
+    until("it is checked again", || async { provider(&app, "relay").await.checked_at != checked_at }).await;
+    let problem = provider(&app, "relay").await.problem.expect("it still fails");
+    assert!(problem.summary.starts_with("emails fail") && problem.reply.contains("Maintenance"), "{problem:?}");
+
+    assert_eq!(app.set_provider_mode("relay", ProviderMode::On).await.unwrap().condition(), Working);
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn nothing_is_checked_if_checks_or_the_provider_are_off() {
+    let (database, relay) = (Arc::new(Database::new().await), relay().await);
+    let app = TestApp::start_on(database.clone(), &with_relay(checked_every("0s"), &relay, PASSWORD)).await;
+    app.set_provider_mode("relay", ProviderMode::Off).await.unwrap();
+    let setup = with_relay(checked_every("1s"), &relay, PASSWORD).set("checks.from", FROM).set("checks.to", TO);
+    let other = TestApp::start_on(database, &setup).await;
+    sleep(Duration::from_millis(1_500)).await;
+    assert_eq!((relay.connections(), provider(&app, "relay").await.condition()), (0, Unknown));
+    assert!(!test(&app, "relay", "", "").await.unwrap()[0].failed, "an operator can still test it");
+    tokio::join!(app.finish(), other.finish());
+}
+
+#[tokio::test]
+async fn a_stored_cause_is_marked_as_earlier_and_the_next_one_is_logged() {
+    let (database, relay, backup) = (Database::new().await, relay().await, gateway().await);
+    let setup = |password| with_relay(checked_every("1h"), &relay, password).http("backup", &backup.url());
+    let service = Process::start(&database, &setup("wrong-passw0rd")).await;
+    service.wait_for(&service.send(email_to(TO)).await, Status::SuccessSent).await;
+    service.finish().await;
+    database.execute(r#"update provider_state set causes = '{"MISCONFIGURED": "certificate expired"}'"#).await;
+
+    let service = Process::start(&database, &setup("wrong-passw0rd")).await;
+    let stored = service.wrote("certificate expired").await;
+    assert!(stored.contains("before the start") && stored.contains("WARN"), "{stored}");
+    assert!(service.wrote("\"provider left out\"").await.contains("credentials refused"));
+    until("the cause is replaced", || async { provider(&service, "relay").await.reason.contains("credentials") }).await;
+    service.finish().await;
+
+    let service = Process::start(&database, &setup(PASSWORD)).await;
+    assert_eq!(becomes(&service, "relay", Working).await.reason, "");
+    service.finish().await;
+}

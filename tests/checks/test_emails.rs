@@ -1,0 +1,132 @@
+//! `TestProvider`, and the regular test email with its events.
+
+use std::sync::Arc;
+
+use postrider::{
+    proto::v1::{
+        AddSuppressionRequest, EraseMessagesRequest,
+        ProviderCondition::{Failing, Working},
+        ProviderMode,
+    },
+    sandbox::{
+        events::{EventEndpoint, random_secret},
+        http::HttpServer,
+    },
+};
+use tonic::Code;
+
+use super::{FROM, PASSWORD, TO, becomes, gateway, list, operator, provider, relay, test, with_relay};
+use crate::support::{app::TestApp, caller::until, postgres::Database, setup::Setup};
+
+/// A service that receives the events of its provider `gateway`.
+fn with_events(gateway: &HttpServer, secret: &str) -> Setup {
+    let setup = Setup::new().http("gateway", &gateway.url()).set("events.listen", "127.0.0.1:0");
+    setup.set("providers.gateway.events.secret", secret)
+}
+
+#[tokio::test]
+async fn a_test_email_goes_through_one_provider_even_if_that_is_off_and_in_no_chain() {
+    let (primary, relay) = (gateway().await, relay().await);
+    let setup = with_relay(Setup::new().http("primary", &primary.url()), &relay, PASSWORD);
+    let app = TestApp::start(&setup.default_chain("[\"primary\"]")).await;
+    app.set_provider_mode("relay", ProviderMode::Off).await.unwrap();
+    let tests = test(&app, "relay", FROM, TO).await.unwrap();
+    assert_eq!((tests.len(), tests[0].failed, tests[0].steps.last().unwrap().name.as_str()), (1, false, "email"));
+    assert_eq!((relay.inbox().by_recipient(TO).len(), primary.inbox().count()), (1, 0));
+    assert!(provider(&app, "relay").await.accepted_at.is_some());
+    let entry = "audit_log where action = 'TEST_PROVIDER' and result = 'no step failed' and address is not null";
+    assert_eq!((app.database.count(entry).await, app.database.count("message").await), (1, 0));
+
+    relay.set_fault(format!("status:dot:554 5.7.1 {TO} gets nothing").parse().unwrap()).unwrap();
+    assert!(test(&app, "relay", FROM, TO).await.unwrap()[0].failed);
+    assert!(test(&app, "", "", "").await.unwrap().iter().all(|test| !test.failed));
+    assert!(provider(&app, "relay").await.problem.expect("a login does not clear it").reply.contains("gets nothing"));
+
+    let erase = EraseMessagesRequest { address: TO.to_uppercase(), ..Default::default() };
+    operator(&app).await.erase_messages(erase).await.unwrap();
+    assert_eq!(app.database.places_of(TO).await, Vec::<String>::new());
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn the_policy_and_the_suppression_list_apply_and_bad_requests_are_refused() {
+    let gateway = gateway().await;
+    let setup = Setup::new().http("gateway", &gateway.url()).set("policy.sender_domains", vec!["example.com"]);
+    let setup = setup.set("policy.recipients", vec!["example.org"]).set("policy.document_types", vec!["INVOICE"]);
+    let app = TestApp::start(&setup).await;
+    for (name, from, to, field) in [
+        ("gatewya", "", "", "provider"),
+        ("a\0b", "", "", "provider"),
+        ("gateway", FROM, "", "to"),
+        ("gateway", "", TO, "from"),
+        ("gateway", "nobody", TO, "from"),
+        ("gateway", "shop@example.net", TO, "from"),
+        ("gateway", FROM, "ops@example.net", "to"),
+    ] {
+        let refusal = test(&app, name, from, to).await.unwrap_err();
+        assert!(
+            refusal.code() == Code::InvalidArgument && refusal.message().contains(&format!("{field}: ")),
+            "{refusal}"
+        );
+    }
+    let suppress = AddSuppressionRequest { address: TO.into(), ..Default::default() };
+    operator(&app).await.add_suppression(suppress).await.unwrap();
+    let tested = test(&app, "gateway", FROM, TO).await.unwrap().remove(0);
+    assert!(tested.failed && tested.steps.last().unwrap().detail.contains("suppression list"), "{tested:?}");
+    assert_eq!(gateway.inbox().count(), 0);
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_process_without_providers_lets_one_that_sends_make_the_test() {
+    let (database, relay) = (Arc::new(Database::new().await), relay().await);
+    let sender = with_relay(Setup::new(), &relay, PASSWORD).set("process.roles", vec!["dispatch"]);
+    let sender = TestApp::start_on(database.clone(), &sender.set("checks.interval", "1s")).await;
+    let api = TestApp::start_on(database.clone(), &Setup::new().set("process.roles", vec!["api"])).await;
+    let tested = test(&api, "", FROM, TO).await.unwrap().remove(0);
+    assert!(!tested.failed && tested.steps.iter().any(|step| step.name == "login"), "{tested:?}");
+    assert_eq!((relay.inbox().count(), database.count("provider_test_request").await), (1, 0));
+    until("the chain is known", || async { !list(&api).await.chains.is_empty() }).await;
+    assert_eq!(list(&api).await.chains[0].working_providers, ["relay"]);
+    tokio::join!(sender.finish(), api.finish());
+}
+
+#[tokio::test]
+async fn the_regular_email_goes_out_once_for_all_processes_and_not_again_at_a_start() {
+    let (database, gateway, relay) = (Arc::new(Database::new().await), gateway().await, relay().await);
+    let setup = with_relay(Setup::new().http("gateway", &gateway.url()), &relay, PASSWORD);
+    let setup = setup.set("checks.interval", "1s").set("checks.from", FROM).set("checks.to", TO);
+    let start = || TestApp::start_on(database.clone(), &setup);
+    let (one, two) = tokio::join!(start(), start());
+    until("both are accepted", || async { database.count("test_email where accepted").await == 2 }).await;
+    tokio::join!(one.finish(), two.finish());
+
+    let (before, app) = (relay.connections(), start().await);
+    until("it has been checked twice", || async { relay.connections() >= before + 2 }).await;
+    assert_eq!((gateway.inbox().count(), relay.inbox().count()), (1, 1));
+    database.execute("update provider_check set email_claimed_at = email_claimed_at - interval '1 day'").await;
+    until("the next ones are sent", || async { (gateway.inbox().count(), relay.inbox().count()) == (2, 2) }).await;
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_missing_delivery_and_a_bounce_are_reported_until_a_test_email_is_delivered() {
+    let (gateway, secret) = (gateway().await, random_secret());
+    let app = TestApp::start(&with_events(&gateway, &secret).set("events.report_timeout", "1s")).await;
+    let tested = test(&app, "gateway", FROM, TO).await.unwrap().remove(0);
+    assert_eq!((tested.failed, tested.steps.last().unwrap().name.as_str()), (false, "delivery"));
+    assert!(becomes(&app, "gateway", Failing).await.problem.unwrap().summary.contains("not reported in time"));
+
+    gateway.report_to(EventEndpoint::new(app.events_address(), "gateway", &secret).unwrap());
+    test(&app, "gateway", FROM, TO).await.unwrap();
+    becomes(&app, "gateway", Working).await;
+
+    test(&app, "gateway", FROM, "blocked@example.org").await.unwrap();
+    let problem = || async { provider(&app, "gateway").await.problem.unwrap_or_default() };
+    until("it has bounced", || async { problem().await.summary == "the last test email bounced" }).await;
+    assert!(problem().await.reply.starts_with('5'));
+    // Streams and webhooks read only the events of a client.
+    assert_eq!(app.database.count("delivery_event where client is null").await, 2);
+    assert_eq!(app.database.count("delivery_event where client is not null").await, 0);
+    app.finish().await;
+}

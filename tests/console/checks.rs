@@ -1,0 +1,54 @@
+//! What the console says about whether providers work, and its test of a provider.
+
+use postrider::proto::v1::{EraseMessagesRequest, operator_service_client::OperatorServiceClient};
+
+use super::{KEY, System, short, visitor::Visitor};
+use crate::support::caller::{email_to, until};
+
+#[tokio::test]
+async fn an_unused_provider_is_not_called_available_until_it_is_tested() {
+    let system = System::start_unchecked().await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    visitor.get("").await.assert(200, "Not known to work yet : primary, backup.");
+    let page = visitor.get("providers").await;
+    for text in ["backup Not known to work", "Last email accepted Not used yet", "No provider is known to work"] {
+        page.assert(200, text);
+    }
+    visitor.get("test-provider?provider=backup").await.assert(200, "Test provider backup");
+    visitor.post("test-provider", "provider=backup&from=shop@example.com").await.assert(400, "is missing");
+    let fields = "provider=backup&from=shop@example.com&to=ops@example.org";
+    visitor.post("test-provider", fields).await.assert(200, "Email: passed");
+
+    system.set_fault("status:banner:554 5.3.2 Closed for good");
+    visitor.post("test-provider", "provider=primary").await.assert(200, "Greeting: failed");
+    let overview = visitor.get("").await;
+    for text in ["Provider primary is not working", "Closed for good", "Chain default continues with backup."] {
+        overview.assert(200, text);
+    }
+    visitor.get("providers").await.assert(200, "No working second provider");
+
+    system.set_fault("none");
+    visitor.post("test-provider", "provider=primary").await.assert(200, "Greeting: passed");
+    visitor.get("").await.assert(200, "All providers are available");
+    visitor.get("providers").await.assert(200, "Has a working second provider");
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_card_lists_the_last_failed_attempts_until_their_messages_are_erased() {
+    let system = System::start().await;
+    system.set_fault("status:mail:421 4.3.2 Maintenance, ada@example.org");
+    let id = system.sent(email_to("ada@example.org")).await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    let card = || async { visitor.get("providers").await.text() };
+    until("the attempt is listed", || async { card().await.contains("Last failed attempts") }).await;
+    let text = card().await;
+    assert!(text.contains("Maintenance, ada@example.org") && text.contains(&short(&id)), "{text}");
+
+    let mut operator = OperatorServiceClient::connect(system.app.url().to_owned()).await.unwrap();
+    let erase = EraseMessagesRequest { address: "ada@example.org".into(), ..Default::default() };
+    operator.erase_messages(erase).await.unwrap();
+    let text = card().await;
+    assert!(text.contains(&short(&id)) && !text.contains("ada@"), "{text}");
+    system.app.finish().await;
+}
