@@ -53,8 +53,9 @@ pub use policy::{ClientPolicy, Policy};
 pub use process::{LogFormat, Process, Role, Roles, Telemetry, Web};
 pub use profile::Profile;
 pub use providers::{
-    ApiProvider, ApiService, AwsPartition, AwsRole, Breaker, Dkim, HttpProvider, MailgunRegion, OAuth, Provider,
-    ProviderEvents, ProviderKind, Proxy, SendgridRegion, SesAccount, SmtpAuth, SmtpProvider, SmtpTls, WhenBusy,
+    ApiProvider, ApiService, AwsPartition, AwsRole, Breaker, Dkim, GraphAccount, HttpProvider, MailgunRegion, OAuth,
+    Provider, ProviderEvents, ProviderKind, Proxy, SendgridRegion, SesAccount, SmtpAuth, SmtpProvider, SmtpTls,
+    WhenBusy,
 };
 pub use reader::{SettingsErrors, source::read_secret};
 pub use server::{PlainText, Server, ServerTls};

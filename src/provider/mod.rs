@@ -5,6 +5,7 @@ mod capabilities;
 mod check;
 pub mod events;
 pub mod gateway;
+mod graph;
 mod http_api;
 mod mailgun;
 mod postmark;

@@ -9,6 +9,7 @@ use super::{
     brevo::{Brevo, events::BrevoEvents},
     events::EventSource,
     gateway::{self, events::GatewayEvents},
+    graph::Graph,
     http_api::Api,
     mailgun::{Mailgun, events::MailgunEvents},
     postmark::{Postmark, events::PostmarkEvents},
@@ -60,6 +61,7 @@ fn account(name: ProviderName, settings: &ApiProvider) -> Result<HttpApiProvider
         ApiService::Resend => Box::new(Resend::new(settings)?),
         ApiService::Ses(ses) => Box::new(Ses::new(&name, settings, ses)?),
         ApiService::Brevo => Box::new(Brevo::new(settings)?),
+        ApiService::Graph(account) => Box::new(Graph::new(&name, settings, account)?),
     };
     HttpApiProvider::new(name, settings.into(), api)
 }
@@ -75,6 +77,8 @@ fn event_source(kind: &ProviderKind, settings: &ProviderEvents) -> Result<Box<dy
             ApiService::Resend => Box::new(ResendEvents::new(settings)?),
             ApiService::Ses(_) => Box::new(SesEvents::new(api, settings)?),
             ApiService::Brevo => Box::new(BrevoEvents::new(settings)),
+            // Its bounces come as email.
+            ApiService::Graph(_) => Box::new(SmtpEvents::new(settings)?),
         },
     })
 }

@@ -125,6 +125,8 @@ fn printed_settings_can_be_read_back_for_every_kind_of_provider() {
         api("postmark", "message_stream = \"invoices\"\n"),
         api("resend", "timeout = \"7s\"\n"),
         api("ses", "region = \"eu-central-1\"\naccess_key_id = \"A\"\nconfiguration_set = \"c\"\n"),
+        "[providers.graph]\nkind = \"graph\"\nmailbox = \"shop@c.example\"\n".into(),
+        "oauth = { token_url = \"https://login.example/\", client_id = \"i\", client_secret = \"s\" }\n".into(),
         api("brevo", "url = \"https://proxy.example/\"\n"),
         format!("[clients.\"shop.example\"]\nkeys = [\"sha256:{}\"]\n", "0".repeat(64)),
         "policy.recipients = [\"tester@example.org\"]\n".into(),

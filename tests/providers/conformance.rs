@@ -3,6 +3,7 @@
 mod checks;
 mod rows;
 
+use base64::{Engine, prelude::BASE64_STANDARD};
 use postrider::{
     delivery::Outcome,
     message::{Message, UnknownOutcome},
@@ -97,7 +98,8 @@ async fn without_a_separate_envelope_only_the_offered_recipients_are_named() {
         let outcome = account.send(submission(message.clone(), &[1, 3])).await;
         assert_eq!(outcome.verdicts.len(), 2, "{}", subject.kind);
         let request = peer.request().await;
-        let text = String::from_utf8_lossy(&request.body).into_owned() + &format!("{:?}", request.headers);
+        let body = BASE64_STANDARD.decode(&request.body).unwrap_or(request.body);
+        let text = String::from_utf8_lossy(&body).into_owned() + &format!("{:?}", request.headers);
         let named = ["anna", "boris", "vera", "archive"].map(|name| text.contains(&format!("{name}@")));
         assert_eq!(named, [false, true, false, true], "{}", subject.kind);
     }

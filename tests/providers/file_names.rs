@@ -43,6 +43,7 @@ async fn a_file_keeps_its_name_in_any_script() {
                     let email = request.json()["Content"]["Raw"]["Data"].as_str().unwrap().to_owned();
                     name_in(&BASE64_STANDARD.decode(email).unwrap())
                 }
+                "graph" => name_in(&BASE64_STANDARD.decode(&request.body).unwrap()),
                 "postmark" => field("Attachments", "Name"),
                 "brevo" => field("attachment", "name"),
                 _ => field("attachments", "filename"),

@@ -7,6 +7,7 @@ mod checks;
 mod conformance;
 mod file_names;
 pub mod gateway;
+mod graph;
 pub mod mailgun;
 mod nginx;
 pub mod postmark;

@@ -88,21 +88,12 @@ fn assert_accepted(outcome: &Outcome) {
 
 #[tokio::test]
 async fn every_http_api_is_reached_by_a_tunnel_and_does_not_get_the_password() {
-    use super::{brevo, gateway, mailgun, postmark, resend, sendgrid, ses};
     let trust = Trust::new();
-    for subject in [
-        brevo::SUBJECT,
-        gateway::SUBJECT,
-        mailgun::SUBJECT,
-        postmark::SUBJECT,
-        resend::SUBJECT,
-        sendgrid::SUBJECT,
-        ses::SUBJECT,
-    ] {
+    for subject in super::subject::SUBJECTS {
         for tls in [None, Some(trust.server())] {
             let proxy = ForwardProxy::start(ProxyMode::Tunnel, tls).await;
             let mut peer = HttpPeer::start_tls(&[Behaviour::Answer((subject.accept)())], trust.server()).await;
-            assert_accepted(&send(trust.account(&subject, &peer), proxy.settings()).await);
+            assert_accepted(&send(trust.account(subject, &peer), proxy.settings()).await);
             assert_eq!(proxy.targets(), [target(&peer)], "{}", subject.kind);
             assert_eq!(peer.request().await.header("proxy-authorization"), None);
         }

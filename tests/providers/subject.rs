@@ -2,7 +2,7 @@
 
 use postrider::config;
 
-use super::{Way, brevo, gateway, mailgun, postmark, resend, sendgrid, ses};
+use super::{Way, brevo, gateway, graph, mailgun, postmark, resend, sendgrid, ses};
 
 /// A kind of provider, with the responses that differ between providers.
 pub struct Subject {
@@ -31,4 +31,5 @@ pub const SUBJECTS: &[&Subject] = &[
     &resend::SUBJECT,
     &ses::SUBJECT,
     &brevo::SUBJECT,
+    &graph::SUBJECT,
 ];

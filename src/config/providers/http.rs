@@ -48,7 +48,7 @@ impl fmt::Debug for HttpProvider {
 pub struct ApiProvider {
     /// The provider, with the settings that only it has.
     pub service: ApiService,
-    /// The API key. Required, here or in `key_file`. Secret.
+    /// The API key. Required, here or in `key_file`, except for Graph. Secret.
     pub key: Option<SecretString>,
     /// Replaces the provider's API URL, for example by that of your own reverse proxy.
     pub url: Option<String>,
@@ -85,9 +85,10 @@ impl fmt::Debug for ApiProvider {
 
 impl Section for ApiProvider {
     fn visit(self, v: &mut impl Visitor) -> Self {
+        let service = self.service.visit(v);
         Self {
-            service: self.service.visit(v),
-            key: v.secret("key", self.key),
+            key: if service.has_key() { v.secret("key", self.key) } else { None },
+            service,
             url: v.optional("url", self.url),
             connect_timeout: v.within("connect_timeout", self.connect_timeout, millis(10)..=HOUR),
             timeout: v.within("timeout", self.timeout, millis(10)..=HOUR),

@@ -5,9 +5,9 @@ use std::mem::discriminant;
 use secrecy::SecretString;
 
 use super::{
-    ApiProvider, HttpProvider, SmtpProvider, check_secret,
+    ApiProvider, HttpProvider, OAuth, SmtpProvider, check_secret,
     events::Authentication::{self, PublicKeys, Secret, SnsTopics, StandardWebhooks},
-    is_region,
+    is_region, oauth,
 };
 use crate::config::reader::{EnumValue, Problems, RawValue, Section, Value, Visitor, is_domain, one_of, section};
 
@@ -23,6 +23,7 @@ const KINDS: &[KindRow] = &[
     ("resend", StandardWebhooks, || api(ApiService::Resend)),
     ("ses", SnsTopics, || api(ApiService::Ses(SesAccount::default()))),
     ("brevo", Secret, || api(ApiService::Brevo)),
+    ("graph", StandardWebhooks, || api(ApiService::Graph(GraphAccount::default()))),
 ];
 
 fn api(service: ApiService) -> ProviderKind {
@@ -44,6 +45,15 @@ impl ProviderKind {
     /// The name of the kind in the settings.
     pub fn as_str(&self) -> &'static str {
         Kind::of(self).name()
+    }
+
+    pub(super) fn is_graph(&self) -> bool {
+        matches!(self, Self::Api(ApiProvider { service: ApiService::Graph(_), .. }))
+    }
+
+    /// Graph takes four requests at once for a mailbox.
+    pub(super) fn default_concurrency(&self) -> usize {
+        if self.is_graph() { 4 } else { 32 }
     }
 
     pub(super) fn visit(self, v: &mut impl Visitor) -> Self {
@@ -128,6 +138,19 @@ pub enum ApiService {
     Ses(SesAccount),
     /// Brevo.
     Brevo,
+    /// Microsoft Graph.
+    Graph(GraphAccount),
+}
+
+section! {
+    /// An application in a Microsoft 365 tenant.
+    #[derive(Clone, Debug)]
+    pub struct GraphAccount {
+        /// The mailbox that sends all emails, by its principal name or ID; by default that of each email's sender.
+        mailbox: Option<String> => optional,
+        /// How access tokens are obtained. Required.
+        oauth: Box<OAuth> => section,
+    }
 }
 
 section! {
@@ -221,8 +244,14 @@ impl ApiService {
                 Self::Postmark { message_stream: v.optional("message_stream", message_stream) }
             }
             Self::Ses(account) => Self::Ses(account.visit(v)),
+            Self::Graph(account) => Self::Graph(account.visit(v)),
             Self::Resend | Self::Brevo => self,
         }
+    }
+
+    /// Whether it has the setting `key`.
+    pub(super) fn has_key(&self) -> bool {
+        !matches!(self, Self::Graph(_))
     }
 
     pub(super) fn check(&self, path: &str, problems: &mut Problems) {
@@ -231,9 +260,21 @@ impl ApiService {
                 problems.require(is_domain(domain), &[&format!("{path}.domain")], domain, "expected a domain name");
             }
             Self::Ses(account) => check_ses(path, account, problems),
+            Self::Graph(account) => check_graph(path, account, problems),
             _ => {}
         }
     }
+}
+
+fn check_graph(path: &str, account: &GraphAccount, problems: &mut Problems) {
+    oauth::check(path, &account.oauth, problems);
+    let Some(mailbox) = &account.mailbox else { return };
+    let is_principal_name = mailbox.split_once('@').is_some_and(|(name, domain)| {
+        !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_graphic()) && is_domain(domain)
+    });
+    let what = "expected the principal name of a user, such as \"shop@example.com\", or its object ID";
+    let is_valid = is_principal_name || uuid::Uuid::try_parse(mailbox).is_ok();
+    problems.require(is_valid, &[&format!("{path}.mailbox")], mailbox, what);
 }
 
 fn check_ses(path: &str, ses: &SesAccount, problems: &mut Problems) {

@@ -4,6 +4,7 @@ mod aws_partition;
 mod events;
 mod http;
 pub(super) mod kinds;
+mod oauth;
 mod proxy;
 mod smtp;
 
@@ -24,9 +25,10 @@ pub use aws_partition::AwsPartition;
 pub use events::ProviderEvents;
 pub use http::{ApiProvider, HttpProvider};
 use kinds::Kind;
-pub use kinds::{ApiService, AwsRole, MailgunRegion, ProviderKind, SendgridRegion, SesAccount};
+pub use kinds::{ApiService, AwsRole, GraphAccount, MailgunRegion, ProviderKind, SendgridRegion, SesAccount};
+pub use oauth::OAuth;
 pub use proxy::Proxy;
-pub use smtp::{Dkim, OAuth, SmtpAuth, SmtpProvider, SmtpTls};
+pub use smtp::{Dkim, SmtpAuth, SmtpProvider, SmtpTls};
 
 section! {
     /// When a provider's circuit opens and closes.
@@ -91,8 +93,8 @@ impl Provider {
     /// A provider of this kind, with default settings.
     pub fn new(kind: ProviderKind) -> Self {
         Self {
+            concurrency: kind.default_concurrency(),
             kind,
-            concurrency: 32,
             rate_per_second: None,
             throttle_rest: Duration::from_secs(10),
             account_rest: Duration::from_secs(300),
@@ -102,9 +104,9 @@ impl Provider {
         }
     }
 
-    /// Whether a delivery event is expected for each message. A relay reports only bounces.
+    /// Whether a delivery event is expected for each message. A relay and Graph report only bounces.
     pub fn reports_deliveries(&self) -> bool {
-        self.events.is_some() && !matches!(self.kind, ProviderKind::Smtp(_))
+        self.events.is_some() && !matches!(self.kind, ProviderKind::Smtp(_)) && !self.kind.is_graph()
     }
 
     /// A placeholder that a table of the file is read into, before the kind is known.
@@ -125,8 +127,9 @@ impl Section for Provider {
                 self.kind
             }
         };
+        let concurrency = if is_blank { kind.default_concurrency() } else { self.concurrency };
         Self {
-            concurrency: v.within("concurrency", self.concurrency, 1..=10_000),
+            concurrency: v.within("concurrency", concurrency, 1..=10_000),
             rate_per_second: v.optional_within("rate_per_second", self.rate_per_second, 1..=1_000_000),
             throttle_rest: v.within("throttle_rest", self.throttle_rest, millis(10)..=DAY),
             account_rest: v.within("account_rest", self.account_rest, millis(10)..=DAY),
@@ -169,6 +172,7 @@ pub(super) fn warnings(settings: &Settings) -> Vec<String> {
         }
         let (url, secret) = match &provider.kind {
             ProviderKind::Http(HttpProvider { url, token: Some(_), .. }) => (url, "token"),
+            ProviderKind::Api(ApiProvider { url: Some(url), .. }) if provider.kind.is_graph() => (url, "token"),
             ProviderKind::Api(ApiProvider { url: Some(url), .. }) => (url, "key"),
             _ => continue,
         };
@@ -192,7 +196,7 @@ fn check_http(path: &str, http: &HttpProvider, problems: &mut Problems) {
 fn check_api(path: &str, api: &ApiProvider, problems: &mut Problems) {
     let at = |key: &str| format!("{path}.{key}");
     let has_role = matches!(&api.service, ApiService::Ses(SesAccount { role: Some(_), .. }));
-    if api.key.is_none() && !problems.has_secret(&at("key")) && !has_role {
+    if api.key.is_none() && !problems.has_secret(&at("key")) && !has_role && api.service.has_key() {
         problems.add(&at("key"), None, "missing, expected the account's key, here or in key_file");
     }
     check_secret(&at("key"), api.key.as_ref(), problems);

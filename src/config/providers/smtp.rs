@@ -1,13 +1,12 @@
-//! Settings of the provider kind `smtp`, with OAuth 2.0 and DKIM keys.
+//! Settings of the provider kind `smtp`, with DKIM keys.
 
-use std::{collections::BTreeMap, fmt, net::IpAddr, path::PathBuf, time::Duration};
+use std::{collections::BTreeMap, net::IpAddr, path::PathBuf, time::Duration};
 
 use secrecy::SecretString;
-use url::Url;
 
-use super::Proxy;
+use super::{OAuth, Proxy, oauth};
 use crate::config::{
-    addresses::{address, check_url, is_loopback},
+    addresses::{address, is_loopback},
     credentials::{check_file, check_identity, read_authorities, read_private_key},
     reader::{DAY, EnumValue, HOUR, MINUTE, Problems, SECOND, is_domain, millis, section},
 };
@@ -109,30 +108,6 @@ impl SmtpProvider {
     }
 }
 
-section! {
-    /// How access tokens are obtained for an SMTP server that wants them instead of a password. Either nothing is set,
-    /// or at least the URL, the id and the secret.
-    #[derive(Clone)]
-    pub struct OAuth {
-        /// The URL of the token endpoint.
-        token_url: Option<String> => optional,
-        /// The client id at the token endpoint.
-        client_id: Option<String> => optional,
-        /// The client secret.
-        client_secret: Option<SecretString> => secret,
-        /// The scope to request, as the token endpoint defines it.
-        scope: Option<String> => optional,
-        /// A refresh token, for servers that issue tokens only on behalf of a user who consented. Secret.
-        refresh_token: Option<SecretString> => secret,
-    }
-}
-
-impl fmt::Debug for OAuth {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        section::debug("OAuth", self.clone(), f)
-    }
-}
-
 const SIGNED_HEADERS: [&str; 12] = [
     "From",
     "To",
@@ -219,37 +194,15 @@ fn check_credentials(path: &str, smtp: &SmtpProvider, problems: &mut Problems) {
 /// Checks the settings of access tokens, and returns whether they are used. They need the URL, the id, the secret, and
 /// a mechanism that takes a token.
 fn check_oauth(path: &str, smtp: &SmtpProvider, problems: &mut Problems) -> bool {
-    let at = |key: &str| format!("{path}.oauth.{key}");
-    let is_given = |key: &str, problems: &Problems| match key {
-        "client_secret" | "refresh_token" => problems.has_secret(&at(key)),
-        _ => problems.is_given(&at(key)),
-    };
-    let keys = ["token_url", "client_id", "scope", "client_secret", "refresh_token"];
-    let has_token = keys.into_iter().any(|key| is_given(key, problems));
     let auth_path = format!("{path}.auth");
-    if !has_token {
+    if !oauth::is_given(path, problems) {
         if let Some(auth) = smtp.auth.filter(|auth| auth.is_by_token()) {
             let what = format!("expected {path}.oauth as well, which configures access tokens");
             problems.require(false, &[&auth_path], &auth, &what);
         }
         return false;
     }
-    for (key, what) in [
-        ("token_url", "the URL of the token endpoint"),
-        ("client_id", "the client id for the token endpoint"),
-        ("client_secret", "the secret that belongs to client_id, here or in client_secret_file"),
-    ] {
-        if !is_given(key, problems) {
-            problems.add(&at(key), None, &format!("missing, expected {what}"));
-        }
-    }
-    if let Some(url) = &smtp.oauth.token_url {
-        check_url(&at("token_url"), url, "client_secret", problems);
-        let is_private =
-            url.starts_with("https://") || Url::parse(url).is_ok_and(|url| url.host_str().is_some_and(is_loopback));
-        let what = "expected an https:// URL: the secret is not sent to another machine in clear text";
-        problems.require(is_private, &[&at("token_url")], url, what);
-    }
+    oauth::check(path, &smtp.oauth, problems);
     if smtp.username.is_none() && problems.is_valid(&format!("{path}.username")) {
         let what = format!("missing, since {path}.oauth is given: expected the mailbox that the token is used for");
         problems.add(&format!("{path}.username"), None, &what);

@@ -22,7 +22,7 @@ use bytes::Bytes;
 use email_encoding::body::base64::encoded_len;
 use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc2822};
 
-use super::{Attachment, EMAIL_TYPE, Email, EmailHeader, MediaType, Message};
+use super::{Attachment, EMAIL_TYPE, Email, EmailHeader, Mailbox, MediaType, Message, RecipientIndex};
 use body::{unencoded, write_base64, write_text};
 
 /// Why a message cannot be rendered. A message that passed [`crate::policy`] always can.
@@ -58,15 +58,29 @@ impl MimeCache {
 /// Every call gives the same bytes: Message-ID and boundaries are derived from the message's id, and Date is the time
 /// of acceptance. Bcc recipients, tags and metadata appear in no header.
 pub fn render(message: &Message) -> Result<Vec<u8>, MimeError> {
+    render_naming(message, [&message.email.to, &message.email.cc, &[]])
+}
+
+/// Like [`render`], for a provider that takes the recipients from the headers: they name only these, also in Bcc.
+pub fn render_for(message: &Message, recipients: &[RecipientIndex]) -> Result<Vec<u8>, MimeError> {
+    let email = &message.email;
+    let mut named = email.recipients().map(|(index, _)| recipients.contains(&index));
+    let [to, cc, bcc] = [&email.to, &email.cc, &email.bcc]
+        .map(|list| list.iter().filter(|_| named.next() == Some(true)).cloned().collect::<Vec<_>>());
+    render_naming(message, [&to, &cc, &bcc])
+}
+
+fn render_naming(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> Result<Vec<u8>, MimeError> {
     let email = &message.email;
     let mut out = String::with_capacity(usual_size(email));
     headers::write_mailboxes(&mut out, "From", std::slice::from_ref(&email.from))?;
-    if email.to.is_empty() && email.cc.is_empty() {
+    if to.is_empty() && cc.is_empty() && bcc.is_empty() {
         // RFC 5322, section 3.6.3 does not require it, but many mail clients and spam filters expect it.
         out.push_str("To: undisclosed-recipients:;\r\n");
     }
-    headers::write_mailboxes(&mut out, "To", &email.to)?;
-    headers::write_mailboxes(&mut out, "Cc", &email.cc)?;
+    headers::write_mailboxes(&mut out, "To", to)?;
+    headers::write_mailboxes(&mut out, "Cc", cc)?;
+    headers::write_mailboxes(&mut out, "Bcc", bcc)?;
     headers::write_mailboxes(&mut out, "Reply-To", &email.reply_to)?;
     if !email.subject.is_empty() {
         headers::write_subject(&mut out, &email.subject)?;

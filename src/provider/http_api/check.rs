@@ -17,11 +17,15 @@ const CHECK_HEADER: &str = "postrider-check";
 impl HttpApiProvider {
     pub(super) async fn check_account(&self) -> Check {
         let end = Instant::now() + self.client.timeout.min(CHECK_TIMEOUT);
+        let token = match self.renew_credentials(end).await {
+            Ok(step) => step,
+            Err(finding) => return finding.ends("token", Vec::new()),
+        };
         let request = match self.authorize_check(self.api.check_request(), end).await {
             Ok(request) => request,
             Err(finding) => return finding.ends("token", Vec::new()),
         };
-        let (steps, secrets) = (self.steps(&request), secrets_in(&request.headers));
+        let (steps, secrets) = (token.into_iter().chain(self.steps(&request)).collect(), secrets_in(&request.headers));
         let (begun, connected_by) = (request.body.begun(), Instant::now() + self.check_client.connect_timeout);
         let (step, mut finding) = match self.check_client.exchange(request, end).await {
             Ok(response) => ("login", self.api.classify_check(&response, by_response(&*self.api, &response))),
@@ -36,6 +40,13 @@ impl HttpApiProvider {
         finding.detail = without_secrets(&finding.detail, &secrets);
         finding.cause = finding.cause.filter(|cause| without_secrets(cause.as_str(), &secrets) == cause.as_str());
         finding.ends(step, steps)
+    }
+
+    /// The step as it is shown if it passes; `None` if the provider has no such step.
+    async fn renew_credentials(&self, end: Instant) -> Result<Option<(&'static str, String)>, Finding> {
+        let Some(renewal) = self.api.renew_credentials() else { return Ok(None) };
+        let renewed = timeout_at(end, renewal).await.map_err(|_| by_failure(RequestFailure::Timeout))?;
+        renewed.map(|()| Some(("token", "issued".to_owned()))).map_err(|reason| reason.finding())
     }
 
     async fn authorize_check(&self, mut request: Request, end: Instant) -> Result<Request, Finding> {

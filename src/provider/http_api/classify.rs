@@ -108,6 +108,11 @@ impl Classification {
         Self { scope, ..self }
     }
 
+    /// Sets what the response says about the provider, where the class would say something else.
+    pub(in crate::provider) fn with_signal(self, signal: ProviderSignal) -> Self {
+        Self { signal: Some(signal), ..self }
+    }
+
     /// Adds how long to pause, for providers with their own way to say it.
     pub(in crate::provider) fn with_pause(self, retry_after: Option<Duration>) -> Self {
         Self { retry_after, ..self }
@@ -132,7 +137,7 @@ impl Classification {
             OutcomeClass::Misconfigured => self.scope == OutcomeScope::Account && self.cause.is_none(),
             _ => false,
         };
-        if !may_be || !matches!(response.status, 400 | 401 | 403 | 422) {
+        if !may_be || self.signal.is_some() || !matches!(response.status, 400 | 401 | 403 | 422) {
             return self;
         }
         let code = self.code.as_deref().unwrap_or_default();

@@ -58,10 +58,20 @@ pub(super) trait Api: Send + Sync {
     /// Called when the provider refuses our account: temporary credentials may be invalid.
     fn forget_credentials(&self) {}
 
+    /// Whether the response refuses only the temporary credentials, so that the request is repeated once with others.
+    fn needs_other_credentials(&self, _response: &ApiResponse) -> bool {
+        false
+    }
+
+    /// Requests temporary credentials for a check, if that is a step of its own.
+    fn renew_credentials(&self) -> Option<BoxFuture<'_, Result<(), NotIssued>>> {
+        None
+    }
+
     /// Classifies a response by the provider's own errors; `None` if only the status tells.
     fn classify(&self, context: &RequestContext<'_>, response: &ApiResponse) -> Option<Classification>;
 
-    /// The outcome of a response, by the arguments alone.
+    /// The outcome of a response. Changes nothing.
     fn outcome(&self, context: &RequestContext<'_>, response: &ApiResponse) -> Outcome {
         classify::outcome(context, response, self.classify(context, response))
     }
@@ -213,33 +223,40 @@ impl HttpApiProvider {
         let recipients = &submission.recipients;
         let end_of_to = self.capabilities.end_of_to(&submission.message.email, recipients);
         let context = RequestContext::new(&submission.message, recipients).with_end_of_to(end_of_to);
-        let request = match self.prepare(&context, &submission) {
-            Ok(request) => request,
-            Err(unsupported) => return unsupported.outcome(recipients),
+        let mut response = self.post(&context, &submission).await;
+        if response.as_ref().is_ok_and(|response| self.api.needs_other_credentials(response)) {
+            self.api.forget_credentials();
+            response = self.post(&context, &submission).await;
+        }
+        let outcome = match response {
+            Ok(response) => self.api.outcome(&context, &response),
+            Err(outcome) => return outcome,
         };
+        if outcome.signal == ProviderSignal::Misconfigured {
+            self.api.forget_credentials();
+        }
+        outcome
+    }
+
+    /// Sends one request. The error is the outcome without a response.
+    async fn post(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<ApiResponse, Outcome> {
+        let recipients = &submission.recipients;
+        let request = self.prepare(context, submission).map_err(|unsupported| unsupported.outcome(recipients))?;
         let by_settings = Instant::now() + self.client.timeout;
         let end = by_settings.min(submission.deadline);
-        if end <= Instant::now() {
-            return RequestFailure::Deadline.outcome(recipients, BodyProgress::Nothing);
-        }
         let late = if end < by_settings { RequestFailure::Deadline } else { RequestFailure::Timeout };
+        if end <= Instant::now() {
+            return Err(late.outcome(recipients, BodyProgress::Nothing));
+        }
         let request = match timeout_at(end, self.api.authorize(request)).await {
-            Ok(Ok(request)) => request,
-            Ok(Err(reason)) => return reason.outcome(recipients),
-            Err(_) => return late.outcome(recipients, BodyProgress::Nothing),
+            Ok(authorized) => authorized.map_err(|reason| reason.outcome(recipients))?,
+            Err(_) => return Err(late.outcome(recipients, BodyProgress::Nothing)),
         };
         let begun = request.body.begun();
-        match self.client.exchange(request, end).await {
-            Ok(response) => {
-                let outcome = self.api.outcome(&context, &response);
-                if outcome.signal == ProviderSignal::Misconfigured {
-                    self.api.forget_credentials();
-                }
-                outcome
-            }
-            Err(RequestFailure::Timeout) => late.outcome(recipients, begun.progress()),
-            Err(failure) => failure.outcome(recipients, begun.progress()),
-        }
+        self.client.exchange(request, end).await.map_err(|failure| match failure {
+            RequestFailure::Timeout => late.outcome(recipients, begun.progress()),
+            failure => failure.outcome(recipients, begun.progress()),
+        })
     }
 
     fn prepare(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, Unsupported> {

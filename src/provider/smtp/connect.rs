@@ -12,14 +12,18 @@ use super::{
     dial::{Dialer, without_brackets},
     failure::{ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     login::{Login, Proof},
-    oauth::TokenServer,
     session::Session,
     stream::{SmtpStream, StageTimeouts},
 };
 use crate::{
     config::{self, SmtpAuth, SmtpTls},
     delivery::ProviderName,
-    provider::{SettingsError, temporary_credentials::Renewed, tls},
+    provider::{
+        SettingsError,
+        http_api::ClientOptions,
+        temporary_credentials::{Renewed, oauth::TokenServer},
+        tls,
+    },
 };
 
 pub(super) struct SmtpServer {
@@ -55,7 +59,13 @@ struct Tls {
 
 impl SmtpServer {
     pub(super) fn new(name: &ProviderName, settings: &config::SmtpProvider) -> Result<Self, SettingsError> {
-        let tokens = TokenServer::new(settings).map_err(|error| SettingsError::new("oauth", error))?;
+        let options = ClientOptions {
+            connect_timeout: settings.connect_timeout,
+            timeout: settings.command_timeout,
+            ca_file: settings.ca_file.as_deref(),
+            proxy: Some(&settings.proxy),
+        };
+        let tokens = TokenServer::new(&settings.oauth, options).map_err(|error| SettingsError::new("oauth", error))?;
         let tokens = tokens.map(|server| Secret::Tokens(Renewed::new(name.clone(), server)));
         let account = match (&settings.username, tokens.or(settings.password.clone().map(Secret::Password))) {
             (Some(_), None) => {

@@ -18,7 +18,6 @@ pub(super) mod events;
 mod failure;
 mod login;
 mod message_data;
-mod oauth;
 mod pool;
 mod recipients;
 pub(super) mod refusal_reason;

@@ -3,6 +3,7 @@
 //! All connections of a provider share one credential. It is renewed well before it expires, while messages still use
 //! it. Adapters get credentials by their [`Issuer`].
 
+pub(super) mod oauth;
 pub(super) mod token_server;
 
 use std::{sync::Arc, time::Duration};
@@ -125,9 +126,24 @@ impl<I: Issuer> Renewed<I> {
         if let Some(failed) = last_failure.as_ref().filter(|failed| failed.at > requested_at) {
             return Err(failed.reason.clone());
         }
-        // In a separate task: other callers get the credential even if this caller times out.
-        let renewal = tokio::spawn(self.clone().renew(last_failure));
-        renewal.await.unwrap_or_else(|_| Err(NotIssued::failing("the request for credentials was aborted")))
+        self.renew_apart(last_failure).await
+    }
+
+    /// The credential in use, without requesting one.
+    pub(super) fn current(&self) -> Option<Arc<I::Credential>> {
+        self.valid().map(|(credential, _)| credential)
+    }
+
+    /// Replaces the credential although it is not due. A refusal does not make the account misconfigured while the
+    /// previous one is valid: messages can still be sent.
+    pub(super) async fn renew_now(self: &Arc<Self>) -> Result<(), NotIssued> {
+        let last_failure = self.renewal.clone().lock_owned().await;
+        match self.renew_apart(last_failure).await {
+            Err(reason) if self.valid().is_some() && reason.signal == ProviderSignal::Misconfigured => {
+                Err(NotIssued { signal: ProviderSignal::Neutral, ..reason })
+            }
+            renewed => renewed.map(drop),
+        }
     }
 
     /// Stops using a credential that the provider refused.
@@ -138,6 +154,15 @@ impl<I: Issuer> Renewed<I> {
     /// Stops using the current credential.
     pub(super) fn forget_all(&self) {
         *self.held.lock() = None;
+    }
+
+    /// Renews in a separate task: other callers get the credential even if this caller times out.
+    async fn renew_apart(
+        self: &Arc<Self>,
+        last_failure: OwnedMutexGuard<Option<Failed>>,
+    ) -> Result<Arc<I::Credential>, NotIssued> {
+        let renewal = tokio::spawn(self.clone().renew(last_failure));
+        renewal.await.unwrap_or_else(|_| Err(NotIssued::failing("the request for credentials was aborted")))
     }
 
     async fn renew(

@@ -1,4 +1,4 @@
-//! OAuth 2.0 access tokens for SMTP servers that require them instead of a password.
+//! OAuth 2.0 access tokens, for Microsoft Graph and for SMTP servers that require them instead of a password.
 //!
 //! They are requested with our client id and secret (RFC 6749, section 4.4) or with a user's refresh token (section 6).
 //! Id and secret are in the body, as Microsoft and Google document it.
@@ -14,12 +14,12 @@ use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
 use url::form_urlencoded;
 
+use super::{Issued, Issuer, NotIssued, token_server::Server};
 use crate::{
-    config::{self, OAuth},
+    config::OAuth,
     provider::{
         SettingsError,
         http_api::{ApiResponse, ClientOptions, Request, fields},
-        temporary_credentials::{Issued, Issuer, NotIssued, token_server::Server},
     },
 };
 
@@ -29,7 +29,7 @@ const LONGEST_WAIT: Duration = Duration::from_secs(30);
 /// The lifetime of a token if the server does not tell.
 const USUAL_LIFETIME: Duration = Duration::from_secs(5 * 60);
 
-pub(super) struct TokenServer {
+pub(in crate::provider) struct TokenServer {
     server: Server,
     url: Url,
     /// The fields of every request, except the grant.
@@ -40,8 +40,11 @@ pub(super) struct TokenServer {
 
 impl TokenServer {
     /// The token server in the settings, if there is one.
-    pub(super) fn new(settings: &config::SmtpProvider) -> Result<Option<Self>, SettingsError> {
-        let OAuth { token_url, client_id, client_secret, scope, refresh_token, .. } = &*settings.oauth;
+    pub(in crate::provider) fn new(
+        settings: &OAuth,
+        options: ClientOptions<'_>,
+    ) -> Result<Option<Self>, SettingsError> {
+        let OAuth { token_url, client_id, client_secret, scope, refresh_token, .. } = settings;
         let Some(url) = token_url else { return Ok(None) };
         let missing = |setting| SettingsError::new(setting, "is missing");
         let client_id = client_id.as_deref().ok_or_else(|| missing("oauth.client_id"))?;
@@ -51,12 +54,7 @@ impl TokenServer {
         if let Some(scope) = scope {
             form.append_pair("scope", scope);
         }
-        let options = ClientOptions {
-            connect_timeout: settings.connect_timeout,
-            timeout: LONGEST_WAIT.min(settings.command_timeout),
-            ca_file: settings.ca_file.as_deref(),
-            proxy: Some(&settings.proxy),
-        };
+        let options = ClientOptions { timeout: LONGEST_WAIT.min(options.timeout), ..options };
         Ok(Some(Self {
             server: Server::new("the token server", &options)?,
             url: fields::parse_url(url)?,

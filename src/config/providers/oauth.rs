@@ -1,0 +1,61 @@
+//! Settings of OAuth 2.0 access tokens, for the kinds `smtp` and `graph`.
+
+use std::fmt;
+
+use secrecy::SecretString;
+use url::Url;
+
+use crate::config::{
+    addresses::{check_url, is_loopback},
+    reader::{Problems, section},
+};
+
+section! {
+    /// How access tokens are obtained. Either nothing is set, or at least the URL, the id and the secret.
+    #[derive(Clone)]
+    pub struct OAuth {
+        /// The URL of the token endpoint.
+        token_url: Option<String> => optional,
+        /// The client id at the token endpoint.
+        client_id: Option<String> => optional,
+        /// The client secret.
+        client_secret: Option<SecretString> => secret,
+        /// The scope to request, as the token endpoint defines it.
+        scope: Option<String> => optional,
+        /// A refresh token, for servers that issue tokens only on behalf of a user who consented. Secret.
+        refresh_token: Option<SecretString> => secret,
+    }
+}
+
+impl fmt::Debug for OAuth {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        section::debug("OAuth", self.clone(), f)
+    }
+}
+
+/// Whether the provider at `path` has any of these settings.
+pub(super) fn is_given(path: &str, problems: &Problems) -> bool {
+    let keys = ["token_url", "client_id", "scope", "client_secret", "refresh_token"];
+    keys.into_iter().any(|key| problems.has_secret(&format!("{path}.oauth.{key}")))
+}
+
+/// Checks that the provider at `path` has the URL, the id and the secret.
+pub(super) fn check(path: &str, oauth: &OAuth, problems: &mut Problems) {
+    let at = |key: &str| format!("{path}.oauth.{key}");
+    for (key, what) in [
+        ("token_url", "the URL of the token endpoint"),
+        ("client_id", "the client id for the token endpoint"),
+        ("client_secret", "the secret that belongs to client_id, here or in client_secret_file"),
+    ] {
+        if !problems.has_secret(&at(key)) {
+            problems.add(&at(key), None, &format!("missing, expected {what}"));
+        }
+    }
+    if let Some(url) = &oauth.token_url {
+        check_url(&at("token_url"), url, "client_secret", problems);
+        let is_private =
+            url.starts_with("https://") || Url::parse(url).is_ok_and(|url| url.host_str().is_some_and(is_loopback));
+        let what = "expected an https:// URL: the secret is not sent to another machine in clear text";
+        problems.require(is_private, &[&at("token_url")], url, what);
+    }
+}

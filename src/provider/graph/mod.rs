@@ -1,0 +1,159 @@
+//! The adapter of kind `graph`: `sendMail` of Microsoft Graph, with raw MIME
+//! (<https://learn.microsoft.com/graph/api/user-sendmail>).
+//!
+//! Exchange takes the recipients from the headers, so there is no separate envelope. The response has no ID.
+
+mod refusal;
+
+use std::sync::Arc;
+
+use base64::{Engine, prelude::BASE64_URL_SAFE_NO_PAD};
+use futures_util::future::BoxFuture;
+use reqwest::{
+    Url,
+    header::{CONTENT_TYPE, HeaderValue},
+};
+use secrecy::{ExposeSecret, SecretString};
+use serde_json::Value;
+use url::form_urlencoded;
+
+use self::refusal::{Access, Refusal, TOKEN_ACCEPTED};
+use super::{
+    Capabilities, SettingsError, Submission,
+    check::Finding,
+    http_api::{
+        Api, ApiResponse, Classification, Request, RequestBody, RequestContext, Unsupported, body::Piece, fields,
+    },
+    temporary_credentials::{NotIssued, Renewed, oauth::TokenServer},
+};
+use crate::{
+    config::{ApiProvider, GraphAccount, OAuth},
+    delivery::{OutcomeClass, ProviderName},
+    message::mime,
+};
+
+const GLOBAL_CLOUD: &str = "https://graph.microsoft.com";
+
+/// The mailbox that a check asks for if the settings name none. No tenant has it (RFC 2606, section 2).
+const NO_MAILBOX: &str = "check@postrider.invalid";
+
+/// An application in a Microsoft 365 tenant.
+pub(super) struct Graph {
+    url: Url,
+    /// The mailbox that sends all emails; `None` for that of each sender.
+    mailbox: Option<String>,
+    tokens: Arc<Renewed<TokenServer>>,
+}
+
+impl Graph {
+    pub(super) fn new(
+        name: &ProviderName,
+        settings: &ApiProvider,
+        account: &GraphAccount,
+    ) -> Result<Self, SettingsError> {
+        let url = fields::parse_url(settings.url.as_deref().unwrap_or(GLOBAL_CLOUD))?;
+        // Each national cloud has its own tokens. `.default` asks for the permissions that were granted.
+        let scope =
+            account.oauth.scope.clone().or_else(|| Some(format!("{}/.default", url.origin().ascii_serialization())));
+        let server = TokenServer::new(&OAuth { scope, ..(*account.oauth).clone() }, settings.into())
+            .map_err(|error| SettingsError::new("oauth", error))?
+            .ok_or_else(|| SettingsError::new("oauth.token_url", "is missing"))?;
+        Ok(Self { url, mailbox: account.mailbox.clone(), tokens: Renewed::new(name.clone(), server) })
+    }
+
+    fn send_mail(&self, mailbox: &str, body: Piece) -> Request {
+        // All punctuation is escaped, since some has a meaning in the paths of OData.
+        let escaped: String = form_urlencoded::byte_serialize(mailbox.as_bytes()).collect();
+        let escaped = escaped.replace('+', "%20").replace("%40", "@");
+        let mut url = self.url.clone();
+        let base = self.url.path().trim_end_matches('/').trim_end_matches("/v1.0");
+        url.set_path(&format!("{base}/v1.0/users/{escaped}/sendMail"));
+        Request::post(url, fields::json(None), RequestBody::new(vec![body]))
+    }
+
+    fn access(&self) -> Access {
+        Access {
+            has_one_mailbox: self.mailbox.is_some(),
+            token_may_send: self.tokens.current().and_then(|token| grants_mail_send(&token)),
+        }
+    }
+}
+
+impl Api for Graph {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            // In base64 this is the 4 MiB that a request may have.
+            max_bytes: Some(3 * 1024 * 1024),
+            // The default of a mailbox.
+            max_recipients: Some(500),
+            envelope_apart: false,
+            smtputf8: false,
+            ..Capabilities::unlimited()
+        }
+    }
+
+    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, Unsupported> {
+        let content = mime::render_for(&submission.message, &submission.recipients)?;
+        let size = content.len() as u64;
+        let mut request =
+            self.send_mail(self.mailbox.as_deref().unwrap_or(context.sender), Piece::Base64(content.into()));
+        request.headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/plain"));
+        Ok(Request { size, ..request })
+    }
+
+    fn authorize(&self, mut request: Request) -> BoxFuture<'_, Result<Request, NotIssued>> {
+        Box::pin(async move {
+            let header = fields::authorization("Bearer", "token", &*self.tokens.get().await?);
+            let (name, value) = header.map_err(|_| NotIssued::refused("the token is invalid in a header"))?;
+            request.headers.insert(name, value);
+            Ok(request)
+        })
+    }
+
+    fn forget_credentials(&self) {
+        self.tokens.forget_all();
+    }
+
+    /// A token can be revoked before its time is over.
+    fn needs_other_credentials(&self, response: &ApiResponse) -> bool {
+        response.status == 401
+    }
+
+    fn classify(&self, context: &RequestContext<'_>, response: &ApiResponse) -> Option<Classification> {
+        match response.status {
+            // Only 202 is an acceptance. Users have reported 200 for emails that were too large and not sent.
+            200 => Some(Classification::new(OutcomeClass::OutcomeUnknown)),
+            _ => Some(Refusal::read(response)?.classify(context, response, self.access())),
+        }
+    }
+
+    /// An email without recipients, which is refused after the token, the mailbox and the permission were checked. An
+    /// application that may only send cannot read anything.
+    fn check_request(&self) -> Request {
+        let email = r#"{"message":{"subject":"Postrider check"},"saveToSentItems":false}"#;
+        self.send_mail(self.mailbox.as_deref().unwrap_or(NO_MAILBOX), Piece::Plain(email.into()))
+    }
+
+    /// Only a request for a token shows that the secret is still valid.
+    fn renew_credentials(&self) -> Option<BoxFuture<'_, Result<(), NotIssued>>> {
+        Some(Box::pin(self.tokens.renew_now()))
+    }
+
+    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
+        match Refusal::read(response) {
+            Some(refusal) => refusal.of_check(response.status, self.access()).unwrap_or(usual),
+            None if response.status == 200 && response.json().is_some() => Finding::passed(TOKEN_ACCEPTED),
+            None => usual,
+        }
+    }
+}
+
+/// Whether a token lists the permission, for the application (`roles`) or for a user (`scp`). Microsoft does not
+/// promise that clients can read its tokens: `None` if this one is not a JWT.
+fn grants_mail_send(token: &SecretString) -> Option<bool> {
+    let claims = BASE64_URL_SAFE_NO_PAD.decode(token.expose_secret().split('.').nth(1)?).ok()?;
+    let claims = serde_json::from_slice(&claims).ok().filter(Value::is_object)?;
+    let roles = claims["roles"].as_array().into_iter().flatten().filter_map(Value::as_str);
+    let mut permissions = roles.chain(claims["scp"].as_str().unwrap_or_default().split(' '));
+    Some(permissions.any(|name| matches!(name, "Mail.Send" | "Mail.Send.Shared")))
+}

@@ -1,0 +1,141 @@
+//! Classifies the errors of Microsoft Graph (<https://learn.microsoft.com/graph/errors>). Most codes are those of
+//! Exchange (<https://learn.microsoft.com/exchange/client-developer/web-service-reference/responsecode>).
+//!
+//! A problem of one sender's mailbox says nothing about the provider, so that other senders go on.
+
+use crate::{
+    delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal},
+    provider::{
+        check::Finding,
+        http_api::{ApiResponse, Classification, RequestContext, classify, fields},
+    },
+};
+
+pub(super) const TOKEN_ACCEPTED: &str = "the token is accepted";
+
+const NO_PERMISSION: HealthCause = HealthCause::new("application lacks the permission Mail.Send");
+const MAILBOX_UNUSABLE: HealthCause = HealthCause::new("mailbox is unknown or may not be used");
+
+/// What decides whether a refusal is about one sender or about all.
+#[derive(Clone, Copy)]
+pub(super) struct Access {
+    /// Whether all emails are sent by the mailbox in the settings.
+    pub(super) has_one_mailbox: bool,
+    /// Whether our token lists `Mail.Send`; `None` if it cannot be read. Exchange can also grant the permission itself,
+    /// for chosen mailboxes (RBAC for Applications), and no token shows that.
+    pub(super) token_may_send: Option<bool>,
+}
+
+/// An error in the body of a response.
+pub(super) struct Refusal {
+    reason: Reason,
+    code: Option<String>,
+    text: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reason {
+    /// The application may not send at all, or not from this mailbox.
+    AccessDenied,
+    /// The mailbox does not exist, has no license or is blocked, or a policy keeps the application from it.
+    Mailbox,
+    /// The mailbox is full, or has reached its limit of emails.
+    MailboxQuota,
+    /// The mailbox may not use the sender's address.
+    SendAs,
+    Recipients,
+    /// A limit of Exchange that the email exceeds.
+    Email,
+    Throttled,
+    /// Only the status tells.
+    Other,
+}
+
+impl Refusal {
+    /// `None` if the response has no error of Graph.
+    pub(super) fn read(response: &ApiResponse) -> Option<Self> {
+        let json = response.json().filter(|_| response.status >= 400)?;
+        let error = &json["error"];
+        let text = error["message"].as_str().unwrap_or_default().to_owned();
+        let reason = reason(response.status, error["code"].as_str()?, &text);
+        Some(Self { reason, code: fields::plain_code(&error["code"]), text })
+    }
+
+    pub(super) fn classify(
+        self,
+        context: &RequestContext<'_>,
+        response: &ApiResponse,
+        access: Access,
+    ) -> Classification {
+        let of_this_email = |class| {
+            Classification::new(class).about(OutcomeScope::MessageAtProvider).with_signal(ProviderSignal::Healthy)
+        };
+        let classification = match self.reason_with(access) {
+            Reason::AccessDenied if access.has_one_mailbox => Classification::misconfigured(NO_PERMISSION),
+            // What happens to other emails shows whether it is about all senders.
+            Reason::AccessDenied => Classification::misconfigured(NO_PERMISSION).with_signal(ProviderSignal::Refusing),
+            Reason::Mailbox if access.has_one_mailbox => Classification::misconfigured(MAILBOX_UNUSABLE),
+            Reason::MailboxQuota if access.has_one_mailbox => Classification::new(OutcomeClass::QuotaUsedUp),
+            // This passes with time, so the email gets further rounds.
+            Reason::MailboxQuota => of_this_email(OutcomeClass::Unavailable),
+            Reason::Mailbox | Reason::SendAs | Reason::Email => of_this_email(OutcomeClass::UnfitHere),
+            Reason::Recipients => match context.named_in(&self.text) {
+                // Exchange also says this if it has found no recipient in the headers.
+                named if named.is_empty() => of_this_email(OutcomeClass::UnfitHere),
+                named => Classification::of_recipients(context, named),
+            },
+            Reason::Throttled => Classification::new(OutcomeClass::Throttled),
+            Reason::Other => classify::by_status(context.unknown_outcome, response),
+        };
+        classification.with_text(self.code, self.text)
+    }
+
+    /// What it means as the response to a check; `None` if the same as for an email.
+    pub(super) fn of_check(self, status: u16, access: Access) -> Option<Finding> {
+        const UNLISTED: &str = "the token does not list the permission Mail.Send: no email is sent unless Exchange \
+                                grants it for the sender's mailbox";
+        Some(match (self.reason_with(access), access.token_may_send) {
+            (Reason::Recipients, _) if access.has_one_mailbox => Finding::passed("the application may use the mailbox"),
+            _ if access.has_one_mailbox => return None,
+            (Reason::Mailbox, Some(true)) => Finding::passed("the token is accepted, and has the permission Mail.Send"),
+            (Reason::Mailbox, None) => Finding::passed(TOKEN_ACCEPTED),
+            (Reason::Mailbox | Reason::AccessDenied, Some(false)) => Finding::inconclusive(UNLISTED),
+            (Reason::AccessDenied, _) => {
+                Finding::inconclusive("access is denied: the permission Mail.Send may be missing")
+            }
+            // It may be about the mailbox that the check has made up.
+            _ if status == 403 => Finding::inconclusive(format!("403 {} {}", self.code.unwrap_or_default(), self.text)),
+            _ => return None,
+        })
+    }
+
+    /// An application that has the permission is denied only single mailboxes.
+    fn reason_with(&self, access: Access) -> Reason {
+        match self.reason {
+            Reason::AccessDenied if access.token_may_send == Some(true) => Reason::Mailbox,
+            reason => reason,
+        }
+    }
+}
+
+fn reason(status: u16, code: &str, text: &str) -> Reason {
+    match code {
+        // An application access policy has no code of its own.
+        "ErrorAccessDenied" if text.starts_with("Access to OData is disabled") => Reason::Mailbox,
+        "ErrorAccessDenied" => Reason::AccessDenied,
+        "ErrorInvalidUser"
+        | "ErrorNonExistentMailbox"
+        | "MailboxNotEnabledForRESTAPI"
+        | "ErrorAccountDisabled"
+        | "ErrorAccountSuspend"
+        | "ErrorMessageSubmissionBlocked" => Reason::Mailbox,
+        "ErrorQuotaExceeded" | "ErrorSubmissionQuotaExceeded" | "ErrorExceededMessageLimit" => Reason::MailboxQuota,
+        "ErrorSendAsDenied" => Reason::SendAs,
+        "ErrorInvalidRecipients" => Reason::Recipients,
+        "ErrorMessageSizeExceeded" | "ErrorExceededMaxRecipientLimit" => Reason::Email,
+        _ if status == 404 => Reason::Mailbox,
+        _ if status == 507 => Reason::MailboxQuota,
+        _ if status == 509 => Reason::Throttled,
+        _ => Reason::Other,
+    }
+}

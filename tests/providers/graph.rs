@@ -1,0 +1,220 @@
+//! The adapter for Microsoft Graph: its requests and tokens, and the outcomes of responses.
+
+mod checks;
+mod service;
+
+use std::{
+    sync::{LazyLock, mpsc},
+    time::Duration,
+};
+
+use base64::{
+    Engine,
+    prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD},
+};
+use mail_parser::{Address, MessageParser};
+use postrider::{
+    config::{self, ApiService, GraphAccount, OAuth},
+    message::mime,
+};
+use serde_json::{Value, json};
+
+use super::{
+    Behaviour, HttpPeer, JSON, Received, Subject, Way, api, build, carried_by_all, response, sent, submission, summary,
+    to_one, verdicts::assert_verdicts_for,
+};
+use crate::support::{
+    specimen::mailbox,
+    token_server::{CLIENT_ID, CLIENT_SECRET, MAILBOX, SCOPE, TokenServer},
+};
+
+pub const SUBJECT: Subject = Subject {
+    kind: "graph",
+    settings: |way: &Way| account(way, &SHARED_TOKEN_URL, None, Some(SCOPE)),
+    accept: || response(202, "", ""),
+    accept_status: 202,
+    refuse: || refusal(400, "ErrorMimeContentInvalidBase64String", "Invalid base64 string for MIME content."),
+    bad_credentials: || refusal(401, "InvalidAuthenticationToken", "Lifetime validation failed, the token is expired."),
+    throttle_body: r#"{"error":{"code":"ApplicationThrottled","message":"Application is over its MailboxConcurrency limit."}}"#,
+};
+
+/// The token server of the shared tests. It has a thread of its own, since each test has its own runtime.
+static SHARED_TOKEN_URL: LazyLock<String> = LazyLock::new(|| {
+    let (started, url) = mpsc::channel();
+    std::thread::spawn(move || {
+        tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+            let server = TokenServer::start(Duration::from_secs(3600)).await;
+            // Short enough to fit into the text of a reply that repeats it.
+            server.tokens.set_length(40);
+            started.send(server.url()).unwrap();
+            std::future::pending::<()>().await;
+        });
+    });
+    url.recv().unwrap()
+});
+
+const DENIED: &str = "Access is denied. Check credentials and try again.";
+const BY_POLICY: &str =
+    "Access to OData is disabled: [RAOP] : Blocked by tenant configured AppOnly AccessPolicy settings.";
+
+fn account(way: &Way, token_url: &str, mailbox: Option<&str>, scope: Option<&str>) -> config::Provider {
+    let oauth = Box::new(OAuth {
+        token_url: Some(token_url.to_owned()),
+        client_id: Some(CLIENT_ID.to_owned()),
+        client_secret: Some(CLIENT_SECRET.into()),
+        scope: scope.map(str::to_owned),
+        refresh_token: None,
+    });
+    api(ApiService::Graph(GraphAccount { mailbox: mailbox.map(str::to_owned), oauth }), way)
+}
+
+fn error(code: &str, message: &str) -> String {
+    json!({"error": {"code": code, "message": message, "innerError": {"request-id": "1"}}}).to_string()
+}
+
+fn refusal(status: u16, code: &str, message: &str) -> String {
+    response(status, JSON, &error(code, message))
+}
+
+fn issued(token: &str) -> Behaviour {
+    let body = json!({"token_type": "Bearer", "expires_in": 3599, "access_token": token});
+    Behaviour::Answer(response(200, JSON, &body.to_string()))
+}
+
+/// A token in the form of Entra ID, with these claims.
+fn jwt(claims: &Value) -> String {
+    format!("e30.{}.c2ln", BASE64_URL_SAFE_NO_PAD.encode(claims.to_string()))
+}
+
+fn permitted() -> String {
+    jwt(&json!({"roles": ["Mail.Send"]}))
+}
+
+/// The addresses in To, Cc and Bcc of the email in a request.
+fn recipients(request: &Received) -> [String; 3] {
+    let bytes = BASE64_STANDARD.decode(&request.body).unwrap();
+    let email = MessageParser::new().parse(&bytes).unwrap();
+    let addresses = |list: &Address<'_>| list.iter().filter_map(|one| one.address()).collect::<Vec<_>>().join(" ");
+    [email.to(), email.cc(), email.bcc()].map(|list| list.map(addresses).unwrap_or_default())
+}
+
+#[tokio::test]
+async fn an_email_is_posted_as_mime_in_base64_with_its_blind_copies() {
+    let message = carried_by_all();
+    let (request, outcome) = sent(&SUBJECT, message.clone()).await;
+    assert_eq!(request.line, "POST /v1.0/users/billing@shop.example/sendMail HTTP/1.1");
+    assert_eq!((request.header("content-type"), outcome.provider_message_id), (Some("text/plain"), None));
+    let posted = String::from_utf8(BASE64_STANDARD.decode(&request.body).unwrap()).unwrap();
+    let (before, after) = posted.split_once("Bcc: archive@shop.example\r\n").unwrap();
+    assert!([before, after].concat().as_bytes() == mime::render(&message).unwrap(), "the rest is as over SMTP");
+}
+
+#[tokio::test]
+async fn each_recipient_stays_in_its_list_if_others_are_left_out() {
+    let mut graph = HttpPeer::start(&[Behaviour::Answer((SUBJECT.accept)())]).await;
+    let account = build(&(SUBJECT.settings)(&Way::to(&graph.base())));
+    for (offered, expected) in [
+        (&[3, 1][..], ["boris@example.com", "", "archive@shop.example"]),
+        (&[2], ["", "vera@example.com", ""]),
+        (&[3], ["", "", "archive@shop.example"]),
+    ] {
+        account.send(submission(carried_by_all(), offered)).await;
+        assert_eq!(recipients(&graph.request().await), expected);
+    }
+}
+
+#[tokio::test]
+async fn the_mailbox_is_one_escaped_segment_below_the_url() {
+    let mut graph = HttpPeer::start(&[Behaviour::Answer((SUBJECT.accept)())]).await;
+    for (base, sender, setting, path) in [
+        ("", "a+b/c?d#e%f'@shop.example", None, "/v1.0/users/a%2Bb%2Fc%3Fd%23e%25f%27@shop.example"),
+        ("/proxy/", "news@shop.example", Some(MAILBOX), "/proxy/v1.0/users/billing@shop.example"),
+        ("/v1.0", "news@shop.example", None, "/v1.0/users/news@shop.example"),
+    ] {
+        let way = Way::to(&format!("{}{base}", graph.base()));
+        let mut message = to_one();
+        message.email.from = mailbox(None, sender);
+        build(&account(&way, &SHARED_TOKEN_URL, setting, Some(SCOPE))).send(submission(message, &[0])).await;
+        assert_eq!(graph.request().await.line, format!("POST {path}/sendMail HTTP/1.1"));
+    }
+}
+
+#[tokio::test]
+async fn a_token_is_for_the_cloud_of_the_url_is_shared_and_is_replaced_once_if_it_is_refused() {
+    let [accepts, refuses] = [SUBJECT.accept, SUBJECT.bad_credentials].map(|answer| Behaviour::Answer(answer()));
+    let mut entra = HttpPeer::start(&["one", "two", "three"].map(issued)).await;
+    let mut graph = HttpPeer::start(&[accepts.clone(), refuses.clone(), accepts, refuses]).await;
+    let account = build(&account(&Way::to(&graph.base()), &entra.base(), None, None));
+    let accepted = "ACCEPTED RECIPIENT 202 / healthy";
+    for (tokens, expected) in [
+        (&["one"][..], accepted),
+        (&["one", "two"], accepted),
+        (&["two", "three"], "MISCONFIGURED ACCOUNT 401 InvalidAuthenticationToken / misconfigured"),
+    ] {
+        assert_eq!(summary(&account.send(submission(to_one(), &[0])).await), expected);
+        for token in tokens {
+            assert_eq!(graph.request().await.header("authorization"), Some(&*format!("Bearer {token}")));
+        }
+        assert!(graph.is_quiet());
+    }
+    let form = entra.request().await.body;
+    let scope = url::form_urlencoded::parse(&form).find(|(name, _)| name == "scope").unwrap().1;
+    assert_eq!(scope, format!("{}/.default", graph.base()));
+}
+
+/// The class and scope of the outcome for a refusal, and the signal.
+async fn meaning(token: &str, mailbox: Option<&str>, (status, code, text): (u16, &str, &str)) -> String {
+    let entra = HttpPeer::start(&[issued(token)]).await;
+    let graph = HttpPeer::start(&[Behaviour::Answer(refusal(status, code, text))]).await;
+    let account = build(&account(&Way::to(&graph.base()), &entra.base(), mailbox, None));
+    summary(&account.send(submission(to_one(), &[0])).await).replace(&format!(" {status} {code}"), "")
+}
+
+#[tokio::test]
+async fn a_problem_of_a_mailbox_stops_the_provider_only_if_that_mailbox_sends_all_emails() {
+    const UNFIT: &str = "UNFIT_HERE MESSAGE_AT_PROVIDER / healthy";
+    const LATER: &str = "UNAVAILABLE MESSAGE_AT_PROVIDER / healthy";
+    const NOT_SET_UP: &str = "MISCONFIGURED ACCOUNT / misconfigured";
+    const USED_UP: &str = "QUOTA_USED_UP ACCOUNT / resting";
+    const THROTTLED: &str = "THROTTLED PROVIDER / resting";
+    for (refusal, of_sender, of_all) in [
+        ((404, "ErrorInvalidUser", "The requested user 'billing@shop.example' is invalid."), UNFIT, NOT_SET_UP),
+        ((404, "MailboxNotEnabledForRESTAPI", "The mailbox is inactive."), UNFIT, NOT_SET_UP),
+        ((403, "ErrorAccountDisabled", "The account is disabled."), UNFIT, NOT_SET_UP),
+        ((403, "ErrorAccessDenied", DENIED), UNFIT, NOT_SET_UP),
+        ((403, "ErrorSendAsDenied", "The user account does not have the right to send mail."), UNFIT, UNFIT),
+        ((403, "ErrorExceededMessageLimit", "Daily Message/Recipient limit exceeded."), LATER, USED_UP),
+        ((507, "quotaLimitReached", "No space is left."), LATER, USED_UP),
+        ((400, "ErrorMessageSizeExceeded", "The message exceeds the maximum supported size."), UNFIT, UNFIT),
+        ((400, "ErrorInvalidRecipients", "A message can't be sent because it contains no recipients."), UNFIT, UNFIT),
+        ((509, "activityLimitReached", "Throttled."), THROTTLED, THROTTLED),
+        ((403, "Authorization_RequestDenied", "Insufficient privileges."), NOT_SET_UP, NOT_SET_UP),
+    ] {
+        assert_eq!(meaning(&permitted(), None, refusal).await, of_sender, "{refusal:?}");
+        assert_eq!(meaning(&permitted(), Some(MAILBOX), refusal).await, of_all, "{refusal:?}");
+    }
+    for (token, text, expected) in [
+        (jwt(&json!({"roles": ["User.Read.All"]})), DENIED, "MISCONFIGURED ACCOUNT / Refusing"),
+        (jwt(&json!({"scp": "User.Read Mail.Send"})), DENIED, UNFIT),
+        ("opaque".to_owned(), DENIED, "MISCONFIGURED ACCOUNT / Refusing"),
+        ("opaque".to_owned(), BY_POLICY, UNFIT),
+    ] {
+        assert_eq!(meaning(&token, None, (403, "ErrorAccessDenied", text)).await, expected, "{token} {text}");
+    }
+}
+
+#[tokio::test]
+async fn a_recipient_that_is_named_is_rejected_and_only_202_is_an_acceptance() {
+    let text = "At least one recipient is not valid., Recipient 'vera@example.com' is not resolved.";
+    let unknown = format!("{} / failing", ["OUTCOME_UNKNOWN"; 4].join(" "));
+    let rows = [
+        (
+            400,
+            JSON,
+            &*error("ErrorInvalidRecipients", text),
+            "UNFIT_HERE UNFIT_HERE RECIPIENT_REJECTED UNFIT_HERE / healthy",
+        ),
+        (200, "", "", &unknown),
+    ];
+    assert_verdicts_for(&SUBJECT, &carried_by_all(), &rows).await;
+}
