@@ -213,7 +213,6 @@ async fn waiting_shows_an_attempt_and_the_reason_to_wait_at_once() {
         let shown = async { while !lines.next_line().await.expect("text").expect("it waits").contains(expected) {} };
         timeout(Duration::from_secs(60), shown).await.expect(expected);
     }
-    program.stop().await;
 }
 
 #[tokio::test]

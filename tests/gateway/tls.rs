@@ -75,7 +75,7 @@ async fn a_self_signed_certificate_in_the_file_is_trusted_for_its_name_and_time(
         let peer = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], shown.serving()).await;
         let provider = provider_with(&peer.url(), |s| s.ca_file = Some(file.path().to_owned()));
         let outcome = provider.send(submission(message(), &[0])).await;
-        assert_eq!(outcome.why().as_ref().map(|cause| cause.as_str()), cause, "row {nth}");
+        assert_eq!(outcome.cause.as_ref().map(|cause| cause.as_str()), cause, "row {nth}");
         assert_eq!(outcome.signal == ProviderSignal::Healthy, cause.is_none(), "row {nth}");
     }
 }
