@@ -131,7 +131,7 @@ impl Tls {
         };
         let endpoint =
             Endpoint::from_shared(url).and_then(|it| it.tls_config_with_verifier(config, Arc::new(self.verifier)));
-        let endpoint = endpoint.map_err(|error| format!("{variable}: {}", innermost(&error)))?;
+        let endpoint = endpoint.map_err(|error| format!("{variable}: invalid endpoint: {}", innermost(&error)))?;
         Ok(builder.with_channel(endpoint.timeout(signal.timeout()).connect_lazy()))
     }
 
