@@ -35,7 +35,7 @@
 //! | [`chain`] | failover between providers, circuit breakers, rate and concurrency limits | provider, delivery, message, provider_health |
 //! | [`checks`] | checks providers and sends test emails, regularly and on request; reports the results | store, chain, provider, policy, delivery, message, provider_health |
 //! | [`dispatcher`] | the claim loop, sending, settling, leases, draining | store, chain, provider, delivery, message |
-//! | [`webhooks`] | posts delivery events to the endpoints of clients: signing, retries, allowed addresses | store, provider, message |
+//! | [`webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, provider, delivery, message |
 //! | [`clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
 //! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, policy, delivery, message |
 //! | [`status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, delivery, message, provider_health |

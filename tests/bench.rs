@@ -271,11 +271,23 @@ async fn the_scenario_of_events_stores_events_in_each_case() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn status_events_are_measured_by_stream_and_by_webhook() {
+    let report = run(&Database::new().await, &["status-events"], PROGRAM).await.to_json();
+    for (nth, case) in ["nobody asks", "by stream", "by webhook"].into_iter().enumerate() {
+        let row = &report["scenarios"][nth];
+        assert_eq!(row["case"], case, "{row:#}");
+        assert!(row["figures"]["postgres_cpu_us"].is_number(), "{row:#}");
+        assert_eq!(row["ratio"].is_number(), nth > 0, "{row:#}");
+    }
+}
+
 #[test]
 fn every_scenario_is_tested() {
     let expected = OF_RATES.iter().chain(&OF_TIMES).chain(&OF_CLIENTS).chain(&OF_PROCESSES);
     let tried: BTreeSet<&str> =
-        expected.map(|expected| expected.scenario).chain(["sql-intake", "sizes", "events"]).collect();
+        expected.map(|expected| expected.scenario).chain(["sql-intake", "sizes", "events", "status-events"]).collect();
     let all: BTreeSet<&str> = SCENARIOS.iter().map(|scenario| scenario.name).collect();
     assert_eq!(tried, all);
 }

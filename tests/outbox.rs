@@ -25,6 +25,7 @@ mod retention;
 mod retirement;
 mod settle;
 mod statistics;
+mod status_events;
 mod tally;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};

@@ -8,6 +8,7 @@ mod connections;
 mod context;
 mod email_service;
 mod errors;
+mod event_cursor;
 mod health;
 mod layers;
 mod operator_service;

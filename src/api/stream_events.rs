@@ -1,17 +1,15 @@
-//! `StreamEvents`: sends a client its delivery events in the order of their commits.
+//! `StreamEvents`: sends a client its events in the order of their commits.
 //!
 //! One poller reads the newest position of all streaming clients with a single statement. A stream reads events only
 //! when it is behind that position and its caller has taken the previous response.
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{collections::HashMap, iter::zip, slice, sync::Arc, time::Duration};
 
-use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use futures_util::{
     StreamExt as _,
     stream::{self, BoxStream},
 };
 use parking_lot::Mutex;
-use sha2::{Digest as _, Sha256};
 use tokio::{
     sync::{Notify, Semaphore, watch},
     time::sleep,
@@ -21,13 +19,14 @@ use tonic::Status;
 
 use super::{
     errors,
+    event_cursor::{read_cursor, write_cursor},
     watch_status::{LONGEST_PAUSE, POLL_INTERVAL, may_watch},
 };
 use crate::{
     contract::to_proto,
     message::ClientId,
     proto::v1 as pb,
-    store::{ClientEvent, EventLog, StoreError, StreamBounds},
+    store::{ClientEvent, EventBody, EventLog, StoreError, StreamBounds, StreamPosition, StreamSelection},
 };
 
 /// Events to send, or the error that ends the stream.
@@ -46,8 +45,8 @@ const CONCURRENT_READS: usize = 2;
 pub(super) struct EventStreams {
     events: EventLog,
     limit: usize,
-    /// The newest position of each client, sent after every successful poll. Each stream has one receiver.
-    newest: Mutex<HashMap<ClientId, watch::Sender<i64>>>,
+    /// The newest position of each selection, sent after every successful poll. Each stream has one receiver.
+    newest: Mutex<HashMap<StreamSelection, watch::Sender<StreamPosition>>>,
     /// Notified when a stream begins.
     began: Notify,
     reads: Semaphore,
@@ -57,12 +56,12 @@ pub(super) struct EventStreams {
 /// The state of one call.
 struct EventStream {
     streams: Arc<EventStreams>,
-    client: ClientId,
+    selection: StreamSelection,
     /// The position up to which events were sent.
-    sent: i64,
+    sent: StreamPosition,
     /// The newest position that this stream knows of.
-    known: i64,
-    polled: watch::Receiver<i64>,
+    known: StreamPosition,
+    polled: watch::Receiver<StreamPosition>,
     until_caught_up: bool,
 }
 
@@ -85,18 +84,20 @@ impl EventStreams {
         request: pb::StreamEventsRequest,
     ) -> Result<BoxStream<'static, StreamItem>, Status> {
         let cursor = (!request.cursor.is_empty()).then(|| read_cursor(&client, &request.cursor)).transpose()?;
-        let polled = self.subscribe(&client).ok_or_else(|| errors::too_many_watchers(self.limit))?;
-        let StreamBounds { removed, newest } = self.events.stream_bounds_of(&client).await?;
-        let sent = cursor.unwrap_or(if request.from_now { newest } else { removed });
-        if sent < removed {
+        let selection = StreamSelection { client, has_status: request.status_events };
+        let polled = self.subscribe(&selection).ok_or_else(|| errors::too_many_watchers(self.limit))?;
+        let bounds = self.events.poll_streams(slice::from_ref(&selection)).await?.pop().unwrap_or_default();
+        let StreamBounds { removed, newest } = bounds;
+        let sent = cursor.map_or(if request.from_now { newest } else { removed }, |cursor| resume(cursor, bounds));
+        if bounds.has_gap_after(sent) {
             return Err(errors::cursor_expired());
         }
-        if sent > newest {
+        if newest.is_behind(sent) {
             let why = "is after the newest event: it is from another database, or this one was restored from a backup";
             return Err(errors::invalid_field("cursor", why));
         }
         let until_caught_up = request.until_caught_up;
-        let stream = EventStream { streams: self.clone(), client, sent, known: newest, polled, until_caught_up };
+        let mut stream = EventStream { streams: self.clone(), selection, sent, known: newest, polled, until_caught_up };
         let first = stream.response(Vec::new());
         let rest = stream::try_unfold(stream, |mut stream| async {
             let next = stream.streams.stop.clone().run_until_cancelled_owned(stream.next()).await;
@@ -106,12 +107,13 @@ impl EventStreams {
     }
 
     /// `None` if the limit is reached.
-    fn subscribe(&self, client: &ClientId) -> Option<watch::Receiver<i64>> {
+    fn subscribe(&self, selection: &StreamSelection) -> Option<watch::Receiver<StreamPosition>> {
         let mut newest = self.newest.lock();
         let all = newest.values().map(watch::Sender::receiver_count).sum();
-        let own = newest.get(client).map_or(0, watch::Sender::receiver_count);
+        let own = newest.iter().filter(|(other, _)| other.client == selection.client);
+        let own = own.map(|(_, position)| position.receiver_count()).sum();
         self.began.notify_one();
-        may_watch(all, own, self.limit).then(|| newest.entry(client.clone()).or_default().subscribe())
+        may_watch(all, own, self.limit).then(|| newest.entry(selection.clone()).or_default().subscribe())
     }
 
     /// Ends every stream.
@@ -123,38 +125,43 @@ impl EventStreams {
     pub(super) async fn run(&self) {
         let work = async {
             loop {
-                match self.streaming_clients().as_slice() {
+                match self.selections().as_slice() {
                     [] => self.began.notified().await,
-                    clients => sleep(self.poll(clients).await).await,
+                    selections => sleep(self.poll(selections).await).await,
                 }
             }
         };
         self.stop.run_until_cancelled(work).await;
     }
 
-    /// The clients that have a stream. The others are forgotten.
-    fn streaming_clients(&self) -> Vec<ClientId> {
+    /// The selections that have a stream. The others are forgotten.
+    fn selections(&self) -> Vec<StreamSelection> {
         let mut newest = self.newest.lock();
         newest.retain(|_, position| !position.is_closed());
         newest.keys().cloned().collect()
     }
 
     /// Polls once for all streams, and returns the pause before the next poll.
-    async fn poll(&self, clients: &[ClientId]) -> Duration {
-        let found = self.events.stream_bounds(clients).await;
+    async fn poll(&self, selections: &[StreamSelection]) -> Duration {
+        let found = self.events.poll_streams(selections).await;
         let found = found.inspect_err(|error| tracing::debug!(%error, "events could not be polled; trying again"));
         let Ok(found) = found else { return LONGEST_PAUSE };
-        for (client, position) in self.newest.lock().iter() {
-            if let Some(bounds) = found.get(client) {
+        let newest = self.newest.lock();
+        for (selection, bounds) in zip(selections, found) {
+            if let Some(position) = newest.get(selection) {
                 position.send_replace(bounds.newest);
             }
         }
         POLL_INTERVAL
     }
 
-    async fn read(self: Arc<Self>, client: ClientId, after: i64) -> Result<Option<Vec<ClientEvent>>, StoreError> {
+    async fn read(
+        self: Arc<Self>,
+        selection: StreamSelection,
+        after: StreamPosition,
+    ) -> Result<Option<Vec<ClientEvent>>, StoreError> {
         let _permit = self.reads.acquire().await;
-        self.events.events_after(&client, after, BATCH).await
+        self.events.events_after(&selection, after, BATCH).await
     }
 }
 
@@ -162,9 +169,8 @@ impl EventStream {
     /// Waits for the next events; `None` at the end of the stream.
     async fn next(&mut self) -> Result<Option<pb::StreamEventsResponse>, Status> {
         loop {
-            let events = if self.sent < self.known { self.read().await? } else { Vec::new() };
-            if let Some(last) = events.last() {
-                self.sent = last.position;
+            let events = if self.sent.is_behind(self.known) { self.read().await? } else { Vec::new() };
+            if !events.is_empty() {
                 return Ok(Some(self.response(events)));
             }
             if self.until_caught_up {
@@ -179,7 +185,7 @@ impl EventStream {
     async fn read(&self) -> Result<Vec<ClientEvent>, Status> {
         // In a task, because a stream is not polled while its caller takes nothing. It would keep its permit and its
         // connection to the database for that long.
-        let read = AbortOnDropHandle::new(tokio::spawn(self.streams.clone().read(self.client.clone(), self.sent)));
+        let read = AbortOnDropHandle::new(tokio::spawn(self.streams.clone().read(self.selection.clone(), self.sent)));
         match read.await.map_err(|_| errors::panicked())? {
             Ok(events) => events.ok_or_else(errors::cursor_expired),
             Err(StoreError::Unavailable(_) | StoreError::NotSetUp(_)) if !self.until_caught_up => Ok(Vec::new()),
@@ -187,34 +193,42 @@ impl EventStream {
         }
     }
 
-    fn response(&self, events: Vec<ClientEvent>) -> pb::StreamEventsResponse {
-        let events = events.into_iter().map(|stored| pb::StreamedEvent {
-            event_id: stored.id.to_string(),
-            cursor: write_cursor(&self.client, stored.position),
-            message_id: stored.id.message_id.to_string(),
-            correlation_id: stored.correlation_id.unwrap_or_default(),
-            idempotency_key: stored.idempotency_key.unwrap_or_default(),
-            received_at: Some(to_proto::timestamp(stored.received_at)),
-            delivery: Some(to_proto::delivery_event(stored.event)),
+    /// Moves past these events.
+    fn response(&mut self, events: Vec<ClientEvent>) -> pb::StreamEventsResponse {
+        let StreamSelection { client, has_status } = &self.selection;
+        let events = events.into_iter().map(|stored| {
+            self.sent.advance(&stored);
+            streamed_event(stored, write_cursor(client, self.sent))
         });
-        pb::StreamEventsResponse { events: events.collect(), cursor: write_cursor(&self.client, self.sent) }
+        let events = events.collect();
+        pb::StreamEventsResponse { events, cursor: write_cursor(client, self.sent), status_events: *has_status }
     }
 }
 
-/// The version of the format of cursors, which is their first byte.
-const CURSOR_VERSION: u8 = 1;
-
-/// A position with a checksum: a cursor that is damaged or belongs to another client would skip events unnoticed.
-fn write_cursor(client: &ClientId, position: i64) -> String {
-    let position = position.to_be_bytes();
-    let checksum = Sha256::new().chain_update(position).chain_update(client.as_str()).finalize();
-    URL_SAFE_NO_PAD.encode([&[CURSOR_VERSION][..], &position, &checksum[..6]].concat())
+/// Where a stream continues after a cursor. If the caller asks for status events and the cursor's stream did not, it
+/// gets those that are still kept after the cursor.
+fn resume(cursor: StreamPosition, bounds: StreamBounds) -> StreamPosition {
+    let StreamBounds { removed, newest } = bounds;
+    if cursor.subscription.is_some() == newest.subscription.is_some() {
+        return cursor;
+    }
+    let status = cursor.delivery.clamp(removed.status, newest.status);
+    StreamPosition { delivery: cursor.delivery, status, subscription: newest.subscription }
 }
 
-fn read_cursor(client: &ClientId, cursor: &str) -> Result<i64, Status> {
-    let mut bytes = [0; 15];
-    let decoded = URL_SAFE_NO_PAD.decode_slice(cursor, &mut bytes).ok();
-    let position = decoded.and_then(|_| bytes[1..].first_chunk().copied()).map(i64::from_be_bytes);
-    let position = position.filter(|position| write_cursor(client, *position) == cursor);
-    position.ok_or_else(|| errors::invalid_field("cursor", "is not a cursor that StreamEvents gave to this client"))
+fn streamed_event(stored: ClientEvent, cursor: String) -> pb::StreamedEvent {
+    let (delivery, status) = match stored.event {
+        EventBody::Delivery(event) => (Some(to_proto::delivery_event(event)), None),
+        EventBody::Status(event) => (None, Some(to_proto::status_event(event))),
+    };
+    pb::StreamedEvent {
+        event_id: stored.id.to_string(),
+        cursor,
+        message_id: stored.id.message_id.to_string(),
+        correlation_id: stored.correlation_id.unwrap_or_default(),
+        idempotency_key: stored.idempotency_key.unwrap_or_default(),
+        received_at: Some(to_proto::timestamp(stored.received_at)),
+        delivery,
+        status,
+    }
 }

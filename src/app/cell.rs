@@ -85,6 +85,7 @@ impl<'a> Cell<'a> {
             tracing::warn!(%error, "the tally could not be folded; maintenance does it later");
         }
         store.outbox = store.outbox.with_longest_wait(settings.retry.longest_wait);
+        store.set_subscription_length(settings.events.retention);
         store.database.observe_connections();
         let registry = ProviderRegistry::default();
         let (providers, chains) = providers::build_chains(settings, &registry, store.database.clock())?;

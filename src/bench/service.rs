@@ -39,7 +39,7 @@ use crate::{
 };
 
 /// The longest wait for messages to be sent.
-const SEND_TIMEOUT: Duration = Duration::from_secs(120);
+pub(super) const SEND_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// How often to check whether the last outcomes are written.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
@@ -227,7 +227,7 @@ pub(super) fn timed_out(what: &str, limit: Duration) -> BenchError {
 /// A running `postrider serve`. Dropping it kills the process.
 pub(super) struct ServiceProcess {
     child: Child,
-    address: SocketAddr,
+    pub(super) address: SocketAddr,
     pub(super) events_address: Option<SocketAddr>,
     /// How many statements it has logged.
     statements: Arc<AtomicU64>,

@@ -1,23 +1,25 @@
-//! `postrider events`: prints the delivery events of a client.
+//! `postrider events`: prints the events of a client.
 
 use std::time::Duration;
 
 use clap::Args;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, EmailClient},
     output::{self, Format, cell},
-    status::{bounce_reason, delivery_json, or_null, strip, time},
+    status::{bounce_reason, delivery_json, or_null, recipient_json, strip, time, word},
 };
-use crate::proto::v1::{DeliveryEvent, StreamEventsRequest, StreamedEvent};
+use crate::proto::v1::{
+    DeliveryEvent, RecipientState, RecipientStatus, StatusEvent, StreamEventsRequest, StreamedEvent,
+};
 
 /// The pause before the stream is opened again.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Show this client's delivery events, oldest first.
+/// Show this client's events, oldest first.
 ///
 /// Each line has the cursor that continues after it. JSON output has one object per line.
 #[derive(Debug, Args)]
@@ -25,6 +27,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 Examples:
   postrider events
   postrider events --follow --from-now
+  postrider events --follow --status-events
   postrider events --follow --cursor AQAAAAAAAAAHq3Zk0n1c --output json")]
 pub(super) struct Events {
     /// Wait for further events; reconnect if the service stops.
@@ -36,6 +39,11 @@ pub(super) struct Events {
     /// Without a cursor, skip the events so far.
     #[arg(long, requires = "follow")]
     from_now: bool,
+    /// Also show how each message ends: SENT, FAILED, EXPIRED, CANCELED.
+    ///
+    /// These events are stored from the first time that the client asks for them.
+    #[arg(long)]
+    status_events: bool,
     #[command(flatten)]
     format: Format,
     #[command(flatten)]
@@ -70,9 +78,13 @@ impl Events {
     ) -> Result<(), CommandError> {
         let failure = |status| CommandError::from_status(&status);
         let cursor = cursor.cloned().unwrap_or_default();
-        let request = StreamEventsRequest { cursor, from_now: self.from_now, until_caught_up: !self.follow };
+        let Self { from_now, follow, status_events, .. } = *self;
+        let request = StreamEventsRequest { cursor, from_now, until_caught_up: !follow, status_events };
         let mut stream = client.stream_events(self.service.request(request)).await.map_err(failure)?.into_inner();
         while let Some(response) = stream.message().await.map_err(failure)? {
+            if status_events && !response.status_events {
+                return Err(CommandError::other("the service is too old for --status-events"));
+            }
             let lines: String = response.events.into_iter().map(|event| self.line(event) + "\n").collect();
             if output::print_part(&lines)?.is_break() {
                 break;
@@ -84,15 +96,46 @@ impl Events {
 
     fn line(&self, mut event: StreamedEvent) -> String {
         let delivery = event.delivery.take().unwrap_or_default();
-        if self.format.is_json() { to_json(event, &delivery).to_string() } else { for_people(&event, &delivery) }
+        match (event.status.take(), self.format.is_json()) {
+            (Some(status), true) => to_json(event, status_json(&status)).to_string(),
+            (Some(status), false) => status_line(&event, &status),
+            (None, true) => to_json(event, delivery_json(&delivery)).to_string(),
+            (None, false) => delivery_line(&event, &delivery),
+        }
     }
+}
+
+fn status_kind(status: &StatusEvent) -> &'static str {
+    strip(status.kind().as_str_name(), "STATUS_EVENT_KIND_")
+}
+
+/// Names each recipient, with the reason for those that were not accepted.
+fn status_line(event: &StreamedEvent, status: &StatusEvent) -> String {
+    let recipient = |recipient: &RecipientStatus| {
+        let state = strip(recipient.state().as_str_name(), "RECIPIENT_STATE_");
+        let code = if recipient.state() == RecipientState::Accepted { "" } else { &recipient.code };
+        format!("{} {state} {code}", recipient.address).trim_end().to_owned()
+    };
+    let recipients = status.recipients.iter().map(recipient).collect::<Vec<_>>().join(", ");
+    let (StreamedEvent { cursor, message_id, .. }, at) = (event, time(status.occurred_at));
+    let line = format!("{cursor}  {at}  {message_id}  {}  {}  {recipients}", status_kind(status), word(status.status));
+    line.trim_end().to_owned()
+}
+
+fn status_json(status: &StatusEvent) -> Value {
+    json!({
+        "kind": status_kind(status),
+        "status": word(status.status),
+        "occurred_at": time(status.occurred_at),
+        "recipients": status.recipients.iter().map(recipient_json).collect::<Value>(),
+    })
 }
 
 fn kind(delivery: &DeliveryEvent) -> &'static str {
     strip(delivery.kind().as_str_name(), "DELIVERY_EVENT_KIND_")
 }
 
-fn for_people(event: &StreamedEvent, delivery: &DeliveryEvent) -> String {
+fn delivery_line(event: &StreamedEvent, delivery: &DeliveryEvent) -> String {
     let StreamedEvent { cursor, message_id, .. } = event;
     let (at, kind, recipient) = (time(delivery.occurred_at), kind(delivery), cell(&delivery.recipient));
     let reason = bounce_reason(delivery).unwrap_or_default();
@@ -100,8 +143,8 @@ fn for_people(event: &StreamedEvent, delivery: &DeliveryEvent) -> String {
     words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join("  ")
 }
 
-fn to_json(event: StreamedEvent, delivery: &DeliveryEvent) -> Value {
-    let mut json = delivery_json(delivery);
+/// Adds the fields that all events have.
+fn to_json(event: StreamedEvent, mut json: Value) -> Value {
     json["cursor"] = event.cursor.into();
     json["event_id"] = event.event_id.into();
     json["message_id"] = event.message_id.into();

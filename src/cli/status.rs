@@ -244,7 +244,7 @@ pub(super) fn to_json(response: &GetStatusResponse) -> Value {
     })
 }
 
-fn recipient_json(recipient: &v1::RecipientStatus) -> Value {
+pub(super) fn recipient_json(recipient: &v1::RecipientStatus) -> Value {
     json!({
         "address": recipient.address,
         "state": strip(recipient.state().as_str_name(), "RECIPIENT_STATE_"),

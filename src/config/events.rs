@@ -15,7 +15,8 @@ section! {
         listen: Option<SocketAddr> => optional,
         /// How many connections that port keeps open.
         max_connections: usize = 512 => within(1..=100_000),
-        /// How long an event is kept at least, even if its message is removed earlier.
+        /// How long an event is kept at least, even if its message is removed earlier. A subscription to status events
+        /// lasts as long after it was last asked for.
         retention: Duration = 7 * DAY => within(DAY..=YEAR),
         /// After how long a sent message without any event counts as unreported.
         report_timeout: Duration = HOUR => within(SECOND..=12 * HOUR),

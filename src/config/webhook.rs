@@ -1,4 +1,4 @@
-//! Settings of a webhook: where the delivery events of a client are posted, and for how long that is retried.
+//! Settings of a webhook: where the events of a client are posted, and for how long that is retried.
 
 use std::{fmt, path::PathBuf, time::Duration};
 
@@ -13,8 +13,11 @@ use super::{
     reader::{DAY, HOUR, MINUTE, Problems, SECOND, YEAR, millis, section},
 };
 
+/// The names of the kinds of status events, which are posted only if `kinds` names them.
+const STATUS_KINDS: [&str; 4] = ["SENT", "FAILED", "EXPIRED", "CANCELED"];
+
 /// The names of the kinds of delivery events.
-const KINDS: [&str; 5] = ["DELIVERED", "DELAYED", "BOUNCED", "COMPLAINED", "UNSUBSCRIBED"];
+const DELIVERY_KINDS: [&str; 5] = ["DELIVERED", "DELAYED", "BOUNCED", "COMPLAINED", "UNSUBSCRIBED"];
 
 section! {
     /// The webhook of a client.
@@ -27,7 +30,7 @@ section! {
         /// A second key that signs each request, while the endpoint changes to `secret`. Secret.
         previous_secret: Option<SecretString> => secret,
         /// The kinds of events that are posted.
-        kinds: Vec<String> = KINDS.map(str::to_owned).into() => any,
+        kinds: Vec<String> = DELIVERY_KINDS.map(str::to_owned).into() => any,
         /// Whether the endpoint may have a private, loopback or link-local address.
         allow_private_addresses: bool = false => any,
         /// A file with certificates (PEM) that are trusted besides the public ones and this machine's.
@@ -88,9 +91,10 @@ fn check_webhook(path: &str, webhook: &Webhook, settings: &Settings, problems: &
             problems.add(&at(key), None, what);
         }
     }
-    let what = format!("expected one or more of {}", KINDS.join(", "));
+    let what = format!("expected one or more of {}, {}", DELIVERY_KINDS.join(", "), STATUS_KINDS.join(", "));
     problems.require(!webhook.kinds.is_empty(), &[&at("kinds")], &webhook.kinds, &what);
-    problems.require_each(&at("kinds"), &webhook.kinds, |kind| KINDS.contains(&kind), &what);
+    let is_kind = |kind: &str| DELIVERY_KINDS.contains(&kind) || STATUS_KINDS.contains(&kind);
+    problems.require_each(&at("kinds"), &webhook.kinds, is_kind, &what);
     check_file(&at("ca_file"), webhook.ca_file.as_deref(), read_authorities, problems);
     problems.require_at_most((&at("pause"), webhook.pause), (&at("ceiling"), webhook.ceiling));
     problems.require_at_most((&at("retry_for"), webhook.retry_for), ("events.retention", settings.events.retention));

@@ -7,8 +7,8 @@ use time::OffsetDateTime;
 
 use crate::{
     delivery::{
-        BounceReason, DeliveryEvent, DeliveryEventKind, OutcomeClass, OutcomeScope, ProviderName, RecipientState,
-        RecordedEvent, Skip, Status, SuppressionReason,
+        BounceReason, DeliveryEvent, DeliveryEventKind, OutcomeClass, OutcomeScope, ProviderName, RecipientResult,
+        RecipientState, RecordedEvent, Skip, Status, StatusEvent, StatusEventKind, SuppressionReason,
     },
     intake::Submitted,
     message::{Priority, UnknownOutcome},
@@ -95,6 +95,7 @@ same_names!(fn scope(OutcomeScope -> OutcomeScope): Recipient RecipientAtProvide
 same_names!(fn kind(HistoryKind -> EventKind): Attempt Takeover Canceled Expired Retried LateOutcome GaveUp Reported);
 same_names!(fn delivery_kind(DeliveryEventKind -> DeliveryEventKind): Delivered Delayed Bounced Complained
     Unsubscribed);
+same_names!(fn status_kind(StatusEventKind -> StatusEventKind): Sent Failed Expired Canceled);
 same_names!(fn recipient_state(RecipientState -> RecipientState): Open Accepted Rejected);
 same_names!(fn bounce_reason(BounceReason -> BounceReason): NoSuchAddress MailboxFull Blocked Content Other);
 
@@ -131,6 +132,15 @@ pub(crate) fn delivery_event(event: DeliveryEvent) -> pb::DeliveryEvent {
     }
 }
 
+pub(crate) fn status_event(event: StatusEvent) -> pb::StatusEvent {
+    pb::StatusEvent {
+        kind: status_kind(event.kind).into(),
+        status: status(event.status).into(),
+        occurred_at: Some(timestamp(event.at)),
+        recipients: event.recipients.into_iter().map(recipient_result).collect(),
+    }
+}
+
 fn event(event: HistoryEntry) -> pb::Event {
     pb::Event {
         kind: kind(event.kind).into(),
@@ -159,14 +169,23 @@ fn skipped(skip: Skip) -> pb::SkippedProvider {
 
 fn recipient(recipient: Recipient<'_>) -> pb::RecipientStatus {
     let Recipient { address, state, verdict, provider, delivery } = recipient;
+    let (address, verdict, provider) = (address.as_str().to_owned(), verdict.cloned(), provider.cloned());
+    let result = recipient_result(RecipientResult { address, state, verdict, provider });
+    pb::RecipientStatus { delivery: delivery.cloned().map(delivery_event), ..result }
+}
+
+fn recipient_result(result: RecipientResult) -> pb::RecipientStatus {
+    let RecipientResult { address, state, verdict, provider } = result;
+    let outcome = verdict.as_ref().map_or(pb::OutcomeClass::Unspecified, |verdict| class(verdict.class));
+    let (code, detail) = verdict.map(|verdict| (verdict.code, verdict.detail)).unwrap_or_default();
     pb::RecipientStatus {
-        address: address.as_str().to_owned(),
+        address,
         state: recipient_state(state).into(),
-        outcome: verdict.map_or(pb::OutcomeClass::Unspecified, |verdict| class(verdict.class)).into(),
-        provider: provider.cloned().map(name).unwrap_or_default(),
-        code: verdict.map(|verdict| verdict.code.clone()).unwrap_or_default(),
-        detail: verdict.map(|verdict| verdict.detail.clone()).unwrap_or_default(),
-        delivery: delivery.cloned().map(delivery_event),
+        outcome: outcome.into(),
+        provider: provider.map(name).unwrap_or_default(),
+        code,
+        detail,
+        delivery: None,
     }
 }
 

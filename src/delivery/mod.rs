@@ -38,6 +38,7 @@ mod recipient;
 mod retry;
 mod round;
 mod status;
+mod status_event;
 mod suppression;
 mod transition;
 
@@ -53,5 +54,6 @@ pub use recipient::{RecipientState, RecordedVerdict, latest_verdicts};
 pub use retry::{Deferral, RetryPolicy};
 pub use round::{Attempt, Obstacle, Round, Skip, SkipEnd, unknown_since};
 pub use status::Status;
+pub use status_event::{RecipientResult, StatusEvent, StatusEventKind, recipient_results};
 pub use suppression::{SuppressedRecipients, SuppressionEntry};
 pub use transition::{DeliveryState, EndReason, Next, ReclaimFacts, Reclaimed, next, reclaim};

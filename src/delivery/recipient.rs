@@ -3,15 +3,17 @@
 use super::{OutcomeClass, ProviderName, Status, Verdict};
 use crate::message::RecipientIndex;
 
-/// What has become of a recipient.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RecipientState {
-    /// Neither accepted nor rejected.
-    Open,
-    /// A provider has accepted the message for it.
-    Accepted,
-    /// It does not get the message.
-    Rejected,
+named_enum! {
+    /// What has become of a recipient.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum RecipientState {
+        /// Neither accepted nor rejected.
+        Open = "OPEN",
+        /// A provider has accepted the message for it.
+        Accepted = "ACCEPTED",
+        /// It does not get the message.
+        Rejected = "REJECTED",
+    }
 }
 
 /// A verdict in the history of a message.

@@ -17,7 +17,7 @@ mod statistics;
 mod suppressions;
 mod webhooks;
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use secrecy::SecretString;
 
@@ -37,7 +37,8 @@ pub use database::Database;
 pub(crate) use database::Servers;
 pub use error::{DatabaseFault, FaultKind, StoreError};
 pub(crate) use events::bounces::RecentBounces;
-pub use events::stream::{ClientEvent, EventId, StreamBounds};
+pub use events::client_event::{ClientEvent, EventBody, EventId};
+pub use events::stream::{StreamBounds, StreamPosition, StreamSelection};
 pub use events::unreported::ReportCheck;
 pub use events::{EventLog, record::EventRecorder, remove::EventRetention};
 pub(crate) use intake_position::IntakePosition;
@@ -58,7 +59,7 @@ pub struct Store {
     pub database: Arc<Database>,
     /// The queue of messages.
     pub outbox: Outbox,
-    /// Delivery events.
+    /// Delivery events and status events.
     pub events: EventLog,
     /// The suppression list.
     pub suppressions: SuppressionList,
@@ -93,13 +94,13 @@ impl Store {
 
     fn new(database: Database) -> Self {
         let database = Arc::new(database);
-        let events = EventLog { database: database.clone() };
+        let events = EventLog { database: database.clone(), subscription_length: config::Events::default().retention };
         let statistics = StatisticsStore { database: database.clone(), counters: Arc::default() };
         Self {
             outbox: Outbox::new(database.clone(), events.clone(), statistics.clone()),
+            webhooks: WebhookQueue { database: database.clone(), events: events.clone() },
             events,
             suppressions: SuppressionList { database: database.clone() },
-            webhooks: WebhookQueue { database: database.clone() },
             audit: AuditLog { database: database.clone() },
             sessions: SessionStore { database: database.clone() },
             statistics,
@@ -108,6 +109,12 @@ impl Store {
             intake_positions: IntakePositions { database: database.clone() },
             database,
         }
+    }
+
+    /// Sets how long a subscription to status events lasts after a stream or a webhook has last asked for it.
+    pub fn set_subscription_length(&mut self, length: Duration) {
+        self.events.subscription_length = length;
+        self.webhooks.events = self.events.clone();
     }
 
     /// Logs what the outbox has counted and not logged yet, and closes the connections. Later calls fail.

@@ -8,13 +8,12 @@ use reqwest::{
     header::CONTENT_TYPE,
 };
 use secrecy::ExposeSecret as _;
-use serde_json::{Value, json};
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::time::{Instant, timeout_at};
 
+use super::payload::payload;
 use crate::{
     config::{self, WebhookSecret},
-    message::{Clock, EmailAddress},
+    message::Clock,
     provider::{ApiResponse, RequestFailure, http_client_builder},
     store::ClientEvent,
 };
@@ -129,30 +128,6 @@ impl From<RequestFailure> for Failure {
         };
         Self { error, retry_after: Duration::ZERO, kind: FailureKind::Unavailable }
     }
-}
-
-/// The body of a request, as `docs/event-stream.md` shows it.
-fn payload(stored: &ClientEvent) -> Value {
-    let ClientEvent { id, event, .. } = stored;
-    let time = |at: OffsetDateTime| at.format(&Rfc3339).ok();
-    json!({
-        "type": format!("email.{}", event.kind.as_str().to_ascii_lowercase()),
-        "timestamp": time(event.at),
-        "data": {
-            "event_id": id.to_string(),
-            "message_id": id.message_id.to_string(),
-            "correlation_id": stored.correlation_id,
-            "idempotency_key": stored.idempotency_key,
-            "received_at": time(stored.received_at),
-            "kind": event.kind.as_str(),
-            "recipient": event.recipient.as_ref().map(EmailAddress::as_str),
-            "provider": event.provider.as_str(),
-            "code": event.code,
-            "detail": event.detail,
-            "permanent": event.bounce.map(|bounce| bounce.permanent),
-            "bounce_reason": event.bounce.map(|bounce| bounce.reason.as_str()),
-        },
-    })
 }
 
 /// Resolves a name to its public addresses only. The client connects to exactly these, so a DNS answer that changes

@@ -1,4 +1,4 @@
-//! Posts the delivery events of clients to their endpoints, as Standard Webhooks (<https://www.standardwebhooks.com>).
+//! Posts the events of clients to their endpoints, as Standard Webhooks (<https://www.standardwebhooks.com>).
 //!
 //! One poller adds the events of all clients to the queue in Postgres. Each client has a worker with connections of its
 //! own, so an endpoint that fails delays no other. Any number of processes may do this at once: an event is posted
@@ -6,6 +6,7 @@
 
 mod backoff;
 mod endpoint;
+mod payload;
 mod worker;
 
 use std::{iter::zip, time::Duration};
@@ -101,7 +102,8 @@ impl Webhooks {
 
     /// Adds events to the queue, and wakes the workers that have something to post. One statement while all are idle.
     async fn poll(&self) -> Result<(), StoreError> {
-        for (worker, work) in zip(&self.workers, self.queue.webhook_work(&self.clients()).await?) {
+        let webhooks: Vec<_> = self.workers.iter().map(|worker| (&worker.client, &*worker.settings.kinds)).collect();
+        for (worker, work) in zip(&self.workers, self.queue.webhook_work(&webhooks).await?) {
             if work.to_enqueue {
                 self.queue.enqueue_webhooks(&worker.client, &worker.settings.kinds).await?;
             }

@@ -33,7 +33,7 @@ async fn kill_under_load(what: &str, protocol: Protocol) {
     let form = Form::chosen();
     let database = Database::new().await;
     let Fleet { test_bed, members } = Fleet::start(Access::by(database.url.expose_secret()), protocol).await;
-    let load = Load::start(&test_bed);
+    let load = Load::start(&test_bed).await;
     let killing = members.into_iter().map(|member| kill_again_and_again(member, form));
     let (members, kills): (Vec<Member>, Vec<Vec<Caught>>) = join_all(killing).await.into_iter().unzip();
     let kills = kills.concat();

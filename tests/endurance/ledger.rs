@@ -1,4 +1,5 @@
-//! The results of a test: what the service accepted, what arrived at the provider, and what GetStatus reports.
+//! The results of a test: what the service accepted, what arrived at the provider, what GetStatus reports, and which
+//! status events were streamed.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -7,10 +8,10 @@ use std::{
 };
 
 use futures_util::stream::{self, StreamExt};
-use postrider::proto::v1::{EventKind, GetStatusResponse, OutcomeClass, Status};
+use postrider::proto::v1::{EventKind, GetStatusResponse, OutcomeClass, Status, StatusEventKind};
 use tokio::time::{Instant, sleep};
 
-use super::{fleet::TestBed, load::Accepted};
+use super::{fleet::TestBed, load::StoppedLoad};
 use crate::support::caller::history;
 
 /// The maximum time for the last message, once the disturbances are over.
@@ -21,6 +22,10 @@ const LONGEST_LATE: Duration = Duration::from_secs(10);
 /// The results of all messages.
 pub struct Ledger {
     messages: BTreeMap<String, Entry>,
+    /// The messages that were never to be sent.
+    unsent: Vec<GetStatusResponse>,
+    /// The status events of each message.
+    ends: BTreeMap<String, Vec<StatusEventKind>>,
     failed_calls: usize,
 }
 
@@ -43,11 +48,14 @@ pub struct Sums {
     most_takeovers: usize,
     other_unknown: usize,
     pub late_outcomes: usize,
+    /// How many status events were SENT, FAILED and CANCELED.
+    ends: [usize; 3],
 }
 
 impl Ledger {
     /// Waits until all messages are finished, and reads their statuses.
-    pub async fn close(test_bed: &TestBed, accepted: Accepted) -> Self {
+    pub async fn close(test_bed: &TestBed, load: StoppedLoad) -> Self {
+        let StoppedLoad { accepted, unsent, follower } = load;
         settled(test_bed).await;
         let mut arrived: BTreeMap<String, (usize, usize)> = BTreeMap::new();
         for arrival in test_bed.provider.arrivals() {
@@ -72,7 +80,10 @@ impl Ledger {
             }
         };
         let messages = stream::iter(ids).map(entry).buffer_unordered(16).collect().await;
-        Self { messages, failed_calls: accepted.failed_calls }
+        let has_ended = |told: &GetStatusResponse| end_of(told).is_some();
+        let status = |id: String| async move { test_bed.any_caller().wait(&id, has_ended).await };
+        let unsent = stream::iter(unsent).map(status).buffer_unordered(16).collect().await;
+        Self { messages, unsent, ends: follower.finish().await, failed_calls: accepted.failed_calls }
     }
 
     /// Checks every entry, and returns the totals.
@@ -86,6 +97,7 @@ impl Ledger {
             most_takeovers: 0,
             other_unknown: 0,
             late_outcomes: 0,
+            ends: self.check_ends(),
         };
         for (id, entry) in &self.messages {
             entry.check().unwrap_or_else(|wrong| panic!("{id} {wrong}: {entry}"));
@@ -99,6 +111,23 @@ impl Ledger {
             sums.late_outcomes += entry.count(|kind, _| kind == EventKind::LateOutcome);
         }
         sums
+    }
+
+    /// Checks that each message has one status event for each time that it ended, and counts them.
+    fn check_ends(&self) -> [usize; 3] {
+        use StatusEventKind::{Canceled, Failed, Sent};
+        for told in self.messages.values().map(|entry| &entry.told).chain(&self.unsent) {
+            let ends = self.ends.get(&told.message_id).map_or(&[][..], Vec::as_slice);
+            let retries = told.events.iter().filter(|event| event.kind() == EventKind::Retried);
+            let expected: Vec<_> = retries.map(|_| Failed).chain(end_of(told)).collect();
+            // The history does not say whether a message had failed by the time that a late outcome finished it.
+            let first_acceptance = told.events.iter().find(|event| event.outcome() == OutcomeClass::Accepted);
+            let may_have_failed = first_acceptance.is_some_and(|event| event.kind() == EventKind::LateOutcome);
+            let is_right = ends == expected || (may_have_failed && ends == [Failed, Sent]);
+            assert!(is_right, "{} has the status events {ends:?}: {:#?}", told.message_id, history(told));
+        }
+        assert_eq!(self.ends.len(), self.messages.len() + self.unsent.len(), "events of unknown messages");
+        [Sent, Failed, Canceled].map(|kind| self.ends.values().flatten().filter(|end| **end == kind).count())
     }
 
     /// Whether the history of the message has an attempt with an unknown outcome.
@@ -151,7 +180,22 @@ impl fmt::Display for Sums {
         write!(f, "{} accepted ({} calls failed and were repeated), ", self.accepted, self.failed_calls)?;
         write!(f, "{} arrived, {} duplicates, ", self.arrived, self.duplicates)?;
         write!(f, "{} takeovers (of one message at most {}), ", self.takeovers, self.most_takeovers)?;
-        write!(f, "{} other unknown outcomes, {} late outcomes", self.other_unknown, self.late_outcomes)
+        write!(f, "{} other unknown outcomes, {} late outcomes, ", self.other_unknown, self.late_outcomes)?;
+        let [sent, failed, canceled] = self.ends;
+        write!(f, "status events: {sent} SENT, {failed} FAILED, {canceled} CANCELED")
+    }
+}
+
+/// How the message has ended, if it has.
+fn end_of(told: &GetStatusResponse) -> Option<StatusEventKind> {
+    match told.status() {
+        Status::Unspecified | Status::NotYetSent | Status::InProcess | Status::RequiredResend => None,
+        Status::SuccessSent => Some(StatusEventKind::Sent),
+        Status::Expired => Some(StatusEventKind::Expired),
+        Status::Canceled => Some(StatusEventKind::Canceled),
+        Status::FailedNotRetryable | Status::FailedRetriesExhausted | Status::FailedOutcomeUnknown => {
+            Some(StatusEventKind::Failed)
+        }
     }
 }
 
@@ -160,11 +204,13 @@ fn acceptances(told: &GetStatusResponse) -> usize {
     told.events.iter().filter(|event| event.outcome() == OutcomeClass::Accepted).count()
 }
 
-/// Waits until every message is finished.
+/// Waits until every message is finished, or has failed if it was never to be sent.
 async fn settled(test_bed: &TestBed) {
     let deadline = Instant::now() + LONGEST;
     loop {
-        let left = test_bed.select("select id::text from postrider.pending order by id").await;
+        let left = "select pending.id::text from postrider.pending join postrider.lane on lane.id = pending.lane
+            where due_at is not null or priority <> 'BULK' order by pending.id";
+        let left = test_bed.select(left).await;
         let Some(first) = left.first() else { return };
         if Instant::now() > deadline {
             let told = test_bed.any_caller().status(first).await;

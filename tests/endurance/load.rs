@@ -4,20 +4,20 @@ use std::{sync::Arc, time::Duration};
 
 use postrider::proto::v1::SendEmailRequest;
 use tokio::{
-    task::JoinSet,
+    task::{JoinHandle, JoinSet},
     time::{Instant, sleep, timeout},
 };
 use tokio_util::sync::CancellationToken;
 use tonic::Code;
 
-use super::fleet::TestBed;
+use super::{fleet::TestBed, follower::Follower, unsent::end_unsent};
 use crate::support::caller::{PATIENCE, email_to, held};
 
 const CALLERS: usize = 6;
 /// The pause of a caller between two emails, in milliseconds.
 const RESTS: std::ops::RangeInclusive<u64> = 1..=100;
 /// How long a caller waits for an answer before it calls another process.
-const ANSWER: Duration = Duration::from_secs(2);
+pub const ANSWER: Duration = Duration::from_secs(2);
 /// One in so many emails is sent again although it was accepted.
 const REPEATED: usize = 10;
 /// One in so many is under HOLD, if the provider recognizes keys. Otherwise unknown outcomes would need manual action.
@@ -26,6 +26,17 @@ const HELD: usize = 4;
 pub struct Load {
     stop: CancellationToken,
     callers: JoinSet<Accepted>,
+    unsent: JoinHandle<Vec<String>>,
+    follower: Follower,
+}
+
+/// What is left of a load that was stopped.
+pub struct StoppedLoad {
+    pub accepted: Accepted,
+    /// The ids of the messages that were never to be sent.
+    pub unsent: Vec<String>,
+    /// It still reads.
+    pub follower: Follower,
 }
 
 /// What the callers have sent.
@@ -38,21 +49,27 @@ pub struct Accepted {
 }
 
 impl Load {
-    pub fn start(test_bed: &Arc<TestBed>) -> Self {
+    pub async fn start(test_bed: &Arc<TestBed>) -> Self {
+        let follower = Follower::start(test_bed).await;
         let stop = CancellationToken::new();
         let callers = (0..CALLERS).map(|caller| send_until(stop.clone(), test_bed.clone(), caller)).collect();
-        Self { stop, callers }
+        let unsent = tokio::spawn(end_unsent(stop.clone(), test_bed.clone()));
+        Self { stop, callers, unsent, follower }
     }
 
     /// Stops the callers once their last emails are accepted.
-    pub async fn stop(self) -> Accepted {
+    pub async fn stop(self) -> StoppedLoad {
         self.stop.cancel();
         let mut all = Accepted::default();
         for accepted in self.callers.join_all().await {
             all.ids.extend(accepted.ids);
             all.failed_calls += accepted.failed_calls;
         }
-        all
+        StoppedLoad {
+            accepted: all,
+            unsent: self.unsent.await.expect("its calls are answered"),
+            follower: self.follower,
+        }
     }
 }
 
@@ -74,7 +91,7 @@ async fn send_until(stop: CancellationToken, test_bed: Arc<TestBed>, caller: usi
 }
 
 /// Sends an email until it is accepted, each time to any of the processes.
-async fn send(test_bed: &TestBed, request: &SendEmailRequest, failed_calls: &mut usize) -> String {
+pub async fn send(test_bed: &TestBed, request: &SendEmailRequest, failed_calls: &mut usize) -> String {
     let deadline = Instant::now() + PATIENCE;
     loop {
         let failure = match timeout(ANSWER, test_bed.any_caller().try_send(request.clone())).await {

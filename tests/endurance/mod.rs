@@ -1,10 +1,12 @@
-//! Failures of processes and databases under load: no message is lost, and every duplicate is on record.
+//! Failures of processes and databases under load: no message is lost, every duplicate is on record, and each end
+//! of a message has one status event.
 //!
 //! Each test has a short form, and a long one for `POSTRIDER_TEST_ENDURANCE=long` (`make endurance`), which prints its
 //! counts.
 
 mod failovers;
 mod fleet;
+mod follower;
 mod kills;
 mod ledger;
 mod load;
@@ -12,6 +14,7 @@ mod outages;
 mod pauses;
 mod silences;
 mod sql_intake;
+mod unsent;
 
 use std::env;
 
@@ -59,7 +62,7 @@ impl Form {
 /// at the time; there must be at least one.
 async fn under_load(what: &str, form: Form, access: Access, disturb: impl AsyncFnOnce(&Fleet) -> usize) -> Sums {
     let fleet = Fleet::start(access, Protocol::Http).await;
-    let load = Load::start(&fleet.test_bed);
+    let load = Load::start(&fleet.test_bed).await;
     let under_way = disturb(&fleet).await;
     let ledger = Ledger::close(&fleet.test_bed, load.stop().await).await;
 

@@ -25,7 +25,7 @@ async fn nothing_is_lost_when_processes_are_suspended_and_their_outcomes_come_la
     let form = Form::chosen();
     let database = Database::new().await;
     let fleet = Fleet::start(Access::by(database.url.expose_secret()), Protocol::Http).await;
-    let load = Load::start(&fleet.test_bed);
+    let load = Load::start(&fleet.test_bed).await;
     // One process is never suspended, to reclaim messages of the others.
     join_all(fleet.members[1..].iter().map(|member| pause_again_and_again(member, form.of(1, 12)))).await;
     let ledger = Ledger::close(&fleet.test_bed, load.stop().await).await;

@@ -1,9 +1,10 @@
-//! Delivery events and the suppression list.
+//! Delivery events, status events and the suppression list.
 
 mod history;
 pub mod receive;
 mod reports;
 mod sandbox;
+mod status;
 mod stream;
 mod suppression;
 mod unreported;

@@ -32,10 +32,10 @@ use crate::support::{
     web::WebPort,
 };
 
-type Events = Streaming<StreamEventsResponse>;
+pub(super) type Events = Streaming<StreamEventsResponse>;
 
 /// Opens a stream, and returns it with the cursor at which it begins.
-async fn open(url: &str, client: &str, request: StreamEventsRequest) -> Result<(Events, String), Status> {
+pub(super) async fn open(url: &str, client: &str, request: StreamEventsRequest) -> Result<(Events, String), Status> {
     let mut service = EmailServiceClient::connect(url.to_owned()).await.expect("a connection");
     let mut stream = service.stream_events(of_client(client, request)).await?.into_inner();
     let first = next(&mut stream).await?.expect("a first response");
@@ -47,7 +47,7 @@ async fn follow(url: &str, client: &str) -> Result<Events, Status> {
     Ok(open(url, client, StreamEventsRequest::default()).await?.0)
 }
 
-async fn next(stream: &mut Events) -> Result<Option<StreamEventsResponse>, Status> {
+pub(super) async fn next(stream: &mut Events) -> Result<Option<StreamEventsResponse>, Status> {
     timeout(PATIENCE, stream.message()).await.expect("a response")
 }
 
@@ -56,8 +56,17 @@ async fn next_codes(stream: &mut Events) -> Vec<String> {
 }
 
 /// All events so far that follow the cursor.
-async fn read(url: &str, client: &str, cursor: &str) -> Result<Vec<StreamedEvent>, Status> {
-    let request = StreamEventsRequest { cursor: cursor.into(), until_caught_up: true, from_now: false };
+pub(super) async fn read(url: &str, client: &str, cursor: &str) -> Result<Vec<StreamedEvent>, Status> {
+    read_all(url, client, StreamEventsRequest { cursor: cursor.into(), ..Default::default() }).await
+}
+
+/// All events so far that the request selects.
+pub(super) async fn read_all(
+    url: &str,
+    client: &str,
+    request: StreamEventsRequest,
+) -> Result<Vec<StreamedEvent>, Status> {
+    let request = StreamEventsRequest { until_caught_up: true, ..request };
     let (mut stream, mut events) = (open(url, client, request).await?.0, Vec::new());
     while let Some(response) = next(&mut stream).await? {
         assert_eq!(Some(&response.cursor), response.events.last().map(|event| &event.cursor));
@@ -70,7 +79,7 @@ fn codes(events: &[StreamedEvent]) -> Vec<String> {
     events.iter().map(|event| event.delivery.clone().expect("a report").code).collect()
 }
 
-fn reason<T>(result: Result<T, Status>) -> String {
+pub(super) fn reason<T>(result: Result<T, Status>) -> String {
     let error = result.map(drop).expect_err("an error");
     error.get_details_error_info().unwrap_or_else(|| panic!("{error}")).reason
 }

@@ -13,7 +13,7 @@ use postrider::{
     delivery::{Bounce, BounceReason, DeliveryEventKind},
     message::ClientId,
     proto::v1::{ListFailedWebhooksRequest, operator_service_client::OperatorServiceClient},
-    store::{WebhookOutcome, WebhookSelection},
+    store::{EventBody, WebhookOutcome, WebhookSelection},
 };
 use serde_json::{Value, json};
 use tokio::process::Command;
@@ -39,27 +39,27 @@ const PREVIOUS: &str = "whsec_dGhlIGtleSB0aGF0IHNpZ25lZCBiZWZvcmUu";
 const WRONG: &str = "whsec_YSBrZXkgdGhhdCBuZXZlciBzaWduZWQgaXQu";
 
 /// Adds a webhook to a table of the settings.
-fn with_webhook(setup: Setup, table: &str, endpoint: &HttpPeer) -> Setup {
+pub(super) fn with_webhook(setup: Setup, table: &str, endpoint: &HttpPeer) -> Setup {
     let at = |key: &str| format!("{table}.webhook.{key}");
     let setup = setup.set(&at("url"), endpoint.url()).set(&at("secret"), SECRET);
     setup.set(&at("allow_private_addresses"), true).set(&at("timeout"), "10m").set(&at("pause"), "10ms")
 }
 
 /// A service without clients that posts to this endpoint.
-fn posting_to(endpoint: &HttpPeer) -> Setup {
+pub(super) fn posting_to(endpoint: &HttpPeer) -> Setup {
     with_webhook(setup(), "events", endpoint)
 }
 
-fn answer(status: u16, headers: &str) -> Behaviour {
+pub(super) fn answer(status: u16, headers: &str) -> Behaviour {
     Behaviour::Answer(response(status, headers, "about anna@example.net"))
 }
 
-fn id_of(request: &Received) -> String {
+pub(super) fn id_of(request: &Received) -> String {
     request.header("webhook-id").expect("an ID").to_owned()
 }
 
 /// Waits until that many rows of the queue meet the condition.
-async fn queued(database: &Database, count: i64, condition: &str) {
+pub(super) async fn queued(database: &Database, count: i64, condition: &str) {
     let rows = format!("webhook_queue where {condition}");
     until(&format!("{count} of {rows}"), || async { database.count(&rows).await == count }).await;
 }
@@ -301,7 +301,8 @@ async fn a_webhook_begins_after_the_events_so_far_and_a_lost_lease_settles_no_fa
     }
     let lost = queue.claim_webhooks(&client, WebhookSelection::Due, 10, Duration::ZERO).await.unwrap();
     let held = queue.claim_webhooks(&client, WebhookSelection::Due, 10, Duration::from_hours(1)).await.unwrap();
-    assert_eq!((held.len(), &*held[0].event.event.code, held[0].attempt), (1, "1", 2));
+    let EventBody::Delivery(event) = &held[0].event.event else { panic!("a status event") };
+    assert_eq!((held.len(), &*event.code, held[0].attempt), (1, "1", 2));
     let late = WebhookOutcome { lease: lost[0].lease, error: Some("HTTP 500".into()), pause: Some(Duration::ZERO) };
     queue.settle_webhooks(&client, &[late], Duration::ZERO).await.unwrap();
     assert_eq!(app.database.count("webhook_queue where lease is not null and last_error is null").await, 1);

@@ -16,7 +16,7 @@ use super::{
 use crate::support::postgres::Database;
 
 /// Erases an address in the whole outbox, and returns how many messages were erased.
-async fn erase(outbox: &Outbox, address: &str) -> u64 {
+pub(super) async fn erase(outbox: &Outbox, address: &str) -> u64 {
     let address = EmailAddress::parse(address).unwrap();
     let (mut count, mut from) = (0, None);
     loop {

@@ -221,7 +221,7 @@ async fn a_repeated_settle_writes_nothing_twice() {
 }
 
 /// A message that one dispatcher has sent and another has reclaimed.
-async fn taken_over(db: &Database, draft: &Draft) -> (ClaimedMessage, ClaimedMessage) {
+pub(super) async fn taken_over(db: &Database, draft: &Draft) -> (ClaimedMessage, ClaimedMessage) {
     let first = claimed_one(db, draft).await;
     let_leases_run_out(db).await;
     let taken = claim(&db.outbox, 10).await;

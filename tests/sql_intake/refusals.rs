@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use postrider::{
     config::{Client, Settings},
+    message::ClientId,
     proto::v1::{RecipientState, Status},
+    store::StreamSelection,
 };
 use serde_json::{Value, json};
 
@@ -32,6 +34,8 @@ async fn each_refusal_is_a_failed_message_with_its_reason_and_disturbs_no_other(
     let service = service().await;
     let database = &service.database;
     database.execute("alter table message add check (correlation_id <> 'unwanted')").await;
+    let stream = [StreamSelection { client: ClientId::new("default"), has_status: true }];
+    database.store.events.poll_streams(&stream).await.unwrap();
     let invalid = [
         ("{\"email\": ".to_owned(), "request: is not JSON"),
         ("\"Hemlig\"".to_owned(), "request: is not an object"),
@@ -55,6 +59,13 @@ async fn each_refusal_is_a_failed_message_with_its_reason_and_disturbs_no_other(
     let mut requests = vec![called_now(with("taken", "email.text", json!("\",".repeat(120_000))))];
     requests.extend(cases.iter().map(|(json, ..)| called_now(json)));
     let ids = accept_with(database, &with_client(Client::default()), &requests).await;
+    // Requests may be read twice. Each refusal has one status event.
+    accept_with(database, &with_client(Client::default()), &requests).await;
+    database.store.events.poll_streams(&stream).await.unwrap();
+    let failed = "select array_agg(message_id::text order by message_id) from status_event";
+    let mut refused = ids[1..].to_vec();
+    refused.sort_unstable();
+    assert_eq!(database.scalar::<Vec<String>>(failed).await, refused);
 
     let caller = Caller::at(format!("http://{}", service.address));
     assert_eq!(caller.status(&ids[0]).await.status(), Status::NotYetSent);

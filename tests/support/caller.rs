@@ -29,6 +29,7 @@ pub const PATIENCE: Duration = Duration::from_secs(120);
 #[derive(Clone)]
 pub struct Caller {
     url: String,
+    channel: Channel,
     client: EmailServiceClient<Channel>,
     operator: OperatorServiceClient<Channel>,
     health: HealthClient<Channel>,
@@ -43,13 +44,19 @@ impl Caller {
             url,
             client: EmailServiceClient::new(channel.clone()),
             operator: OperatorServiceClient::new(channel.clone()),
-            health: HealthClient::new(channel),
+            health: HealthClient::new(channel.clone()),
+            channel,
         }
     }
 
     /// The service's URL.
     pub fn url(&self) -> &str {
         &self.url
+    }
+
+    /// Its connection, for other calls.
+    pub fn channel(&self) -> Channel {
+        self.channel.clone()
     }
 
     /// Whether the service says that it is ready.

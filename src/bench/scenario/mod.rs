@@ -7,6 +7,7 @@ mod latency;
 mod process;
 mod sizes;
 mod sql_intake;
+mod status_events;
 mod throughput;
 
 use super::testbed::{Measurement, Testbed};
@@ -22,7 +23,7 @@ pub struct Scenario {
 }
 
 /// Every scenario, in the order in which they run.
-pub static SCENARIOS: [Scenario; 18] = [
+pub static SCENARIOS: [Scenario; 19] = [
     Scenario {
         name: "floors",
         about: "the most commits, records and rows per second that the database does",
@@ -87,6 +88,11 @@ pub static SCENARIOS: [Scenario; 18] = [
         name: "events",
         about: "messages per second while delivery events arrive, and CPU per event",
         run: |testbed| Box::pin(events::events(testbed)),
+    },
+    Scenario {
+        name: "status-events",
+        about: "messages per second and CPU per message with status events, by stream and by webhook",
+        run: |testbed| Box::pin(status_events::status_events(testbed)),
     },
     Scenario {
         name: "fairness",

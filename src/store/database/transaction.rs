@@ -189,7 +189,7 @@ pub(in crate::store) const EMPTY_DAY: i64 = TABLES + 1;
 /// The advisory lock for folding the tally.
 pub(in crate::store) const FOLD: i64 = TABLES + 2;
 
-/// The advisory lock for storing delivery events, so that their positions are in the order of the commits.
+/// The advisory lock for the positions of delivery events and status events, so that these are in the order of commits.
 pub(in crate::store) const EVENT_POSITIONS: i64 = TABLES + 10;
 
 /// The advisory lock for erasing delivery events. Whoever stores events shares it, so that a message is not erased

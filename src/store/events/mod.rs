@@ -1,13 +1,15 @@
-//! Delivery events in the database: how they are stored, read and removed.
+//! Delivery events and status events in the database: how they are stored, read and removed.
 
 pub(super) mod bounces;
+pub(super) mod client_event;
 mod provider_ids;
 pub(super) mod record;
 pub(super) mod remove;
+mod status;
 pub(super) mod stream;
 pub(super) mod unreported;
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -50,10 +52,12 @@ impl EventRow {
     }
 }
 
-/// The delivery events that providers have reported.
+/// The delivery events that providers have reported, and the status events of messages.
 #[derive(Clone)]
 pub struct EventLog {
     pub(super) database: Arc<Database>,
+    /// How long a subscription to status events lasts after it was last asked for.
+    pub(super) subscription_length: Duration,
 }
 
 impl EventLog {

@@ -11,7 +11,7 @@ use crate::{
     store::{ERASED_ADDRESS, StoreError, day::Day, error::interval},
 };
 
-/// Removes delivery events past their retention. Any number of processes may do it at once.
+/// Removes events past their retention. Any number of processes may do it at once.
 pub struct EventRetention {
     log: EventLog,
     kept_for: Duration,
@@ -26,9 +26,12 @@ impl EventRetention {
         Self { log, kept_for: events.retention, messages, done_until: None }
     }
 
-    /// Removes, in batches, the events that are old enough and whose messages are gone. Messages are removed by whole
-    /// days, so this does nothing until another day has passed retention.
+    /// Removes, in batches, old status events, and old delivery events whose messages are gone. Messages are removed by
+    /// whole days, so this removes nothing until another day has passed retention.
+    ///
+    /// Each run publishes the staged status events, which would pile up while nobody reads any.
     pub async fn run_once(&mut self) -> Result<(), StoreError> {
+        self.log.publish_status_events().await?;
         let until = Day::of(self.log.database.clock.now() - self.kept_for.max(self.messages.finished));
         if self.done_until == Some(until) {
             return Ok(());
@@ -43,6 +46,7 @@ impl EventRetention {
             };
             after = database.repeat("remove", statement).await?.map(|last| (last.message_id, last.fingerprint));
         }
+        self.log.remove_status_events(self.kept_for, self.messages.batch).await?;
         self.done_until = Some(until);
         Ok(())
     }

@@ -1,151 +1,154 @@
-//! Reads the delivery events of a client in the order of their commits, for streams and webhooks.
+//! Reads the events of a client in the order of their commits, for streams.
 
-use std::{collections::HashMap, fmt};
+use std::{iter::zip, slice};
 
-use time::OffsetDateTime;
-use uuid::Uuid;
+use super::{
+    EventLog,
+    client_event::{ClientEvent, ClientEventRow, EventBody},
+};
+use crate::{
+    delivery::StatusEventKind,
+    message::ClientId,
+    store::{StoreError, error::interval},
+};
 
-use super::{EventLog, EventRow};
-use crate::{delivery::DeliveryEvent, message::ClientId, store::StoreError};
+/// The most recipients in the status events of one read, unless its first event has more.
+const MOST_RECIPIENTS: i32 = 1_000;
 
-/// Identifies a delivery event. It is the same in streams and in every attempt of a webhook.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct EventId {
-    /// The ID of the event's message.
-    pub message_id: Uuid,
-    pub(in crate::store) fingerprint: i64,
+/// Which events a stream reads.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct StreamSelection {
+    /// Whose delivery events.
+    pub client: ClientId,
+    /// Whether it also reads that client's status events.
+    pub has_status: bool,
 }
 
-impl EventId {
-    /// Reads an ID as it is displayed.
-    pub fn parse(text: &str) -> Option<Self> {
-        let (message_id, fingerprint) =
-            text.strip_prefix("evt_").filter(|hex| hex.len() == 48)?.split_at_checked(32)?;
-        let fingerprint = u64::from_str_radix(fingerprint, 16).ok()?.cast_signed();
-        Some(Self { message_id: message_id.parse().ok()?, fingerprint })
+/// A place in a stream. Delivery events and status events have a position each, since retention removes them apart.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct StreamPosition {
+    /// That of a delivery event, or 0.
+    pub delivery: i64,
+    /// That of a status event, or 0.
+    pub status: i64,
+    /// Identifies the subscription to status events: one that has lapsed gets another number. `None` in a stream
+    /// without them.
+    pub subscription: Option<i64>,
+}
+
+impl StreamPosition {
+    /// Whether an event up to `other` follows this position.
+    pub fn is_behind(self, other: Self) -> bool {
+        self.delivery < other.delivery || self.status < other.status
+    }
+
+    /// Moves past an event.
+    pub fn advance(&mut self, event: &ClientEvent) {
+        match event.event {
+            EventBody::Delivery(_) => self.delivery = event.position,
+            EventBody::Status(_) => self.status = event.position,
+        }
     }
 }
 
-impl fmt::Display for EventId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "evt_{}{:016x}", self.message_id.simple(), self.fingerprint)
-    }
-}
-
-/// A delivery event as its client gets it.
-#[derive(Clone)]
-pub struct ClientEvent {
-    /// Its ID, which includes that of the message.
-    pub id: EventId,
-    /// Its place in the order of commits.
-    pub position: i64,
-    /// What the provider reported.
-    pub event: DeliveryEvent,
-    /// When it was stored.
-    pub received_at: OffsetDateTime,
-    /// That of the message, while the message is stored.
-    pub correlation_id: Option<String>,
-    /// That of the message, while the message is stored.
-    pub idempotency_key: Option<String>,
-}
-
-/// The positions after which a client's events can be read without a gap: `removed..=newest`.
+/// The positions after which a stream can be read without a gap: `removed..=newest`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StreamBounds {
-    /// The highest position that retention has removed, or 0.
-    pub removed: i64,
-    /// The highest position so far, or 0.
-    pub newest: i64,
+    /// The highest positions that retention has removed.
+    pub removed: StreamPosition,
+    /// The highest positions so far.
+    pub newest: StreamPosition,
+}
+
+impl StreamBounds {
+    /// Whether events after that position may be missing: they were removed, or the subscription has lapsed since.
+    pub fn has_gap_after(&self, position: StreamPosition) -> bool {
+        position.is_behind(self.removed) || position.subscription != self.removed.subscription
+    }
+}
+
+struct BoundsRow {
+    removed: i64,
+    newest: i64,
+    status_removed: i64,
+    status_newest: i64,
+    subscription: Option<i64>,
+    to_subscribe: bool,
+    to_publish: bool,
+}
+
+impl BoundsRow {
+    fn bounds(&self) -> StreamBounds {
+        let position = |delivery, status| StreamPosition { delivery, status, subscription: self.subscription };
+        StreamBounds {
+            removed: position(self.removed, self.status_removed),
+            newest: position(self.newest, self.status_newest),
+        }
+    }
 }
 
 impl EventLog {
-    /// The bounds of each client's stream. One statement.
-    pub async fn stream_bounds(&self, clients: &[ClientId]) -> Result<HashMap<ClientId, StreamBounds>, StoreError> {
-        let clients: Vec<&str> = clients.iter().map(ClientId::as_str).collect();
+    /// The bounds of these streams, in their order. For those with status events, it first begins or renews the
+    /// subscription, and publishes the staged events. One statement if neither is needed.
+    pub async fn poll_streams(&self, streams: &[StreamSelection]) -> Result<Vec<StreamBounds>, StoreError> {
+        let mut rows = self.read_bounds(streams).await?;
+        for (stream, _) in zip(streams, &rows).filter(|(_, row)| row.to_subscribe) {
+            self.subscribe(&stream.client, &StatusEventKind::ALL).await?;
+        }
+        if rows.iter().any(|row| row.to_subscribe || row.to_publish) {
+            self.publish_status_events().await?;
+            rows = self.read_bounds(streams).await?;
+        }
+        Ok(rows.iter().map(BoundsRow::bounds).collect())
+    }
+
+    async fn read_bounds(&self, streams: &[StreamSelection]) -> Result<Vec<BoundsRow>, StoreError> {
+        let (clients, has_status): (Vec<&str>, Vec<bool>) =
+            streams.iter().map(|stream| (stream.client.as_str(), stream.has_status)).unzip();
         let statement = || {
-            sqlx::query!(
-                r#"select
-                    asked.client as "client!",
-                    coalesce(removed.position, 0) as "removed!",
-                    greatest(
-                        (select max(position) from delivery_event where client = asked.client),
-                        removed.position, 0
-                    ) as "newest!"
-                from unnest($1::text[]) as asked (client)
-                left join delivery_event_removed as removed
-                    on removed.client = asked.client"#,
-                &clients as _
+            sqlx::query_file_as!(
+                BoundsRow,
+                "src/store/events/bounds.sql",
+                &clients as _,
+                &has_status,
+                interval(self.subscription_length),
+                i64::try_from(StatusEventKind::ALL.len()).unwrap_or(i64::MAX)
             )
             .fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("stream_bounds", statement).await?.into_iter();
-        Ok(rows
-            .map(|row| (ClientId::new(&row.client), StreamBounds { removed: row.removed, newest: row.newest }))
-            .collect())
+        self.database.general.repeat("stream_bounds", statement).await
     }
 
-    /// The bounds of one client's stream. One statement.
-    pub async fn stream_bounds_of(&self, client: &ClientId) -> Result<StreamBounds, StoreError> {
-        Ok(self.stream_bounds(std::slice::from_ref(client)).await?.remove(client).unwrap_or_default())
-    }
-
-    /// Up to `limit` events that follow a position; `None` if retention has removed any of those. Two statements.
+    /// Up to `limit` events that follow a position, and fewer if they have many recipients; `None` if some may be
+    /// missing. Two statements, and a third one for status events.
     pub async fn events_after(
         &self,
-        client: &ClientId,
-        after: i64,
+        stream: &StreamSelection,
+        after: StreamPosition,
         limit: u32,
     ) -> Result<Option<Vec<ClientEvent>>, StoreError> {
         let statement = || {
             sqlx::query_file_as!(
                 ClientEventRow,
                 "src/store/events/stream.sql",
-                client.as_str(),
-                after,
+                stream.client.as_str(),
+                after.delivery,
+                stream.has_status.then_some(after.status),
                 i64::from(limit)
             )
             .fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("stream_events", statement).await?;
+        let mut rows = self.database.general.repeat("stream_events", statement).await?;
         // Checked after the read, so that a removal between the two statements cannot go unnoticed.
-        if after < self.stream_bounds_of(client).await?.removed {
+        if self.read_bounds(slice::from_ref(stream)).await?.iter().any(|row| row.bounds().has_gap_after(after)) {
             return Ok(None);
         }
-        rows.into_iter().map(ClientEventRow::into_event).collect::<Result<_, _>>().map(Some)
-    }
-}
-
-/// An event with the references of its message.
-pub(in crate::store) struct ClientEventRow {
-    pub(in crate::store) message_id: Uuid,
-    pub(in crate::store) fingerprint: i64,
-    pub(in crate::store) position: i64,
-    pub(in crate::store) occurred_at: OffsetDateTime,
-    pub(in crate::store) received_at: OffsetDateTime,
-    pub(in crate::store) kind: String,
-    pub(in crate::store) bounce_reason: Option<String>,
-    pub(in crate::store) permanent: Option<bool>,
-    pub(in crate::store) recipient: Option<String>,
-    pub(in crate::store) provider: String,
-    pub(in crate::store) code: String,
-    pub(in crate::store) detail: String,
-    pub(in crate::store) correlation_id: Option<String>,
-    pub(in crate::store) idempotency_key: Option<String>,
-    /// Of the webhook; 0 in a stream.
-    pub(in crate::store) attempts: i32,
-}
-
-impl ClientEventRow {
-    pub(in crate::store) fn into_event(self) -> Result<ClientEvent, StoreError> {
-        let Self { kind, bounce_reason, permanent, occurred_at, recipient, provider, code, detail, .. } = self;
-        let row = EventRow { kind, bounce_reason, permanent, occurred_at, recipient, provider, code, detail };
-        Ok(ClientEvent {
-            id: EventId { message_id: self.message_id, fingerprint: self.fingerprint },
-            position: self.position,
-            event: row.into_event()?,
-            received_at: self.received_at,
-            correlation_id: self.correlation_id.filter(|id| !id.is_empty()),
-            idempotency_key: self.idempotency_key,
-        })
+        let mut recipients = 0;
+        let fitting = rows.iter().take_while(|row| {
+            recipients += row.recipients;
+            recipients <= MOST_RECIPIENTS
+        });
+        rows.truncate(fitting.count().max(1));
+        self.read_events(rows).await.map(Some)
     }
 }

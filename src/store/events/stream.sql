@@ -1,20 +1,43 @@
--- Up to $3 events of client $1 after position $2. Positions are in the order of commits, so none can appear later among
--- those that were read.
+-- Up to $4 events of client $1: its delivery events after position $2, and its status events after $3, unless that is null.
+-- Positions are in the order of commits, so none can appear later among those that were read.
 select
-    reported.message_id, reported.fingerprint, reported.position, reported.occurred_at, reported.received_at,
-    reported.kind::text as "kind!",
-    reported.bounce_reason::text, reported.permanent, reported.recipient, reported.provider, reported.code,
-    reported.detail, sent.correlation_id as "correlation_id?", sent.idempotency_key as "idempotency_key?",
+    stored.message_id as "message_id!", stored.fingerprint as "fingerprint!", stored.position as "position!",
+    stored.occurred_at as "occurred_at!", stored.received_at as "received_at!", stored.kind as "kind!",
+    stored.bounce_reason, stored.permanent, stored.recipient, stored.provider as "provider!", stored.code as "code!",
+    stored.detail as "detail!", stored.status,
+    sent.correlation_id as "correlation_id?", sent.idempotency_key as "idempotency_key?",
+    coalesce(sent.recipients, 0) as "recipients!",
     0 as "attempts!"
-from delivery_event as reported
+from (
+    (
+        select
+            message_id, fingerprint, position, occurred_at, received_at, kind::text, bounce_reason::text, permanent,
+            recipient, provider, code, detail, null as status
+        from delivery_event
+        where client = $1
+            and position > $2
+        order by position
+        limit $4
+    )
+    union all
+    (
+        select message_id, ordinal, position, ended_at, received_at, '', null, null, null, '', '', '', status::text
+        from status_event
+        where client = $1
+            and position > $3
+        order by position
+        limit $4
+    )
+    order by position
+    limit $4
+) as stored
 -- The limit makes this a lookup in one partition for each event.
 left join lateral (
-    select correlation_id, idempotency_key
+    select
+        correlation_id, idempotency_key,
+        case when stored.status is not null then cardinality(recipients) end as recipients
     from message
-    where message.id = reported.message_id
+    where message.id = stored.message_id
     limit 1
 ) as sent on true
-where reported.client = $1
-    and reported.position > $2
-order by reported.position
-limit $3
+order by stored.position

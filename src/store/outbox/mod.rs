@@ -24,6 +24,7 @@ use write_probe::WriteHealth;
 
 pub(crate) use accept::{CommitError, NewRow, StoredMessages};
 pub(crate) use content::encode_message as encode_content;
+pub(super) use dispatch::history::{VerdictColumns, read_provider};
 pub use dispatch::obstacles::Unblocked;
 pub use dispatch::{Accepted, IdempotencyKey, Lane, LaneId};
 pub use dispatch::{ClaimRequest, ClaimResult, ClaimedMessage, LaneClaim, LaneResult, Remaining};

@@ -1,35 +1,55 @@
 -- Claims up to $2 due webhooks of client $1 under lease $3, which lasts for $4. With $5, only those that were never
 -- tried. A row whose event was removed is not returned.
-with claimed as (
+with due as materialized (
+    select candidate.position
+    from (values ($1::text), (status_log($1))) as log (name)
+    cross join lateral (
+        select due_at, position
+        from webhook_queue
+        where client = log.name
+            and due_at <= case when $5 then 'epoch' else now() end
+        order by due_at, position
+        limit $2
+        for update skip locked
+    ) as candidate
+    order by candidate.due_at, candidate.position
+    limit $2
+),
+claimed as (
     update webhook_queue
     set lease = $3, due_at = now() + $4::interval, attempts = attempts + 1
-    where client = $1
-        and position = any(array(
-            select position
-            from webhook_queue
-            where client = $1
-                and due_at <= case when $5 then 'epoch' else now() end
-            order by due_at, position
-            limit $2
-            for update skip locked
-        ))
+    where client in ($1, status_log($1))
+        and position = any(array(select position from due))
     returning position, attempts
 )
 select
-    reported.message_id, reported.fingerprint, reported.position, reported.occurred_at, reported.received_at,
-    reported.kind::text as "kind!",
-    reported.bounce_reason::text, reported.permanent, reported.recipient, reported.provider, reported.code,
-    reported.detail, sent.correlation_id as "correlation_id?", sent.idempotency_key as "idempotency_key?",
+    stored.message_id as "message_id!", stored.fingerprint as "fingerprint!", claimed.position,
+    stored.occurred_at as "occurred_at!", stored.received_at as "received_at!", stored.kind as "kind!",
+    stored.bounce_reason, stored.permanent, stored.recipient, stored.provider as "provider!", stored.code as "code!",
+    stored.detail as "detail!", stored.status,
+    sent.correlation_id as "correlation_id?", sent.idempotency_key as "idempotency_key?",
+    0 as "recipients!",
     claimed.attempts
 from claimed
-join delivery_event as reported
-    on reported.client = $1
-    and reported.position = claimed.position
+cross join lateral (
+    select
+        message_id, fingerprint, occurred_at, received_at, kind::text, bounce_reason::text, permanent, recipient,
+        provider, code, detail, null as status
+    from delivery_event
+    where client = $1
+        and position = claimed.position
+    union all
+    select message_id, ordinal, ended_at, received_at, '', null, null, null, '', '', '', status::text
+    from status_event
+    where client = $1
+        and position = claimed.position
+    limit 1
+) as stored
 -- The limit makes this a lookup in one partition for each event.
 left join lateral (
     select correlation_id, idempotency_key
     from message
-    where message.id = reported.message_id
+    where message.id = stored.message_id
     limit 1
 ) as sent on true
-order by reported.position
+order by claimed.position

@@ -1,33 +1,59 @@
--- Moves the cursor of client $1 past up to $3 events, and adds those of the kinds $2 to the queue. A client without a
--- cursor gets one after its newest event. Does nothing while another process moves the cursor.
-with new_cursor as (
+-- Moves a cursor of client $1 past up to $3 events, and adds those of the kinds $2 to the queue: with $4 of its status
+-- events, else of its delivery events. A missing cursor is set after the newest event. Does nothing while another process
+-- moves the cursor.
+with log as (
+    select case when $4::boolean then status_log($1) else $1 end as name
+),
+new_cursor as (
     insert into webhook_cursor (client, position)
-    select $1, coalesce((select max(position) from delivery_event where client = $1), 0)
-    where not exists (select from webhook_cursor where client = $1)
+    select
+        log.name,
+        coalesce(
+            case
+                when $4 then (select max(position) from status_event where client = $1)
+                else (select max(position) from delivery_event where client = $1)
+            end,
+            0
+        )
+    from log
+    where not exists (select from webhook_cursor where client = log.name)
     on conflict do nothing
 ),
 locked as (
     select position
     from webhook_cursor
-    where client = $1
+    where client = (select name from log)
     for update skip locked
 ),
 next_events as (
-    select position, kind
-    from delivery_event
-    where client = $1
-        and position > (select position from locked)
-    order by position
-    limit $3
+    (
+        select position, kind::text
+        from delivery_event
+        where not $4
+            and client = $1
+            and position > (select position from locked)
+        order by position
+        limit $3
+    )
+    union all
+    (
+        select position, status_event_kind(status)
+        from status_event
+        where $4
+            and client = $1
+            and position > (select position from locked)
+        order by position
+        limit $3
+    )
 ),
 queued as (
     insert into webhook_queue (client, position)
-    select $1, position
+    select (select name from log), position
     from next_events
-    where kind::text = any($2)
+    where kind = any($2)
     on conflict do nothing
 )
 update webhook_cursor
 set position = (select max(position) from next_events)
-where client = $1
+where client = (select name from log)
     and exists (select from next_events)

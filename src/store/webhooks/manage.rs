@@ -2,7 +2,7 @@
 
 use time::OffsetDateTime;
 
-use super::WebhookQueue;
+use super::{Log, WebhookQueue};
 use crate::{
     message::ClientId,
     store::{EventId, StoreError},
@@ -38,23 +38,8 @@ impl WebhookQueue {
         limit: usize,
     ) -> Result<Vec<FailedWebhook>, StoreError> {
         let statement = || {
-            sqlx::query!(
-                r#"select
-                    queue.client, queue.position, queue.attempts, queue.last_attempt_at, queue.due_at,
-                    queue.last_error as "last_error!", reported.message_id, reported.fingerprint
-                from webhook_queue as queue
-                cross join lateral (
-                    select message_id, fingerprint
-                    from delivery_event
-                    where client = queue.client
-                        and position = queue.position
-                    limit 1
-                ) as reported
-                where queue.last_error is not null
-                    and ($1::text is null or queue.client = $1)
-                    and (queue.client, queue.position) > ($2, $3)
-                order by queue.client, queue.position
-                limit $4"#,
+            sqlx::query_file!(
+                "src/store/webhooks/list.sql",
                 client.map(ClientId::as_str),
                 after.0,
                 after.1,
@@ -76,8 +61,12 @@ impl WebhookQueue {
     }
 
     /// Queues the failed webhooks of a client again, or only that of one event, and returns their number. Those that
-    /// are being posted are skipped. One statement for every 5,000.
+    /// are being posted are skipped. Two statements, and one more for every 5,000.
     pub async fn retry_webhooks(&self, client: &ClientId, event: Option<EventId>) -> Result<usize, StoreError> {
+        Ok(self.retry(client, event, Log::Delivery).await? + self.retry(client, event, Log::Status).await?)
+    }
+
+    async fn retry(&self, client: &ClientId, event: Option<EventId>, log: Log) -> Result<usize, StoreError> {
         let (mut count, mut after) = (0, 0);
         loop {
             let statement = || {
@@ -86,7 +75,8 @@ impl WebhookQueue {
                     client.as_str(),
                     after,
                     event.map(|event| event.message_id),
-                    event.map(|event| event.fingerprint)
+                    event.map(|event| event.fingerprint),
+                    log == Log::Status
                 )
                 .fetch_all(&self.database.general)
             };
@@ -110,7 +100,7 @@ impl WebhookQueue {
                         as "oldest_seconds!"
                 from unnest($1::text[]) as asked (client)
                 left join webhook_queue as queue
-                    on queue.client = asked.client
+                    on queue.client = any(array[asked.client, status_log(asked.client)])
                 group by asked.client"#,
                 &clients as _
             )

@@ -1,13 +1,19 @@
 //! The queue of webhooks: events are added from a cursor for each client, claimed under a lease, and settled.
+//!
+//! A client's status events have a cursor and rows of their own, under the name `status_log(client)`. So a version that
+//! does not know them neither moves past them nor claims them.
 
 pub(super) mod manage;
 
-use std::{sync::Arc, time::Duration};
+use std::{iter::zip, sync::Arc, time::Duration};
 
 use uuid::Uuid;
 
-use super::{ClientEvent, Database, StoreError, error::interval, events::stream::ClientEventRow};
-use crate::message::{ClientId, Clock};
+use super::{ClientEvent, Database, EventLog, StoreError, error::interval, events::client_event::ClientEventRow};
+use crate::{
+    delivery::StatusEventKind,
+    message::{ClientId, Clock},
+};
 
 /// The most events that one statement adds to the queue.
 const ENQUEUE_BATCH: i64 = 5_000;
@@ -58,10 +64,25 @@ pub struct WebhookOutcome {
     pub pause: Option<Duration>,
 }
 
-/// The delivery events that are to be posted to clients.
+/// The events that are to be posted to clients.
 #[derive(Clone)]
 pub struct WebhookQueue {
     pub(super) database: Arc<Database>,
+    pub(super) events: EventLog,
+}
+
+/// Which events of a client a statement is about.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Log {
+    Delivery,
+    Status,
+}
+
+struct WorkRow {
+    to_enqueue: bool,
+    to_claim: bool,
+    to_subscribe: bool,
+    to_publish: bool,
 }
 
 impl WebhookQueue {
@@ -70,38 +91,55 @@ impl WebhookQueue {
         self.database.clock()
     }
 
-    /// What there is to do for each of these clients, in their order. One statement.
-    pub async fn webhook_work(&self, clients: &[ClientId]) -> Result<Vec<WebhookWork>, StoreError> {
-        let clients: Vec<&str> = clients.iter().map(ClientId::as_str).collect();
+    /// What there is to do for each of these webhooks, in their order. Each is a client and the kinds that it posts. For
+    /// those with status events, it first begins or renews the subscription, and publishes the staged events. One
+    /// statement if neither is needed.
+    pub async fn webhook_work(&self, webhooks: &[(&ClientId, &[String])]) -> Result<Vec<WebhookWork>, StoreError> {
+        let mut rows = self.read_work(webhooks).await?;
+        for ((client, kinds), _) in zip(webhooks, &rows).filter(|(_, row)| row.to_subscribe) {
+            // The cursor has to exist before the first event does.
+            self.enqueue(client, kinds, Log::Status).await?;
+            self.events.subscribe(client, &status_kinds(kinds)).await?;
+        }
+        if rows.iter().any(|row| row.to_publish) {
+            self.events.publish_status_events().await?;
+            rows = self.read_work(webhooks).await?;
+        }
+        Ok(rows.iter().map(|row| WebhookWork { to_enqueue: row.to_enqueue, to_claim: row.to_claim }).collect())
+    }
+
+    async fn read_work(&self, webhooks: &[(&ClientId, &[String])]) -> Result<Vec<WorkRow>, StoreError> {
+        let names = |kinds| status_kinds(kinds).into_iter().map(StatusEventKind::as_str).collect::<Vec<_>>().join(",");
+        let (clients, kinds): (Vec<&str>, Vec<String>) =
+            webhooks.iter().map(|&(client, kinds)| (client.as_str(), names(kinds))).unzip();
+        let length = interval(self.events.subscription_length);
         let statement = || {
-            sqlx::query_as!(
-                WebhookWork,
-                r#"select
-                    coalesce((select max(position) from delivery_event where client = asked.client), 0)
-                        > coalesce((select position from webhook_cursor where client = asked.client), -1)
-                        as "to_enqueue!",
-                    ((select min(due_at) from webhook_queue where client = asked.client) <= now()) is true
-                        as "to_claim!"
-                from unnest($1::text[]) with ordinality as asked (client, nth)
-                order by asked.nth"#,
-                &clients as _
-            )
-            .fetch_all(&self.database.general)
+            sqlx::query_file_as!(WorkRow, "src/store/webhooks/work.sql", &clients as _, &kinds, length)
+                .fetch_all(&self.database.general)
         };
         self.database.general.repeat("webhook_poll", statement).await
     }
 
     /// Adds the client's next events of these kinds to the queue. The first call for a client adds none, and sets its
-    /// cursor after the events that it already has. One statement.
+    /// cursor after the events that it already has. One statement, and a second one for status events.
     pub async fn enqueue_webhooks(&self, client: &ClientId, kinds: &[String]) -> Result<(), StoreError> {
+        self.enqueue(client, kinds, Log::Delivery).await?;
+        if !status_kinds(kinds).is_empty() {
+            self.enqueue(client, kinds, Log::Status).await?;
+        }
+        Ok(())
+    }
+
+    async fn enqueue(&self, client: &ClientId, kinds: &[String], log: Log) -> Result<(), StoreError> {
+        let is_status = log == Log::Status;
         let statement = || {
-            sqlx::query_file!("src/store/webhooks/enqueue.sql", client.as_str(), kinds, ENQUEUE_BATCH)
+            sqlx::query_file!("src/store/webhooks/enqueue.sql", client.as_str(), kinds, ENQUEUE_BATCH, is_status)
                 .execute(&self.database.general)
         };
         self.database.general.repeat("webhook_enqueue", statement).await.map(drop)
     }
 
-    /// Claims up to `limit` webhooks. One statement.
+    /// Claims up to `limit` webhooks. One statement, and a second one for status events.
     pub async fn claim_webhooks(
         &self,
         client: &ClientId,
@@ -122,11 +160,14 @@ impl WebhookQueue {
             )
             .fetch_all(&self.database.general)
         };
-        let claimed = |row: ClientEventRow| {
-            let lease = WebhookLease { position: row.position, token };
-            Ok(ClaimedWebhook { lease, attempt: row.attempts.unsigned_abs(), event: row.into_event()? })
+        let rows = self.database.general.repeat("webhook_claim", statement).await?;
+        let attempts: Vec<u32> = rows.iter().map(|row| row.attempts.unsigned_abs()).collect();
+        let claimed = |(event, attempt): (ClientEvent, u32)| ClaimedWebhook {
+            lease: WebhookLease { position: event.position, token },
+            attempt,
+            event,
         };
-        self.database.general.repeat("webhook_claim", statement).await?.into_iter().map(claimed).collect()
+        Ok(zip(self.events.read_events(rows).await?, attempts).map(claimed).collect())
     }
 
     /// Stores outcomes. A webhook that fails after more than `retry_for` in the queue is given up. One statement.
@@ -163,7 +204,7 @@ impl WebhookQueue {
             sqlx::query!(
                 "update webhook_queue
                 set due_at = null, lease = null, last_error = coalesce(last_error, 'not tried: the endpoint was failing')
-                where client = $1
+                where client in ($1, status_log($1))
                     and due_at <= now()
                     and queued_at <= now() - $2::interval",
                 client.as_str(),
@@ -173,4 +214,9 @@ impl WebhookQueue {
         };
         self.database.slow.repeat("webhook_give_up", statement).await.map(drop)
     }
+}
+
+/// The kinds of status events among those of a webhook.
+fn status_kinds(kinds: &[String]) -> Vec<StatusEventKind> {
+    kinds.iter().filter_map(|kind| StatusEventKind::parse(kind)).collect()
 }

@@ -1,18 +1,25 @@
--- Queues a batch of the failed webhooks of client $1 after position $2 again; with $3 and $4, only that of this event.
+-- Queues a batch of the failed webhooks of client $1 after position $2 again: with $5 those of status events, else those
+-- of delivery events. With $3 and $4, only that of this event.
 update webhook_queue
 set queued_at = now(), due_at = now(), attempts = 0, last_error = null
-where client = $1
+where client = case when $5::boolean then status_log($1) else $1 end
     and position = any(array(
         select position
-        from webhook_queue
-        where client = $1
+        from webhook_queue as queue
+        where client = case when $5 then status_log($1) else $1 end
             and position > $2
             and last_error is not null
             and lease is null
-            and (
-                $3::uuid is null
-                or position = (select position from delivery_event where message_id = $3 and fingerprint = $4)
-            )
+            and case
+                when $3::uuid is null then true
+                when $5 then (
+                    select message_id = $3 and ordinal = $4
+                    from status_event
+                    where client = $1
+                        and position = queue.position
+                )
+                else position = (select position from delivery_event where message_id = $3 and fingerprint = $4)
+            end
         order by position
         limit 5000
         for update

@@ -6,7 +6,7 @@ with outcome as (
 ),
 accepted as (
     delete from webhook_queue
-    where client = $1
+    where client in ($1, status_log($1))
         and position = any(array(select position from outcome where error is null))
 )
 update webhook_queue as queue
@@ -16,7 +16,7 @@ set
     last_error = outcome.error,
     due_at = case when queue.queued_at > now() - $6::interval then now() + outcome.pause end
 from outcome
-where queue.client = $1
+where queue.client in ($1, status_log($1))
     and queue.position = any($2)
     and queue.position = outcome.position
     and queue.lease = outcome.lease

@@ -43,7 +43,7 @@ fn operator(app: &TestApp) -> OperatorServiceClient<Channel> {
 }
 
 /// A request without an idempotency key.
-fn email(to: &str, cc: &[&str], bcc: &[&str]) -> pb::SendEmailRequest {
+pub(super) fn email(to: &str, cc: &[&str], bcc: &[&str]) -> pb::SendEmailRequest {
     let mailbox = |address: &&str| pb::Mailbox { address: (*address).into(), name: String::new() };
     let (cc, bcc) = (cc.iter().map(mailbox).collect(), bcc.iter().map(mailbox).collect());
     pb::SendEmailRequest { email: Some(pb::Email { cc, bcc, ..email_to(to).email.unwrap() }), ..Default::default() }
@@ -53,7 +53,7 @@ fn to(address: &str) -> pb::SendEmailRequest {
     email(address, &[], &[])
 }
 
-async fn suppress(app: &TestApp, address: &str) {
+pub(super) async fn suppress(app: &TestApp, address: &str) {
     let request = pb::AddSuppressionRequest { address: address.into(), ..Default::default() };
     assert!(operator(app).add_suppression(request).await.unwrap().into_inner().added);
 }

@@ -161,9 +161,34 @@ fn verdicts_to_json(verdicts: &[(RecipientIndex, Verdict)]) -> String {
     serde_json::to_string(&stored).expect("texts and numbers can be written as JSON")
 }
 
-pub(in crate::store) fn verdicts_from_json(
-    json: serde_json::Value,
-) -> Result<Vec<(RecipientIndex, Verdict)>, StoreError> {
+/// The columns of `event` that hold the verdicts of an attempt.
+pub(in crate::store) struct VerdictColumns<'a> {
+    pub(in crate::store) class: Option<&'a str>,
+    pub(in crate::store) scope: Option<&'a str>,
+    pub(in crate::store) code: Option<&'a str>,
+    pub(in crate::store) detail: Option<&'a str>,
+    pub(in crate::store) offered: Option<&'a [i16]>,
+    pub(in crate::store) verdicts: Option<&'a serde_json::Value>,
+}
+
+impl VerdictColumns<'_> {
+    /// The verdict for each recipient that was offered, of a message with `recipient_count` recipients.
+    pub(in crate::store) fn read(&self, recipient_count: usize) -> Result<Vec<(RecipientIndex, Verdict)>, StoreError> {
+        if let Some(json) = self.verdicts {
+            return verdicts_from_json(json.clone());
+        }
+        let (Some(class), Some(scope)) = (self.class, self.scope) else { return Ok(Vec::new()) };
+        let [code, detail] = [self.code, self.detail].map(Option::unwrap_or_default);
+        let verdict = Verdict::new(parse_class(class)?, parse_scope(scope)?, code, detail);
+        let offered = match self.offered {
+            Some(offered) => recipients(offered),
+            None => (0..u16::try_from(recipient_count).unwrap_or(0)).map(RecipientIndex).collect(),
+        };
+        Ok(offered.into_iter().map(|recipient| (recipient, verdict.clone())).collect())
+    }
+}
+
+fn verdicts_from_json(json: serde_json::Value) -> Result<Vec<(RecipientIndex, Verdict)>, StoreError> {
     let stored: Vec<StoredVerdict> = serde_json::from_value(json).map_err(unreadable)?;
     let read = |StoredVerdict { recipient, class, scope, code, detail }| {
         Ok((RecipientIndex(recipient), Verdict::new(parse_class(&class)?, parse_scope(&scope)?, code, &detail)))

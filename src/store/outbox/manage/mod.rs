@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use super::{
     Outbox,
-    dispatch::history::{self, parse_class, parse_scope, recipients, verdicts_from_json},
+    dispatch::history::{self, VerdictColumns, parse_class, parse_scope},
 };
 use crate::{
     delivery::{ProviderName, Status, Verdict},
@@ -225,16 +225,14 @@ impl StatusRow {
     }
 
     fn verdicts(&self) -> Result<Vec<(RecipientIndex, Verdict)>, StoreError> {
-        if let Some(json) = &self.verdicts {
-            return verdicts_from_json(json.clone());
-        }
-        let (Some(class), Some(scope)) = (&self.class, &self.scope) else { return Ok(Vec::new()) };
-        let [code, detail] = [&self.code, &self.detail].map(|text| text.as_deref().unwrap_or_default());
-        let verdict = Verdict::new(parse_class(class)?, parse_scope(scope)?, code, detail);
-        let offered = match &self.offered {
-            Some(offered) => recipients(offered),
-            None => (0..u16::try_from(self.recipient_count).unwrap_or(0)).map(RecipientIndex).collect(),
+        let columns = VerdictColumns {
+            class: self.class.as_deref(),
+            scope: self.scope.as_deref(),
+            code: self.code.as_deref(),
+            detail: self.detail.as_deref(),
+            offered: self.offered.as_deref(),
+            verdicts: self.verdicts.as_ref(),
         };
-        Ok(offered.into_iter().map(|recipient| (recipient, verdict.clone())).collect())
+        columns.read(usize::try_from(self.recipient_count).unwrap_or(0))
     }
 }

@@ -1,0 +1,41 @@
+//! The cursors of `StreamEvents`: a version, a position, and a checksum. Without the checksum, a cursor that is damaged
+//! or belongs to another client would skip events unnoticed.
+
+use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use sha2::{Digest as _, Sha256};
+use tonic::Status;
+
+use super::errors;
+use crate::{message::ClientId, store::StreamPosition};
+
+/// The first byte of the cursor of a stream without status events.
+const DELIVERY_ONLY: u8 = 1;
+
+/// The same with status events. A version of Postrider that would leave them out refuses such a cursor.
+const WITH_STATUS: u8 = 2;
+
+pub(super) fn write_cursor(client: &ClientId, position: StreamPosition) -> String {
+    let (version, numbers) = match position.subscription {
+        None => (DELIVERY_ONLY, position.delivery.to_be_bytes().to_vec()),
+        Some(subscription) => {
+            (WITH_STATUS, [position.delivery, position.status, subscription].map(i64::to_be_bytes).concat())
+        }
+    };
+    let checksum = Sha256::new().chain_update(&numbers).chain_update(client.as_str()).finalize();
+    URL_SAFE_NO_PAD.encode([&[version][..], &numbers, &checksum[..6]].concat())
+}
+
+pub(super) fn read_cursor(client: &ClientId, cursor: &str) -> Result<StreamPosition, Status> {
+    let position = decode(cursor).filter(|position| write_cursor(client, *position) == cursor);
+    position.ok_or_else(|| errors::invalid_field("cursor", "is not a cursor that StreamEvents gave to this client"))
+}
+
+fn decode(cursor: &str) -> Option<StreamPosition> {
+    let mut bytes = [0; 33];
+    URL_SAFE_NO_PAD.decode_slice(cursor, &mut bytes).ok()?;
+    let number = |nth: usize| bytes[1 + 8 * nth..].first_chunk().copied().map(i64::from_be_bytes);
+    match bytes[0] {
+        WITH_STATUS => Some(StreamPosition { delivery: number(0)?, status: number(1)?, subscription: number(2) }),
+        _ => Some(StreamPosition { delivery: number(0)?, ..StreamPosition::default() }),
+    }
+}

@@ -1,0 +1,103 @@
+//! The cost of status events.
+
+use std::future::ready;
+
+use axum::{Router, body::Bytes};
+use tokio::{
+    net::TcpListener,
+    sync::watch,
+    task::JoinSet,
+    time::{Instant, timeout},
+};
+
+use super::sizes::figures;
+use crate::{
+    bench::{
+        BenchError, Figure, ReportRow, failed,
+        figures::rate,
+        provider::Protocol,
+        service::{SEND_TIMEOUT, TestService, timed_out},
+        testbed::Testbed,
+    },
+    proto::v1::{StreamEventsRequest, email_service_client::EmailServiceClient},
+    sandbox::inbox::Keep,
+};
+
+/// How many events a client has received.
+type Received = watch::Sender<u64>;
+
+/// Messages per second from the call to SUCCESS_SENT, and CPU per message until its event has arrived: by a stream, by a
+/// webhook, and without status events.
+pub(super) async fn status_events(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
+    let scale = testbed.scale;
+    let (streamed, posted, mut clients) = (Received::default(), Received::default(), JoinSet::new());
+    let webhook = start_endpoint(posted.clone(), &mut clients).await?;
+    let mut services = Vec::new();
+    for environment in [&[][..], &[], &webhook] {
+        let mut service = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
+        service.start_processes(testbed.program, 1, scale.callers, environment).await?;
+        services.push(service);
+    }
+    start_stream(&services[1], streamed.clone(), &mut clients).await?;
+    let send = async |n| {
+        let mut measured = [0.0; 9];
+        for (nth, received) in [None, Some(&streamed), Some(&posted)].into_iter().enumerate() {
+            measured[3 * nth..][..3].copy_from_slice(&measure(&services[nth], n, received).await?);
+        }
+        Ok(measured)
+    };
+    let medians = testbed.medians("with and without status events", scale.messages, send).await?;
+    for service in &mut services {
+        service.finish().await?;
+    }
+    let without = [Figure::per_second("without", medians[0])];
+    Ok(vec![
+        ReportRow::new("nobody asks", figures(&medians[..3], None)),
+        ReportRow::compare("by stream", figures(&medians[3..6], None), without),
+        ReportRow::compare("by webhook", figures(&medians[6..], None), without),
+    ])
+}
+
+/// Returns the messages per second, and the microseconds of CPU per message of the service and of Postgres.
+async fn measure(service: &TestService, messages: u64, received: Option<&Received>) -> Result<[f64; 3], BenchError> {
+    let (before, began) = (service.cpu_microseconds().await?, Instant::now());
+    service.send(messages).await?;
+    let time = began.elapsed();
+    if let Some(mut received) = received.map(Received::subscribe) {
+        let all = received.wait_for(|events| *events >= service.callers.sent());
+        timeout(SEND_TIMEOUT, all).await.map(drop).map_err(|_| timed_out("status events", SEND_TIMEOUT))?;
+    }
+    let after = service.cpu_microseconds().await?;
+    let each = |nth: usize| (after[nth] - before[nth]) / messages as f64;
+    Ok([rate(messages, time), each(0), each(1)])
+}
+
+/// Starts an endpoint that accepts every request, and returns the settings of its webhook.
+async fn start_endpoint(posted: Received, tasks: &mut JoinSet<()>) -> Result<[(&'static str, String); 4], BenchError> {
+    let listener = TcpListener::bind("127.0.0.1:0").await.map_err(failed("no port for a webhook"))?;
+    let address = listener.local_addr().map_err(failed("no port for a webhook"))?;
+    let count = move |_: Bytes| {
+        posted.send_modify(|events| *events += 1);
+        ready(())
+    };
+    tasks.spawn(async move { drop(axum::serve(listener, Router::new().fallback(count)).await) });
+    Ok([
+        ("POSTRIDER_EVENTS__WEBHOOK__URL", format!("http://{address}/")),
+        ("POSTRIDER_EVENTS__WEBHOOK__SECRET", format!("whsec_{}", "A".repeat(44))),
+        ("POSTRIDER_EVENTS__WEBHOOK__KINDS", "SENT".to_owned()),
+        ("POSTRIDER_EVENTS__WEBHOOK__ALLOW_PRIVATE_ADDRESSES", "true".to_owned()),
+    ])
+}
+
+async fn start_stream(service: &TestService, streamed: Received, tasks: &mut JoinSet<()>) -> Result<(), BenchError> {
+    let client = EmailServiceClient::connect(format!("http://{}", service.processes[0].address)).await;
+    let request = StreamEventsRequest { status_events: true, ..Default::default() };
+    let stream = client.map_err(failed("no connection to gRPC"))?.stream_events(request).await;
+    let mut stream = stream.map_err(failed("no stream of events"))?.into_inner();
+    tasks.spawn(async move {
+        while let Ok(Some(response)) = stream.message().await {
+            streamed.send_modify(|events| *events += response.events.len() as u64);
+        }
+    });
+    Ok(())
+}

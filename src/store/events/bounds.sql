@@ -1,0 +1,27 @@
+-- The bounds of streams, in the order given, and what has to be done before they are final.
+--
+--  $1, $2  the client of each, and whether it asks for status events
+--  $3      how long a subscription has to last at least
+--  $4      the number of kinds of status events
+select
+    coalesce(removed.position, 0) as "removed!",
+    greatest((select max(position) from delivery_event where client = asked.client), removed.position, 0) as "newest!",
+    coalesce(status.removed, 0) as "status_removed!",
+    greatest(status.newest, status.removed, 0) as "status_newest!",
+    status.since as "subscription?",
+    coalesce(status.lasting_kinds < $4, false) as "to_subscribe!",
+    asked.has_status and (select min(ordinal) from status_event_staged) is not null as "to_publish!"
+from unnest($1::text[], $2::boolean[]) with ordinality as asked (client, has_status, nth)
+left join delivery_event_removed as removed
+    on removed.client = asked.client
+left join lateral (
+    select
+        (select position from delivery_event_removed where client = status_log(asked.client)) as removed,
+        (select max(position) from status_event where client = asked.client) as newest,
+        (extract(epoch from max(since)) * 1000000)::bigint as since,
+        count(*) filter (where expires_at > now() + $3::interval) as lasting_kinds
+    from status_subscription
+    where client = asked.client
+    having asked.has_status
+) as status on true
+order by asked.nth

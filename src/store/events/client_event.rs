@@ -1,0 +1,125 @@
+//! An event as streams and webhooks pass it on to its client.
+
+use std::fmt;
+
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use super::{EventLog, EventRow};
+use crate::{
+    delivery::{DeliveryEvent, Status, StatusEvent, StatusEventKind},
+    store::{StoreError, error::unreadable},
+};
+
+/// Identifies an event. It is the same in streams and in every attempt of a webhook.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct EventId {
+    /// The ID of the event's message.
+    pub message_id: Uuid,
+    /// Of a status event: its ordinal.
+    pub(in crate::store) fingerprint: i64,
+}
+
+impl EventId {
+    /// Reads an ID as it is displayed.
+    pub fn parse(text: &str) -> Option<Self> {
+        let (message_id, fingerprint) =
+            text.strip_prefix("evt_").filter(|hex| hex.len() == 48)?.split_at_checked(32)?;
+        let fingerprint = u64::from_str_radix(fingerprint, 16).ok()?.cast_signed();
+        Some(Self { message_id: message_id.parse().ok()?, fingerprint })
+    }
+}
+
+impl fmt::Display for EventId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "evt_{}{:016x}", self.message_id.simple(), self.fingerprint)
+    }
+}
+
+/// An event as its client gets it.
+#[derive(Clone)]
+pub struct ClientEvent {
+    /// Its ID, which includes that of the message.
+    pub id: EventId,
+    /// Its place in the order of commits.
+    pub position: i64,
+    /// What happened.
+    pub event: EventBody,
+    /// When it was stored.
+    pub received_at: OffsetDateTime,
+    /// That of the message, while the message is stored.
+    pub correlation_id: Option<String>,
+    /// That of the message, while the message is stored.
+    pub idempotency_key: Option<String>,
+}
+
+/// What happened to a message.
+#[derive(Clone)]
+pub enum EventBody {
+    /// A provider reported on it.
+    Delivery(DeliveryEvent),
+    /// It ended.
+    Status(StatusEvent),
+}
+
+/// An event with the references of its message.
+pub(in crate::store) struct ClientEventRow {
+    pub(in crate::store) message_id: Uuid,
+    pub(in crate::store) fingerprint: i64,
+    pub(in crate::store) position: i64,
+    pub(in crate::store) occurred_at: OffsetDateTime,
+    pub(in crate::store) received_at: OffsetDateTime,
+    pub(in crate::store) kind: String,
+    pub(in crate::store) bounce_reason: Option<String>,
+    pub(in crate::store) permanent: Option<bool>,
+    pub(in crate::store) recipient: Option<String>,
+    pub(in crate::store) provider: String,
+    pub(in crate::store) code: String,
+    pub(in crate::store) detail: String,
+    /// Set for a status event, whose columns from `kind` to `detail` are empty.
+    pub(in crate::store) status: Option<String>,
+    pub(in crate::store) correlation_id: Option<String>,
+    pub(in crate::store) idempotency_key: Option<String>,
+    /// How many recipients a status event has; 0 for a webhook.
+    pub(in crate::store) recipients: i32,
+    /// Of the webhook; 0 in a stream.
+    pub(in crate::store) attempts: i32,
+}
+
+impl EventLog {
+    /// The events of these rows, in their order. One statement if there are status events among them.
+    pub(in crate::store) async fn read_events(
+        &self,
+        rows: Vec<ClientEventRow>,
+    ) -> Result<Vec<ClientEvent>, StoreError> {
+        let mut events = rows.into_iter().map(ClientEventRow::into_event).collect::<Result<Vec<_>, _>>()?;
+        self.add_recipients(&mut events).await?;
+        Ok(events)
+    }
+}
+
+impl ClientEventRow {
+    fn into_event(self) -> Result<ClientEvent, StoreError> {
+        let Self { kind, bounce_reason, permanent, occurred_at, recipient, provider, code, detail, .. } = self;
+        let row = EventRow { kind, bounce_reason, permanent, occurred_at, recipient, provider, code, detail };
+        let event = match self.status {
+            Some(status) => EventBody::Status(status_event(&status, occurred_at)?),
+            None => EventBody::Delivery(row.into_event()?),
+        };
+        Ok(ClientEvent {
+            id: EventId { message_id: self.message_id, fingerprint: self.fingerprint },
+            position: self.position,
+            event,
+            received_at: self.received_at,
+            correlation_id: self.correlation_id.filter(|id| !id.is_empty()),
+            idempotency_key: self.idempotency_key,
+        })
+    }
+}
+
+/// A status event without its recipients.
+fn status_event(status: &str, at: OffsetDateTime) -> Result<StatusEvent, StoreError> {
+    let ended = Status::parse(status).and_then(|status| Some((StatusEventKind::of(status)?, status)));
+    let (kind, status) = ended.ok_or_else(|| unreadable(format_args!("unknown status {status} of an event")))?;
+    Ok(StatusEvent { kind, status, at, recipients: Vec::new() })
+}

@@ -1,0 +1,69 @@
+//! Status events in the database: who has asked for them, how they get their positions, and how they are removed.
+//!
+//! Triggers on `pending` stage an event in the transaction that ends its message, if the client has a subscription.
+//! Whoever reads events, for a stream or a webhook, first publishes the staged ones.
+
+mod recipients;
+
+use std::time::Duration;
+
+use super::EventLog;
+use crate::{
+    delivery::StatusEventKind,
+    message::ClientId,
+    store::{StoreError, database::transaction, error::interval},
+};
+
+/// The most events that one statement publishes.
+const BATCH: i64 = 2_000;
+
+/// How much longer than `events.retention` a subscription lasts. So it is written once in this time.
+const RENEWAL_INTERVAL: Duration = Duration::from_hours(1);
+
+impl EventLog {
+    /// Begins or renews a client's subscription to these kinds. One statement.
+    pub(in crate::store) async fn subscribe(
+        &self,
+        client: &ClientId,
+        kinds: &[StatusEventKind],
+    ) -> Result<(), StoreError> {
+        let kinds: Vec<&str> = kinds.iter().map(|kind| kind.as_str()).collect();
+        let statement = || {
+            sqlx::query!(
+                "insert into status_subscription as subscription (client, kind, expires_at)
+                select distinct $1::text, kind, now() + $3::interval
+                from unnest($2::text[]) as kind
+                order by kind
+                on conflict (client, kind) do update
+                set
+                    since = case when subscription.expires_at > now() then subscription.since else now() end,
+                    expires_at = excluded.expires_at",
+                client.as_str(),
+                &kinds as _,
+                interval(self.subscription_length + RENEWAL_INTERVAL)
+            )
+            .execute(&self.database.general)
+        };
+        self.database.general.repeat("subscribe", statement).await.map(drop)
+    }
+
+    /// Gives the staged events of all clients their positions. One statement for every 2,000.
+    pub(in crate::store) async fn publish_status_events(&self) -> Result<(), StoreError> {
+        let statement = || {
+            sqlx::query_file_scalar!("src/store/events/status/publish.sql", BATCH, transaction::EVENT_POSITIONS)
+                .fetch_one(&self.database.general)
+        };
+        while self.database.general.repeat("publish_events", statement).await? == BATCH {}
+        Ok(())
+    }
+
+    /// Removes the status events that are older than `kept_for`, in batches.
+    pub(super) async fn remove_status_events(&self, kept_for: Duration, batch: u32) -> Result<(), StoreError> {
+        let statement = || {
+            sqlx::query_file!("src/store/events/status/remove.sql", interval(kept_for), i64::from(batch))
+                .execute(&self.database.slow)
+        };
+        while self.database.slow.repeat("remove", statement).await?.rows_affected() > 0 {}
+        Ok(())
+    }
+}

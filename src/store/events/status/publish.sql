@@ -1,0 +1,29 @@
+-- Moves up to $1 staged events to `status_event`, oldest first, under the lock $2. Returns how many it has found; another
+-- process may have moved them while this one waited for the lock.
+--
+-- It is one statement, so that a process that stops answering does not keep the lock.
+with batch as materialized (
+    select ordinal
+    from status_event_staged
+    order by ordinal
+    limit $1
+),
+locked as materialized (
+    select pg_advisory_xact_lock($2)
+    where exists (select from batch)
+),
+moved as (
+    delete from status_event_staged
+    -- No row is deleted, and so no position is taken, before the lock is held.
+    where exists (select from locked)
+        and ordinal = any (array(select ordinal from batch))
+    returning ordinal, message_id, ended_at, status, client
+),
+published as (
+    insert into status_event (position, ordinal, message_id, ended_at, status, client)
+    select nextval('delivery_event_position_seq'), ordinal, message_id, ended_at, status, client
+    from moved
+    order by ordinal
+)
+select count(*) as "count!"
+from batch

@@ -1,0 +1,83 @@
+//! Reads the results of recipients for status events, from the history up to each end.
+
+use std::collections::HashMap;
+
+use uuid::Uuid;
+
+use crate::{
+    delivery::{RecipientResult, RecordedVerdict, Status, recipient_results},
+    store::{
+        ClientEvent, EventBody, EventLog, StoreError,
+        day::id_range,
+        outbox::{VerdictColumns, read_provider},
+    },
+};
+
+/// An attempt of the message of a status event.
+struct AttemptRow {
+    /// Of the status event.
+    ordinal: i64,
+    /// Only in the first row.
+    recipients: Option<Vec<String>>,
+    is_late: bool,
+    provider: Option<String>,
+    class: Option<String>,
+    scope: Option<String>,
+    code: Option<String>,
+    detail: Option<String>,
+    offered: Option<Vec<i16>>,
+    verdicts: Option<serde_json::Value>,
+}
+
+impl EventLog {
+    /// Adds their recipients to the status events among these. One statement if there are any.
+    pub(in crate::store) async fn add_recipients(&self, events: &mut [ClientEvent]) -> Result<(), StoreError> {
+        let ends = events.iter().filter(|stored| matches!(stored.event, EventBody::Status(_)));
+        let (ids, ordinals): (Vec<Uuid>, Vec<i64>) = ends.map(|end| (end.id.message_id, end.id.fingerprint)).unzip();
+        if ids.is_empty() {
+            return Ok(());
+        }
+        let (least, greatest) = id_range(&ids);
+        let statement = || {
+            sqlx::query_file_as!(AttemptRow, "src/store/events/status/recipients.sql", &ids, &ordinals, least, greatest)
+                .fetch_all(&self.database.general)
+        };
+        let rows = self.database.general.repeat("event_recipients", statement).await?;
+        let histories: HashMap<i64, &[AttemptRow]> =
+            rows.chunk_by(|one, next| one.ordinal == next.ordinal).map(|rows| (rows[0].ordinal, rows)).collect();
+        for ClientEvent { id, event, .. } in events {
+            let (EventBody::Status(event), Some(history)) = (event, histories.get(&id.fingerprint)) else { continue };
+            match read_results(history, event.status) {
+                Ok(results) => event.recipients = results,
+                // An error would hold back all later events of the client.
+                Err(error) => tracing::warn!(message_id = %id.message_id, %error, "status event has no recipients"),
+            }
+        }
+        Ok(())
+    }
+}
+
+fn read_results(history: &[AttemptRow], status: Status) -> Result<Vec<RecipientResult>, StoreError> {
+    let addresses = history.first().and_then(|row| row.recipients.clone()).unwrap_or_default();
+    let read = |row: &AttemptRow| {
+        let columns = VerdictColumns {
+            class: row.class.as_deref(),
+            scope: row.scope.as_deref(),
+            code: row.code.as_deref(),
+            detail: row.detail.as_deref(),
+            offered: row.offered.as_deref(),
+            verdicts: row.verdicts.as_ref(),
+        };
+        Ok((columns.read(addresses.len())?, read_provider(row.provider.as_deref()), row.is_late))
+    };
+    let attempts = history.iter().map(read).collect::<Result<Vec<_>, StoreError>>()?;
+    let verdicts = attempts.iter().flat_map(|(verdicts, provider, is_late)| {
+        verdicts.iter().map(|(recipient, verdict)| RecordedVerdict {
+            recipient: *recipient,
+            verdict,
+            provider: provider.as_ref(),
+            is_late: *is_late,
+        })
+    });
+    Ok(recipient_results(addresses, status, verdicts))
+}

@@ -1,0 +1,35 @@
+-- For each status event, its message's recipients and the verdicts up to that end: a row for each attempt, and one for a
+-- message without any. A removed message has no row.
+--
+--  $1, $2  the message and the ordinal of each event
+--  $3, $4  the lowest and the highest id, so that only the partitions between them are read
+select
+    ended.ordinal as "ordinal!",
+    case when coalesce(history.nth, 1) = 1 then message.recipients end as recipients,
+    coalesce(history.kind = 'LATE_OUTCOME', false) as "is_late!",
+    history.provider as "provider?",
+    history.class::text as "class?",
+    history.scope::text as "scope?",
+    history.code as "code?", history.detail as "detail?", history.offered as "offered?",
+    history.verdicts as "verdicts?"
+from unnest($1::uuid[], $2::bigint[]) as ended (id, ordinal)
+cross join lateral (
+    select recipients
+    from message
+    where message.id = ended.id
+        and message.id >= $3
+        and message.id <= $4
+    limit 1
+) as message
+left join lateral (
+    select
+        row_number() over (order by event.ordinal) as nth,
+        kind, provider, class, scope, code, detail, offered, verdicts
+    from event
+    where event.message_id = ended.id
+        and event.message_id >= $3
+        and event.message_id <= $4
+        and event.ordinal < ended.ordinal
+        and event.class is not null
+) as history on true
+order by ended.ordinal, history.nth

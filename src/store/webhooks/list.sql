@@ -1,0 +1,51 @@
+-- Up to $4 failed webhooks of client $1, or of all if that is null, that follow client $2 and position $3.
+select
+    client as "client!", position as "position!", attempts as "attempts!", last_attempt_at, due_at,
+    last_error as "last_error!", message_id as "message_id!", fingerprint as "fingerprint!"
+from (
+    (
+        select
+            queue.client, queue.position, queue.attempts, queue.last_attempt_at, queue.due_at, queue.last_error,
+            reported.message_id, reported.fingerprint
+        from webhook_queue as queue
+        cross join lateral (
+            select message_id, fingerprint
+            from delivery_event
+            where client = queue.client
+                and position = queue.position
+            limit 1
+        ) as reported
+        where queue.last_error is not null
+            and ($1::text is null or queue.client = $1)
+            and (queue.client, queue.position) > ($2, $3)
+        order by queue.client, queue.position
+        limit $4
+    )
+    union all
+    select
+        known.client, failed.position, failed.attempts, failed.last_attempt_at, failed.due_at, failed.last_error,
+        failed.message_id, failed.ordinal
+    from (select distinct client from status_subscription) as known
+    cross join lateral (
+        select
+            queue.position, queue.attempts, queue.last_attempt_at, queue.due_at, queue.last_error, ended.message_id,
+            ended.ordinal
+        from webhook_queue as queue
+        cross join lateral (
+            select message_id, ordinal
+            from status_event
+            where client = known.client
+                and position = queue.position
+            limit 1
+        ) as ended
+        where queue.client = status_log(known.client)
+            and queue.position > case when known.client = $2 then $3 else 0 end
+            and queue.last_error is not null
+        order by queue.position
+        limit $4
+    ) as failed
+    where ($1::text is null or known.client = $1)
+        and known.client >= $2
+) as listed
+order by client, position
+limit $4

@@ -1,0 +1,52 @@
+//! The body of a webhook's request, as `docs/event-stream.md` and `docs/events.md` show it.
+
+use serde_json::{Value, json};
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+
+use crate::{
+    delivery::{DeliveryEvent, ProviderName, RecipientResult, StatusEvent},
+    message::EmailAddress,
+    store::{ClientEvent, EventBody},
+};
+
+pub(super) fn payload(stored: &ClientEvent) -> Value {
+    let time = |at: OffsetDateTime| at.format(&Rfc3339).ok();
+    let (kind, at, mut data) = match &stored.event {
+        EventBody::Delivery(event) => (event.kind.as_str(), event.at, delivery_data(event)),
+        EventBody::Status(event) => (event.kind.as_str(), event.at, status_data(event)),
+    };
+    data["event_id"] = json!(stored.id.to_string());
+    data["message_id"] = json!(stored.id.message_id.to_string());
+    data["correlation_id"] = json!(stored.correlation_id);
+    data["idempotency_key"] = json!(stored.idempotency_key);
+    data["received_at"] = json!(time(stored.received_at));
+    data["kind"] = json!(kind);
+    json!({ "type": format!("email.{}", kind.to_ascii_lowercase()), "timestamp": time(at), "data": data })
+}
+
+fn delivery_data(event: &DeliveryEvent) -> Value {
+    json!({
+        "recipient": event.recipient.as_ref().map(EmailAddress::as_str),
+        "provider": event.provider.as_str(),
+        "code": event.code,
+        "detail": event.detail,
+        "permanent": event.bounce.map(|bounce| bounce.permanent),
+        "bounce_reason": event.bounce.map(|bounce| bounce.reason.as_str()),
+    })
+}
+
+fn status_data(event: &StatusEvent) -> Value {
+    json!({ "status": event.status.as_str(), "recipients": event.recipients.iter().map(recipient).collect::<Value>() })
+}
+
+fn recipient(recipient: &RecipientResult) -> Value {
+    let verdict = recipient.verdict.as_ref();
+    json!({
+        "address": recipient.address,
+        "state": recipient.state.as_str(),
+        "outcome": verdict.map(|verdict| verdict.class.as_str()),
+        "provider": recipient.provider.as_ref().map(ProviderName::as_str),
+        "code": verdict.map_or("", |verdict| &verdict.code),
+        "detail": verdict.map_or("", |verdict| &verdict.detail),
+    })
+}
