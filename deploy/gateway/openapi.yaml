@@ -53,7 +53,7 @@ info:
     | --- | --- |
     | 2xx without an error; 400 or 422 with an `error` as below; an error with the scope `sender_domain` | passed |
     | 401 | failed |
-    | 429, any other 400 or 422, 500 without `error.class`, an error whose text speaks of recipients or the sender | inconclusive: only an email can tell |
+    | 429, any other 400 or 422, 500 without `error.class`, an error whose text speaks of recipients, a 4xx whose text speaks of the sender | inconclusive: only an email can tell |
     | 402, 403, 404, 502, 503, 504, and whatever else is MISCONFIGURED or UNAVAILABLE for an email; no response in 15 s | failed |
     | the connection is closed without a response | Postrider sends a GET to the same URL: inconclusive if that gets any response, else failed |
 

@@ -78,6 +78,7 @@ async fn mailgun_gets_an_empty_message_or_is_asked_for_its_domains() {
         (200, r#"{"total_count":1,"items":[{"name":"shop.example"}]}"#, WORKS),
         (401, r#"{"message":"Invalid private key"}"#, REFUSED),
         (403, r#"{"message":"Forbidden"}"#, UNCLEAR),
+        (404, "", REFUSED),
     ];
     assert_checks(&mailgun::SUBJECT, "GET /v4/domains?limit=1", &answers).await;
 }
@@ -142,7 +143,7 @@ async fn a_gateway_that_does_not_know_checks_is_not_taken_for_broken() {
         (500, "index out of range", UNCLEAR),
         (502, r#"{"error":{"detail":"554 no valid recipients"}}"#, UNCLEAR),
         (500, r#"{"error":{"class":"unavailable"}}"#, DOWN),
-        (503, "", DOWN),
+        (503, "the email sender is down", DOWN),
         (401, "", NOT_SET_UP),
         (403, "", REFUSED),
         (404, "", REFUSED),

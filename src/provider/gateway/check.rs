@@ -44,7 +44,8 @@ pub(super) fn request(url: Url, mut headers: HeaderMap) -> Request {
 pub(super) fn classify(response: &ApiResponse, usual: Finding) -> Finding {
     let refusal = GatewayResponse::read(response.bytes()).and_then(|read| read.refusal).unwrap_or_default();
     let words = usual.detail.to_lowercase();
-    let is_about_the_check = ["recipient", "sender", DOMAIN].iter().any(|word| words.contains(word));
+    let refuses_the_sender = response.status < 500 && words.contains("sender");
+    let is_about_the_check = refuses_the_sender || words.contains("recipient") || words.contains(DOMAIN);
     let unclear = |usual: Finding| Finding::inconclusive(usual.detail).with_note("the check has no recipients");
     match response.status {
         401 | 429 => usual,

@@ -149,6 +149,9 @@ impl Api for Mailgun {
             (None, 401) => Finding { signal: ProviderSignal::Refusing, ..usual }
                 .with_note("if this is a domain sending key, set domain so that it can be checked"),
             (None, 403) => Finding::inconclusive(usual.detail).with_note("set domain so that the key can be checked"),
+            (None, _) if usual.signal == ProviderSignal::Misconfigured => {
+                Finding { signal: ProviderSignal::Refusing, ..usual }
+            }
             _ => usual,
         }
     }

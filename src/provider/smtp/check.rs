@@ -66,7 +66,8 @@ async fn without_login(session: &mut Session, limits: &StageTimeouts) -> Finding
     match session.execute(Stage::Mail, "MAIL FROM:<>\r\n", limits).await {
         Err(failure) if matches!(&failure.cause, Cause::Reply(reply) if reply.code == 530) => {
             let cause = HealthCause::new("server requires a login or TLS");
-            Finding::failed(reply_line(&classify(&failure).verdict), ProviderSignal::Misconfigured, Some(cause))
+            // The server may treat the sender of an email differently, so an email must still be tried.
+            Finding::failed(reply_line(&classify(&failure).verdict), ProviderSignal::Refusing, Some(cause))
         }
         _ => Finding::inconclusive("none is set; only an email can tell whether the server requires one"),
     }
