@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::print_stderr)]
 
 pub mod brevo;
+mod broken_backups;
 mod checks;
 mod conformance;
 mod file_names;
