@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use postrider::{
+    config,
+    delivery::{DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
     proto::v1::{
         AddSuppressionRequest, EraseMessagesRequest,
         ProviderCondition::{Failing, Working},
@@ -12,7 +14,9 @@ use postrider::{
         events::{EventEndpoint, random_secret},
         http::HttpServer,
     },
+    store::EventRecorder,
 };
+use time::OffsetDateTime;
 use tonic::Code;
 
 use super::{FROM, PASSWORD, TO, becomes, gateway, list, operator, provider, relay, test, with_relay};
@@ -128,5 +132,35 @@ async fn a_missing_delivery_and_a_bounce_are_reported_until_a_test_email_is_deli
     // Streams and webhooks read only the events of a client.
     assert_eq!(app.database.count("delivery_event where client is null").await, 2);
     assert_eq!(app.database.count("delivery_event where client is not null").await, 0);
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn an_event_finds_its_test_email_by_the_id_of_the_provider_too() {
+    let (gateway, secret) = (gateway().await, random_secret());
+    let app = TestApp::start(&with_events(&gateway, &secret)).await;
+    test(&app, "gateway", FROM, TO).await.unwrap();
+    let (events, id) =
+        (&app.database.store.events, app.database.scalar::<String>("select id::text from test_email").await);
+    // A bounce email is accepted only for a recipient of its message.
+    assert_eq!(events.recipient_addresses(id.parse().unwrap()).await.unwrap(), [TO]);
+
+    let provider_message_id = Some(app.database.scalar::<String>("select provider_message_id from test_email").await);
+    let recorder = EventRecorder::new(events.clone(), &config::Suppression::default());
+    for (provider, delivered) in [("another", 0), ("gateway", 1)] {
+        let event = DeliveryEvent {
+            kind: DeliveryEventKind::Delivered,
+            bounce: None,
+            at: OffsetDateTime::now_utc() - time::Duration::MINUTE,
+            recipient: None,
+            provider: ProviderName::new(provider),
+            code: String::new(),
+            detail: String::new(),
+        };
+        let provider_message_id = provider_message_id.clone();
+        let incoming = IncomingEvent { event, deduplication_key: "1".into(), message_id: None, provider_message_id };
+        recorder.record(vec![incoming]).await.unwrap();
+        assert_eq!(app.database.count("test_email where delivered").await, delivered, "{provider}");
+    }
     app.finish().await;
 }

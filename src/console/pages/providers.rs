@@ -95,7 +95,7 @@ pub async fn list(context: &PageContext) -> Result<Vec<ProviderView>, PageError>
             ProviderMode::Off => (Availability::Off, times.mode_since),
             ProviderMode::Drain => (Availability::Draining, times.mode_since),
             _ if provider.resting_until.is_some() => (Availability::Unavailable, times.unavailable_since),
-            _ if has_failed_test => (Availability::Failing, None),
+            _ if has_failed_test => (Availability::Failing, times.unavailable_since),
             _ if is_probing => (Availability::Probing, times.unavailable_since),
             _ if !provider.reason.is_empty() => (Availability::Partly, None),
             _ => match provider.assessment.condition {
@@ -310,8 +310,8 @@ pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
     context.operator().set_provider_mode(&context.session.actor(), name, mode).await?;
     if ends_cooldown {
         let text = format!(
-            "Provider {name} counts as available. The next emails test it. Until they succeed, others may still go \
-             to the next provider."
+            "The problems of provider {name} are cleared. The next emails test it. Until they succeed, others may \
+             still go to the next provider."
         );
         return Ok(Reply::notice("providers", Severity::Neutral, &text));
     }

@@ -69,7 +69,8 @@ class Providers:
                         providers.webhooks.append((self.headers, text))
                     return self.answer(status, {})
                 if self.headers["Postrider-Check"]:
-                    return self.answer(200, {})
+                    # A passed check would end the stored refusal of this account, which the console has to show.
+                    return self.answer(429 if self.path.strip("/") == "second" else 200, {})
                 body = json.loads(text)
                 provider, key = self.path.strip("/"), self.headers["Idempotency-Key"]
                 headers = {header["name"]: header["value"] for header in body["headers"]}

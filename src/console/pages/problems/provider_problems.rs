@@ -77,8 +77,13 @@ fn impaired_provider(context: &PageContext, view: &ProviderView, all: &[Provider
     if view.state == Availability::Partly {
         detail += " For those senders:";
     }
+    let chains = context.operator().chains(all.iter().map(|view| &view.provider));
+    let lacks_second_provider = |name| chains.iter().any(|chain| chain.chain == name && !chain.has_second_provider());
     for effect in providers::chains_without(context, all, &provider.name) {
         detail += &format!(" {}", effect.text);
+        if effect.severity == Severity::Good && lacks_second_provider(effect.chain) {
+            detail += " It has no working second provider.";
+        }
         if effect.severity != Severity::Good {
             severity = Severity::Bad;
             detail += &affected_clients(effect.chain, lanes);
