@@ -5,6 +5,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     num::NonZeroU32,
+    sync::Arc,
     time::Duration,
 };
 
@@ -25,7 +26,7 @@ pub struct KnownClient {
     pub name: String,
     /// What it may call.
     pub scopes: BTreeSet<ClientScope>,
-    rate: Option<Rate>,
+    rate: Option<Arc<Rate>>,
     keys: Vec<KeyHash>,
     certificate_names: Vec<String>,
 }
@@ -49,7 +50,7 @@ pub struct RateLimited {
 impl KnownClient {
     /// Counts a call. Fails if the client exceeds its rate limit.
     pub fn count_call(&self) -> Result<(), RateLimited> {
-        let Some(Rate { calls_per_second, limiter }) = &self.rate else { return Ok(()) };
+        let Some(Rate { calls_per_second, limiter }) = self.rate.as_deref() else { return Ok(()) };
         limiter.check().map_err(|early| RateLimited {
             calls_per_second: calls_per_second.get(),
             retry_after: early.wait_time_from(DefaultClock::default().now()),
@@ -58,19 +59,27 @@ impl KnownClient {
 }
 
 /// All clients of the settings.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct ClientDirectory(Vec<KnownClient>);
 
 impl ClientDirectory {
     /// Reads the clients of the settings.
     pub fn new(clients: &BTreeMap<String, config::Client>) -> Self {
-        let rate = |calls_per_second| {
-            let limiter = RateLimiter::direct(governor::Quota::per_second(calls_per_second));
-            Rate { calls_per_second, limiter }
+        Self::default().reloaded(clients)
+    }
+
+    /// Reads the clients of other settings. A client whose rate limit is the same keeps what it has used of it.
+    pub fn reloaded(&self, clients: &BTreeMap<String, config::Client>) -> Self {
+        let rate = |name: &str, calls_per_second| {
+            let kept = self.0.iter().find(|client| client.name == name).and_then(|client| client.rate.clone());
+            kept.filter(|rate| rate.calls_per_second == calls_per_second).unwrap_or_else(|| {
+                let limiter = RateLimiter::direct(governor::Quota::per_second(calls_per_second));
+                Arc::new(Rate { calls_per_second, limiter })
+            })
         };
         let client = |(name, client): (&String, &config::Client)| {
             let config::Client { keys, certificate_names, scopes, calls_per_second, .. } = client.clone();
-            let rate = calls_per_second.and_then(NonZeroU32::new).map(rate);
+            let rate = calls_per_second.and_then(NonZeroU32::new).map(|calls| rate(name, calls));
             KnownClient { name: name.clone(), scopes, rate, keys, certificate_names }
         };
         Self(clients.iter().map(client).collect())
@@ -83,9 +92,8 @@ impl ClientDirectory {
 
     /// The client with that key. The time taken does not depend on how much of the key is right, or on which client has
     /// it.
-    pub fn by_key(&self, key: &[u8]) -> Option<&KnownClient> {
-        let hash = KeyHash::of(key);
-        let has = |client: &KnownClient| client.keys.iter().fold(false, |found, key| found | key.matches(&hash));
+    pub fn by_key(&self, hash: &KeyHash) -> Option<&KnownClient> {
+        let has = |client: &KnownClient| client.keys.iter().fold(false, |found, key| found | key.matches(hash));
         self.0.iter().fold(None, |found, client| if has(client) { Some(client) } else { found })
     }
 
@@ -130,8 +138,20 @@ mod tests {
         for (key, expected) in
             [("old", Some("billing")), ("new", Some("billing")), ("orders", Some("orders")), ("", None), ("ol", None)]
         {
-            assert_eq!(name(clients.by_key(key.as_bytes())), expected, "{key}");
+            assert_eq!(name(clients.by_key(&KeyHash::of(key.as_bytes()))), expected, "{key}");
         }
+    }
+
+    #[test]
+    fn a_reload_keeps_the_state_of_a_rate_limit_unless_it_changes() {
+        let settings = |calls| {
+            let client = config::Client { calls_per_second: Some(calls), ..config::Client::default() };
+            BTreeMap::from([("billing".to_owned(), client)])
+        };
+        let rate = |clients: &ClientDirectory| clients.0[0].rate.clone().expect("a rate");
+        let clients = ClientDirectory::new(&settings(1));
+        assert!(Arc::ptr_eq(&rate(&clients), &rate(&clients.reloaded(&settings(1)))));
+        assert_eq!(rate(&clients.reloaded(&settings(2))).calls_per_second.get(), 2);
     }
 
     #[test]

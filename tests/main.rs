@@ -26,6 +26,7 @@ mod pooling;
 mod providers;
 mod readiness;
 mod released;
+mod reload;
 mod routing;
 mod sandbox;
 mod smtp;

@@ -100,6 +100,17 @@ groups:
             {{ $value | humanizePercentage }} of the calls that send emails fail, and callers have to repeat them.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercallsfail
 
+      # Whoever has just made the mistake usually corrects it within minutes.
+      - alert: PostriderReloadFailed
+        expr: postrider_settings_reload_failed == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} could not reload its settings"
+          description: The process works on with its previous settings and keys, and may not start again.
+          runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderreloadfailed
+
       # Every process that posts webhooks reports the same queue.
       - alert: PostriderWebhookLate
         expr: max by (job, client) (postrider_webhook_oldest_seconds) > 3600

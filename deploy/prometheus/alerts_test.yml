@@ -223,6 +223,31 @@ tests:
               description: The process at b:9464 has not answered Prometheus for 10 minutes.
               runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderprocessdown
 
+  # The first mistake is corrected after three minutes, the second after a quarter of an hour.
+  - name: PostriderReloadFailed
+    interval: 1m
+    input_series:
+      - series: 'postrider_settings_reload_failed{job="postrider", instance="a"}'
+        values: 0 1x2 0x5 1x14 0x5
+      - series: 'postrider_settings_reload_failed{job="postrider", instance="b"}'
+        values: 0x30
+    alert_rule_test:
+      - alertname: PostriderReloadFailed
+        eval_time: 3m
+      - alertname: PostriderReloadFailed
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels:
+              job: postrider
+              instance: a
+              severity: warning
+            exp_annotations:
+              summary: a could not reload its settings
+              description: The process works on with its previous settings and keys, and may not start again.
+              runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderreloadfailed
+      - alertname: PostriderReloadFailed
+        eval_time: 27m
+
   # The database fails, and only a tenth of the calls still succeed.
   - name: PostriderCallsFail
     interval: 1m

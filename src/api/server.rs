@@ -20,8 +20,8 @@ use super::{
     watch_status::StatusPoller,
 };
 use crate::{
-    config,
-    policy::Policies,
+    clients::ClientDirectory,
+    config::{self, Reloadable},
     proto,
     proto::v1::{email_service_server::EmailServiceServer, operator_service_server::OperatorServiceServer},
 };
@@ -74,6 +74,7 @@ impl Api {
         self,
         listener: TcpListener,
         settings: &config::Settings,
+        clients: Reloadable<ClientDirectory>,
         shutdown: impl Future<Output = ()>,
     ) -> Result<(), ServeError> {
         let Self { email, readiness } = self;
@@ -84,7 +85,7 @@ impl Api {
             // Outermost, so that spans include refused calls and passed deadlines.
             .layer_fn(Traced::new)
             // Before any of the body is read.
-            .layer_fn(|inner| Auth::new(inner, &settings.clients))
+            .layer_fn(|inner| Auth::new(inner, clients.clone()))
             // Outside the services, so that slow uploads count too.
             .layer_fn(|inner| Deadline { inner, longest: server.call_timeout })
             // Innermost, next to the services whose errors it replaces.
@@ -124,6 +125,7 @@ fn routes(
     let routes = Routes::new(readiness.service().max_decoding_message_size(OPEN_REQUEST_BYTES));
     let Some(email) = email else { return Ok(routes.prepare()) };
     let operator = OperatorApi { context: email.context.clone() };
+    let rules = email.context.intake.rules().clone();
     let config::Server { max_request_bytes, max_inflight_bytes, .. } = settings.server;
     let email = EmailServiceServer::new(email)
         .max_decoding_message_size(max_request_bytes)
@@ -139,8 +141,7 @@ fn routes(
         .send_compressed(CompressionEncoding::Zstd);
     let files = FileDescriptorSet::decode(proto::DESCRIPTORS).expect("the build script writes valid descriptors");
     // Inside the deadline, which ends an upload that never completes and so releases its memory.
-    let policies = Policies::new(settings);
-    let memory = MemoryLimit::new(max_inflight_bytes, max_request_bytes, Requests::new(&files), policies);
+    let memory = MemoryLimit::new(max_inflight_bytes, max_request_bytes, Requests::new(&files), rules);
     Ok(routes
         .add_service(memory.around(email))
         .add_service(memory.around(operator))

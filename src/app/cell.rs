@@ -1,7 +1,7 @@
 //! Builds everything that belongs to one database: the store, the providers and chains, and the parts that use them.
 //! A process opens one, in `App::start`.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use futures_util::{FutureExt as _, future::BoxFuture};
 use secrecy::SecretString;
@@ -15,26 +15,23 @@ use super::{
     maintenance::Maintenance,
     providers,
     readiness::{self, DatabaseMonitor, ReadinessInputs},
+    reloadable::ReloadableParts,
     while_it_runs,
 };
 use crate::{
     api::ApiContext,
-    chain::{Chain, ManagedProviders},
     checks::Checker,
-    clients::DEFAULT_CLIENT,
     config::{Role, Settings},
     delivery::RetryPolicy,
     dispatcher::{Dispatcher, ExpressPath, ExpressReceiver},
     intake::Intake,
     operator::Operator,
-    provider::ProviderLists,
     provider_health::registry::ProviderRegistry,
     readiness::DatabaseState,
     sql_intake::Readers,
     status::StatusLookup,
-    store::{Member, Notifier, PartitionStatus, Store, StoreError},
+    store::{Notifier, PartitionStatus, Store, StoreError},
     telemetry::OutboxGauges,
-    webhooks::Webhooks,
 };
 
 /// One database, with its store, providers and chains.
@@ -42,8 +39,7 @@ pub(super) struct Cell<'a> {
     settings: &'a Settings,
     pub(super) store: Store,
     pub(super) registry: ProviderRegistry,
-    providers: ManagedProviders,
-    chains: BTreeMap<String, Chain>,
+    pub(super) parts: ReloadableParts,
     /// The API notifies the dispatcher by this.
     notifier: Notifier,
     /// Why nothing can be claimed; `None` while claims succeed.
@@ -72,7 +68,7 @@ pub(super) async fn connect(settings: &Settings) -> Result<Store, StartError> {
 }
 
 impl<'a> Cell<'a> {
-    /// Connects to the database, whose tables must be up to date, and builds the providers and chains.
+    /// Connects to the database, whose tables must be up to date, and builds the parts that a reload replaces.
     pub(super) async fn open(settings: &'a Settings) -> Result<Self, StartError> {
         let mut store = connect(settings).await?;
         match store.database.missing_migrations().await? {
@@ -88,14 +84,14 @@ impl<'a> Cell<'a> {
         store.set_subscription_length(settings.events.retention);
         store.database.observe_connections();
         let registry = ProviderRegistry::default();
-        let (providers, chains) = providers::build_chains(settings, &registry, store.database.clock())?;
+        let notifier = Notifier::new(store.database.clock().clone());
+        let parts = Box::pin(ReloadableParts::new(settings, &store, &registry, &notifier)).await?;
         let cell = Self {
             settings,
-            notifier: Notifier::new(store.database.clock().clone()),
+            notifier,
             store,
             registry,
-            providers,
-            chains,
+            parts,
             claiming: watch::Sender::new(None),
             chains_ready: watch::Sender::new(true),
             source_warning: watch::Sender::new(None),
@@ -115,7 +111,7 @@ impl<'a> Cell<'a> {
     /// watches the chains.
     pub(super) fn sending(&self, stop: &CancellationToken) -> (Option<ExpressPath>, BoxFuture<'static, ()>) {
         let watching = readiness::watch_chains(
-            self.chains.clone(),
+            self.parts.chains.clone(),
             self.registry.clone(),
             self.store.database.clock().clone(),
             self.chains_ready.clone(),
@@ -124,12 +120,12 @@ impl<'a> Cell<'a> {
             return (None, while_it_runs(stop.clone().cancelled_owned(), watching).boxed());
         }
         let settings = &self.settings.dispatch;
-        let (express, receiver) = ExpressReceiver::new(settings, &self.chains, &self.notifier, stop.clone());
+        let (express, receiver) = ExpressReceiver::new(settings, &self.parts.chains, &self.notifier, stop.clone());
         let dispatcher = Dispatcher {
             outbox: self.store.outbox.clone(),
             suppressions: self.store.suppressions.clone(),
             statistics: self.store.statistics.clone(),
-            chains: self.chains.clone(),
+            chains: self.parts.chains.clone(),
             settings: settings.clone(),
             retry: RetryPolicy::from(&self.settings.retry),
             longest_wait: self.settings.retry.longest_wait,
@@ -149,39 +145,23 @@ impl<'a> Cell<'a> {
     }
 
     fn checker(&self) -> Option<Checker> {
-        let settings = Arc::new(self.settings.clone());
-        let checker = || Checker::new(settings, self.providers.clone(), self.registry.clone(), self.store.clone());
+        let settings = self.parts.settings.clone();
+        let checker =
+            || Checker::new(settings, self.parts.providers.clone(), self.registry.clone(), self.store.clone());
         self.has(Role::Dispatch).then(checker)
-    }
-
-    /// Posts the webhooks of clients until `stop`, if there are any and this process sends.
-    pub(super) async fn webhooks(&self, stop: &CancellationToken) -> Result<BoxFuture<'static, ()>, StartError> {
-        if self.has(Role::Dispatch)
-            && let Some(webhooks) = Webhooks::open(self.settings, DEFAULT_CLIENT, &self.store.webhooks).await?
-        {
-            return Ok(webhooks.run(stop.clone()).boxed());
-        }
-        Ok(stop.clone().cancelled_owned().boxed())
     }
 
     /// This process as a member of the cluster.
     pub(super) fn membership(&self) -> ClusterMember {
-        let Settings { chains, providers, process, .. } = self.settings;
         let sends = self.has(Role::Dispatch);
-        let member = match sends {
-            true => {
-                let kinds = providers.iter().map(|(name, provider)| (name.clone(), provider.kind.as_str().to_owned()));
-                Member::new(&process.roles, chains.keys().cloned()).with_providers(kinds)
-            }
-            false => Member::new(&process.roles, []),
-        };
         let knows_providers = sends || self.has(Role::Api);
-        let sync = || ProviderSync::new(self.store.cluster.clone(), self.notifier.clone(), self.providers.clone());
+        let sync =
+            || ProviderSync::new(self.store.cluster.clone(), self.notifier.clone(), self.parts.providers.clone());
         ClusterMember {
             cluster: self.store.cluster.clone(),
             outbox: self.store.outbox.clone(),
             notifier: self.notifier.clone(),
-            member,
+            member: self.parts.member.clone(),
             providers: knows_providers.then(sync),
             sends,
             maintains: self.has(Role::Maintain),
@@ -190,14 +170,13 @@ impl<'a> Cell<'a> {
     }
 
     pub(super) fn maintenance(&self) -> Maintenance {
-        let reporting = self.settings.providers.iter().filter(|(_, provider)| provider.reports_deliveries());
         Maintenance {
             outbox: self.store.outbox.clone(),
             event_log: self.store.events.clone(),
             audit: self.store.audit.clone(),
             settings: self.settings.retention.clone(),
             events: self.settings.events.clone(),
-            reporting: reporting.map(|(name, _)| name.clone()).collect(),
+            reloaded: self.parts.settings.clone(),
             roles: self.settings.process.roles.clone(),
             gauges: self.gauges.clone(),
             partitions: watch::Sender::new(PartitionStatus { is_enough: true, ahead: u32::MAX }),
@@ -229,7 +208,13 @@ impl<'a> Cell<'a> {
     /// Accepts emails. A process without the role for the API has none.
     pub(super) fn intake(&self, express: Option<ExpressPath>) -> Option<Intake> {
         let intake = || {
-            Intake::new(self.settings, self.store.outbox.clone(), self.chains.clone(), express, self.notifier.clone())
+            Intake::new(
+                self.settings,
+                self.store.outbox.clone(),
+                self.parts.rules.clone(),
+                express,
+                self.notifier.clone(),
+            )
         };
         self.has(Role::Api).then(intake)
     }
@@ -249,8 +234,9 @@ impl<'a> Cell<'a> {
     pub(super) fn api_context(&self, intake: Intake) -> ApiContext {
         let (settings, store) = (self.settings, self.store.clone());
         let statuses = StatusLookup::new(store.outbox.clone(), self.registry.clone(), &settings.retention);
-        let provider_lists = ProviderLists(self.providers.adapters());
-        let operator = Operator::new(settings, store.clone(), statuses.clone(), provider_lists, self.notifier.clone());
+        let provider_lists = self.parts.provider_lists.clone();
+        let operator =
+            Operator::new(&self.parts.settings, store.clone(), statuses.clone(), provider_lists, self.notifier.clone());
         let operator = operator.with_checker(self.checker());
         ApiContext { store, intake, statuses, operator, max_watchers: settings.server.max_watchers }
     }

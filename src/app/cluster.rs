@@ -5,7 +5,10 @@
 
 use std::{
     collections::BTreeMap,
-    sync::atomic::{AtomicI64, AtomicU64, Ordering},
+    sync::{
+        Arc,
+        atomic::{AtomicI64, AtomicU64, Ordering},
+    },
     time::Duration,
 };
 
@@ -15,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{
     chain::ManagedProviders,
+    config::Reloadable,
     delivery::ProviderName,
     provider_health::LimitShare,
     store::{Cluster, Member, Membership, Notifier, Outbox, StoreError},
@@ -117,10 +121,11 @@ impl ProviderSync {
 
     fn share(&self, shares: &BTreeMap<ProviderName, LimitShare>) {
         let mut before = self.shares.lock();
+        // Also if they are the same: a reload may have removed a provider and added it again.
+        self.providers.set_shares(shares);
         if *before == *shares {
             return;
         }
-        self.providers.set_shares(shares);
         for (provider, share) in shares {
             let processes = share.processes();
             if processes != before.get(provider).copied().unwrap_or_default().processes() {
@@ -146,6 +151,9 @@ const HEARTBEAT_RETRY: Duration = Duration::from_secs(1);
 /// How often to look for messages whose chain is not in the settings of any process that sends.
 const ORPHAN_INTERVAL: Duration = Duration::from_secs(4 * HEARTBEAT_INTERVAL.as_secs());
 
+/// The same, after a reload has removed a chain from this process.
+const REMOVED_CHAIN_PAUSE: Duration = Duration::from_secs(1);
+
 /// How often a process that sends reads the state of providers while it cannot listen for notifications. A process that
 /// does not send reads it with each heartbeat.
 const READ_INTERVAL: Duration = Duration::from_secs(2);
@@ -166,7 +174,7 @@ pub(super) struct ClusterMember {
     pub(super) cluster: Cluster,
     pub(super) outbox: Outbox,
     pub(super) notifier: Notifier,
-    pub(super) member: Member,
+    pub(super) member: Reloadable<Member>,
     /// Set if this process sends, or tells clients what their messages wait for.
     pub(super) providers: Option<ProviderSync>,
     /// Whether this process sends, and so takes messages that others accept.
@@ -178,20 +186,22 @@ pub(super) struct ClusterMember {
 
 impl ClusterMember {
     /// Sends the first heartbeat, and reads the shared state. This comes before the first claim, so that providers
-    /// known to be down are not called.
-    pub(super) async fn join(&self) {
-        self.send_heartbeat().await;
+    /// known to be down are not called. Returns what was announced.
+    pub(super) async fn join(&self) -> Arc<Member> {
+        let member = self.member.get();
+        self.send_heartbeat(&member).await;
         self.notifier.membership_changed();
+        member
     }
 
     /// Runs until stopped, then leaves the cluster.
-    pub(super) async fn run(self, stop: CancellationToken) {
+    pub(super) async fn run(self, joined: Arc<Member>, stop: CancellationToken) {
         let sync = async {
             if let Some(providers) = self.providers.as_ref().filter(|_| self.sends) {
                 providers.run().await;
             }
         };
-        let work = async { tokio::join!(self.send_heartbeats(), self.notify_peers(), self.listen(), sync) };
+        let work = async { tokio::join!(self.send_heartbeats(joined), self.notify_peers(), self.listen(), sync) };
         stop.run_until_cancelled(Box::pin(work)).await;
         // If the database is unavailable, others notice the missing heartbeats.
         drop(timeout(LEAVE_LIMIT, self.leave()).await);
@@ -201,7 +211,7 @@ impl ClusterMember {
         if let Some(providers) = &self.providers {
             providers.share_changes().await;
         }
-        log_and_continue("leave the cluster", self.cluster.leave(&self.member).await);
+        log_and_continue("leave the cluster", self.cluster.leave(&self.member.get()).await);
         // Announces the messages that were accepted last.
         if self.notifier.others() > 0 {
             self.notifier.membership_changed();
@@ -210,8 +220,8 @@ impl ClusterMember {
     }
 
     /// Sends a heartbeat, and applies the membership that it returns. Returns whether that succeeded.
-    async fn send_heartbeat(&self) -> bool {
-        let Some(membership) = log_and_continue("send a heartbeat", self.cluster.heartbeat(&self.member).await) else {
+    async fn send_heartbeat(&self, member: &Member) -> bool {
+        let Some(membership) = log_and_continue("send a heartbeat", self.cluster.heartbeat(member).await) else {
             return false;
         };
         self.notifier.set_others(membership.others);
@@ -220,13 +230,27 @@ impl ClusterMember {
         log_and_continue("read the state of providers", providers.apply_membership(&membership).await).is_some()
     }
 
-    async fn send_heartbeats(&self) {
+    async fn send_heartbeats(&self, joined: Arc<Member>) {
         let mut pause = HEARTBEAT_INTERVAL;
         // By then, processes that have just started have announced their chains.
         let mut requeue_at = Instant::now() + HEARTBEAT_INTERVAL;
+        let (mut member, mut announced) = (joined.clone(), joined);
         loop {
-            self.wait_for_change(Instant::now() + pause).await;
-            pause = if self.send_heartbeat().await { HEARTBEAT_INTERVAL } else { HEARTBEAT_RETRY };
+            self.wait_for_change(&member, Instant::now() + pause).await;
+            member = self.member.get();
+            if !self.send_heartbeat(&member).await {
+                pause = HEARTBEAT_RETRY;
+                continue;
+            }
+            pause = HEARTBEAT_INTERVAL;
+            if !Arc::ptr_eq(&member, &announced) {
+                self.announce_reload().await;
+                if announced.chains().iter().any(|chain| !member.chains().contains(chain)) {
+                    // Not at once: messages may still be on their way into the removed chain.
+                    (pause, requeue_at) = (REMOVED_CHAIN_PAUSE, Instant::now() + REMOVED_CHAIN_PAUSE);
+                }
+                announced = member.clone();
+            }
             if self.maintains && requeue_at <= Instant::now() {
                 requeue_at = Instant::now() + ORPHAN_INTERVAL;
                 self.requeue_orphans().await;
@@ -234,12 +258,23 @@ impl ClusterMember {
         }
     }
 
-    /// Waits until that time, or until a process joins or leaves. Reads changes of providers meanwhile.
-    async fn wait_for_change(&self, until: Instant) {
+    /// Makes others divide the limits again, and reads what they know about providers that were added here.
+    async fn announce_reload(&self) {
+        self.notifier.membership_changed();
+        self.notifier.provider_health_changed();
+        if let Some(providers) = &self.providers {
+            log_and_continue("read the state of providers", providers.read().await);
+        }
+    }
+
+    /// Waits until that time, until a process joins or leaves, or until a reload changes this one. Reads changes of
+    /// providers meanwhile.
+    async fn wait_for_change(&self, member: &Arc<Member>, until: Instant) {
         loop {
             let cannot_listen = self.sends && !self.notifier.is_listening();
             tokio::select! {
                 () = sleep_until(until) => return,
+                _ = self.member.replaced(member) => return,
                 received = self.notifier.received() => {
                     if let (Some(providers), true) = (&self.providers, received.providers) {
                         log_and_continue("read the state of providers", providers.read().await);

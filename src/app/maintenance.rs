@@ -13,7 +13,7 @@ use tokio::{
 
 use super::faults::Faults;
 use crate::{
-    config::{Events, Retention, Role, Roles, SentContent},
+    config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings},
     store::{
         AuditLog, AuditRetention, EventLog, EventRetention, Outbox, PartitionStatus, ReportCheck, RetentionBacklog,
         RetentionJob, SentContentPurge, StoreError,
@@ -47,8 +47,8 @@ pub(super) struct Maintenance {
     pub(super) audit: AuditLog,
     pub(super) settings: Retention,
     pub(super) events: Events,
-    /// The providers that are expected to report on every message.
-    pub(super) reporting: Vec<String>,
+    /// For the providers that are expected to report on every message.
+    pub(super) reloaded: Reloadable<Settings>,
     pub(super) roles: Roles,
     pub(super) gauges: OutboxGauges,
     /// Which partitions there are, for readiness.
@@ -126,17 +126,21 @@ impl Maintenance {
 
     /// Counts for metrics the sent messages that their provider has not reported on in time.
     async fn count_unreported(&self) {
-        let check = ReportCheck {
-            events: self.event_log.clone(),
-            providers: self.reporting.clone(),
-            timeout: self.events.report_timeout,
-            batch: self.settings.batch,
-        };
-        while !self.reporting.is_empty() && telemetry::has_readers() {
-            if let Some(counts) = self.log_failure("count unreported messages", check.run_once()).await {
+        while telemetry::has_readers() {
+            let settings = self.reloaded.get();
+            let reporting = settings.providers.iter().filter(|(_, provider)| provider.reports_deliveries());
+            let check = ReportCheck {
+                events: self.event_log.clone(),
+                providers: reporting.map(|(name, _)| name.clone()).collect(),
+                timeout: self.events.report_timeout,
+                batch: self.settings.batch,
+            };
+            if check.providers.is_empty() {
+                self.gauges.set_unreported(Vec::new());
+            } else if let Some(counts) = self.log_failure("count unreported messages", check.run_once()).await {
                 self.gauges.set_unreported(counts);
             }
-            tokio::time::sleep(self.settings.interval.min(UNREPORTED_INTERVAL)).await;
+            drop(timeout(self.settings.interval.min(UNREPORTED_INTERVAL), self.reloaded.replaced(&settings)).await);
         }
     }
 

@@ -13,9 +13,11 @@ mod faults;
 mod maintenance;
 mod providers;
 mod readiness;
+mod reloadable;
+mod reloader;
 mod statistics;
 
-use std::{net::SocketAddr, time::Duration};
+use std::{collections::BTreeSet, net::SocketAddr, path::PathBuf, time::Duration};
 
 use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -23,7 +25,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use crate::{
     api::Api,
     chain::UnknownProvider,
-    config::Settings,
+    config::{Settings, SettingsSource},
     console::Console,
     delivery::ProviderName,
     dispatcher::LAST_WRITES,
@@ -36,9 +38,11 @@ use crate::{
     webhooks::WebhookSettingsError,
 };
 use cell::Cell;
+use reloadable::ReloadableParts;
 
 pub use connections::{ConnectionTests, test_connections};
 pub use providers::check_providers;
+pub use reloader::Reloader;
 
 /// Why Postrider did not start.
 #[derive(Debug, thiserror::Error)]
@@ -92,6 +96,7 @@ pub struct App {
     web: Option<WebServer>,
     lifecycle: LifecycleHandle,
     providers: ProviderRegistry,
+    parts: ReloadableParts,
     store: Store,
     stop: CancellationToken,
     /// Canceled after the other parts have stopped.
@@ -142,11 +147,10 @@ impl App {
         let cell = Cell::open(settings).await?;
         let leave = CancellationToken::new();
         let stop = leave.child_token();
-        let (events_address, events) = event_listener::open(settings, &cell.store.events, stop.clone()).await?;
+        let (events_address, events) = event_listener::open(settings, &cell, stop.clone()).await?;
         let (express, sending) = cell.sending(&stop);
-        let webhooks = cell.webhooks(&stop).await?;
         let membership = cell.membership();
-        membership.join().await;
+        let joined = membership.join().await;
         let maintenance = cell.maintenance();
         maintenance.check_partitions().await;
         let mut monitor = cell.database_monitor(&maintenance);
@@ -157,32 +161,28 @@ impl App {
         let sql_intake = cell.sql_intake(intake.as_ref(), &stop)?;
         let context = intake.clone().map(|intake| cell.api_context(intake));
         if let Some(context) = context.clone().filter(|_| web.is_some() && settings.has_console()) {
-            lifecycle.set_console(Console::new(settings, context.operator));
+            lifecycle.set_console(Console::new(&cell.parts.settings, context.operator));
         }
         let api = context.map_or_else(Api::of_health, Api::new);
         lifecycle.set_running(inputs.current());
         let readiness = readiness::report(inputs, api.readiness(), lifecycle.clone());
         let watching = stop.clone().run_until_cancelled_owned(async { tokio::join!(monitor.run(), readiness) });
-        let (settings, stopped) = (settings.clone(), stop.clone().cancelled_owned());
-        let api = async move {
-            if let Err(error) = api.serve(listener, &settings, stopped).await {
-                tracing::error!(%error, "the API server failed");
-            }
-        };
+        let api = serve_api(api, listener, cell.parts.clone(), stop.clone());
         let failed = CancellationToken::new();
         Ok(Self {
             address,
             events_address,
             web,
             sending: spawn(while_it_runs(sending, cell.checks(&stop)), &failed),
-            webhooks: spawn(webhooks, &failed),
+            webhooks: spawn(cell.parts.webhooks.clone().run(stop.clone()), &failed),
             maintenance: spawn(stop.clone().run_until_cancelled_owned(maintenance.run()), &failed),
             api: spawn(while_it_runs(api, watching), &failed),
             events: spawn(events, &failed),
             sql_intake: spawn(sql_intake, &failed),
-            membership: spawn(membership.run(leave.clone()), &failed),
+            membership: spawn(membership.run(joined, leave.clone()), &failed),
             statistics: spawn(statistics::run(cell.store.statistics.clone(), leave.clone()), &failed),
             providers: cell.registry,
+            parts: cell.parts,
             store: cell.store,
             intake,
             failed,
@@ -191,6 +191,11 @@ impl App {
             _stop: leave.clone().drop_guard(),
             leave,
         })
+    }
+
+    /// Reloads the settings of this process from the source that it was started from. `files` are those that they name.
+    pub fn reloader(&self, source: SettingsSource, files: BTreeSet<PathBuf>) -> Reloader {
+        Reloader::new(self.parts.clone(), source, files)
     }
 
     /// The address that the API listens on.
@@ -257,6 +262,12 @@ impl App {
             intake.return_quotas().await;
         }
         self.store.close().await;
+    }
+}
+
+async fn serve_api(api: Api, listener: TcpListener, parts: ReloadableParts, stop: CancellationToken) {
+    if let Err(error) = api.serve(listener, &parts.settings.get(), parts.clients, stop.cancelled_owned()).await {
+        tracing::error!(%error, "the API server failed");
     }
 }
 

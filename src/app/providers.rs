@@ -1,15 +1,12 @@
-//! Builds the providers and chains of the settings, and exports metrics on them.
+//! Builds the providers of the settings, and exports metrics on them.
 //!
 //! Each provider is built once, so that the chains that name it share its circuit breaker and its limits.
 
-use std::collections::BTreeMap;
-
 use time::OffsetDateTime;
 
-use super::StartError;
 use crate::{
-    chain::{Chain, ManagedProviders},
-    config::{self, ApiProvider, ApiService, ProviderKind, Settings},
+    chain::{ConfiguredProvider, ManagedProviders},
+    config::{self, ApiProvider, ApiService, Changes, ProviderKind, Settings},
     delivery::ProviderName,
     message::Clock,
     provider::{self, registry::BuildError},
@@ -17,23 +14,38 @@ use crate::{
         CircuitState, ProviderMode, UnavailableReason,
         registry::{ProviderRegistry, ProviderState},
     },
+    store::Cluster,
     telemetry::{self, ProviderGauges},
 };
 
-pub(super) fn build_chains(
+/// The providers of the settings. Those that did not change keep the adapter that is in use.
+pub(super) fn build(
     settings: &Settings,
-    registry: &ProviderRegistry,
-    clock: &Clock,
-) -> Result<(ManagedProviders, BTreeMap<String, Chain>), StartError> {
-    let adapters = settings
-        .providers
-        .iter()
-        .map(|(name, provider)| Ok((provider::registry::build(name, provider)?, provider.clone())))
-        .collect::<Result<Vec<_>, BuildError>>()?;
-    let providers = ManagedProviders::new(adapters, registry, clock);
-    let chain = |(name, chain): (&String, &config::Chain)| Ok((name.clone(), Chain::new(name, chain, &providers)?));
-    let chains = settings.chains.iter().map(chain).collect::<Result<_, StartError>>()?;
-    Ok((providers, chains))
+    changes: &Changes,
+    in_use: &ManagedProviders,
+) -> Result<Vec<ConfiguredProvider>, BuildError> {
+    let in_use = in_use.adapters();
+    let build = |(name, settings): (&String, &config::Provider)| {
+        let adapter = match in_use.iter().find(|adapter| adapter.name().as_str() == name) {
+            Some(adapter) if !changes.affect(&format!("providers.{name}")) => adapter.clone(),
+            _ => provider::registry::build(name, settings)?,
+        };
+        Ok(ConfiguredProvider { adapter, settings: settings.clone(), mode: ProviderMode::On })
+    };
+    settings.providers.iter().map(build).collect()
+}
+
+/// Reads the modes if a provider is added, so that one that an operator has turned off gets no message.
+pub(super) async fn read_modes(providers: &mut [ConfiguredProvider], in_use: &ManagedProviders, cluster: &Cluster) {
+    let in_use = in_use.adapters();
+    if providers.iter().all(|provider| in_use.iter().any(|adapter| adapter.name() == provider.adapter.name())) {
+        return;
+    }
+    // After an error, the next heartbeat reads them.
+    let modes = cluster.provider_modes().await.unwrap_or_default();
+    for provider in providers {
+        provider.mode = modes.get(provider.adapter.name().as_str()).copied().unwrap_or(ProviderMode::On);
+    }
 }
 
 /// Why `serve` could not build providers: the errors, then the warnings. The variables of an AWS role exist only where

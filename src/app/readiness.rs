@@ -1,7 +1,7 @@
 //! Determines whether the process is ready, from the database, the partitions and the providers. `grpc.health.v1` and
 //! `/readyz` report it.
 
-use std::{collections::BTreeMap, future::pending, sync::Arc, time::Duration};
+use std::{future::pending, sync::Arc, time::Duration};
 
 use tokio::{
     sync::{Notify, watch},
@@ -11,7 +11,8 @@ use tokio::{
 use super::{faults::concerns_all_statements, maintenance::FEW_PARTITIONS};
 use crate::{
     api::GrpcHealth,
-    chain::{Chain, ChainCapacity},
+    chain::{Chain, ChainCapacity, Chains},
+    config::Reloadable,
     message::Clock,
     provider_health::registry::ProviderRegistry,
     readiness::{DatabaseState, Readiness},
@@ -75,16 +76,16 @@ const CHAINS_INTERVAL: Duration = Duration::from_secs(1);
 /// Checks whether every chain has an available provider, for as long as it is polled. It calls no provider. A process
 /// without chains uses the state that others share.
 pub(super) async fn watch_chains(
-    chains: BTreeMap<String, Chain>,
+    chains: Reloadable<Chains>,
     registry: ProviderRegistry,
     clock: Clock,
     chains_ready: watch::Sender<bool>,
 ) {
     loop {
         let is_ready = |chain: &Chain| matches!(chain.readiness(), ChainCapacity::Ready { .. });
-        let are_ready = match chains.is_empty() {
-            true => registry.waiting_for("", clock.now()).is_none(),
-            false => chains.values().all(is_ready),
+        let are_ready = match chains.get() {
+            chains if chains.is_empty() => registry.waiting_for("", clock.now()).is_none(),
+            chains => chains.values().all(is_ready),
         };
         chains_ready.send_if_modified(|were| std::mem::replace(were, are_ready) != are_ready);
         tokio::time::sleep(CHAINS_INTERVAL).await;

@@ -82,6 +82,11 @@ impl Chain {
         }
     }
 
+    /// Undoes [`Chain::allow_prefetch`] for its providers, also where another chain has allowed it.
+    pub fn forbid_prefetch(&self) {
+        self.providers().for_each(|provider| provider.admission.forbid_prefetch());
+    }
+
     /// How many extra messages its providers take at the moment. [`Chain::readiness`] includes them.
     pub fn prefetch(&self) -> usize {
         self.providers().map(|provider| provider.admission.prefetch()).sum()

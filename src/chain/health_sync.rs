@@ -24,7 +24,7 @@ use crate::{
 impl ManagedProviders {
     /// Applies these shares of the account limits. An account that is not listed belongs to this process alone.
     pub fn set_shares(&self, shares: &BTreeMap<ProviderName, LimitShare>) {
-        for (name, provider) in &self.providers {
+        for (name, provider) in self.providers.get().iter() {
             provider.admission.set_share(shares.get(name).copied().unwrap_or_default());
         }
     }
@@ -37,7 +37,8 @@ impl ManagedProviders {
     /// Takes the health changes that are not shared yet.
     pub fn take_unshared(&self) -> Vec<(ProviderName, HealthChange)> {
         let times = ClockPair::now(&self.context.clock);
-        let changes = self.providers.iter().map(|(name, provider)| {
+        let providers = self.providers.get();
+        let changes = providers.iter().map(|(name, provider)| {
             let mut changes = provider.health.take_unshared();
             if changes.rest.as_ref().is_some_and(|cooldown| cooldown.until <= times.moment + WORTH_SHARING) {
                 changes.forget_rest();
@@ -50,7 +51,7 @@ impl ManagedProviders {
     /// Returns changes that could not be shared. They will be taken again.
     pub fn restore_unshared(&self, provider: &ProviderName, changes: HealthChange) {
         let times = ClockPair::now(&self.context.clock);
-        if let Some(provider) = self.providers.get(provider) {
+        if let Some(provider) = self.get(provider) {
             provider.health.restore_unshared(changes.map(|time| times.moment_of(time)));
             self.context.changed.notify_one();
         }
@@ -58,7 +59,7 @@ impl ManagedProviders {
 
     /// Merges the shared status of all providers. A process without providers publishes it unchanged.
     pub fn merge_all(&self, states: Vec<ProviderStatus>) {
-        if self.providers.is_empty() {
+        if self.providers.get().is_empty() {
             self.context.registry.publish_shared(&states);
         }
         states.into_iter().for_each(|state| self.merge(state));
@@ -67,7 +68,7 @@ impl ManagedProviders {
     /// Merges the shared status of a provider and the mode set by an operator. Outdated versions are ignored.
     pub fn merge(&self, state: ProviderStatus) {
         let times = ClockPair::now(&self.context.clock);
-        if let Some(provider) = self.providers.get(&state.provider) {
+        if let Some(provider) = self.get(&state.provider) {
             let known = state.known.map(|time| times.moment_of(time));
             provider.health.merge(known, state.mode, state.version, state.reenabled_at_version);
         }
@@ -86,9 +87,9 @@ impl ManagedProviders {
         }
     }
 
-    /// The number of calls to all providers since the start.
+    /// The number of calls to the current providers.
     pub fn calls(&self) -> u64 {
-        self.providers.values().map(|provider| provider.calls.load(Ordering::Relaxed)).sum()
+        self.providers.get().values().map(|provider| provider.calls.load(Ordering::Relaxed)).sum()
     }
 }
 
@@ -101,7 +102,17 @@ const MIN_CHECK_PAUSE: Duration = Duration::from_millis(10);
 impl ManagedProviders {
     /// Regularly checks each misconfigured account.
     pub async fn check_accounts(&self) {
-        join_all(self.providers.values().map(|provider| check_account(provider))).await;
+        loop {
+            let providers = self.providers.get();
+            let checks = async {
+                join_all(providers.values().map(|provider| check_account(provider))).await;
+                std::future::pending().await
+            };
+            tokio::select! {
+                () = checks => {}
+                _ = self.providers.replaced(&providers) => {}
+            }
+        }
     }
 }
 

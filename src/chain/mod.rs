@@ -6,9 +6,14 @@ mod failover;
 mod health_sync;
 mod managed_provider;
 mod obstacle;
+mod reload;
 mod reservations;
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use futures_util::future::BoxFuture;
 use sha2::{Digest, Sha256};
@@ -24,7 +29,11 @@ pub use capacity::{ChainCapacity, ReadyChain};
 use managed_provider::ManagedProvider;
 pub use managed_provider::ManagedProviders;
 pub use obstacle::ObstacleState;
+pub use reload::ConfiguredProvider;
 pub use reservations::Reservation;
+
+/// The chains of a process, by name.
+pub type Chains = BTreeMap<String, Chain>;
 
 /// A named, ordered list of providers that messages are offered to. Clones are the same chain.
 ///
@@ -199,8 +208,6 @@ mod test_support;
 
 #[cfg(test)]
 mod order_tests {
-    use std::collections::BTreeMap;
-
     use time::macros::datetime;
 
     use super::test_support::TestChain;

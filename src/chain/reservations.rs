@@ -31,8 +31,8 @@ impl Drop for Reservation {
     }
 }
 
-/// How many claimed messages are about to be offered, by priority.
-#[derive(Default)]
+/// How many claimed messages are about to be offered, by priority. Clones share the counters.
+#[derive(Clone, Default)]
 pub(super) struct Reservations {
     high: Counter,
     normal: Counter,

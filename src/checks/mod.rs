@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 use crate::{
     chain::ManagedProviders,
-    config::Settings,
+    config::{Reloadable, Settings},
     delivery::{Check, StepResult},
     message::MessageId,
     provider::Provider,
@@ -26,7 +26,7 @@ pub use steps::{test_message, test_unrecorded};
 /// Checks the providers that this process sends through, and records the results. Cheap to clone.
 #[derive(Clone)]
 pub struct Checker {
-    settings: Arc<Settings>,
+    settings: Reloadable<Settings>,
     providers: ManagedProviders,
     registry: ProviderRegistry,
     store: Store,
@@ -34,7 +34,12 @@ pub struct Checker {
 
 impl Checker {
     /// It does nothing until it is asked, or [run](Self::run).
-    pub fn new(settings: Arc<Settings>, providers: ManagedProviders, registry: ProviderRegistry, store: Store) -> Self {
+    pub fn new(
+        settings: Reloadable<Settings>,
+        providers: ManagedProviders,
+        registry: ProviderRegistry,
+        store: Store,
+    ) -> Self {
         Self { settings, providers, registry, store }
     }
 
@@ -95,6 +100,6 @@ impl Checker {
     }
 
     fn settings(&self) -> Arc<Settings> {
-        self.settings.clone()
+        self.settings.get()
     }
 }

@@ -6,9 +6,13 @@ use super::{
     CommandError, ConfigFile, ExitStatus,
     output::{self, cell, table},
     providers::{TestEmailOptions, end_of_tests},
-    serve::load_for,
 };
-use crate::{app, config::Settings, delivery::StepResult, telemetry};
+use crate::{
+    app,
+    config::{self, Settings},
+    delivery::StepResult,
+    telemetry,
+};
 
 /// Check the settings, report every mistake, and print those in effect.
 ///
@@ -38,7 +42,7 @@ impl CheckConfig {
         if self.email.addresses().is_some() && !self.connect {
             return Err(CommandError::usage("--from and --to send an email, so they need --connect"));
         }
-        let settings = load_for(&self.file, None)?;
+        let settings = config::load(self.file.config.as_deref(), std::env::vars_os()).map_err(CommandError::usage)?;
         let mut warnings = telemetry::check(&settings.telemetry, &settings.web).map_err(CommandError::usage)?;
         let (errors, provider_warnings) = app::check_providers(&settings);
         if !errors.is_empty() {

@@ -4,16 +4,18 @@ use std::{env, ffi::OsString, process, thread, time::Duration};
 
 use clap::Args;
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio_util::task::AbortOnDropHandle;
 
 use super::{CommandError, ConfigFile, ExitStatus, output};
 use crate::{
     app::{self, App, StartError},
-    config::{self, Roles, Settings, Web},
+    config::{self, Roles, Settings, SettingsSource, Web},
     telemetry, web,
 };
 
 /// Run the service: the gRPC API, the dispatcher and maintenance, or some of them.
+///
+/// SIGHUP reloads clients, keys, providers, chains, routes, policy, webhooks and the log level. Files with secrets,
+/// keys or certificates are read again when they change. Other settings need a restart; the log names them.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -35,11 +37,13 @@ pub(super) struct Serve {
 
 impl Serve {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        let settings = load_for(&self.file, self.roles.as_ref())?;
+        let source = read_source(&self.file, self.roles.as_ref())?;
+        let (settings, files) = source.load().map_err(CommandError::usage)?;
         let telemetry = telemetry::init(&settings.telemetry, &settings.web).map_err(CommandError::usage)?;
         settings.warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
         let mut signals = StopSignals::new()?;
-        let _level = reload_on_sighup(&self.file)?;
+        // Before the start, which a SIGHUP would otherwise end. One that arrives during the start is handled after it.
+        let hangups = listen(SignalKind::hangup())?;
         let app = tokio::select! {
             app = self.start(&settings) => app?,
             // The start waits for an unavailable database, and a signal must end that wait.
@@ -48,10 +52,12 @@ impl Serve {
                 return Ok(ExitStatus::Done);
             }
         };
+        let reloader = app.reloader(source, files);
         tracing::info!(address = %app.address(), roles = %settings.process.roles, "serving");
         let failed = tokio::select! {
             () = signals.received() => false,
             () = app.failed() => true,
+            () = Box::pin(reloader.run(hangups)) => true,
         };
         exit_within(app::stop_limit(&settings), i32::from(failed));
         tracing::info!("stopping; another signal stops it at once");
@@ -143,30 +149,11 @@ fn listen(kind: SignalKind) -> Result<Signal, CommandError> {
     signal(kind).map_err(|error| CommandError::Other(format!("cannot listen for signals: {error}")))
 }
 
-/// Loads and checks the settings; the error lists every mistake. `roles` replace those in the settings, since they
-/// decide which settings are required.
-pub(super) fn load_for(file: &ConfigFile, roles: Option<&Roles>) -> Result<Settings, CommandError> {
+/// Reads the settings file. `roles` replace those in the settings, since they decide which settings are required.
+fn read_source(file: &ConfigFile, roles: Option<&Roles>) -> Result<SettingsSource, CommandError> {
     let roles = roles.map(|roles| (OsString::from("POSTRIDER_PROCESS__ROLES"), OsString::from(roles.to_string())));
     let variables = env::vars_os().chain(roles);
-    config::load(file.config.as_deref(), variables).map_err(CommandError::usage)
-}
-
-/// Reads the log level again at each SIGHUP, until the handle is dropped. Other settings are not reloaded.
-fn reload_on_sighup(file: &ConfigFile) -> Result<AbortOnDropHandle<()>, CommandError> {
-    let mut hangups = listen(SignalKind::hangup())?;
-    let file = file.config.clone();
-    let task = tokio::spawn(async move {
-        while hangups.recv().await.is_some() {
-            let read = config::load_table("telemetry", file.as_deref(), env::vars_os());
-            let changed = read
-                .map_err(|error| error.to_string())
-                .and_then(|settings| telemetry::change_level(&settings.telemetry).map_err(|error| error.to_string()));
-            if let Err(error) = changed {
-                tracing::error!(error, "reloading the log level failed; it stays unchanged");
-            }
-        }
-    });
-    Ok(AbortOnDropHandle::new(task))
+    SettingsSource::read(file.config.as_deref(), variables).map_err(CommandError::usage)
 }
 
 /// Asks the process at `web.listen` whether it is ready, and prints its answer.

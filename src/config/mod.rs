@@ -24,6 +24,7 @@ mod process;
 mod profile;
 mod providers;
 mod reader;
+mod reload;
 mod server;
 mod server_verifier;
 mod sql_intake;
@@ -58,6 +59,7 @@ pub use providers::{
     WhenBusy,
 };
 pub use reader::{SettingsErrors, source::read_secret};
+pub use reload::{Changes, Fingerprint, Reloadable, Reloaded, SettingsSource};
 pub use server::{PlainText, Server, ServerTls};
 pub use server_verifier::{ServerVerifier, explain_certificate, is_for_another_name, is_of_an_authority};
 pub use sql_intake::{IntakeReader, IntakeSource};
@@ -127,6 +129,16 @@ impl Settings {
         let warnings = of_sections.into_iter().flat_map(|warnings| warnings(self));
         let of_variables = source::warnings(&section::entries(Self::default()));
         warnings.chain(credentials::warnings()).chain(of_variables).collect()
+    }
+
+    /// Reads the tables of the file with the environment over them, and checks the result.
+    fn read(mut tree: Table, file: Option<&Path>, environment: &Environment, problems: &mut Problems) -> Self {
+        environment.overlay(&mut tree, problems);
+        reader::paths::locate_files(&mut tree, file, problems);
+        let settings = SettingsReader::read(String::new(), tree, Self::default(), problems);
+        environment.find_single_underscores(&section::entries(settings.clone()), problems);
+        settings.check(problems);
+        settings
     }
 
     /// Checks what the type of a value does not cover, and compares settings with each other.
@@ -210,17 +222,13 @@ fn load_tables<K: Into<OsString>, V: Into<OsString>>(
     let mut problems = Problems::default();
     let environment = Environment::new(environment, &mut problems);
     let file = environment.locate(file, directory);
-    let mut tree: Table = file.as_ref().map(|file| source::read_file(file, &mut problems)).unwrap_or_default();
+    let tree: Table = file.as_ref().map(|file| source::read_file(file, &mut problems)).unwrap_or_default();
     let unreadable = std::mem::take(&mut problems);
-    environment.overlay(&mut tree, &mut problems);
     // If a part could not be read, further problems would be misleading.
-    if !unreadable.is_empty() && !matches!(tables, Tables::One(table) if tree.contains_key(table)) {
+    if !unreadable.is_empty() && !matches!(tables, Tables::One(table) if environment.has_table(&tree, table)) {
         return Err(unreadable.into_errors(file));
     }
-    reader::paths::locate_files(&mut tree, file.as_deref(), &mut problems);
-    let settings = SettingsReader::read(String::new(), tree, Settings::default(), &mut problems);
-    environment.find_single_underscores(&section::entries(settings.clone()), &mut problems);
-    settings.check(&mut problems);
+    let settings = Settings::read(tree, file.as_deref(), &environment, &mut problems);
     let problems = match tables {
         Tables::All => problems,
         Tables::ForDatabase => problems.of(&["database", "retention", "telemetry"]),

@@ -32,7 +32,7 @@ use time::OffsetDateTime;
 use tokio::{sync::Semaphore, time::timeout};
 
 use crate::{
-    config::Settings,
+    config::{Reloadable, Settings},
     operator::Operator,
     readiness::{DatabaseState, Readiness},
     store::{BacklogCache, Outbox, Store},
@@ -58,7 +58,7 @@ const PAGES_AT_ONCE: usize = 2;
 /// The console of one process.
 pub struct Console {
     operator: Operator,
-    settings: Settings,
+    settings: Reloadable<Settings>,
     sessions: Sessions,
     backlog: BacklogCache,
     /// For searches and emails, which can be slow, and must not keep the other pages waiting.
@@ -79,7 +79,7 @@ pub struct ProcessState {
 
 impl Console {
     /// Creates the console. It does nothing until it gets a request.
-    pub fn new(settings: &Settings, operator: Operator) -> Self {
+    pub fn new(settings: &Reloadable<Settings>, operator: Operator) -> Self {
         Self {
             sessions: Sessions::new(settings, operator.store.sessions.clone(), operator.store.audit.clone()),
             backlog: BacklogCache::new(operator.store.outbox.clone()),
@@ -122,7 +122,8 @@ impl Console {
         }
         let Some(session) = self.sessions.find(&input.headers).await? else { return Ok(sign_in::redirect(&input)) };
         layout.session = Some(session.clone());
-        let context = PageContext { console: self, input, session, process, now: layout.now };
+        let context =
+            PageContext { settings: self.settings.get(), console: self, input, session, process, now: layout.now };
         if context.input.method != Method::POST {
             return timeout(PAGE_TIMEOUT, Box::pin(show(&context))).await.map_err(|_| PageError::TooSlow)?;
         }

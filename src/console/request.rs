@@ -15,6 +15,7 @@ use super::{
     session::{Access, Session},
 };
 use crate::{
+    config::Settings,
     operator::Operator,
     store::{Outbox, Store},
 };
@@ -60,6 +61,8 @@ impl Input {
 /// A request of somebody who is signed in.
 pub(super) struct PageContext {
     pub console: Arc<Console>,
+    /// As they were when the request began.
+    pub settings: Arc<Settings>,
     pub input: Input,
     pub session: Session,
     pub process: ProcessState,

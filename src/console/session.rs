@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use super::headers::{self, Cookie};
 use crate::{
     clients::DEFAULT_CLIENT,
-    config::{ClientScope, KeyHash, Settings},
+    config::{ClientScope, KeyHash, Reloadable, Settings},
     message::ClientId,
     store::{Actor, AuditAction, AuditLog, AuditSource, SessionStore, StoreError},
 };
@@ -67,7 +67,7 @@ impl Session {
 
 /// Begins, finds and ends sessions.
 pub(super) struct Sessions {
-    keys: Vec<SignInKey>,
+    settings: Reloadable<Settings>,
     store: SessionStore,
     audit: AuditLog,
     idle_timeout: Duration,
@@ -84,7 +84,21 @@ struct SignInKey {
 }
 
 impl Sessions {
-    pub fn new(settings: &Settings, store: SessionStore, audit: AuditLog) -> Self {
+    pub fn new(settings: &Reloadable<Settings>, store: SessionStore, audit: AuditLog) -> Self {
+        let console = &settings.get().console;
+        Self {
+            settings: settings.clone(),
+            store,
+            audit,
+            idle_timeout: console.idle_timeout,
+            lifetime: console.session_lifetime,
+            log_lines: RateLimiter::direct(Quota::per_second(NonZeroU32::MIN)),
+        }
+    }
+
+    /// The keys of the current settings that may sign in.
+    fn keys(&self) -> Vec<SignInKey> {
+        let settings = self.settings.get();
         let of_clients = settings.clients.iter().filter_map(|(name, client)| {
             let mut levels = [Access::Operate, Access::Inspect, Access::Monitor].into_iter();
             Some((name.as_str(), &client.keys, levels.find(|level| client.scopes.contains(&level.scope()))?))
@@ -93,25 +107,18 @@ impl Sessions {
         for (name, hashes, access) in of_clients.chain([(DEFAULT_CLIENT, &settings.console.keys, Access::Operate)]) {
             keys.extend(hashes.iter().cloned().map(|hash| SignInKey { hash, client: ClientId::new(name), access }));
         }
-        Self {
-            keys,
-            store,
-            audit,
-            idle_timeout: settings.console.idle_timeout,
-            lifetime: settings.console.session_lifetime,
-            log_lines: RateLimiter::direct(Quota::per_second(NonZeroU32::MIN)),
-        }
+        keys
     }
 
     /// Whether anybody can sign in.
     pub fn has_keys(&self) -> bool {
-        !self.keys.is_empty()
+        !self.keys().is_empty()
     }
 
     /// Signs in; `None` if the key is unknown, or its client has no scope for the console.
     pub async fn begin(&self, key: &str) -> Result<Option<Session>, StoreError> {
         let hash = KeyHash::of(key.as_bytes());
-        let Some(known) = self.keys.iter().find(|known| known.hash.matches(&hash) && !key.is_empty()) else {
+        let Some(known) = self.keys().into_iter().find(|known| known.hash.matches(&hash) && !key.is_empty()) else {
             if self.log_lines.check().is_ok() {
                 tracing::warn!("a sign-in to the console was refused");
             }
@@ -171,7 +178,7 @@ impl Sessions {
         let (random, signature) = cookie.split_once('.')?;
         let signature = URL_SAFE_NO_PAD.decode(signature).ok()?;
         let has_signed = |key: &&SignInKey| hmac::verify(&key.signing_key(), random.as_bytes(), &signature).is_ok();
-        Some(self.keys.iter().find(has_signed)?.session(cookie.to_owned()))
+        Some(self.keys().iter().find(has_signed)?.session(cookie.to_owned()))
     }
 }
 

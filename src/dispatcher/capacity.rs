@@ -15,6 +15,7 @@ use tokio::{
 
 use crate::{
     chain::{Chain, ChainCapacity, ReadyChain},
+    config::Reloadable,
     telemetry,
 };
 
@@ -31,7 +32,12 @@ const OVERHEAD_BYTES: u64 = 4096;
 pub(super) struct ContentMemory {
     units: Arc<Semaphore>,
     all: u32,
-    chains: BTreeMap<String, Arc<Semaphore>>,
+    chains: Reloadable<ChainLimits>,
+}
+
+#[derive(Default)]
+struct ChainLimits {
+    by_name: BTreeMap<String, Arc<Semaphore>>,
     per_chain: u32,
 }
 
@@ -42,24 +48,35 @@ impl ContentMemory {
     pub(super) fn new(bytes: u64, chains: Vec<String>) -> Self {
         let all = u32::try_from(bytes.div_ceil(UNIT_BYTES).max(1)).unwrap_or(u32::MAX);
         let all = all.min(u32::try_from(Semaphore::MAX_PERMITS).unwrap_or(u32::MAX));
-        let per_chain = if chains.len() > 1 { all - all / 4 } else { all };
-        let chains = chains.into_iter().map(|chain| (chain, Arc::new(Semaphore::new(per_chain as usize)))).collect();
-        Self { units: Arc::new(Semaphore::new(all as usize)), all, chains, per_chain }
+        let memory = Self { units: Arc::new(Semaphore::new(all as usize)), all, chains: Reloadable::default() };
+        memory.set_chains(chains);
+        memory
+    }
+
+    /// Gives each of these chains its limit. The total stays, with what is reserved of it.
+    pub(super) fn set_chains(&self, chains: Vec<String>) {
+        let per_chain = if chains.len() > 1 { self.all - self.all / 4 } else { self.all };
+        let before = self.chains.get();
+        let limit = |chain: String| {
+            let kept = before.by_name.get(&chain).filter(|_| before.per_chain == per_chain).cloned();
+            (chain, kept.unwrap_or_else(|| Arc::new(Semaphore::new(per_chain as usize))))
+        };
+        self.chains.set(ChainLimits { by_name: chains.into_iter().map(limit).collect(), per_chain });
     }
 
     /// Waits for the memory that a message with this size of stored content needs. A message larger than the limit gets
     /// all of it, so it is sent alone. `None` for an unknown chain.
     pub(super) async fn take(&self, chain: &str, size_bytes: u64) -> Option<ContentMemoryPermit> {
-        let units = self.units_of(size_bytes);
+        let (units, chains) = (self.units_of(size_bytes), self.chains.get());
         // The semaphores are never closed.
-        let of_chain = self.chains.get(chain)?.clone().acquire_many_owned(units.min(self.per_chain)).await.ok()?;
+        let of_chain = chains.by_name.get(chain)?.clone().acquire_many_owned(units.min(chains.per_chain)).await.ok()?;
         Some([of_chain, self.units.clone().acquire_many_owned(units).await.ok()?])
     }
 
     /// Reserves the memory only if it is available and nobody is waiting for it.
     pub(super) fn try_take(&self, chain: &str, size_bytes: u64) -> Option<ContentMemoryPermit> {
-        let units = self.units_of(size_bytes);
-        let of_chain = self.chains.get(chain)?.clone().try_acquire_many_owned(units.min(self.per_chain)).ok()?;
+        let (units, chains) = (self.units_of(size_bytes), self.chains.get());
+        let of_chain = chains.by_name.get(chain)?.clone().try_acquire_many_owned(units.min(chains.per_chain)).ok()?;
         Some([of_chain, self.units.clone().try_acquire_many_owned(units).ok()?])
     }
 

@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     Dispatcher,
     capacity::{ChainCapacities, UnassignedSlot},
+    express::MAX_OVER_CAPACITY,
     lane_index::{ClaimPlan, SharedLaneIndex},
     leases::DatabaseOutage,
     obstacles::ObstacleTracker,
@@ -16,7 +17,7 @@ use super::{
     send::{SendJob, Sender},
 };
 use crate::{
-    chain::Chain,
+    chain::{Chain, Chains},
     message::Priority,
     store::{ClaimRequest, ClaimResult, DueWork, StoreError, Unblocked},
     telemetry,
@@ -32,6 +33,8 @@ const MAX_RETRY_PAUSE: Duration = Duration::from_secs(2);
 
 pub(super) struct ClaimLoop<'a> {
     dispatcher: &'a Dispatcher,
+    /// The chains at the beginning of the step.
+    chains: Arc<Chains>,
     sender: Arc<Sender>,
     outage: DatabaseOutage,
     /// After an outage: when this process starts to reclaim messages, so that others can renew their leases first.
@@ -61,6 +64,7 @@ impl<'a> ClaimLoop<'a> {
     ) -> Self {
         Self {
             dispatcher,
+            chains: Arc::default(),
             sender,
             outage,
             reclaim_from: None,
@@ -98,11 +102,14 @@ impl<'a> ClaimLoop<'a> {
     }
 
     async fn step(&mut self) -> Result<LoopStep, StoreError> {
+        self.follow_chains();
         self.recover_after_outage().await?;
         if self.dispatcher.outbox.release_unconfirmed().await? > 0 {
             self.poll_schedule.scan_within(Duration::ZERO);
         }
         self.read_notifications();
+        // Again, since the notification of a reload may just have been read.
+        self.follow_chains();
         if self.poll_schedule.scan_at <= Instant::now() {
             self.scan_lanes().await?;
         }
@@ -121,6 +128,21 @@ impl<'a> ClaimLoop<'a> {
         let capacities = self.capacities();
         self.ask_next_due(&capacities).await?;
         Ok(LoopStep::IdleUntil(self.next_step_at(&capacities)))
+    }
+
+    /// Takes the current chains, and divides send slots and memory among them if they were replaced.
+    fn follow_chains(&mut self) {
+        let chains = self.dispatcher.chains.get();
+        if Arc::ptr_eq(&chains, &self.chains) {
+            return;
+        }
+        // If a fast provider stops answering, its prefetched messages must not hold the send slots of other chains.
+        let slots = self.dispatcher.settings.concurrency.saturating_sub(MAX_OVER_CAPACITY);
+        chains.values().for_each(Chain::forbid_prefetch);
+        chains.values().for_each(|chain| chain.allow_prefetch(slots / chains.len()));
+        self.sender.content_memory.set_chains(chains.keys().cloned().collect());
+        self.poll_schedule.scan_within(Duration::ZERO);
+        self.chains = chains;
     }
 
     /// After an outage, first renews the leases that expired meanwhile and waits until all outcomes are written.
@@ -173,7 +195,7 @@ impl<'a> ClaimLoop<'a> {
     }
 
     fn capacities(&self) -> ChainCapacities {
-        ChainCapacities::of(&self.dispatcher.chains)
+        ChainCapacities::of(&self.chains)
     }
 
     /// Claims once if messages may be due and there is capacity. Returns whether it found any.
@@ -211,13 +233,13 @@ impl<'a> ClaimLoop<'a> {
     }
 
     fn request(&self, plan: &ClaimPlan) -> ClaimRequest {
-        let Dispatcher { chains, settings, retry, .. } = self.dispatcher;
+        let Dispatcher { settings, retry, .. } = self.dispatcher;
         ClaimRequest {
             lanes: plan.lanes.clone(),
             limit: plan.messages,
             lease: settings.lease,
             max_rounds: retry.max_rounds,
-            idempotent: chains.values().flat_map(|chain| chain.idempotent()).collect(),
+            idempotent: self.chains.values().flat_map(|chain| chain.idempotent()).collect(),
             may_reclaim: self.may_reclaim(),
         }
     }
@@ -271,7 +293,7 @@ impl ClaimLoop<'_> {
         if at_most == 0 {
             return Ok(());
         }
-        for unblocked in self.obstacles.take_unblocked(&self.dispatcher.chains, at_most) {
+        for unblocked in self.obstacles.take_unblocked(&self.chains, at_most) {
             let lanes = self.dispatcher.outbox.unblock(&unblocked.obstacle, unblocked.count).await?;
             if lanes.iter().map(|lane| lane.count).sum::<usize>() < unblocked.count {
                 self.obstacles.forget(&unblocked);
@@ -291,7 +313,7 @@ impl ClaimLoop<'_> {
         let nothing = BTreeMap::new();
         let is_full = self.sender.slots.free() == 0 || capacities.free() == 0;
         let open = if is_full { &nothing } else { &capacities.open };
-        let closed = self.lane_index.lock().closed(&self.dispatcher.chains, open, self.now());
+        let closed = self.lane_index.lock().closed(&*self.chains, open, self.now());
         let began = Instant::now();
         if !closed.is_empty() {
             self.dispatcher.outbox.end_overdue(&closed).await?;
@@ -341,8 +363,8 @@ impl ClaimLoop<'_> {
         if !self.has_backlog {
             return capacities;
         }
-        let Dispatcher { chains, settings, .. } = self.dispatcher;
-        let prefetch = chains.values().map(Chain::prefetch).max().unwrap_or(0);
+        let settings = &self.dispatcher.settings;
+        let prefetch = self.chains.values().map(Chain::prefetch).max().unwrap_or(0);
         let until = Instant::now() + if prefetch > 0 { PREFETCH_BATCH_WAIT } else { BATCH_WAIT };
         loop {
             let free = self.sender.slots.free().min(capacities.free());
@@ -383,7 +405,7 @@ impl ClaimLoop<'_> {
     /// Waits until that time, a notification, or free capacity if messages are waiting.
     async fn wait(&self, until: Instant, stop: &CancellationToken) {
         // Includes unavailable chains: a provider that is being probed has capacity as soon as the probe succeeds.
-        let waits_for_slot = self.lane_index.lock().is_waiting(&self.dispatcher.chains, self.now());
+        let waits_for_slot = self.lane_index.lock().is_waiting(&*self.chains, self.now());
         // If the last claim found nothing although messages seemed due, try again after a moment.
         let found_nothing = waits_for_slot && self.quiet_until > Instant::now();
         let until = if found_nothing { until.min(self.quiet_until) } else { until };

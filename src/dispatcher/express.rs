@@ -4,7 +4,7 @@
 //! capacity. If the backlog of other lanes takes all capacity of the provider, a few messages may exceed it, each when
 //! it is the turn of its lane.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use time::OffsetDateTime;
 use tokio::sync::{
@@ -19,8 +19,8 @@ use super::{
     send::Sender,
 };
 use crate::{
-    chain::{Chain, ChainCapacity, ReadyChain, Reservation},
-    config,
+    chain::{Chain, ChainCapacity, Chains, ReadyChain, Reservation},
+    config::{self, Reloadable},
     delivery::{ProviderName, SuppressedRecipients},
     message::Message,
     store::{ClaimedMessage, LaneDue, LaneId, Lease, NewMessage, Notifier},
@@ -65,7 +65,7 @@ pub struct ExpressPath {
     is_on: bool,
     lease: Duration,
     stop: CancellationToken,
-    chains: BTreeMap<String, Chain>,
+    chains: Reloadable<Chains>,
     slots: SendSlots,
     content_memory: ContentMemory,
     lane_index: SharedLaneIndex,
@@ -110,7 +110,8 @@ impl ExpressPath {
         if self.notifier.unread_since().is_some_and(|since| since.elapsed() >= MAX_OVERTAKEN_WAIT) {
             return None;
         }
-        let chain = self.chains.get(&new.chain)?;
+        let chains = self.chains.get();
+        let chain = chains.get(&new.chain)?;
         // Probes of a provider are left to the claim, which chooses the messages for them.
         let ChainCapacity::Ready(ReadyChain { provider, free, probes: 0, capacity: 1.. }) = chain.readiness() else {
             return None;
@@ -130,7 +131,7 @@ impl ExpressPath {
 
     fn exceed_capacity(&self, chain: &Chain, lane: LaneId) -> Option<OwnedSemaphorePermit> {
         // The last send slots are left to other chains, in case this one's provider has stopped answering.
-        if self.chains.len() > 1 && self.slots.free() < MAX_OVER_CAPACITY {
+        if self.chains.get().len() > 1 && self.slots.free() < MAX_OVER_CAPACITY {
             return None;
         }
         let permit = self.over_capacity.clone().try_acquire_owned().ok()?;
@@ -142,12 +143,12 @@ impl ExpressReceiver {
     /// Creates both ends of the express path, which is open until `stop` is cancelled.
     pub fn new(
         settings: &config::Dispatch,
-        chains: &BTreeMap<String, Chain>,
+        chains: &Reloadable<Chains>,
         notifier: &Notifier,
         stop: CancellationToken,
     ) -> (ExpressPath, Self) {
         let slots = SendSlots::new(settings.concurrency);
-        let content_memory = ContentMemory::new(settings.content_bytes as u64, chains.keys().cloned().collect());
+        let content_memory = ContentMemory::new(settings.content_bytes as u64, chains.get().keys().cloned().collect());
         // Starts empty: the express path is closed for unknown lanes, in which messages may be waiting.
         let lane_index = SharedLaneIndex::new(LaneIndex::default());
         let (deliveries, delivered) = unbounded_channel();

@@ -16,15 +16,15 @@ mod send;
 mod settler;
 mod suppression;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use futures_util::FutureExt as _;
 use tokio::{sync::watch, time::Instant};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use crate::{
-    chain::Chain,
-    config,
+    chain::Chains,
+    config::{self, Reloadable},
     delivery::RetryPolicy,
     store::{Notifier, Outbox, StatisticsStore, StoreError, SuppressionList},
     telemetry,
@@ -50,8 +50,8 @@ pub struct Dispatcher {
     pub suppressions: SuppressionList,
     /// Where attempts are counted.
     pub statistics: StatisticsStore,
-    /// The chains, by name.
-    pub chains: BTreeMap<String, Chain>,
+    /// The chains. After replacing them, notify the dispatcher.
+    pub chains: Reloadable<Chains>,
     /// How messages are claimed and sent.
     pub settings: config::Dispatch,
     /// How often and how long a message is tried.
@@ -71,9 +71,6 @@ impl Dispatcher {
     /// attempts in progress up to the drain limit, and writes all results back. Messages for which no provider was
     /// called yet are released; an attempt still in progress at the drain limit has an unknown outcome.
     pub async fn run(self, express: ExpressReceiver, stop: CancellationToken) {
-        // If a fast provider stops answering, its prefetched messages must not hold the send slots of other chains.
-        let slots = self.settings.concurrency.saturating_sub(express::MAX_OVER_CAPACITY);
-        self.chains.values().for_each(|chain| chain.allow_prefetch(slots / self.chains.len()));
         telemetry::observe_suppression();
         let outage = DatabaseOutage::default();
         let leases = Leases::new(self.outbox.clone(), outage.clone(), self.settings.lease);

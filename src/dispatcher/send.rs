@@ -19,7 +19,8 @@ use super::{
     settler::{SendTiming, SettlerHandle},
 };
 use crate::{
-    chain::{Chain, Offer, Reservation},
+    chain::{Chain, Chains, Offer, Reservation},
+    config::Reloadable,
     delivery::{self, Attempt, DeliveryState, Next, RetryPolicy, Round, Status, SuppressedRecipients},
     message::{Message, MessageId, Priority, RecipientIndex, UnknownOutcome},
     store::{ClaimedMessage, Outbox, Settlement, StatisticsStore, StoreError, SuppressionList},
@@ -31,7 +32,7 @@ pub(super) struct Sender {
     pub(super) outbox: Outbox,
     pub(super) suppressions: SuppressionList,
     pub(super) statistics: StatisticsStore,
-    pub(super) chains: BTreeMap<String, Chain>,
+    pub(super) chains: Reloadable<Chains>,
     pub(super) retry: RetryPolicy,
     /// The maximum time that a message may wait in total. Used to calculate since when a message was due.
     pub(super) longest_wait: Duration,
@@ -63,7 +64,7 @@ pub(super) struct SendJob {
 impl Sender {
     /// Creates the job for a claimed message, and reserves capacity of its first provider.
     pub(super) fn job(&self, claimed: ClaimedMessage, priority: Priority, slot: SendSlot) -> SendJob {
-        let reservation = self.chains.get(&claimed.chain).and_then(|chain| {
+        let reservation = self.chains.get().get(&claimed.chain).and_then(|chain| {
             // The claim names the chain's first provider. If several share its position, each message has its own first
             // one.
             let own = if claimed.ask_first { None } else { chain.first_for(claimed.lease.id) };
@@ -154,7 +155,9 @@ impl Sender {
     async fn offer(&self, job: SendJob, message: Arc<Message>, suppressed: Option<SuppressedRecipients>) {
         let SendJob { claimed, renewal, reservation, _slot } = job;
         let recipients = self.check_recipients(&claimed, &message, suppressed).await;
-        let (Some(chain), Some(recipients)) = (self.chains.get(&claimed.chain), recipients) else {
+        // A reload may have removed the chain since the claim.
+        let chain = self.chains.get().get(&claimed.chain).cloned();
+        let (Some(chain), Some(recipients)) = (&chain, recipients) else {
             return self.settler.release(claimed.lease, claimed.lane).await;
         };
         let Some(window) = resend_window(chain, &claimed, self.outbox.clock().now()) else {

@@ -1,6 +1,6 @@
 //! `POST /events/PROVIDER`: has the provider's adapter read the request, records the events, and answers after the commit.
 
-use std::{collections::HashMap, time::Duration};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use http::{
     HeaderValue, Method, Request, Response, StatusCode,
@@ -14,7 +14,7 @@ use tokio::time::{Instant, timeout};
 
 use super::body::BodyBudget;
 use crate::{
-    config::Settings,
+    config::{Changes, Reloadable, Settings},
     delivery::{DeliveryEventKind, IncomingEvent, ProviderName},
     net::UnauthenticatedConnection,
     provider::{
@@ -37,7 +37,7 @@ const RESULTS: [&str; 7] =
 
 /// The endpoints of all providers that have settings for events.
 pub struct EventEndpoints {
-    providers: HashMap<String, ProviderEndpoint>,
+    sources: Reloadable<EventSources>,
     event_log: EventLog,
     recorder: EventRecorder,
     bodies: BodyBudget,
@@ -47,6 +47,10 @@ pub struct EventEndpoints {
     pub(super) max_connections: usize,
 }
 
+/// The adapters of all providers that have settings for events.
+#[derive(Default)]
+pub struct EventSources(HashMap<String, Arc<ProviderEndpoint>>);
+
 struct ProviderEndpoint {
     name: ProviderName,
     source: Box<dyn EventSource>,
@@ -54,27 +58,41 @@ struct ProviderEndpoint {
     warned_at: Mutex<HashMap<&'static str, Instant>>,
 }
 
-impl EventEndpoints {
-    /// Creates the adapters; opens no connection.
-    pub fn new(settings: &Settings, event_log: EventLog) -> Result<Self, BuildError> {
+impl EventSources {
+    /// The adapters for these settings; those of unchanged providers are kept. Opens no connection.
+    pub fn reloaded(&self, settings: &Settings, changes: &Changes) -> Result<Self, BuildError> {
         let mut providers = HashMap::new();
         for (name, provider) in &settings.providers {
-            if let Some(source) = registry::build_event_source(name, provider)? {
+            if let Some(kept) = self.0.get(name).filter(|_| !changes.affect(&format!("providers.{name}"))) {
+                providers.insert(name.clone(), kept.clone());
+            } else if let Some(source) = registry::build_event_source(name, provider)? {
                 let endpoint = ProviderEndpoint { name: ProviderName::new(name), source, warned_at: Mutex::default() };
-                // A counter that starts at zero lets an alert see the first request.
-                RESULTS.into_iter().for_each(|result| telemetry::count_event_requests(name, result, 0));
-                providers.insert(name.clone(), endpoint);
+                providers.insert(name.clone(), Arc::new(endpoint));
             }
         }
-        let recorder = EventRecorder::new(event_log.clone(), &settings.suppression);
-        Ok(Self {
-            providers,
+        Ok(Self(providers))
+    }
+
+    /// Starts the counters of each provider at zero, so that an alert sees the first request.
+    pub fn with_metrics(self) -> Self {
+        for name in self.0.keys() {
+            RESULTS.into_iter().for_each(|result| telemetry::count_event_requests(name, result, 0));
+        }
+        self
+    }
+}
+
+impl EventEndpoints {
+    /// Creates the endpoints of these adapters.
+    pub fn new(settings: &Settings, sources: Reloadable<EventSources>, event_log: EventLog) -> Self {
+        Self {
+            sources,
+            recorder: EventRecorder::new(event_log.clone(), &settings.suppression),
             event_log,
-            recorder,
             bodies: BodyBudget::new(),
             timeout: settings.server.call_timeout,
             max_connections: settings.events.max_connections,
-        })
+        }
     }
 
     pub(super) async fn answer(
@@ -83,7 +101,8 @@ impl EventEndpoints {
         peer: &UnauthenticatedConnection,
     ) -> Response<String> {
         let name = request.uri().path().trim_end_matches('/').strip_prefix("/events/");
-        let Some(provider) = name.and_then(|name| self.providers.get(name)) else {
+        let sources = self.sources.get();
+        let Some(provider) = name.and_then(|name| sources.0.get(name)) else {
             let error = "path: expected /events/NAME, for a provider with [providers.NAME.events] in the settings";
             return response(StatusCode::NOT_FOUND, &json!({"error": error}));
         };

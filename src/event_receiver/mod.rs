@@ -18,7 +18,7 @@ use tokio::{
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use crate::net::{UnauthenticatedConnection, UnauthenticatedConnections};
-pub use endpoint::EventEndpoints;
+pub use endpoint::{EventEndpoints, EventSources};
 
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::web::events";

@@ -79,8 +79,8 @@ impl Intake {
         requests.retain(|(id, _)| known.insert(*id));
 
         let size_bytes = requests.iter().map(|(_, encoded)| encoded.as_ref().len()).sum();
-        let parser =
-            self.parser(Caller { client: client.clone(), correlation_id: None, trace: TraceContext::default() });
+        let caller = Caller { client: client.clone(), correlation_id: None, trace: TraceContext::default() };
+        let parser = self.parser(&self.rules.get(), caller);
         let parsed = requests.into_iter().map(move |(id, encoded)| parser.parse_assigned(id, read(encoded.as_ref())));
         let (records, parsed): (Vec<_>, Vec<_>) = parse_requests(parsed, size_bytes).await?.into_iter().unzip();
         let answers = self.answer_all(client, parsed, IdOrigin::Assigned).await;

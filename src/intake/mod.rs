@@ -12,32 +12,28 @@ mod fingerprint;
 mod group_commit;
 mod quotas;
 mod routes;
+mod rules;
 
-use std::{
-    collections::{BTreeMap, HashSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use futures_util::future::join_all;
 use time::OffsetDateTime;
 use tracing::Span;
 
 use crate::{
-    chain::Chain,
-    config::{ClientScope, Settings},
+    config::{ClientScope, Reloadable, Settings},
     delivery::Status,
     dispatcher::ExpressPath,
     message::{ClientId, Message, MessageId, TraceContext},
-    policy::{EmailRequest, Policies, Policy, Violations, request::is_idempotency_key},
+    policy::{EmailRequest, Policy, Violations, request::is_idempotency_key},
     store::{Accepted, IdempotencyKey, NewMessage, Notifier, Outbox, StoreError},
 };
 pub use assigned::RefusalCode;
 use commit_queue::IdOrigin;
 pub use commit_queue::{CommitQueue, Receipt};
 use fingerprint::fingerprint;
-use quotas::Quotas;
 use routes::Routes;
+pub use rules::IntakeRules;
 
 /// Larger requests are hashed and checked on a blocking thread, so that they do not delay other calls.
 pub const LARGE_BYTES: usize = 256 * 1024;
@@ -46,11 +42,7 @@ pub const LARGE_BYTES: usize = 256 * 1024;
 #[derive(Clone)]
 pub struct Intake {
     outbox: Outbox,
-    policies: Policies,
-    routes: Routes,
-    quotas: Quotas,
-    /// The clients of the settings that lack the scope `ignore_suppression`.
-    bound_by_suppression: Arc<HashSet<ClientId>>,
+    rules: Reloadable<IntakeRules>,
     /// The clients that send by SQL.
     with_source: Arc<HashSet<ClientId>>,
     queue: CommitQueue,
@@ -125,22 +117,16 @@ pub type Answer = Result<Submitted, Error>;
 type Numbered<T> = Vec<(usize, T)>;
 
 impl Intake {
-    /// Creates the intake of a process. `chains` are those of the process: an email that none of its chain's providers
-    /// can send is refused. `express` is the express path to the dispatcher of this process, if it has one.
+    /// Creates the intake of a process. `express` is the express path to the dispatcher of this process, if it has one.
     pub fn new(
         settings: &Settings,
         outbox: Outbox,
-        chains: BTreeMap<String, Chain>,
+        rules: Reloadable<IntakeRules>,
         express: Option<ExpressPath>,
         notifier: Notifier,
     ) -> Self {
-        let bound =
-            settings.clients.iter().filter(|(_, client)| !client.scopes.contains(&ClientScope::IgnoreSuppression));
         Self {
-            policies: Policies::new(settings),
-            routes: Routes::new(&settings.routes, chains),
-            quotas: Quotas::new(&settings.clients),
-            bound_by_suppression: Arc::new(bound.map(|(name, _)| ClientId::new(name)).collect()),
+            rules,
             with_source: Arc::new(settings.intake.values().map(|source| ClientId::new(&source.client)).collect()),
             queue: CommitQueue::new(outbox.clone(), settings.server.waiting_bytes, express, notifier),
             longest_wait: settings.retry.longest_wait.try_into().unwrap_or(time::Duration::MAX),
@@ -158,8 +144,12 @@ impl Intake {
         requests: impl Iterator<Item = EmailRequest> + Send + 'static,
         size_bytes: usize,
     ) -> Result<Vec<Answer>, Error> {
-        let client = caller.client.clone();
-        let parser = self.parser(caller);
+        let (client, rules) = (caller.client.clone(), self.rules.get());
+        // A reload has removed the client since it was authenticated. It must not get the general policy instead.
+        if !rules.knows(&client) {
+            return Err(Error::ScopeMissing(ClientScope::Send));
+        }
+        let parser = self.parser(&rules, caller);
         let requests = parse_requests(requests.map(move |request| parser.parse(request, None)), size_bytes).await?;
         Ok(self.answer_all(&client, requests, IdOrigin::Generated).await)
     }
@@ -171,14 +161,19 @@ impl Intake {
 
     /// Returns the unused part of the quotas, when the process stops.
     pub async fn return_quotas(&self) {
-        self.quotas.give_back(&self.outbox).await;
+        self.rules.get().quotas.give_back(&self.outbox).await;
     }
 
-    fn parser(&self, caller: Caller) -> RequestParser {
+    /// The policies, routes and quotas.
+    pub fn rules(&self) -> &Reloadable<IntakeRules> {
+        &self.rules
+    }
+
+    fn parser(&self, rules: &IntakeRules, caller: Caller) -> RequestParser {
         RequestParser {
-            policy: self.policies.of(&caller.client).clone(),
-            routes: self.routes.clone(),
-            may_ignore_suppression: !self.bound_by_suppression.contains(&caller.client),
+            policy: rules.policies.of(&caller.client).clone(),
+            routes: rules.routes.clone(),
+            may_ignore_suppression: rules.may_ignore_suppression(&caller.client),
             longest_wait: self.longest_wait,
             now: self.outbox.clock().now(),
             caller,
@@ -209,12 +204,13 @@ impl Intake {
     async fn accept(&self, message: NewMessage, origin: IdOrigin, span: &Span) -> Answer {
         span.record("postrider.correlation_id", message.message.correlation_id.as_str());
         let client = message.message.client.clone();
-        let receipt = match self.quotas.count(&client, &self.outbox).await {
+        let quotas = self.rules.get().quotas.clone();
+        let receipt = match quotas.count(&client, &self.outbox).await {
             Err(refusal) => self.find_earlier(message).await?.ok_or(refusal)?,
             Ok(()) => {
                 let receipt = self.queue.commit(message, origin).await;
                 if !matches!(receipt, Ok(Receipt { accepted: Accepted::New, .. })) {
-                    self.quotas.refund(&client, &self.outbox).await;
+                    quotas.refund(&client, &self.outbox).await;
                 }
                 receipt?
             }

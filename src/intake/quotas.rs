@@ -46,6 +46,8 @@ struct Quota {
 struct ReservedQuota {
     /// What is left of the reservation. Zero messages mean that the quota of that day is used up.
     part: Option<QuotaReservation>,
+    /// The quota that the reservation is a part of. A reload may have changed it since.
+    per_day: u64,
     /// When something was last reserved or used.
     used_at: Instant,
     /// Whether a task returns the reservation once it is unused.
@@ -91,6 +93,9 @@ impl Quota {
     ) -> Result<OwnedMutexGuard<ReservedQuota>, Error> {
         let (client, outbox, per_day, shared) = (client.clone(), outbox.clone(), self.per_day, self.reserved.clone());
         let taking = tokio::spawn(async move {
+            if std::mem::replace(&mut reserved.per_day, per_day) != per_day {
+                reserved.give_back(&client, &outbox).await;
+            }
             reserved.part = Some(outbox.reserve_quota(&client, per_day).await?);
             reserved.used_at = Instant::now();
             reserved.watch(&shared, &client, &outbox);
@@ -118,10 +123,20 @@ impl Quotas {
     /// Creates the quotas of the settings.
     pub(super) fn new(clients: &BTreeMap<String, config::Client>) -> Self {
         let quota = |(name, client): (&String, &config::Client)| {
-            let reserved = ReservedQuota { part: None, used_at: Instant::now(), is_watched: false };
-            Some((name.clone(), Quota { per_day: client.messages_per_day?, reserved: Arc::new(Mutex::new(reserved)) }))
+            let per_day = client.messages_per_day?;
+            let reserved = ReservedQuota { part: None, per_day, used_at: Instant::now(), is_watched: false };
+            Some((name.clone(), Quota { per_day, reserved: Arc::new(Mutex::new(reserved)) }))
         };
         Self(Arc::new(clients.iter().filter_map(quota).collect()))
+    }
+
+    /// These quotas, with what was reserved under earlier settings.
+    pub(super) fn with_reservations_of(&self, earlier: &Self) -> Self {
+        let quota = |(name, quota): (&String, &Quota)| {
+            let reserved = earlier.0.get(name).unwrap_or(quota).reserved.clone();
+            (name.clone(), Quota { per_day: quota.per_day, reserved })
+        };
+        Self(Arc::new(self.0.iter().map(quota).collect()))
     }
 
     /// Counts a message. Fails if the client's quota for today is used up.
@@ -129,7 +144,7 @@ impl Quotas {
         let Some(quota) = self.0.get(client.as_str()) else { return Ok(()) };
         let now = outbox.clock().now();
         let mut reserved = quota.reserved.clone().lock_owned().await;
-        if !reserved.is_usable(now.date()) {
+        if !reserved.is_usable(now.date()) || reserved.per_day != quota.per_day {
             reserved = quota.reserve_more(client, outbox, reserved).await?;
         }
         let Some((part, rest)) = reserved.part.and_then(|part| Some((part, part.messages.checked_sub(1)?))) else {

@@ -23,7 +23,7 @@ use std::{sync::Arc, time::Duration};
 
 use crate::{
     checks::Checker,
-    config::Settings,
+    config::{Reloadable, Settings},
     provider::ProviderLists,
     status::StatusLookup,
     store::{Notifier, Store},
@@ -48,9 +48,9 @@ pub struct Operator {
     /// Also for reads that have no rule, such as counts.
     pub(crate) store: Store,
     pub(crate) statuses: StatusLookup,
-    provider_lists: ProviderLists,
+    provider_lists: Reloadable<ProviderLists>,
     notifier: Notifier,
-    settings: Arc<Settings>,
+    settings: Reloadable<Settings>,
     /// Set if this process sends.
     checker: Option<Checker>,
     /// The longest time that a retried message may wait (`retry.longest_wait`).
@@ -67,10 +67,10 @@ pub(crate) struct ListPage<T> {
 impl Operator {
     /// `provider_lists` are the suppression lists that providers keep. `notifier` tells dispatchers about changes.
     pub fn new(
-        settings: &Settings,
+        settings: &Reloadable<Settings>,
         store: Store,
         statuses: StatusLookup,
-        provider_lists: ProviderLists,
+        provider_lists: Reloadable<ProviderLists>,
         notifier: Notifier,
     ) -> Self {
         Self {
@@ -78,8 +78,8 @@ impl Operator {
             statuses,
             provider_lists,
             notifier,
-            longest_wait: settings.retry.longest_wait,
-            settings: Arc::new(settings.clone()),
+            longest_wait: settings.get().retry.longest_wait,
+            settings: settings.clone(),
             checker: None,
         }
     }
@@ -90,7 +90,7 @@ impl Operator {
     }
 
     fn settings(&self) -> Arc<Settings> {
-        self.settings.clone()
+        self.settings.get()
     }
 }
 

@@ -143,7 +143,7 @@ impl Operator {
             let left = self.store.suppressions.list(&filter, &SuppressionCursor::default(), 1).await?;
             let providers = match local_only || !left.is_empty() {
                 true => Vec::new(),
-                false => self.provider_lists.remove(&address, sender_domain.as_deref()).await,
+                false => self.provider_lists.get().remove(&address, sender_domain.as_deref()).await,
             };
             Ok::<_, Error>(RemovedAddress { count: removed, has_other_entries: !left.is_empty(), providers })
         };

@@ -61,6 +61,10 @@ pub trait Provider: Send + Sync {
     fn unsuppress(&self, _address: &EmailAddress, _sender_domain: Option<&str>) -> Option<BoxFuture<'_, Removal>> {
         None
     }
+
+    /// A reload has removed or replaced the adapter. It still sends, but should keep no idle connection. Dropping it
+    /// closes them too, but that waits for its last send.
+    fn retire(&self) {}
 }
 
 /// Why an adapter cannot be created: the setting, and what is wrong with it. A value that may be a secret is not shown.

@@ -32,6 +32,16 @@ impl ProviderRegistry {
         self.chains.write().insert(chain.to_owned(), providers);
     }
 
+    /// Forgets the chains that are not to be kept.
+    pub fn retain_chains(&self, keep: impl Fn(&str) -> bool) {
+        self.chains.write().retain(|name, _| keep(name));
+    }
+
+    /// Forgets a provider.
+    pub fn remove(&self, provider: &ProviderName) {
+        self.states.write().remove(provider);
+    }
+
     /// Publishes the state of a provider.
     pub fn set(&self, provider: &ProviderName, state: ProviderState) {
         self.states.write().insert(provider.clone(), state);

@@ -32,7 +32,7 @@ pub(crate) use cluster::Dispatchers;
 pub use cluster::notifier::{DueWork, Notifier, PeerEvents};
 pub use cluster::pg_notify::PeerListener;
 pub use cluster::provider_state::ProviderTimes;
-pub use cluster::{Cluster, Member, Membership};
+pub use cluster::{Cluster, Member, Membership, ReloadFailure};
 pub use database::Database;
 pub(crate) use database::Servers;
 pub use error::{DatabaseFault, FaultKind, StoreError};

@@ -60,6 +60,7 @@ pub use metrics::{
     SourceGauges, count_intake_refusal, count_unsigned_requests, observe_intake_refusals, observe_sources,
 };
 pub use metrics::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
+pub use metrics::{count_reload, note_provider_added, note_provider_removed, observe_reloads, start_circuit_changes};
 pub use metrics::{count_suppressed_message, count_suppressed_recipient, observe_suppression};
 pub use printable::printable;
 pub use traces::{

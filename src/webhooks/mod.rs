@@ -9,14 +9,14 @@ mod endpoint;
 mod payload;
 mod worker;
 
-use std::{iter::zip, time::Duration};
+use std::{iter::zip, sync::Arc, time::Duration};
 
-use futures_util::future::join_all;
+use futures_util::{StreamExt as _, stream::FuturesUnordered};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use crate::{
-    config::{self, Settings},
+    config::{Changes, Reloadable, Settings},
     message::ClientId,
     store::{StoreError, WebhookQueue},
     telemetry::{self, WebhookGauges},
@@ -38,72 +38,131 @@ pub struct WebhookSettingsError {
     reason: String,
 }
 
-/// The webhooks that this process posts.
+/// The webhooks that this process posts. Clones share them.
+#[derive(Clone)]
 pub struct Webhooks {
     queue: WebhookQueue,
-    workers: Vec<Worker>,
-    gauges: WebhookGauges,
+    workers: Reloadable<WebhookWorkers>,
     maintenance_interval: Duration,
     drain_limit: Duration,
 }
 
+/// A worker for each client that has a webhook.
+#[derive(Default)]
+pub struct WebhookWorkers(Vec<Arc<Worker>>);
+
+impl WebhookWorkers {
+    fn has(&self, worker: &Arc<Worker>) -> bool {
+        self.0.iter().any(|own| Arc::ptr_eq(own, worker))
+    }
+
+    fn clients(&self) -> Vec<ClientId> {
+        self.0.iter().map(|worker| worker.client.clone()).collect()
+    }
+}
+
 impl Webhooks {
-    /// Builds the webhooks of the settings; `None` if there are none. `events.webhook` belongs to `default_client`.
+    /// Starts without any webhook.
+    pub fn new(settings: &Settings, queue: &WebhookQueue) -> Self {
+        Self {
+            queue: queue.clone(),
+            workers: Reloadable::default(),
+            maintenance_interval: settings.retention.interval,
+            drain_limit: settings.dispatch.drain_limit,
+        }
+    }
+
+    /// Builds the workers for these settings; those of unchanged webhooks are kept. `events.webhook` belongs to
+    /// `default_client`.
+    pub fn build(
+        &self,
+        settings: &Settings,
+        changes: &Changes,
+        default_client: &str,
+    ) -> Result<WebhookWorkers, WebhookSettingsError> {
+        let of_clients = settings.clients.iter();
+        let webhooks = of_clients
+            .map(|(name, client)| (name.as_str(), format!("clients.{name}.webhook"), &client.webhook))
+            .chain([(default_client, "events.webhook".to_owned(), &settings.events.webhook)]);
+        let (in_use, mut workers) = (self.workers.get(), Vec::new());
+        for (client, path, webhook) in webhooks.filter(|(.., webhook)| webhook.url.is_some()) {
+            let kept = in_use.0.iter().find(|worker| worker.client.as_str() == client);
+            if let Some(kept) = kept.filter(|_| !changes.affect(&path)) {
+                workers.push(kept.clone());
+                continue;
+            }
+            let endpoint = Endpoint::new(webhook, self.queue.clock().clone());
+            let endpoint = endpoint.map_err(|reason| WebhookSettingsError { client: client.to_owned(), reason })?;
+            workers.push(Arc::new(Worker::new(ClientId::new(client), webhook.clone(), endpoint, self.queue.clone())));
+        }
+        Ok(WebhookWorkers(workers))
+    }
+
+    /// Opens those of these webhooks that are not in use yet.
     ///
     /// A webhook that has never run gets the events that are stored after this call or, if the database is
     /// unavailable, after its first poll.
-    pub async fn open(
-        settings: &Settings,
-        default_client: &str,
-        queue: &WebhookQueue,
-    ) -> Result<Option<Self>, WebhookSettingsError> {
-        let worker = |(client, webhook): (&str, &config::Webhook)| match Endpoint::new(webhook, queue.clock().clone()) {
-            Ok(endpoint) => Ok(Worker::new(ClientId::new(client), webhook.clone(), endpoint, queue.clone())),
-            Err(reason) => Err(WebhookSettingsError { client: client.to_owned(), reason }),
-        };
-        let workers = (settings.clients.iter().map(|(name, client)| (name.as_str(), &client.webhook)))
-            .chain([(default_client, &settings.events.webhook)])
-            .filter(|(_, webhook)| webhook.url.is_some())
-            .map(worker)
-            .collect::<Result<Vec<_>, _>>()?;
-        if workers.is_empty() {
-            return Ok(None);
-        }
-        let webhooks = Self {
-            queue: queue.clone(),
-            workers,
-            gauges: WebhookGauges::exported(),
-            maintenance_interval: settings.retention.interval,
-            drain_limit: settings.dispatch.drain_limit,
-        };
-        if let Err(error) = webhooks.poll().await {
+    pub async fn open(&self, workers: &WebhookWorkers) {
+        let in_use = self.workers.get();
+        let added = WebhookWorkers(workers.0.iter().filter(|worker| !in_use.has(worker)).cloned().collect());
+        if let Err(error) = self.poll(Arc::new(added)).await {
             log_failure(&error);
         }
-        Ok(Some(webhooks))
+    }
+
+    /// Posts with these workers from here on. Others finish their requests.
+    pub fn replace(&self, workers: WebhookWorkers) {
+        let in_use = self.workers.get();
+        if workers.0.len() != in_use.0.len() || !workers.0.iter().all(|worker| in_use.has(worker)) {
+            self.workers.set(workers);
+        }
     }
 
     /// Posts until `stop`. Requests under way then have `dispatch.drain_limit` to finish.
     pub async fn run(self, stop: CancellationToken) {
+        let gauges = WebhookGauges::exported();
         let until_overdue = async {
-            let polling = repeat(POLL_INTERVAL, || self.poll());
-            let maintaining = repeat(self.maintenance_interval, || self.maintain());
-            stop.run_until_cancelled(async { tokio::join!(polling, maintaining) }).await;
+            let polling = repeat(POLL_INTERVAL, || self.poll(self.workers.get()));
+            stop.run_until_cancelled(async { tokio::join!(polling, self.maintain_regularly(&gauges)) }).await;
             sleep(self.drain_limit).await;
         };
         tokio::select! {
-            _ = join_all(self.workers.iter().map(|worker| worker.run(&stop))) => {}
+            biased;
+            () = self.run_workers(&stop) => {}
             () = Box::pin(until_overdue) => tracing::warn!("webhooks under way were cut off; they will be posted again"),
         }
     }
 
-    fn clients(&self) -> Vec<ClientId> {
-        self.workers.iter().map(|worker| worker.client.clone()).collect()
+    /// Runs each worker until it is replaced or `stop` is canceled, and then until its requests are settled.
+    async fn run_workers(&self, stop: &CancellationToken) {
+        let mut running = FuturesUnordered::new();
+        let mut stops: Vec<(Arc<Worker>, CancellationToken)> = Vec::new();
+        while !stop.is_cancelled() {
+            let workers = self.workers.get();
+            stops.extract_if(.., |(worker, _)| !workers.has(worker)).for_each(|(_, stop)| stop.cancel());
+            for worker in &workers.0 {
+                if !stops.iter().any(|(started, _)| Arc::ptr_eq(started, worker)) {
+                    let (worker, stop) = (worker.clone(), stop.child_token());
+                    stops.push((worker.clone(), stop.clone()));
+                    running.push(async move { worker.run(&stop).await });
+                }
+            }
+            tokio::select! {
+                Some(()) = running.next() => {}
+                _ = self.workers.replaced(&workers) => {}
+                () = stop.cancelled() => {}
+            }
+        }
+        while running.next().await.is_some() {}
     }
 
     /// Adds events to the queue, and wakes the workers that have something to post. One statement while all are idle.
-    async fn poll(&self) -> Result<(), StoreError> {
-        let webhooks: Vec<_> = self.workers.iter().map(|worker| (&worker.client, &*worker.settings.kinds)).collect();
-        for (worker, work) in zip(&self.workers, self.queue.webhook_work(&webhooks).await?) {
+    async fn poll(&self, workers: Arc<WebhookWorkers>) -> Result<(), StoreError> {
+        if workers.0.is_empty() {
+            return Ok(());
+        }
+        let webhooks: Vec<_> = workers.0.iter().map(|worker| (&worker.client, &*worker.settings.kinds)).collect();
+        for (worker, work) in zip(&workers.0, self.queue.webhook_work(&webhooks).await?) {
             if work.to_enqueue {
                 self.queue.enqueue_webhooks(&worker.client, &worker.settings.kinds).await?;
             }
@@ -114,9 +173,24 @@ impl Webhooks {
         Ok(())
     }
 
-    async fn maintain(&self) -> Result<(), StoreError> {
+    /// Also after each reload, so that the gauges are those of the current webhooks.
+    async fn maintain_regularly(&self, gauges: &WebhookGauges) {
+        loop {
+            let workers = self.workers.get();
+            tokio::select! {
+                () = repeat(self.maintenance_interval, || self.maintain(&workers, gauges)) => {}
+                _ = self.workers.replaced(&workers) => {}
+            }
+        }
+    }
+
+    async fn maintain(&self, workers: &WebhookWorkers, gauges: &WebhookGauges) -> Result<(), StoreError> {
+        if workers.0.is_empty() {
+            gauges.set(Vec::new());
+            return Ok(());
+        }
         if telemetry::has_readers() {
-            self.gauges.set(self.queue.webhook_backlogs(&self.clients()).await?);
+            gauges.set(self.queue.webhook_backlogs(&workers.clients()).await?);
         }
         let webhooks = self.queue.remove_orphaned_webhooks().await?;
         if webhooks > 0 {

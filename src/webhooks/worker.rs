@@ -44,13 +44,13 @@ struct Attempt {
 
 impl Worker {
     pub(super) fn new(client: ClientId, settings: config::Webhook, endpoint: Endpoint, queue: WebhookQueue) -> Self {
-        // The counters begin at zero, so that the first failure shows as an increase.
-        telemetry::count_webhook_attempts(client.as_str(), 0, 0);
         Self { client, settings, due: Notify::new(), endpoint: Arc::new(endpoint), queue }
     }
 
     /// Runs until `stop`, and then until the requests under way are settled.
     pub(super) async fn run(&self, stop: &CancellationToken) {
+        // The counters begin at zero, so that the first failure shows as an increase.
+        telemetry::count_webhook_attempts(self.client.as_str(), 0, 0);
         let mut requests = JoinSet::new();
         let mut throttle = Throttle::new(&self.settings, Instant::now());
         while !(stop.is_cancelled() && requests.is_empty()) {

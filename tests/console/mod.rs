@@ -13,7 +13,7 @@ mod messages;
 mod operations;
 mod preview;
 mod problems;
-mod visitor;
+pub mod visitor;
 
 use std::sync::Arc;
 

@@ -25,17 +25,25 @@ pub struct Answer {
 impl Visitor {
     /// Somebody who has opened the sign-in form.
     pub async fn new(app: &TestApp) -> Self {
+        Self::of_console(url(app, "")).await
+    }
+
+    /// The same at the console with that URL.
+    pub async fn of_console(base: String) -> Self {
         let client = reqwest::Client::builder().redirect(Policy::none()).build().unwrap();
-        let visitor = Self { client, base: url(app, ""), cookie: String::new(), token: String::new() };
+        let visitor = Self { client, base, cookie: String::new(), token: String::new() };
         let form = visitor.get("sign-in").await;
         Self { cookie: form.cookie(), token: form.token(), ..visitor }
     }
 
     pub async fn signed_in(app: &TestApp, key: &str) -> Self {
-        let mut visitor = Self::new(app).await;
-        visitor.cookie = visitor.post("sign-in", &format!("key={key}")).await.cookie();
-        visitor.token = visitor.get("lanes").await.token();
-        visitor
+        Self::new(app).await.sign_in(key).await
+    }
+
+    pub async fn sign_in(mut self, key: &str) -> Self {
+        self.cookie = self.post("sign-in", &format!("key={key}")).await.cookie();
+        self.token = self.get("lanes").await.token();
+        self
     }
 
     /// The same visitor at another process.

@@ -2,7 +2,7 @@
 
 mod history;
 pub mod receive;
-mod reports;
+pub mod reports;
 mod sandbox;
 mod status;
 mod stream;

@@ -3,9 +3,9 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use postrider::{
-    config::{Dispatch, IntakeSource, Retention, Settings},
+    config::{Dispatch, IntakeSource, Reloadable, Retention, Settings},
     dispatcher::{ExpressPath, ExpressReceiver},
-    intake::Intake,
+    intake::{Intake, IntakeRules},
     message::{ClientId, MessageId},
     proto::v1::{BatchGetStatusRequest, GetStatusRequest, Status, email_service_client::EmailServiceClient},
     sandbox::{
@@ -45,7 +45,8 @@ fn called_ago(age: Duration, json: impl ToString) -> SqlRequest {
 }
 
 fn acceptor(database: &Database, settings: &Settings, express: Option<ExpressPath>) -> Acceptor {
-    let intake = Intake::new(settings, database.outbox.clone(), BTreeMap::new(), express, Notifier::default());
+    let rules = Reloadable::new(IntakeRules::new(settings, BTreeMap::new()));
+    let intake = Intake::new(settings, database.outbox.clone(), rules, express, Notifier::default());
     Acceptor::new(intake, "shop", ClientId::new("default"))
 }
 

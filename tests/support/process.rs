@@ -1,7 +1,9 @@
 //! A service as a separate process, which can be stopped, suspended and killed.
 
 use std::{
+    collections::{BTreeMap, BTreeSet},
     ops::Deref,
+    path::PathBuf,
     process::{ExitStatus, Stdio},
 };
 
@@ -68,11 +70,39 @@ impl Process {
 
     /// Changes a line of its settings, and makes it reload them.
     pub fn reload(&self, line: &str, changed: &str) {
-        let file = self.folder.path().join("postrider.toml");
+        let file = self.settings_file();
         let settings = std::fs::read_to_string(&file).expect("it is there");
         assert!(settings.contains(line), "{settings}");
         std::fs::write(&file, settings.replace(line, changed)).expect("it can be written");
+        self.hang_up();
+    }
+
+    pub fn settings_file(&self) -> PathBuf {
+        self.folder.path().join("postrider.toml")
+    }
+
+    /// Makes it reload its settings.
+    pub fn hang_up(&self) {
         self.signal(Signal::HUP);
+    }
+
+    /// The port of the peer of each of its TCP sockets, by inode; 0 for a socket that listens. See `proc_net(5)`.
+    pub fn tcp_sockets(&self) -> BTreeMap<String, u16> {
+        let folder = PathBuf::from(format!("/proc/{}", self.child.id().expect("it runs")));
+        let files = std::fs::read_dir(folder.join("fd")).expect("its files are listed");
+        let own: BTreeSet<PathBuf> = files.filter_map(|file| file.ok()?.path().read_link().ok()).collect();
+        let table = std::fs::read_to_string(folder.join("net/tcp")).expect("the sockets are listed");
+        let socket = |line: &str| {
+            let fields: Vec<&str> = line.split_whitespace().collect();
+            let port = u16::from_str_radix(fields[2].split_once(':')?.1, 16).ok()?;
+            own.contains(&PathBuf::from(format!("socket:[{}]", fields[9]))).then(|| (fields[9].to_owned(), port))
+        };
+        table.lines().skip(1).filter_map(socket).collect()
+    }
+
+    /// Its connections to a server on loopback.
+    pub fn connections_to(&self, server: std::net::SocketAddr) -> BTreeSet<String> {
+        self.tcp_sockets().into_iter().filter(|(_, port)| *port == server.port()).map(|(inode, _)| inode).collect()
     }
 
     /// What it wrote so far.

@@ -1,11 +1,13 @@
 //! The API over an outbox on a real Postgres, on a free port. No dispatcher runs in it.
 
-use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
+use std::{net::SocketAddr, sync::Arc, time::Duration};
 
 use postrider::{
     api::{Api, ApiContext, GrpcHealth, ServeError},
-    config::Settings,
-    intake::Intake,
+    chain::Chains,
+    clients::ClientDirectory,
+    config::{Reloadable, Settings},
+    intake::{Intake, IntakeRules},
     operator::Operator,
     provider_health::registry::ProviderRegistry,
     status::StatusLookup,
@@ -52,9 +54,17 @@ async fn start(database: Arc<Database>, store: Store, change: impl FnOnce(&mut S
     change(&mut settings);
     let wake = Notifier::new(store.database.clock().clone());
     let statuses = StatusLookup::new(store.outbox.clone(), ProviderRegistry::default(), &settings.retention);
+    let rules = Reloadable::new(IntakeRules::new(&settings, Chains::new()));
+    let clients = Reloadable::new(ClientDirectory::new(&settings.clients));
     let api = Api::new(ApiContext {
-        intake: Intake::new(&settings, store.outbox.clone(), BTreeMap::new(), None, wake.clone()),
-        operator: Operator::new(&settings, store.clone(), statuses.clone(), Default::default(), wake.clone()),
+        intake: Intake::new(&settings, store.outbox.clone(), rules, None, wake.clone()),
+        operator: Operator::new(
+            &Reloadable::new(settings.clone()),
+            store.clone(),
+            statuses.clone(),
+            Default::default(),
+            wake.clone(),
+        ),
         store,
         statuses,
         max_watchers: settings.server.max_watchers,
@@ -64,7 +74,8 @@ async fn start(database: Arc<Database>, store: Store, change: impl FnOnce(&mut S
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = listener.local_addr().expect("an address");
     let (stop, stopped) = oneshot::channel::<()>();
-    let served = tokio::spawn(async move { api.serve(listener, &settings, async { drop(stopped.await) }).await });
+    let served =
+        tokio::spawn(async move { api.serve(listener, &settings, clients, async { drop(stopped.await) }).await });
     Service { address, wake, readiness, database, stop, served }
 }
 

@@ -177,9 +177,7 @@ async fn log_lines_have_the_callers_trace_and_the_log_level_can_be_reloaded() {
     let quiet = send("ada@example.net").await;
     assert!(settled(&quiet).is_none());
 
-    // Other mistakes in the settings do not matter.
-    let changed = "log_level = \"info,postrider=debug\"\nserver.call_timeout = \"never\"";
-    traffic.service.reload(r#"log_level = "info""#, changed);
+    traffic.service.reload(r#"log_level = "info""#, r#"log_level = "info,postrider=debug""#);
     traffic.service.wrote("log level reloaded").await;
     let loud = send("eve@example.net").await;
     until("it is written", || async { settled(&loud).is_some() }).await;

@@ -26,7 +26,11 @@ use super::{
     activity::{Activity, Awaited},
     stream::Observed,
 };
-use crate::{api::errors, config, net::UnauthenticatedConnection};
+use crate::{
+    api::{errors, layers::grant::Grant},
+    config,
+    net::UnauthenticatedConnection,
+};
 
 /// A connection without traffic for this long gets a ping, so that a client that vanished does not keep its connection.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(30);
@@ -160,13 +164,22 @@ fn protocol(life: &ConnectionLifetime) -> http2::Builder<TokioExecutor> {
     protocol
 }
 
-/// Ends the stream with an error when its connection is about to be closed.
+/// Ends the stream with an error when its connection is about to be closed, or its client loses access.
 pub(in crate::api) fn until_closing<T: Send + 'static>(
     extensions: &Extensions,
     stream: impl Stream<Item = Result<T, Status>> + Send + 'static,
 ) -> impl Stream<Item = Result<T, Status>> + Send + 'static {
     let closing = extensions.get::<Peer>().map(|peer| peer.closing.clone()).unwrap_or_default();
-    let last = closing.clone();
-    let reason = async move { last.is_cancelled().then(|| Err(errors::connection_replaced())) };
-    stream.take_until(closing.cancelled_owned()).chain(stream::once(reason).filter_map(std::future::ready))
+    let grant = extensions.get::<Grant>().cloned();
+    let revoked = async move {
+        match grant {
+            Some(grant) => grant.revoked().await,
+            None => std::future::pending().await,
+        }
+    };
+    let end = async move { closing.run_until_cancelled(revoked).await.unwrap_or_else(errors::connection_replaced) };
+    stream::unfold(Box::pin(stream).take_until(Box::pin(end)), |mut stream| async move {
+        let next = stream.next().await.or_else(|| stream.take_result().map(Err))?;
+        Some((next, stream))
+    })
 }

@@ -2,7 +2,6 @@
 //! 40 MB.
 
 use std::{
-    collections::BTreeMap,
     future::ready,
     num::NonZeroU32,
     pin::Pin,
@@ -19,25 +18,26 @@ use tokio::sync::OwnedSemaphorePermit;
 use tonic::{Code, Status, body::Body};
 use tower::Service;
 
+use super::grant::{Credential, Grant, check_scope};
 use crate::{
-    api::{CLIENT_ID, connections::connection::Peer, errors},
+    api::{CLIENT_ID, connections::connection::Peer, context::client_id, errors},
     clients::{ClientDirectory, KnownClient},
-    config::{self, ClientScope},
+    config::{ClientScope, Reloadable},
 };
 
 /// Lets authorized calls through. If the settings have no clients, every call is authorized.
 #[derive(Clone, Debug)]
 pub(in crate::api) struct Auth<S> {
     inner: S,
-    clients: Arc<ClientDirectory>,
+    clients: Reloadable<ClientDirectory>,
     /// Limits log lines about unauthenticated calls, so that guessing keys cannot fill the log.
     log_lines: Arc<DefaultDirectRateLimiter>,
 }
 
 impl<S> Auth<S> {
-    pub(in crate::api) fn new(inner: S, clients: &BTreeMap<String, config::Client>) -> Self {
+    pub(in crate::api) fn new(inner: S, clients: Reloadable<ClientDirectory>) -> Self {
         let log_lines = RateLimiter::direct(Quota::per_second(NonZeroU32::MIN));
-        Self { inner, clients: Arc::new(ClientDirectory::new(clients)), log_lines: Arc::new(log_lines) }
+        Self { inner, clients, log_lines: Arc::new(log_lines) }
     }
 }
 
@@ -81,7 +81,10 @@ impl<S> Auth<S> {
     /// gets a permit instead, which it holds until it ends.
     fn authenticate<B>(&self, request: &mut Request<B>) -> Result<Option<OwnedSemaphorePermit>, Status> {
         let metadata_bytes = metadata_bytes(request)?;
-        if self.clients.is_empty() {
+        let clients = self.clients.get();
+        if clients.is_empty() {
+            // A reload may add the first client.
+            self.grant_stream(request);
             return Ok(None);
         }
         let needs = RequiredAccess::of(request.uri().path());
@@ -89,11 +92,9 @@ impl<S> Auth<S> {
             let Some(peer) = request.extensions().get::<Peer>() else { return Ok(None) };
             return peer.unauthenticated.open_call(metadata_bytes).map(Some).map_err(errors::too_many_watchers);
         }
-        let client = self.client(request)?;
+        let client = Credential::of(request).client(&clients)?;
         check_name(request.headers(), client)?;
-        if let RequiredAccess::Scope(scope) = needs {
-            check_scope(client, scope)?;
-        }
+        check_scope(client, needs)?;
         client.count_call()?;
         if needs == RequiredAccess::Scope(ClientScope::Monitor)
             && !client.scopes.iter().any(|scope| scope.includes(ClientScope::Inspect))
@@ -103,24 +104,20 @@ impl<S> Auth<S> {
         let name =
             HeaderValue::from_str(&client.name).expect("the settings only allow names that are valid in a header");
         request.headers_mut().insert(CLIENT_ID, name);
+        self.grant_stream(request);
         // The services do not need it.
         request.headers_mut().remove(AUTHORIZATION);
         Ok(None)
     }
 
-    /// Identifies the client by its key or, without a key, by its certificate. A certificate does not make up for an
-    /// unknown key: the call would belong to another client than the caller thinks.
-    fn client<B>(&self, request: &Request<B>) -> Result<&KnownClient, Status> {
-        let mut given = request.headers().get_all(AUTHORIZATION).iter();
-        match (given.next(), given.next()) {
-            (Some(given), None) => {
-                bearer(given).and_then(|key| self.clients.by_key(key)).ok_or_else(errors::credentials_unknown)
-            }
-            (Some(_), Some(_)) => Err(errors::credentials_unknown()),
-            (None, _) => match request.extensions().get::<Peer>().and_then(|peer| peer.certificate_names.as_deref()) {
-                None => Err(errors::credentials_missing()),
-                Some(names) => self.clients.by_certificate(names).ok_or_else(errors::credentials_unknown),
-            },
+    /// Gives a stream what it needs to end when its client loses access.
+    fn grant_stream<B>(&self, request: &mut Request<B>) {
+        // The service refuses an invalid client name.
+        if is_stream(request.uri().path())
+            && let Ok(client) = client_id(request.headers())
+        {
+            let (credential, needs) = (Credential::of(request), RequiredAccess::of(request.uri().path()));
+            request.extensions_mut().insert(Grant { clients: self.clients.clone(), credential, client, needs });
         }
     }
 
@@ -135,6 +132,11 @@ impl<S> Auth<S> {
 /// Marks a call of a client that may monitor, but not inspect.
 #[derive(Clone, Copy)]
 pub(in crate::api) struct SeesNoAddresses;
+
+/// Whether the answer to a call is a stream. Other calls end within `server.call_timeout`.
+fn is_stream(path: &str) -> bool {
+    matches!(path, "/postrider.v1.EmailService/WatchStatus" | "/postrider.v1.EmailService/StreamEvents")
+}
 
 /// The most bytes of metadata in one call, counted as HTTP/2 does. More than any proxy adds, and small enough for many
 /// calls at once.
@@ -151,26 +153,10 @@ fn metadata_bytes<B>(request: &Request<B>) -> Result<usize, Status> {
     if bytes > METADATA_BYTES { Err(errors::metadata_too_large(METADATA_BYTES)) } else { Ok(bytes) }
 }
 
-/// The key in `Bearer KEY` (RFC 6750).
-fn bearer(value: &HeaderValue) -> Option<&[u8]> {
-    let (scheme, key) = value.as_bytes().split_at_checked("Bearer ".len())?;
-    scheme.eq_ignore_ascii_case(b"Bearer ").then(|| key.trim_ascii())
-}
-
 /// A client may send its own name, but not that of another client.
 fn check_name(headers: &HeaderMap, client: &KnownClient) -> Result<(), Status> {
     let is_another = headers.get_all(CLIENT_ID).iter().any(|name| name != client.name.as_str());
     if is_another { Err(errors::client_mismatch()) } else { Ok(()) }
-}
-
-/// A client without any access to `OperatorService` is told that it lacks `operate`, whichever of the calls it makes.
-fn check_scope(client: &KnownClient, needed: ClientScope) -> Result<(), Status> {
-    let has = |wanted| client.scopes.iter().any(|scope| scope.includes(wanted));
-    if has(needed) {
-        return Ok(());
-    }
-    let lacks_all = ClientScope::Operate.includes(needed) && !has(ClientScope::Monitor);
-    Err(errors::scope_missing(if lacks_all { ClientScope::Operate } else { needed }))
 }
 
 /// A response body that holds a permit until it has been sent or dropped.
@@ -241,6 +227,17 @@ mod tests {
     fn every_call_of_the_contract_needs_a_scope() {
         for method in methods(proto::DESCRIPTORS) {
             assert!(matches!(RequiredAccess::of(&format!("/{method}")), RequiredAccess::Scope(_)), "{method}");
+        }
+    }
+
+    #[test]
+    fn every_stream_of_the_contract_gets_a_grant() {
+        use prost::Message as _;
+        for file in prost_types::FileDescriptorSet::decode(proto::DESCRIPTORS).expect("valid descriptors").file {
+            for (service, method) in file.service.iter().flat_map(|s| s.method.iter().map(move |method| (s, method))) {
+                let path = format!("/{}.{}/{}", file.package(), service.name(), method.name());
+                assert_eq!(is_stream(&path), method.server_streaming(), "{path}");
+            }
         }
     }
 

@@ -25,7 +25,9 @@ use tower::Service;
 use super::wire_check::{self, Message, Requests};
 use crate::{
     api::{context, errors},
-    policy::{ListLimits, Policies},
+    config::Reloadable,
+    intake::IntakeRules,
+    policy::ListLimits,
 };
 
 /// Requests up to this size may also use the last part of the budget, so that large ones do not block the many small
@@ -46,7 +48,7 @@ pub(in crate::api) struct MemoryLimit {
     budget: Arc<Budget>,
     max_request_bytes: usize,
     requests: Arc<Requests>,
-    policies: Policies,
+    rules: Reloadable<IntakeRules>,
 }
 
 #[derive(Debug)]
@@ -65,9 +67,14 @@ impl Budget {
 impl MemoryLimit {
     /// `limit` applies to all requests together, `max_request_bytes` to each compressed request before it is
     /// decompressed.
-    pub(in crate::api) fn new(limit: usize, max_request_bytes: usize, requests: Requests, policies: Policies) -> Self {
+    pub(in crate::api) fn new(
+        limit: usize,
+        max_request_bytes: usize,
+        requests: Requests,
+        rules: Reloadable<IntakeRules>,
+    ) -> Self {
         let budget = Arc::new(Budget { limit, taken: AtomicUsize::new(0) });
-        Self { budget, max_request_bytes, requests: Arc::new(requests), policies }
+        Self { budget, max_request_bytes, requests: Arc::new(requests), rules }
     }
 
     /// A service whose requests count.
@@ -100,7 +107,8 @@ where
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let MemoryLimit { budget, max_request_bytes, requests, policies } = &self.limit;
+        let MemoryLimit { budget, max_request_bytes, requests, rules } = &self.limit;
+        let policies = &rules.get().policies;
         let share = Arc::new(ReservedMemory { budget: budget.clone(), bytes: AtomicUsize::new(0) });
         // The service refuses an invalid client name later.
         let policy =

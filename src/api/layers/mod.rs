@@ -2,6 +2,7 @@
 
 pub(super) mod auth;
 pub(super) mod deadline;
+pub(super) mod grant;
 pub(super) mod memory_limit;
 pub(super) mod span;
 pub(super) mod wire_check;

@@ -70,6 +70,26 @@ impl Admission {
         }
     }
 
+    /// The admission for the same provider with other settings. Both use the same slots and the same rate, so the
+    /// calls of both together stay within the limits.
+    pub(super) fn successor(&self, health: HealthTracker, settings: &config::Provider) -> Self {
+        let concurrency = settings.concurrency.max(1);
+        self.concurrency.set_allowed(concurrency);
+        let next = Self {
+            health,
+            rate: self.rate.successor(settings.rate_per_second),
+            concurrency: self.concurrency.clone(),
+            account_concurrency: concurrency,
+            account_rate: settings.rate_per_second,
+            reservations: self.reservations.clone(),
+            waiting: self.waiting.clone(),
+            lane_queues: Mutex::default(),
+            prefetch: Mutex::new(Prefetch::new()),
+        };
+        next.set_share(self.concurrency.share());
+        next
+    }
+
     /// Applies this process's share of the account limits. Without a slot of its own the process claims nothing more
     /// for this provider, and sends what it has claimed one at a time.
     pub(in crate::chain) fn set_share(&self, share: LimitShare) {
@@ -94,6 +114,10 @@ impl Admission {
 
     pub(in crate::chain) fn allow_prefetch(&self, limit: usize) {
         self.prefetch.lock().allow(limit);
+    }
+
+    pub(in crate::chain) fn forbid_prefetch(&self) {
+        *self.prefetch.lock() = Prefetch::new();
     }
 
     /// Whether this process has any slots. With fewer slots than processes, some have none.

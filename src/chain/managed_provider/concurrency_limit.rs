@@ -147,6 +147,15 @@ impl ConcurrencyLimit {
         self.resize(&mut size);
     }
 
+    /// Applies the limit of reloaded settings, in the same way.
+    pub(super) fn set_allowed(&self, allowed: usize) {
+        let mut size = self.0.size.lock();
+        if size.limit.allowed != bounded(allowed) {
+            size.limit = AccountLimit::new(bounded(allowed));
+            self.resize(&mut size);
+        }
+    }
+
     fn taken_of(&self, size: &Size) -> usize {
         (size.slots + size.excess).saturating_sub(self.0.permits.available_permits())
     }

@@ -95,7 +95,7 @@ struct TrackerState {
     mode: ProviderMode,
     /// The cause of each reason why the provider is unavailable.
     causes: BTreeMap<UnavailableReason, HealthCause>,
-    /// Whether the account is misconfigured only by what was stored before this process started.
+    /// Whether the account is misconfigured only by what was found before this process read the provider's settings.
     is_from_before_start: bool,
     logged: LoggedHealth,
     /// When a message was last sent through another provider in the current outage.
@@ -107,6 +107,8 @@ struct TrackerState {
     collected_at: (Generation, u64),
     /// The last merged version.
     version: i64,
+    /// A reload has removed or replaced the provider, so changes are neither published nor logged.
+    is_retired: bool,
 }
 
 impl HealthTracker {
@@ -130,10 +132,45 @@ impl HealthTracker {
             unshared: HealthChange::default(),
             collected: ProviderHealth::default(),
             version: 0,
+            is_retired: false,
         };
         context.registry.set(&provider, ProviderState::default());
         let (changes, state) = (watch::Sender::new(()), Mutex::new(state));
         Self { shared: Arc::new(TrackerInner { provider, settings, context, changes, state }) }
+    }
+
+    /// Sets the mode of a provider that was just added, until the shared state is merged.
+    pub(in crate::chain) fn start_in(&self, mode: ProviderMode) {
+        self.shared.change(Instant::now(), |state| state.mode = mode);
+    }
+
+    pub(super) fn retire(&self) {
+        self.shared.state.lock().is_retired = true;
+    }
+
+    /// The tracker for the same provider with other settings. Mode and cooldown stay. The settings may have repaired an
+    /// open circuit or a misconfiguration, so these are probed at once.
+    pub(super) fn successor(&self, settings: config::Provider) -> Self {
+        let now = Instant::now();
+        let TrackerInner { provider, context, state, .. } = &*self.shared;
+        let before = state.lock();
+        let mut health = before.health();
+        let circuit = health.circuit.iter_mut().map(|circuit| &mut circuit.until);
+        for until in circuit.chain(&mut health.misconfigured_until).chain(health.domains.values_mut()) {
+            *until = now.min(*until);
+        }
+        let next = Self::new(provider.clone(), settings, context.clone());
+        let mut state = next.shared.state.lock();
+        (state.version, state.mode, state.logged) = (before.version, before.mode, before.logged.clone());
+        // If the account is refused with these settings too, that is logged again.
+        state.is_from_before_start = health.misconfigured_until.is_some();
+        state.unshared = before.unshared.clone();
+        state.unshared.extend(HealthChange::changes_since(&before.health(), &health));
+        state.adopt(health, context.random, now);
+        next.shared.register(&state);
+        next.shared.publish(state, now);
+        context.changed.notify_one();
+        next
     }
 
     /// Whether a call would be admitted now.
@@ -271,8 +308,6 @@ impl HealthTracker {
         }
         // Others do not know these changes yet.
         remote.apply(&state.unshared);
-        let cooldown = remote.rest.as_ref().map_or(Duration::ZERO, |rest| rest.until.saturating_duration_since(now));
-        let jitter = jitter(cooldown, self.shared.context.random);
         let misconfigured = UnavailableReason::Misconfigured;
         state.is_from_before_start = match state.version {
             0 => remote.misconfigured_until.is_some() && !state.cooldowns.is_misconfigured(),
@@ -286,13 +321,7 @@ impl HealthTracker {
         };
         state.version = version;
         state.mode = mode;
-        // Causes that others do not report stay.
-        state.causes.retain(|reason, _| !remote.is_unavailable_for(reason));
-        state.causes.extend(remote.causes.clone());
-        state.breaker.merge(remote.circuit, now);
-        state.cooldowns.merge(remote, jitter, now);
-        state.collected = state.health();
-        state.collected_at = state.changed_at();
+        state.adopt(remote, self.shared.context.random, now);
         self.shared.publish(state, now);
     }
 }
@@ -319,8 +348,20 @@ impl TrackerInner {
         if current.is_healthy() {
             state.failed_over = None;
         }
+        let causes = state.health().causes;
+        let is_retired = state.is_retired;
+        if !is_retired {
+            self.register(&state);
+        }
+        drop(state);
+        self.changes.send_replace(());
+        if !is_retired {
+            log_changes(&self.provider, &before, &current, &causes, now);
+        }
+    }
+
+    fn register(&self, state: &TrackerState) {
         let mut health = state.health();
-        let causes = health.causes.clone();
         // Readers want to know when this process calls again, which is a little later than the provider said.
         if let Some((cooldown, active)) = health.rest.as_mut().zip(state.cooldowns.active()) {
             cooldown.until = active.until;
@@ -328,13 +369,22 @@ impl TrackerInner {
         let times = ClockPair::now(&self.context.clock);
         let health = health.map(|moment| times.time_of(moment));
         self.context.registry.set(&self.provider, ProviderState { health, mode: state.mode });
-        drop(state);
-        self.changes.send_replace(());
-        log_changes(&self.provider, &before, &current, &causes, now);
     }
 }
 
 impl TrackerState {
+    /// Merges a health that was found elsewhere, and that needs no sharing.
+    fn adopt(&mut self, remote: ProviderHealth<Instant>, random: f64, now: Instant) {
+        let cooldown = remote.rest.as_ref().map_or(Duration::ZERO, |rest| rest.until.saturating_duration_since(now));
+        // Causes that others do not report stay.
+        self.causes.retain(|reason, _| !remote.is_unavailable_for(reason));
+        self.causes.extend(remote.causes.clone());
+        self.breaker.merge(remote.circuit, now);
+        self.cooldowns.merge(remote, jitter(cooldown, random), now);
+        self.collected = self.health();
+        self.collected_at = self.changed_at();
+    }
+
     fn admits(&self, call: CallContext<'_>, now: Instant) -> Result<(), Unavailable> {
         let by_operator = self.mode.unavailable_reason();
         if let Some(reason) = by_operator.filter(|_| !(self.mode == ProviderMode::Drain && call.is_retry)) {

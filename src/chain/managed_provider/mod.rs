@@ -33,7 +33,7 @@ use self::{
     refusal_log::RefusalLog,
 };
 use crate::{
-    config::{self, WhenBusy},
+    config::{self, Reloadable, WhenBusy},
     delivery::{Attempt, Outcome, ProviderName, Skip},
     message::Clock,
     provider::{Capabilities, Provider, Submission},
@@ -41,12 +41,12 @@ use crate::{
     telemetry,
 };
 
-/// All providers with their admission and layers, by name.
+/// All providers with their admission and layers, by name. Clones share them, also after a reload.
 ///
 /// A provider in several chains has the same circuit, cooldowns and limits in all of them.
 #[derive(Clone)]
 pub struct ManagedProviders {
-    pub(super) providers: BTreeMap<ProviderName, Arc<ManagedProvider>>,
+    pub(super) providers: Reloadable<BTreeMap<ProviderName, Arc<ManagedProvider>>>,
     pub(super) context: TrackerContext,
 }
 
@@ -72,16 +72,17 @@ impl ManagedProviders {
             let provider = ManagedProvider::new(provider, settings, context.clone());
             (provider.name().clone(), Arc::new(provider))
         };
-        Self { providers: providers.into_iter().map(managed).collect(), context }
+        Self { providers: Reloadable::new(providers.into_iter().map(managed).collect()), context }
     }
 
-    /// The adapters, for calls that send no email and so need no admission.
+    /// The current adapters, for calls that send no email and so need no admission. A reload keeps the `Arc` of a
+    /// provider whose settings did not change.
     pub fn adapters(&self) -> Vec<Arc<dyn Provider>> {
-        self.providers.values().map(|provider| provider.adapter.clone()).collect()
+        self.providers.get().values().map(|provider| provider.adapter.clone()).collect()
     }
 
     pub(super) fn get(&self, name: &ProviderName) -> Option<Arc<ManagedProvider>> {
-        self.providers.get(name).cloned()
+        self.providers.get().get(name).cloned()
     }
 }
 
@@ -99,11 +100,36 @@ pub(super) struct ManagedProvider {
 }
 
 impl ManagedProvider {
-    fn new(provider: Arc<dyn Provider>, settings: config::Provider, context: TrackerContext) -> Self {
+    pub(super) fn new(provider: Arc<dyn Provider>, settings: config::Provider, context: TrackerContext) -> Self {
         let clock = context.clock.clone();
         let health = HealthTracker::new(provider.name().clone(), settings.clone(), context);
+        let admission = Admission::new(provider.name(), health.clone(), &settings);
+        Self::with_admission(provider, &settings, admission, health, clock)
+    }
+
+    /// The same provider with another adapter and other settings. This one is retired.
+    pub(super) fn succeeded_by(&self, provider: Arc<dyn Provider>, settings: config::Provider) -> Self {
+        self.retire();
+        let health = self.health.successor(settings.clone());
+        let admission = self.admission.successor(health.clone(), &settings);
+        Self::with_admission(provider, &settings, admission, health, self.clock.clone())
+    }
+
+    /// It finishes the rounds that have it, but reports nothing more about the provider of its name.
+    pub(super) fn retire(&self) {
+        self.health.retire();
+        self.adapter.retire();
+    }
+
+    fn with_admission(
+        provider: Arc<dyn Provider>,
+        settings: &config::Provider,
+        admission: Admission,
+        health: HealthTracker,
+        clock: Clock,
+    ) -> Self {
         Self {
-            admission: Admission::new(provider.name(), health.clone(), &settings),
+            admission,
             health,
             when_busy: settings.when_busy,
             stack: ProviderStack::new(layers::stack(provider.clone())),

@@ -14,7 +14,7 @@ use tokio::{
 };
 
 /// A rate limit, or none.
-pub(super) struct RateLimit(Option<Limited>);
+pub(super) struct RateLimit(Option<Arc<Limited>>);
 
 struct Limited {
     limiter: watch::Sender<Arc<Limiter>>,
@@ -35,8 +35,13 @@ impl RateLimit {
     pub(super) fn new(per_second: Option<u32>) -> Self {
         Self(per_second.filter(|rate| *rate > 0).map(|rate| {
             let limiter = watch::Sender::new(Arc::new(Limiter::new(f64::from(rate))));
-            Limited { limiter, head_of_line: Mutex::new(()) }
+            Arc::new(Limited { limiter, head_of_line: Mutex::new(()) })
         }))
+    }
+
+    /// The limit for reloaded settings. If both have a rate, both share this limit, and the caller sets its rate.
+    pub(super) fn successor(&self, per_second: Option<u32>) -> Self {
+        Self(Self::new(per_second).0.map(|own| self.0.clone().unwrap_or(own)))
     }
 
     /// Changes the rate, if there is a limit. Waiting calls use the new rate at once. It starts without a burst, which
@@ -129,6 +134,15 @@ mod tests {
             assert!(within(start) <= 22, "{} from {start:?}", within(start));
         }
         assert!(began.elapsed() < Duration::from_secs(3), "slower than the rate: {:?}", began.elapsed());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_limit_and_its_successor_share_one_rate() {
+        let limit = RateLimit::new(Some(1));
+        limit.acquire().await;
+        assert!(limit.successor(Some(1)).acquire().now_or_never().is_none());
+        assert!(limit.successor(None).acquire().now_or_never().is_some());
+        assert_eq!(RateLimit::new(None).successor(Some(3)).calls_within(Duration::from_secs(1)), Some(3));
     }
 
     #[tokio::test(start_paused = true)]

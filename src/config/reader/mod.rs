@@ -118,7 +118,11 @@ impl Visitor for SettingsReader<'_> {
             }
             return value;
         };
-        self.value(&path, &raw, &rule).or(value)
+        let value = self.value(&path, &raw, &rule).or(value);
+        if let Some(file) = value.as_ref().and_then(T::file) {
+            self.problems.add_file(file);
+        }
+        value
     }
 
     fn secret(&mut self, key: &str, value: Option<SecretString>) -> Option<SecretString> {

@@ -1,7 +1,7 @@
 //! The problems found in the settings, and the checks of names and domains.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fmt,
     path::{Path, PathBuf},
 };
@@ -76,13 +76,15 @@ impl fmt::Display for SettingsErrors {
     }
 }
 
-/// The problems found so far, and the source of each setting. It never holds a secret value.
+/// The problems found so far, the source of each setting, and the files that settings name. It never holds a secret
+/// value.
 #[derive(Default)]
 pub struct Problems {
     found: Vec<Problem>,
     origins: BTreeMap<String, Origin>,
     /// For each setting with a relative path, the full paths at which its file was looked for.
     tried: BTreeMap<String, Vec<PathBuf>>,
+    files: BTreeSet<PathBuf>,
 }
 
 struct Problem {
@@ -101,6 +103,15 @@ impl Problems {
     /// Remembers where the file of a setting was looked for, for later problem messages.
     pub fn set_tried(&mut self, path: &str, files: Vec<PathBuf>) {
         self.tried.insert(path.to_owned(), files);
+    }
+
+    /// Remembers a file that a setting names, so that it can be watched.
+    pub fn add_file(&mut self, file: &Path) {
+        self.files.insert(file.to_owned());
+    }
+
+    pub fn files(&self) -> &BTreeSet<PathBuf> {
+        &self.files
     }
 
     /// Whether the setting was given, and not left at its default.

@@ -2,13 +2,15 @@
 //! came from.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, btree_map::Entry},
     env,
     ffi::OsString,
     io,
+    os::unix::fs::FileTypeExt as _,
     path::{Path, PathBuf},
 };
 
+use parking_lot::Mutex;
 use secrecy::SecretString;
 use toml::de::{DeTable, DeValue};
 
@@ -24,6 +26,7 @@ const PREFIX: &str = "POSTRIDER_";
 const SEPARATOR: &str = "__";
 
 /// The environment variables that are valid Unicode.
+#[derive(Clone)]
 pub struct Environment(BTreeMap<String, String>);
 
 impl Environment {
@@ -72,6 +75,12 @@ impl Environment {
             }
             insert(tree, &path, "", name, value, problems);
         }
+    }
+
+    /// Whether the tree or a variable has settings of this table.
+    pub fn has_table(&self, tree: &Table, table: &str) -> bool {
+        let prefix = format!("{PREFIX}{}{SEPARATOR}", table.to_uppercase());
+        tree.contains_key(table) || self.0.keys().any(|name| name.to_uppercase().starts_with(&prefix))
     }
 
     /// Adds a problem for each variable that would name a known setting if it had two underscores between levels.
@@ -124,7 +133,7 @@ fn insert(table: &mut Table, path: &[String], above: &str, variable: &str, value
 
 /// Parses the file. Syntax errors become problems that do not quote the file, since it may hold secrets.
 pub fn read_file(path: &Path, problems: &mut Problems) -> Table {
-    let text = match read_text(path) {
+    let text = match read_repeatedly(path) {
         Ok(text) => text,
         Err(error) => {
             problems.add_line("", format!("{}: cannot be read: {error}", path.display()));
@@ -142,8 +151,20 @@ pub fn read_file(path: &Path, problems: &mut Problems) -> Table {
 
 /// Reads a secret from a file, without the final line break; `None` if the file is empty.
 pub fn read_secret(file: &Path) -> io::Result<Option<SecretString>> {
-    let text = read_text(file)?;
+    let text = read_repeatedly(file)?;
     Ok(Some(text.trim_end_matches(['\r', '\n'])).filter(|secret| !secret.is_empty()).map(SecretString::from))
+}
+
+/// Reads a text file. A pipe can be read only once, so its text is kept for reloads.
+fn read_repeatedly(file: &Path) -> io::Result<String> {
+    static PIPES: Mutex<BTreeMap<PathBuf, String>> = Mutex::new(BTreeMap::new());
+    if !file.metadata()?.file_type().is_fifo() {
+        return read_text(file);
+    }
+    match PIPES.lock().entry(file.to_owned()) {
+        Entry::Occupied(known) => Ok(known.get().clone()),
+        Entry::Vacant(unknown) => Ok(unknown.insert(read_text(file)?).clone()),
+    }
 }
 
 /// Holds the text of the file, to find line numbers.

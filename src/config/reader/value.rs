@@ -4,7 +4,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
     net::SocketAddr,
-    path::PathBuf,
+    path::{Path, PathBuf},
     time::Duration,
 };
 
@@ -30,6 +30,16 @@ pub trait Value: Clone + PartialOrd {
 
     /// The value as it is written in the file.
     fn show(&self) -> String;
+
+    /// A text that differs for each value. It may hold a secret, so it is only compared.
+    fn exact(&self) -> String {
+        self.show()
+    }
+
+    /// The file that the value names.
+    fn file(&self) -> Option<&Path> {
+        None
+    }
 
     /// The value for a problem message. It may be a secret that was written to the wrong setting.
     fn show_refused(&self) -> String {
@@ -186,6 +196,10 @@ impl Value for String {
         if self.contains("://") { self.show_refused() } else { literal(self.clone()) }
     }
 
+    fn exact(&self) -> String {
+        literal(self.clone())
+    }
+
     fn show_refused(&self) -> String {
         literal(redact(self))
     }
@@ -202,6 +216,10 @@ impl Value for PathBuf {
 
     fn show(&self) -> String {
         literal(self.display().to_string())
+    }
+
+    fn file(&self) -> Option<&Path> {
+        Some(self)
     }
 }
 
@@ -235,6 +253,10 @@ impl Value for Vec<String> {
 
     fn show(&self) -> String {
         format!("[{}]", self.iter().map(String::show).collect::<Vec<_>>().join(", "))
+    }
+
+    fn exact(&self) -> String {
+        format!("{self:?}")
     }
 
     fn show_refused(&self) -> String {
@@ -314,12 +336,14 @@ impl fmt::Display for Origin {
 /// Settings by name. They may be secret, so these types have no `Debug`.
 pub type Table = BTreeMap<String, Node>;
 
+#[derive(Clone)]
 pub struct Node {
     pub origin: Origin,
     pub value: RawValue,
 }
 
 /// A value whose expected type is not known yet.
+#[derive(Clone)]
 pub enum RawValue {
     Text(String),
     Integer(i64),

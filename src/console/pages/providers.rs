@@ -107,7 +107,7 @@ pub async fn list(context: &PageContext) -> Result<Vec<ProviderView>, PageError>
         ProviderView { provider, state, since }
     };
     let mut views: Vec<ProviderView> = providers.into_iter().map(view).collect();
-    let in_chains = || context.console.settings.chains.values().flat_map(config::Chain::providers);
+    let in_chains = || context.settings.chains.values().flat_map(config::Chain::providers);
     views.sort_by_key(|view| in_chains().take_while(|name| *name != view.provider.name).count());
     Ok(views)
 }
@@ -135,7 +135,7 @@ pub fn chains_without<'a>(context: &'a PageContext, all: &[ProviderView], name: 
         let text = format!("Chain {chain} {text}.");
         ChainEffect { chain, severity, text }
     };
-    let chains = context.console.settings.chains.iter();
+    let chains = context.settings.chains.iter();
     chains.filter(|(_, chain)| chain.providers().any(|each| each == name)).map(effect).collect()
 }
 
@@ -161,7 +161,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
                 @for chain in &chains {
                     dt { (chain.chain) }
                     dd {
-                        @if let Some(settings) = context.console.settings.chains.get(&chain.chain) { (order(settings)) " " }
+                        @if let Some(settings) = context.settings.chains.get(&chain.chain) { (order(settings)) " " }
                         (provider_checks::second_provider(chain))
                     }
                 }
@@ -207,7 +207,7 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, fai
                     dt { "Latency" }
                     dd { "Median " (format::duration(median)) ", 95th percentile " (format::duration(p95)) }
                 }
-                @if let Some(settings) = context.console.settings.providers.get(&provider.name) { (limits(settings)) }
+                @if let Some(settings) = context.settings.providers.get(&provider.name) { (limits(settings)) }
             }
             (provider_checks::failed_attempts(context, failed))
             p { a href=(link("messages", &[("provider", &provider.name)])) { "Messages last tried here" } }

@@ -34,7 +34,7 @@ pub async fn answer(console: &Console, input: &Input) -> Result<Reply, PageError
         input.check_form_token(Cookie::SignIn.read(&input.headers).ok_or(PageError::CsrfCheckFailed)?)?;
     } else if console.sessions.find(&input.headers).await?.is_some() {
         return Ok(next);
-    } else if !(console.settings.console.allows_key_in_link && input.parameters.has("key")) {
+    } else if !(console.settings.get().console.allows_key_in_link && input.parameters.has("key")) {
         return Ok(form(console, input, StatusCode::OK));
     }
     Ok(match console.sessions.begin(input.parameters.get("key")).await? {
@@ -80,7 +80,7 @@ fn form(console: &Console, input: &Input, status: StatusCode) -> Reply {
                 label for="key" { "API key" }
                 input #key name="key" type="password" autocomplete="current-password" required autofocus;
             }
-            @if console.settings.console.allows_key_in_link {
+            @if console.settings.get().console.allows_key_in_link {
                 p.muted { "Or open the link that " code { "postrider dev" } " has printed." }
             } @else {
                 p.muted { "Use the key of a client with the scope operate, inspect or monitor." }

@@ -135,7 +135,7 @@ async fn add_entry(context: &PageContext) -> Result<bool, PageError> {
     context.parameters().allow_only(&["token", "address", "client", "detail"])?;
     let [address, client, detail] = ["address", "client", "detail"].map(|name| context.parameters().get(name));
     // An entry for a misspelled client would stop no email. Without clients in the settings, any name can be right.
-    let clients = &context.console.settings.clients;
+    let clients = &context.settings.clients;
     if !(client.is_empty() || clients.is_empty() || clients.contains_key(client)) {
         return Err(PageError::invalid("client", "is not a client in the settings"));
     }

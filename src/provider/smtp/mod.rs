@@ -113,6 +113,10 @@ impl Provider for SmtpProvider {
     fn check(&self) -> BoxFuture<'_, Check> {
         Box::pin(self.check_server())
     }
+
+    fn retire(&self) {
+        self.pool.retire();
+    }
 }
 
 impl SmtpProvider {

@@ -10,6 +10,7 @@ use tokio::{
     sync::watch,
     time::{Instant, sleep_until, timeout_at},
 };
+use tokio_util::sync::CancellationToken;
 
 use super::{
     connection_count::{Connections, Counted, RunningCheck},
@@ -23,6 +24,8 @@ pub(super) struct Pool {
     age: Duration,
     messages: u32,
     connections: watch::Sender<Connections>,
+    /// Canceled when no session is to be kept any more.
+    retired: CancellationToken,
 }
 
 #[derive(Default)]
@@ -41,7 +44,14 @@ struct Idle {
 impl Pool {
     /// Keeps idle sessions for `keep`, and uses a session up to `age` and for that many `messages`.
     pub(super) fn new(keep: Duration, age: Duration, messages: u32) -> Arc<Self> {
-        Arc::new(Self { idle_sessions: Mutex::default(), keep, age, messages, connections: watch::Sender::default() })
+        let (idle_sessions, connections, retired) = Default::default();
+        Arc::new(Self { idle_sessions, keep, age, messages, connections, retired })
+    }
+
+    /// Closes the idle sessions, and the others when they are given back.
+    pub(super) fn retire(&self) {
+        self.retired.cancel();
+        self.idle_sessions.lock().idle.drain(..).for_each(|idle| idle.session.close());
     }
 
     /// Counts a connection that is about to be opened.
@@ -141,14 +151,14 @@ impl Pool {
     pub(super) fn give_back(self: &Arc<Self>, session: Session) {
         let now = Instant::now();
         let until = (now + self.keep).min(session.began + self.age);
-        if !session.is_in_sync() || session.messages >= self.messages || until <= now {
+        let mut idle_sessions = self.idle_sessions.lock();
+        if !session.is_in_sync() || session.messages >= self.messages || until <= now || self.retired.is_cancelled() {
             return session.close();
         }
-        let mut idle_sessions = self.idle_sessions.lock();
         idle_sessions.idle.push(Idle { session, until });
         if !idle_sessions.is_cleaned_up {
             idle_sessions.is_cleaned_up = true;
-            tokio::spawn(clean_up(Arc::downgrade(self)));
+            tokio::spawn(self.retired.clone().run_until_cancelled_owned(clean_up(Arc::downgrade(self))));
         }
     }
 

@@ -5,11 +5,16 @@
 --  $5, $6   its providers, and the kind of each
 --  $7       how long a process counts as running after its last heartbeat
 --  $8       after how long it is deleted
+--  $9, $10  why and when a reload of its settings has failed; null if none has
 with registered as (
-    insert into dispatcher (id, started_at, seen_at, version, roles, chains, providers)
-    values ($1, now(), now(), $2, $3::text[], $4, $5::text[])
+    insert into dispatcher (id, started_at, seen_at, version, roles, chains, providers, reload_error, reload_failed_at)
+    values ($1, now(), now(), $2, $3::text[], $4, $5::text[], $9, $10)
     on conflict (id) do update
-    set seen_at = excluded.seen_at
+    set seen_at = excluded.seen_at,
+        chains = excluded.chains,
+        providers = excluded.providers,
+        reload_error = excluded.reload_error,
+        reload_failed_at = excluded.reload_failed_at
 ),
 deleted as (
     delete from dispatcher

@@ -33,6 +33,16 @@ pub struct Member {
     chains: Vec<String>,
     providers: Vec<String>,
     kinds: Vec<String>,
+    reload_failure: Option<ReloadFailure>,
+}
+
+/// Why a process keeps its previous settings.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReloadFailure {
+    /// The problems of the settings. No secret is in them.
+    pub error: String,
+    /// When the reload failed.
+    pub at: time::OffsetDateTime,
 }
 
 /// The other processes, as this one sees them.
@@ -60,10 +70,30 @@ impl Member {
     pub fn new(roles: &Roles, chains: impl IntoIterator<Item = String>) -> Self {
         let roles = roles.iter().map(Role::as_str).collect();
         let chains = chains.into_iter().collect();
-        Self { id: Uuid::now_v7(), roles, chains, providers: Vec::new(), kinds: Vec::new() }
+        Self { id: Uuid::now_v7(), roles, chains, providers: Vec::new(), kinds: Vec::new(), reload_failure: None }
     }
 
-    /// Adds the providers that this process sends through, each with its kind.
+    /// The same process with other chains.
+    pub fn with_chains(self, chains: impl IntoIterator<Item = String>) -> Self {
+        Self { chains: chains.into_iter().collect(), ..self }
+    }
+
+    /// The chains in its settings.
+    pub fn chains(&self) -> &[String] {
+        &self.chains
+    }
+
+    /// The same process after a reload that has failed, or has succeeded.
+    pub fn with_reload_failure(self, reload_failure: Option<ReloadFailure>) -> Self {
+        Self { reload_failure, ..self }
+    }
+
+    /// Why it keeps its previous settings, if it does.
+    pub fn reload_failure(&self) -> Option<&ReloadFailure> {
+        self.reload_failure.as_ref()
+    }
+
+    /// Sets the providers that this process sends through, each with its kind.
     pub fn with_providers(self, providers: impl IntoIterator<Item = (String, String)>) -> Self {
         let (providers, kinds) = providers.into_iter().unzip();
         Self { providers, kinds, ..self }
@@ -95,7 +125,10 @@ impl Cluster {
                 &member.providers,
                 &member.kinds,
                 interval(LIVES_FOR),
-                interval(FORGOTTEN_AFTER)
+                interval(FORGOTTEN_AFTER),
+                // Postgres refuses a text with NUL, which the name of an unknown setting may have.
+                member.reload_failure().map(|failure| failure.error.replace('\0', "")),
+                member.reload_failure().map(|failure| failure.at)
             )
             .fetch_one(&self.database.general)
         };
@@ -136,6 +169,26 @@ impl Cluster {
             .fetch_all(&self.database.general)
         };
         Ok(self.database.general.repeat("dispatchers", statement).await?)
+    }
+
+    /// Why running processes could not reload their settings, each error with the number of processes. One statement.
+    pub(crate) async fn reload_failures(&self) -> Result<Vec<(u64, ReloadFailure)>, StoreError> {
+        let statement = || {
+            sqlx::query!(
+                r#"
+                select reload_error as "error!", min(reload_failed_at) as "at!", count(*) as "processes!"
+                from dispatcher
+                where reload_error is not null
+                    and seen_at > now() - $1::interval
+                group by reload_error
+                order by min(reload_failed_at)
+                "#,
+                interval(LIVES_FOR)
+            )
+            .fetch_all(&self.database.general)
+        };
+        let rows = self.database.general.repeat("dispatchers", statement).await?.into_iter();
+        Ok(rows.map(|row| (row.processes.unsigned_abs(), ReloadFailure { error: row.error, at: row.at })).collect())
     }
 
     /// Records that this process has stopped. Its row is kept for a while, so that its chains still count as configured

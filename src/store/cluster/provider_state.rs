@@ -71,6 +71,13 @@ impl Cluster {
         self.database.general.repeat("provider_state", statement).await?.into_iter().map(read).collect()
     }
 
+    /// The modes of all providers, by name, also of those that no process has at the moment. One statement.
+    pub async fn provider_modes(&self) -> Result<BTreeMap<String, ProviderMode>, StoreError> {
+        let statement = || sqlx::query!("select provider, mode from provider_state").fetch_all(&self.database.general);
+        let rows = self.database.general.repeat("provider_state", statement).await?;
+        Ok(rows.into_iter().filter_map(|row| Some((row.provider, ProviderMode::parse(&row.mode)?))).collect())
+    }
+
     /// The times of all providers, by name. One statement.
     pub async fn provider_times(&self) -> Result<BTreeMap<String, ProviderTimes>, StoreError> {
         let statement = || {

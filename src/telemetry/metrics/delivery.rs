@@ -156,6 +156,11 @@ pub fn note_attempt(provider: &ProviderName, outcome: &Outcome, took: Duration) 
     }
 }
 
+/// Starts the counts for these states of a circuit at zero, or the first change would not show as an increase.
+pub fn start_circuit_changes(provider: &ProviderName, states: impl IntoIterator<Item = &'static str>) {
+    states.into_iter().for_each(|state| CIRCUIT_CHANGES.add(0, &[named(provider), KeyValue::new("state", state)]));
+}
+
 /// Counts a change of a provider's circuit to this state.
 pub fn count_circuit_change(provider: &ProviderName, state: &'static str) {
     CIRCUIT_CHANGES.add(1, &[named(provider), KeyValue::new("state", state)]);
@@ -171,12 +176,6 @@ pub fn count_failover(chain: &str, failed: &ProviderName, by: &ProviderName) {
 /// Exports the state of each provider. What does not apply is exported as zero, so that an alert can tell it from
 /// missing data.
 pub fn observe_providers(figures: impl Fn() -> Vec<ProviderGauges> + Clone + Send + Sync + 'static) {
-    for ProviderGauges { provider, circuit, .. } in figures() {
-        // Start at zero, or the first change would not show as an increase.
-        circuit
-            .into_iter()
-            .for_each(|(state, _)| CIRCUIT_CHANGES.add(0, &[named(&provider), KeyValue::new("state", state)]));
-    }
     let circuits = figures.clone();
     let description = "The state of each provider's circuit breaker: 1 for the current one.";
     gauge_by("postrider.provider.circuit", description, "{provider}", move || {

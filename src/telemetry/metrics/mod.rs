@@ -13,6 +13,7 @@ mod checks;
 mod delivery;
 mod events;
 mod outbox;
+mod settings;
 mod sources;
 mod suppression;
 mod webhooks;
@@ -36,9 +37,11 @@ pub use checks::{CheckGauges, observe_checks};
 pub use delivery::{
     CallTimer, ProviderGauges, count_circuit_change, count_claim, count_failover, count_flush, count_late_outcome,
     count_lease_lost, count_sent, count_settle, note_attempt, observe_providers, observe_send_slots,
+    start_circuit_changes,
 };
 pub use events::{count_delivery_events, count_event_requests};
 pub use outbox::{Connections, OutboxGauges, Unreported, note_statement, observe_connections, observe_database};
+pub use settings::{count_reload, note_provider_added, note_provider_removed, observe_reloads};
 pub use sources::{
     SourceGauges, count_intake_refusal, count_unsigned_requests, observe_intake_refusals, observe_sources,
 };
@@ -112,6 +115,9 @@ pub(super) fn observe_process() {
     gauge("process.memory.usage", "Memory in use.", "By", resident_bytes);
     let description = "Files and connections that are open.";
     gauge("process.open_file_descriptor.count", description, "{file_descriptor}", open_files);
+    let runtime = tokio::runtime::Handle::try_current().ok();
+    let tasks = move || Some(runtime.as_ref()?.metrics().num_alive_tasks() as u64);
+    gauge("postrider.runtime.tasks", "Tasks of the runtime that have not ended.", "{task}", tasks);
     meter()
         .f64_observable_counter("process.cpu.time")
         .with_description("Processor time spent, by mode.")
@@ -156,7 +162,8 @@ pub(super) fn reader() -> Result<PrometheusExporter, OTelSdkError> {
 
 /// All current metrics in Prometheus' text format; `None` if they are not kept for scraping.
 pub fn metrics_text() -> Option<String> {
-    let families = REGISTRY.get()?.gather();
+    let mut families = REGISTRY.get()?.gather();
+    settings::drop_removed_providers(&mut families);
     TextEncoder::new()
         .encode_to_string(&families)
         .inspect_err(|error| tracing::warn!(%error, "metrics could not be written"))

@@ -17,7 +17,7 @@ use crate::{
         request::PageContext,
     },
     readiness::{DatabaseState, Readiness},
-    store::{Backlog, Dispatchers, Statistics},
+    store::{Backlog, Dispatchers, ReloadFailure, Statistics},
 };
 
 /// How many groups of messages, lanes and clients are named. The rest are counted.
@@ -82,6 +82,7 @@ pub async fn find(
     last_hour: &Statistics,
 ) -> Result<Vec<Problem>, PageError> {
     let (lanes, mut problems) = (lanes::list(context).await?, process_problems(context));
+    problems.extend(reload_problems(context).await?);
     let mut calls = backlog.calls.clone();
     calls.retain(|_, calls| backlog.counted_at - calls.since > LONG_CALL);
     // Dispatchers cannot record their heartbeats while the database refuses writes.
@@ -114,6 +115,17 @@ fn first_few(mut problems: Vec<Problem>, noun: &str, list: Option<&str>) -> Vec<
         });
     }
     problems
+}
+
+async fn reload_problems(context: &PageContext) -> Result<Vec<Problem>, PageError> {
+    let problem = |(processes, failure): (u64, ReloadFailure)| {
+        let title = match processes {
+            1 => "A process could not reload its settings, and keeps the previous ones".to_owned(),
+            _ => format!("{processes} processes could not reload their settings, and keep the previous ones"),
+        };
+        Problem { detail: failure.error, since: Some(failure.at), ..Problem::new(Severity::Warning, title) }
+    };
+    Ok(context.store().cluster.reload_failures().await?.into_iter().map(problem).collect())
 }
 
 fn process_problems(context: &PageContext) -> Vec<Problem> {

@@ -1,0 +1,100 @@
+//! Who makes a call, and whether the clients of the settings allow it. A stream is checked again after each reload.
+
+use std::sync::Arc;
+
+use http::{HeaderValue, Request, header::AUTHORIZATION};
+use tonic::Status;
+
+use super::auth::RequiredAccess;
+use crate::{
+    api::{connections::connection::Peer, errors},
+    clients::{ClientDirectory, KnownClient},
+    config::{ClientScope, KeyHash, Reloadable},
+    message::ClientId,
+};
+
+/// What a caller has presented.
+#[derive(Clone)]
+pub(super) enum Credential {
+    Missing,
+    /// An `authorization` that is no bearer token, or several.
+    Unreadable,
+    Key(KeyHash),
+    /// The names in a valid certificate.
+    Certificate(Arc<[String]>),
+}
+
+impl Credential {
+    /// The key or, without a key, the certificate. A certificate does not make up for an unknown key: the call would
+    /// belong to another client than the caller thinks.
+    pub(super) fn of<B>(request: &Request<B>) -> Self {
+        let mut given = request.headers().get_all(AUTHORIZATION).iter();
+        match (given.next(), given.next()) {
+            (Some(given), None) => bearer(given).map_or(Self::Unreadable, |key| Self::Key(KeyHash::of(key))),
+            (Some(_), Some(_)) => Self::Unreadable,
+            (None, _) => {
+                let names = request.extensions().get::<Peer>().and_then(|peer| peer.certificate_names.clone());
+                names.map_or(Self::Missing, Self::Certificate)
+            }
+        }
+    }
+
+    pub(super) fn client<'a>(&self, clients: &'a ClientDirectory) -> Result<&'a KnownClient, Status> {
+        let client = match self {
+            Self::Missing => return Err(errors::credentials_missing()),
+            Self::Unreadable => None,
+            Self::Key(hash) => clients.by_key(hash),
+            Self::Certificate(names) => clients.by_certificate(names),
+        };
+        client.ok_or_else(errors::credentials_unknown)
+    }
+}
+
+/// The key in `Bearer KEY` (RFC 6750).
+fn bearer(value: &HeaderValue) -> Option<&[u8]> {
+    let (scheme, key) = value.as_bytes().split_at_checked("Bearer ".len())?;
+    scheme.eq_ignore_ascii_case(b"Bearer ").then(|| key.trim_ascii())
+}
+
+/// A client without any access to `OperatorService` is told that it lacks `operate`, whichever of the calls it makes.
+pub(super) fn check_scope(client: &KnownClient, needs: RequiredAccess) -> Result<(), Status> {
+    let RequiredAccess::Scope(needed) = needs else { return Ok(()) };
+    let has = |wanted| client.scopes.iter().any(|scope| scope.includes(wanted));
+    if has(needed) {
+        return Ok(());
+    }
+    let lacks_all = ClientScope::Operate.includes(needed) && !has(ClientScope::Monitor);
+    Err(errors::scope_missing(if lacks_all { ClientScope::Operate } else { needed }))
+}
+
+/// Why a stream was allowed. Its call has it as an extension.
+#[derive(Clone)]
+pub(in crate::api) struct Grant {
+    pub(super) clients: Reloadable<ClientDirectory>,
+    pub(super) credential: Credential,
+    pub(super) client: ClientId,
+    pub(super) needs: RequiredAccess,
+}
+
+impl Grant {
+    /// Waits until the call would be refused, or would belong to another client. Returns the refusal.
+    pub(in crate::api) async fn revoked(self) -> Status {
+        let mut clients = self.clients.get();
+        loop {
+            if let Err(refusal) = self.check(&clients) {
+                return refusal;
+            }
+            clients = self.clients.replaced(&clients).await;
+        }
+    }
+
+    fn check(&self, clients: &ClientDirectory) -> Result<(), Status> {
+        if clients.is_empty() {
+            return Ok(());
+        }
+        match self.credential.client(clients)? {
+            client if client.name == self.client.as_str() => check_scope(client, self.needs),
+            _ => Err(errors::credentials_unknown()),
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! The parts of a process that a reload replaces. The start builds them in the same way, as a reload from nothing.
+//!
+//! Everything that can fail or wait comes first. Then all parts are replaced, without an await in between.
+
+use std::time::Duration;
+
+use tokio::time::timeout;
+
+use super::{StartError, providers};
+use crate::{
+    chain::{Chains, ConfiguredProvider, ManagedProviders},
+    clients::{ClientDirectory, DEFAULT_CLIENT},
+    config::{Changes, Fingerprint, Reloadable, Role, Settings},
+    event_receiver::EventSources,
+    intake::IntakeRules,
+    provider::ProviderLists,
+    provider_health::registry::ProviderRegistry,
+    store::{Cluster, Member, Notifier, ReloadFailure, Store},
+    webhooks::{WebhookWorkers, Webhooks},
+};
+
+/// How long a reload waits for the database. It must be possible to revoke a key while the database does not answer.
+const DATABASE_WAIT: Duration = Duration::from_secs(5);
+
+/// The handles of all that a reload replaces. Clones share them.
+#[derive(Clone)]
+pub(super) struct ReloadableParts {
+    pub(super) settings: Reloadable<Settings>,
+    pub(super) providers: ManagedProviders,
+    pub(super) provider_lists: Reloadable<ProviderLists>,
+    pub(super) chains: Reloadable<Chains>,
+    pub(super) rules: Reloadable<IntakeRules>,
+    pub(super) clients: Reloadable<ClientDirectory>,
+    pub(super) event_sources: Reloadable<EventSources>,
+    pub(super) webhooks: Webhooks,
+    /// What this process tells others about itself.
+    pub(super) member: Reloadable<Member>,
+    /// Of the settings that the parts were built from.
+    fingerprint: Reloadable<Fingerprint>,
+    cluster: Cluster,
+    notifier: Notifier,
+}
+
+/// The parts whose building can fail.
+struct Built {
+    providers: Vec<ConfiguredProvider>,
+    event_sources: EventSources,
+    webhooks: WebhookWorkers,
+}
+
+impl ReloadableParts {
+    /// Builds the parts of a process that starts.
+    pub(super) async fn new(
+        settings: &Settings,
+        store: &Store,
+        registry: &ProviderRegistry,
+        notifier: &Notifier,
+    ) -> Result<Self, StartError> {
+        let parts = Self {
+            settings: Reloadable::new(settings.clone()),
+            providers: ManagedProviders::new([], registry, store.database.clock()),
+            provider_lists: Reloadable::default(),
+            chains: Reloadable::default(),
+            rules: Reloadable::new(IntakeRules::new(settings, Chains::new())),
+            clients: Reloadable::default(),
+            event_sources: Reloadable::default(),
+            webhooks: Webhooks::new(settings, &store.webhooks),
+            member: Reloadable::new(Member::new(&settings.process.roles, [])),
+            fingerprint: Reloadable::default(),
+            cluster: store.cluster.clone(),
+            notifier: notifier.clone(),
+        };
+        parts.reload(settings.clone()).await?;
+        Ok(parts)
+    }
+
+    /// Takes these settings over, and returns what has changed. After an error nothing has. One call at a time.
+    pub(super) async fn reload(&self, settings: Settings) -> Result<Changes, StartError> {
+        // Before the parts read their files, so that a change in between is noticed the next time.
+        let fingerprint = Fingerprint::of(&settings);
+        let changes = fingerprint.changes_since(&self.fingerprint.get());
+        if changes.is_empty() {
+            return Ok(changes);
+        }
+        let mut built = self.build(&settings, &changes)?;
+        let modes = providers::read_modes(&mut built.providers, &self.providers, &self.cluster);
+        let prepared = async { tokio::join!(modes, self.webhooks.open(&built.webhooks)) };
+        // The next heartbeat and the next poll of the webhooks make up for it.
+        drop(timeout(DATABASE_WAIT, Box::pin(prepared)).await);
+        self.replace(built, settings, &changes)?;
+        self.fingerprint.set(fingerprint);
+        Ok(changes)
+    }
+
+    /// Tells the consoles of all processes why the settings could not be reloaded, or that they could.
+    pub(super) fn set_failure(&self, failure: Option<ReloadFailure>) {
+        let member = self.member.get();
+        if member.reload_failure() != failure.as_ref() {
+            self.member.set(Member::clone(&member).with_reload_failure(failure));
+        }
+    }
+
+    fn build(&self, settings: &Settings, changes: &Changes) -> Result<Built, StartError> {
+        let roles = &settings.process.roles;
+        Ok(Built {
+            providers: providers::build(settings, changes, &self.providers)?,
+            event_sources: match roles.has(Role::Api) && settings.events.listen.is_some() {
+                true => self.event_sources.get().reloaded(settings, changes)?,
+                false => EventSources::default(),
+            },
+            webhooks: match roles.has(Role::Dispatch) {
+                true => self.webhooks.build(settings, changes, DEFAULT_CLIENT)?,
+                false => WebhookWorkers::default(),
+            },
+        })
+    }
+
+    /// A part comes before those that lead to it: a chain before its routes, and a policy before the client's key.
+    fn replace(&self, built: Built, settings: Settings, changes: &Changes) -> Result<(), StartError> {
+        let chains = self.providers.replace(built.providers, &settings.chains)?;
+        self.provider_lists.set(ProviderLists(self.providers.adapters()));
+        self.chains.set(chains.clone());
+        self.event_sources.set(built.event_sources.with_metrics());
+        self.webhooks.replace(built.webhooks);
+        self.rules.set(self.rules.get().reloaded(&settings, chains));
+        self.clients.set(self.clients.get().reloaded(&settings.clients));
+        if changes.affect("providers") || changes.affect("chains") {
+            self.announce(&settings);
+        }
+        self.settings.set(settings);
+        // Messages may be waiting in a chain that was added, or for a provider that was repaired.
+        self.notifier.rescan();
+        Ok(())
+    }
+
+    /// Causes a heartbeat, which also reads the shared state of the providers. Only a process that sends has chains and
+    /// providers in it.
+    fn announce(&self, settings: &Settings) {
+        let mut member = Member::clone(&self.member.get());
+        if settings.process.roles.has(Role::Dispatch) {
+            let providers = settings.providers.iter();
+            let kinds = providers.map(|(name, provider)| (name.clone(), provider.kind.as_str().to_owned()));
+            member = member.with_chains(settings.chains.keys().cloned()).with_providers(kinds);
+        }
+        self.member.set(member);
+    }
+}

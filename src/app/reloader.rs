@@ -1,0 +1,146 @@
+//! Decides when the settings are reloaded, and reports the result.
+//!
+//! SIGHUP reads the settings file again. A change of a file that the settings name reloads with the settings file as it
+//! was last accepted, so an edit that nobody has signalled is not applied.
+
+use std::{collections::BTreeSet, fs, path::PathBuf, time::Duration};
+
+use sha2::{Digest as _, Sha256};
+use time::OffsetDateTime;
+use tokio::{signal::unix::Signal, task::spawn_blocking, time::timeout};
+
+use super::reloadable::ReloadableParts;
+use crate::{
+    config::{Changes, Reloaded, Settings, SettingsSource},
+    store::ReloadFailure,
+    telemetry,
+};
+
+/// How often the files that the settings name are checked for changes.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Reloads the settings of a running process.
+pub struct Reloader {
+    parts: ReloadableParts,
+    /// The settings file as it was last accepted.
+    source: SettingsSource,
+    files: BTreeSet<PathBuf>,
+    /// The hash of the files at the last check, and at the last reload that they caused.
+    seen: Option<FilesHash>,
+    tried: Option<FilesHash>,
+    /// Only the next SIGHUP can end this failure: a changed secret does not load the refused settings file.
+    signal_failure: Option<ReloadFailure>,
+    files_failure: Option<ReloadFailure>,
+}
+
+type FilesHash = [u8; 32];
+
+impl Reloader {
+    pub(super) fn new(parts: ReloadableParts, source: SettingsSource, files: BTreeSet<PathBuf>) -> Self {
+        let member = parts.member.clone();
+        telemetry::observe_reloads(move || member.get().reload_failure().is_some());
+        Self { parts, source, files, seen: None, tried: None, signal_failure: None, files_failure: None }
+    }
+
+    /// Reloads at each of these signals, and when a file changes. Never returns.
+    pub async fn run(mut self, mut hangups: Signal) {
+        loop {
+            match timeout(CHECK_INTERVAL, hangups.recv()).await {
+                Ok(Some(())) => self.on_signal().await,
+                // The runtime is shutting down.
+                Ok(None) => std::future::pending().await,
+                Err(_) => self.check_files().await,
+            }
+            self.parts.set_failure(self.signal_failure.clone().or_else(|| self.files_failure.clone()));
+        }
+    }
+
+    async fn on_signal(&mut self) {
+        let result = self.reload_settings_file().await;
+        telemetry::count_reload(&result);
+        self.signal_failure = result.err().map(|error| report_failure("SIGHUP", error));
+    }
+
+    async fn reload_settings_file(&mut self) -> Result<(), String> {
+        let (source, in_use) = (self.source.clone(), self.parts.settings.get());
+        let warned = in_use.warnings();
+        let read = move || source.read_again().and_then(|source| Ok((source.reload(&in_use)?, source)));
+        let (Reloaded { settings, need_restart, files }, source) = read_files(read).await?;
+        let changes = self.apply(settings).await?;
+        (self.source, self.files, self.files_failure) = (source, files, None);
+        // A file may have changed since it was read.
+        self.tried = None;
+
+        let settings = self.parts.settings.get();
+        if let Err(error) = telemetry::change_level(&settings.telemetry) {
+            tracing::error!(%error, "reloading the log level failed; it stays unchanged");
+        }
+        let warnings = settings.warnings().into_iter().filter(|warning| !warned.contains(warning));
+        warnings.for_each(|warning| tracing::warn!("{warning}"));
+        if !need_restart.is_empty() {
+            tracing::warn!(settings = need_restart.join(", "), "changed settings need a restart");
+        }
+        log_changes("SIGHUP", &changes);
+        Ok(())
+    }
+
+    /// Files are written in parts, and one after the other. So a change counts once two checks in a row have found the
+    /// same content.
+    async fn check_files(&mut self) {
+        let files = self.files.clone();
+        let Ok(found) = spawn_blocking(move || hash_files(&files)).await else { return };
+        if self.seen.replace(found) != Some(found) || self.tried == Some(found) {
+            return;
+        }
+        let (source, in_use, files) = (self.source.clone(), self.parts.settings.get(), self.files.clone());
+        let read = move || source.reload(&in_use).map(|reloaded| (reloaded, hash_files(&files)));
+        let result = match read_files(read).await {
+            Ok((_, afterwards)) if afterwards != found => return,
+            Ok((Reloaded { settings, files, .. }, _)) => {
+                // A relative path may lead to another place than before.
+                self.files = files;
+                self.apply(settings).await
+            }
+            Err(error) => Err(error),
+        };
+        self.tried = Some(found);
+        if result.as_ref().is_ok_and(Changes::is_empty) && self.files_failure.is_none() {
+            return;
+        }
+        telemetry::count_reload(&result);
+        let result = result.map(|changes| log_changes("file", &changes));
+        self.files_failure = result.err().map(|error| report_failure("file", error));
+    }
+
+    async fn apply(&self, settings: Settings) -> Result<Changes, String> {
+        Box::pin(self.parts.reload(settings)).await.map_err(|error| error.to_string())
+    }
+}
+
+/// Reads on a blocking thread, since a network file system may not answer.
+async fn read_files<T: Send + 'static, E: ToString>(
+    read: impl FnOnce() -> Result<T, E> + Send + 'static,
+) -> Result<T, String> {
+    spawn_blocking(|| read().map_err(|error| error.to_string())).await.map_err(|error| error.to_string())?
+}
+
+/// Follows symbolic links. A file that is missing, unreadable or a pipe counts as empty.
+fn hash_files(files: &BTreeSet<PathBuf>) -> FilesHash {
+    let mut all = Sha256::new();
+    for file in files {
+        let content = if file.is_file() { fs::read(file).unwrap_or_default() } else { Vec::new() };
+        all.update(Sha256::digest(content));
+    }
+    all.finalize().into()
+}
+
+fn log_changes(cause: &str, Changes { added, changed, removed }: &Changes) {
+    let [added, changed, removed] =
+        [added, changed, removed].map(|names| (!names.is_empty()).then(|| names.join(", ")));
+    tracing::info!(cause, added, changed, removed, "settings reloaded");
+}
+
+fn report_failure(cause: &str, error: String) -> ReloadFailure {
+    tracing::error!(cause, error, "the settings were not reloaded; the previous ones stay in use");
+    ReloadFailure { error, at: OffsetDateTime::now_utc() }
+}

@@ -1,0 +1,73 @@
+//! Replaces the providers and chains of a process.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use super::{Chain, Chains, ManagedProviders, UnknownProvider, managed_provider::ManagedProvider};
+use crate::{
+    config,
+    delivery::ProviderName,
+    provider::Provider,
+    provider_health::{CircuitState, ProviderMode},
+    telemetry,
+};
+
+/// A provider of the settings.
+pub struct ConfiguredProvider {
+    /// If this is the adapter in use, the provider stays as it is.
+    pub adapter: Arc<dyn Provider>,
+    /// Its settings.
+    pub settings: config::Provider,
+    /// The mode that an operator has set. It counts only for a provider that this process does not have yet.
+    pub mode: ProviderMode,
+}
+
+impl ManagedProviders {
+    /// Replaces all providers, and returns the chains of them. After an error nothing has changed.
+    ///
+    /// A provider with another adapter is tried at once, and shares its limits with the sends of the previous adapter.
+    /// Rounds under way finish with the providers that they began with.
+    pub fn replace(
+        &self,
+        providers: Vec<ConfiguredProvider>,
+        chains: &BTreeMap<String, config::Chain>,
+    ) -> Result<Chains, UnknownProvider> {
+        for (name, chain) in chains {
+            let is_known = |name: &str| providers.iter().any(|provider| provider.adapter.name().as_str() == name);
+            if let Some(unknown) = chain.providers().find(|provider| !is_known(provider)) {
+                return Err(UnknownProvider { chain: name.clone(), provider: ProviderName::new(unknown) });
+            }
+        }
+        let before = self.providers.get();
+        let manage = |provider: ConfiguredProvider| {
+            let name = provider.adapter.name().clone();
+            let managed = self.manage(provider, before.get(&name));
+            (name, managed)
+        };
+        let after: BTreeMap<_, _> = providers.into_iter().map(manage).collect();
+        for (name, removed) in before.iter().filter(|(name, _)| !after.contains_key(*name)) {
+            removed.retire();
+            self.context.registry.remove(name);
+            telemetry::note_provider_removed(name);
+        }
+        self.providers.set(after);
+        let chain = |(name, chain): (&String, &config::Chain)| Ok((name.clone(), Chain::new(name, chain, self)?));
+        let built = chains.iter().map(chain).collect();
+        self.context.registry.retain_chains(|name| chains.contains_key(name));
+        built
+    }
+
+    fn manage(&self, provider: ConfiguredProvider, before: Option<&Arc<ManagedProvider>>) -> Arc<ManagedProvider> {
+        let ConfiguredProvider { adapter, settings, mode } = provider;
+        match before {
+            Some(before) if Arc::ptr_eq(&before.adapter, &adapter) => before.clone(),
+            Some(before) => Arc::new(before.succeeded_by(adapter, settings)),
+            None => {
+                telemetry::note_provider_added(adapter.name());
+                telemetry::start_circuit_changes(adapter.name(), CircuitState::ALL.map(CircuitState::label));
+                let added = ManagedProvider::new(adapter, settings, self.context.clone());
+                added.health.start_in(mode);
+                Arc::new(added)
+            }
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! Compares settings. It visits them as `check-config` does, so no setting or kind of provider needs code here.
+
+use std::{collections::BTreeMap, fs, path::PathBuf};
+
+use secrecy::{ExposeSecret as _, SecretString};
+use sha2::{Digest as _, Sha256};
+
+use super::RELOADED;
+use crate::config::{
+    Settings,
+    reader::{Section, Value, ValueRule, Visitor},
+};
+
+/// A hash of each setting, by its path. That of a reloadable setting includes the content of the file that it names.
+#[derive(Clone, Default)]
+pub struct Fingerprint(BTreeMap<String, [u8; 32]>);
+
+/// The paths of the settings that differ. A table that was added or removed stands for all that is in it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Changes {
+    /// Those that only the later settings have.
+    pub added: Vec<String>,
+    /// Those that both have.
+    pub changed: Vec<String>,
+    /// Those that only the earlier settings have.
+    pub removed: Vec<String>,
+}
+
+impl Fingerprint {
+    /// Reads the files that the settings name.
+    pub fn of(settings: &Settings) -> Self {
+        let mut hasher = SettingsHasher { table: String::new(), hashes: BTreeMap::new() };
+        settings.clone().visit(&mut hasher);
+        Self(hasher.hashes)
+    }
+
+    /// What differs from `earlier`.
+    pub fn changes_since(&self, earlier: &Self) -> Changes {
+        let changed = self.0.iter().filter(|(path, hash)| earlier.0.get(*path).is_some_and(|before| before != *hash));
+        Changes {
+            added: self.missing_in(earlier),
+            changed: changed.map(|(path, _)| path.clone()).collect(),
+            removed: earlier.missing_in(self),
+        }
+    }
+
+    fn missing_in(&self, other: &Self) -> Vec<String> {
+        let is_missing = |path: &str| self.0.contains_key(path) && !other.0.contains_key(path);
+        let is_in_missing_table = |path: &str| path.match_indices('.').any(|(end, _)| is_missing(&path[..end]));
+        self.0.keys().filter(|path| is_missing(path) && !is_in_missing_table(path)).cloned().collect()
+    }
+}
+
+impl Changes {
+    /// Whether nothing differs.
+    pub fn is_empty(&self) -> bool {
+        self.paths().next().is_none()
+    }
+
+    /// Whether anything differs in this table, such as `providers.backup`.
+    pub fn affect(&self, table: &str) -> bool {
+        self.paths().any(|path| is_within(path, table) || is_within(table, path))
+    }
+
+    pub(super) fn all(&self) -> Vec<String> {
+        self.paths().cloned().collect()
+    }
+
+    fn paths(&self) -> impl Iterator<Item = &String> {
+        self.added.iter().chain(&self.changed).chain(&self.removed)
+    }
+}
+
+/// Whether the path is that of the table, or of something in it.
+fn is_within(path: &str, table: &str) -> bool {
+    path.strip_prefix(table).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
+}
+
+struct SettingsHasher {
+    /// Empty, or ends with a dot.
+    table: String,
+    hashes: BTreeMap<String, [u8; 32]>,
+}
+
+impl SettingsHasher {
+    fn add(&mut self, key: &str, value: &[u8]) {
+        self.hashes.insert(format!("{}{key}", self.table), Sha256::digest(value).into());
+    }
+
+    fn add_value<T: Value>(&mut self, key: &str, value: Option<&T>) {
+        let mut bytes = value.map(T::exact).unwrap_or_default().into_bytes();
+        // The server reads its own certificates again, so their content needs no restart.
+        let is_reloaded = RELOADED.iter().any(|table| is_within(&format!("{}{key}", self.table), table));
+        if let Some(file) = value.and_then(T::file).filter(|file| is_reloaded && file.is_file()) {
+            bytes.extend(fs::read(file).unwrap_or_default());
+        }
+        self.add(key, &bytes);
+    }
+
+    fn below<T>(&mut self, key: &str, visit: impl FnOnce(&mut Self) -> T) -> T {
+        self.add(key, b"");
+        let above = self.table.clone();
+        self.table = format!("{above}{key}.");
+        let result = visit(self);
+        self.table = above;
+        result
+    }
+}
+
+impl Visitor for SettingsHasher {
+    fn setting<T: Value>(&mut self, key: &str, value: Option<T>, _: ValueRule<T>) -> Option<T> {
+        self.add_value(key, value.as_ref());
+        value
+    }
+
+    fn secret(&mut self, key: &str, value: Option<SecretString>) -> Option<SecretString> {
+        self.add(key, value.as_ref().map_or("", |secret| secret.expose_secret()).as_bytes());
+        value
+    }
+
+    /// The URL of a database. Its login is read again from the file when it fails, so that needs no restart.
+    fn secret_with_file(
+        &mut self,
+        key: &str,
+        value: Option<SecretString>,
+        file: &mut Option<PathBuf>,
+    ) -> Option<SecretString> {
+        self.add_value(&format!("{key}_file"), file.as_ref());
+        let Some(url) = value.as_ref().filter(|_| file.is_some()) else { return self.secret(key, value) };
+        self.add(key, url.expose_secret().to_owned().show_refused().as_bytes());
+        value
+    }
+
+    fn section<S: Section>(&mut self, key: &str, section: S) -> S {
+        self.below(key, |hasher| section.visit(hasher))
+    }
+
+    fn sections<S: Section>(&mut self, key: &str, known: BTreeMap<String, S>, _: fn() -> S) -> BTreeMap<String, S> {
+        let one = |(name, section): (String, S)| {
+            let section = self.section(&format!("{key}.{name}"), section);
+            (name, section)
+        };
+        known.into_iter().map(one).collect()
+    }
+
+    fn list<S: Section + Default>(&mut self, key: &str, known: Vec<S>) -> Vec<S> {
+        known.into_iter().enumerate().map(|(nth, section)| self.section(&format!("{key}[{nth}]"), section)).collect()
+    }
+
+    fn values<T: Value>(&mut self, key: &str, known: BTreeMap<String, T>) -> BTreeMap<String, T> {
+        known.iter().for_each(|(name, value)| self.add_value(&format!("{key}.{name}"), Some(value)));
+        known
+    }
+}

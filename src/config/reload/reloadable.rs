@@ -1,0 +1,52 @@
+//! A value that a reload replaces.
+
+use std::{fmt, sync::Arc};
+
+use tokio::sync::watch;
+
+/// A value that a reload replaces. Clones share it.
+///
+/// Take the value once for each call or step, and do not keep it longer: it keeps old connections open.
+pub struct Reloadable<T>(watch::Sender<Arc<T>>);
+
+impl<T> Reloadable<T> {
+    /// Starts with this value.
+    pub fn new(value: T) -> Self {
+        Self(watch::Sender::new(Arc::new(value)))
+    }
+
+    /// The current value.
+    pub fn get(&self) -> Arc<T> {
+        self.0.borrow().clone()
+    }
+
+    /// Replaces the value. Those who have the previous one finish with it.
+    pub fn set(&self, value: T) {
+        self.0.send_replace(Arc::new(value));
+    }
+
+    /// Waits until the value is another one than `seen`, and returns it.
+    pub async fn replaced(&self, seen: &Arc<T>) -> Arc<T> {
+        // Cannot fail: `self` holds the sender.
+        drop(self.0.subscribe().wait_for(|value| !Arc::ptr_eq(value, seen)).await);
+        self.get()
+    }
+}
+
+impl<T> Clone for Reloadable<T> {
+    fn clone(&self) -> Self {
+        Self(self.0.clone())
+    }
+}
+
+impl<T: Default> Default for Reloadable<T> {
+    fn default() -> Self {
+        Self::new(T::default())
+    }
+}
+
+impl<T> fmt::Debug for Reloadable<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Reloadable").finish_non_exhaustive()
+    }
+}

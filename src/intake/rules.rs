@@ -1,0 +1,51 @@
+//! What the settings say about accepting emails. A reload replaces all of it at once.
+
+use std::collections::BTreeMap;
+
+use super::{quotas::Quotas, routes::Routes};
+use crate::{
+    chain::Chains,
+    config::{ClientScope, Settings},
+    message::ClientId,
+    policy::Policies,
+};
+
+/// The policies, routes and quotas of the settings.
+pub struct IntakeRules {
+    /// What each client may send.
+    pub policies: Policies,
+    pub(super) routes: Routes,
+    pub(super) quotas: Quotas,
+    /// The clients of the settings, each with whether it has the scope `ignore_suppression`.
+    clients: BTreeMap<String, bool>,
+}
+
+impl IntakeRules {
+    /// `chains` are those of the process: an email that none of its chain's providers can send is refused.
+    pub fn new(settings: &Settings, chains: Chains) -> Self {
+        let clients = settings.clients.iter();
+        Self {
+            policies: Policies::new(settings),
+            routes: Routes::new(&settings.routes, chains),
+            quotas: Quotas::new(&settings.clients),
+            clients: clients
+                .map(|(name, client)| (name.clone(), client.scopes.contains(&ClientScope::IgnoreSuppression)))
+                .collect(),
+        }
+    }
+
+    /// The rules of other settings. Clients keep what this process has reserved of their quotas.
+    pub fn reloaded(&self, settings: &Settings, chains: Chains) -> Self {
+        let rules = Self::new(settings, chains);
+        Self { quotas: rules.quotas.with_reservations_of(&self.quotas), ..rules }
+    }
+
+    /// Whether the settings have this client, or have no clients at all.
+    pub(super) fn knows(&self, client: &ClientId) -> bool {
+        self.clients.is_empty() || self.clients.contains_key(client.as_str())
+    }
+
+    pub(super) fn may_ignore_suppression(&self, client: &ClientId) -> bool {
+        self.clients.get(client.as_str()).copied().unwrap_or(true)
+    }
+}

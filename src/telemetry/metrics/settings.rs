@@ -1,0 +1,51 @@
+//! Metrics of reloads of the settings.
+
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, LazyLock},
+};
+
+use opentelemetry::{KeyValue, metrics::Counter};
+use parking_lot::Mutex;
+use prometheus::proto::{LabelPair, MetricFamily};
+
+use super::{counter, gauge};
+use crate::delivery::ProviderName;
+
+static RELOADS: LazyLock<Counter<u64>> =
+    LazyLock::new(|| counter("postrider.settings.reloads", "Reloads of the settings, by result.", "{reload}"));
+
+/// The providers that a reload has removed. The SDK cannot remove a series of a counter or a histogram.
+static REMOVED_PROVIDERS: Mutex<BTreeSet<Arc<str>>> = Mutex::new(BTreeSet::new());
+
+/// Exports whether the settings in use are not those that the process was asked to load.
+pub fn observe_reloads(has_failed: impl Fn() -> bool + Send + Sync + 'static) {
+    // Start at zero, or the first one would not show as an increase.
+    ["applied", "failed"].into_iter().for_each(|result| RELOADS.add(0, &[KeyValue::new("result", result)]));
+    let description = "1 while the process keeps its previous settings because a reload has failed.";
+    gauge("postrider.settings.reload_failed", description, "{process}", move || Some(has_failed().into()));
+}
+
+/// Counts a reload that was applied, or has failed.
+pub fn count_reload<T, E>(result: &Result<T, E>) {
+    RELOADS.add(1, &[KeyValue::new("result", if result.is_ok() { "applied" } else { "failed" })]);
+}
+
+/// Leaves the series of a provider out of [`metrics_text`](super::metrics_text), until it is added again.
+pub fn note_provider_removed(provider: &ProviderName) {
+    REMOVED_PROVIDERS.lock().insert(provider.shared());
+}
+
+/// Exports the series of a provider again, if it was removed before.
+pub fn note_provider_added(provider: &ProviderName) {
+    REMOVED_PROVIDERS.lock().remove(provider.as_str());
+}
+
+pub(super) fn drop_removed_providers(families: &mut Vec<MetricFamily>) {
+    let removed = REMOVED_PROVIDERS.lock();
+    let is_removed = |label: &LabelPair| matches!(label.name(), "provider" | "by") && removed.contains(label.value());
+    families.retain_mut(|family| {
+        family.mut_metric().retain(|series| !series.get_label().iter().any(is_removed));
+        !family.get_metric().is_empty()
+    });
+}
