@@ -39,7 +39,7 @@ async fn a_webhook_is_added_changed_and_removed() {
     server.reload(&posting_to(&first)).await;
     record(&server.database, delays(&id, 0..1)).await;
     assert_eq!(code(&first.request().await), "0");
-    until("it has metrics", || has_gauge()).await;
+    until("it has metrics", has_gauge).await;
 
     assert_eq!(server.reload(&posting_to(&second)).await["changed"], "events.webhook.url");
     record(&server.database, delays(&id, 1..2)).await;
@@ -80,7 +80,7 @@ async fn the_event_receiver_and_the_count_of_unreported_messages_follow_the_prov
     assert_eq!(post(FIRST).await, 404);
     server.reload(&setup.clone().set("providers.primary.events.secret", FIRST)).await;
     assert_eq!((post(FIRST).await, post(SECOND).await), (200, 401));
-    until("unreported messages are counted", || is_counted()).await;
+    until("unreported messages are counted", is_counted).await;
     server.reload(&setup.clone().set("providers.primary.events.secret", SECOND)).await;
     assert_eq!((post(FIRST).await, post(SECOND).await), (401, 200));
     server.reload(&setup).await;

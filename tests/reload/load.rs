@@ -92,7 +92,7 @@ async fn a_hundred_reloads_fail_no_call_lose_and_repeat_no_email_and_leak_nothin
         after.set(resources(&server).await);
         after.get().0 <= before.0 && after.get().1 <= before.1
     };
-    until("tasks and sockets are as before", || is_back()).await;
+    until("tasks and sockets are as before", is_back).await;
     eprintln!(
         "{RELOADS} reloads, {} emails over {} HTTP and {} SMTP connections; tasks and sockets: {before:?}, then {:?}",
         addresses.len(),

@@ -74,7 +74,7 @@ async fn the_console_shows_the_failure_of_another_process() {
     assert_eq!(result_of(&other, "SIGHUP", || other.hang_up()).await["message"], REFUSED);
     let console = server.console("key").await;
     let is_shown = async || console.get("").await.text().contains("policy.max_recipient: unknown setting");
-    until("it is shown", || is_shown()).await;
+    until("it is shown", is_shown).await;
     other.finish().await;
     assert!(!is_shown().await, "a process that has stopped has no settings");
     server.finish().await;
