@@ -59,6 +59,9 @@ struct EventStream {
     selection: StreamSelection,
     /// The position up to which events were sent.
     sent: StreamPosition,
+    /// The cursor of a caller that has stopped asking for status events. Its cursors keep their place among those, so
+    /// that none is repeated if it asks again.
+    asked_until: Option<StreamPosition>,
     /// The newest position that this stream knows of.
     known: StreamPosition,
     polled: watch::Receiver<StreamPosition>,
@@ -96,8 +99,15 @@ impl EventStreams {
             let why = "is after the newest event: it is from another database, or this one was restored from a backup";
             return Err(errors::invalid_field("cursor", why));
         }
-        let until_caught_up = request.until_caught_up;
-        let mut stream = EventStream { streams: self.clone(), selection, sent, known: newest, polled, until_caught_up };
+        let mut stream = EventStream {
+            streams: self.clone(),
+            selection,
+            sent,
+            asked_until: cursor.filter(|cursor| cursor.subscription.is_some() && !request.status_events),
+            known: newest,
+            polled,
+            until_caught_up: request.until_caught_up,
+        };
         let first = stream.response(Vec::new());
         let rest = stream::try_unfold(stream, |mut stream| async {
             let next = stream.streams.stop.clone().run_until_cancelled_owned(stream.next()).await;
@@ -195,17 +205,21 @@ impl EventStream {
 
     /// Moves past these events.
     fn response(&mut self, events: Vec<ClientEvent>) -> pb::StreamEventsResponse {
-        let StreamSelection { client, has_status } = &self.selection;
         let events = events.into_iter().map(|stored| {
             self.sent.advance(&stored);
-            streamed_event(stored, write_cursor(client, self.sent))
+            streamed_event(stored, self.cursor())
         });
         let events = events.collect();
-        pb::StreamEventsResponse { events, cursor: write_cursor(client, self.sent), status_events: *has_status }
+        pb::StreamEventsResponse { events, cursor: self.cursor(), status_events: self.selection.has_status }
+    }
+
+    fn cursor(&self) -> String {
+        let position = StreamPosition { delivery: self.sent.delivery, ..self.asked_until.unwrap_or(self.sent) };
+        write_cursor(&self.selection.client, position)
     }
 }
 
-/// Where a stream continues after a cursor. If the caller asks for status events and the cursor's stream did not, it
+/// Where a stream continues after a cursor. If the caller asks for status events and had not asked before, it
 /// gets those that are still kept after the cursor.
 fn resume(cursor: StreamPosition, bounds: StreamBounds) -> StreamPosition {
     let StreamBounds { removed, newest } = bounds;

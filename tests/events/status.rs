@@ -161,6 +161,22 @@ async fn a_stream_and_a_webhook_that_do_not_ask_get_none_and_keep_their_cursor()
 }
 
 #[tokio::test]
+async fn a_stream_that_stops_asking_and_asks_again_neither_repeats_nor_skips() {
+    let endpoint = HttpPeer::start(&[answer(200, "")]).await;
+    let app = TestApp::start(&posting_to(&endpoint)).await;
+    let url = app.url();
+    let start = subscribe(url).await;
+    let first = canceled(&app).await;
+    let [event] = read_asking(url, &start).await.unwrap().try_into().expect("one event");
+    let second = canceled(&app).await;
+    record(&app.database, delays(&first, 0..1)).await;
+    let [delay] = read(url, "default", &event.cursor).await.unwrap().try_into().expect("one event");
+    assert!(delay.delivery.is_some());
+    assert_eq!(messages(&read_asking(url, &delay.cursor).await.unwrap()), [&second]);
+    app.finish().await;
+}
+
+#[tokio::test]
 async fn a_subscription_outlasts_all_processes_and_its_cursors_expire_when_it_lapses() {
     let (database, setup) = (Database::new().await, setup().set("events.retention", "30days"));
     let service = Process::start(&database, &setup).await;
