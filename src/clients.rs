@@ -63,12 +63,7 @@ impl KnownClient {
 pub struct ClientDirectory(Vec<KnownClient>);
 
 impl ClientDirectory {
-    /// Reads the clients of the settings.
-    pub fn new(clients: &BTreeMap<String, config::Client>) -> Self {
-        Self::default().reloaded(clients)
-    }
-
-    /// Reads the clients of other settings. A client whose rate limit is the same keeps what it has used of it.
+    /// Reads the clients of the settings. A client whose rate limit is the same keeps what it has used of it.
     pub fn reloaded(&self, clients: &BTreeMap<String, config::Client>) -> Self {
         let rate = |name: &str, calls_per_second| {
             let kept = self.0.iter().find(|client| client.name == name).and_then(|client| client.rate.clone());
@@ -122,7 +117,7 @@ mod tests {
             certificate_names: names.iter().map(|&name| name.to_owned()).collect(),
             ..config::Client::default()
         };
-        ClientDirectory::new(&BTreeMap::from([
+        ClientDirectory::default().reloaded(&BTreeMap::from([
             ("billing".to_owned(), client(&["old", "new"], &["billing.internal"])),
             ("orders".to_owned(), client(&["orders"], &["spiffe://shop/Orders"])),
         ]))
@@ -149,7 +144,7 @@ mod tests {
             BTreeMap::from([("billing".to_owned(), client)])
         };
         let rate = |clients: &ClientDirectory| clients.0[0].rate.clone().expect("a rate");
-        let clients = ClientDirectory::new(&settings(1));
+        let clients = ClientDirectory::default().reloaded(&settings(1));
         assert!(Arc::ptr_eq(&rate(&clients), &rate(&clients.reloaded(&settings(1)))));
         assert_eq!(rate(&clients.reloaded(&settings(2))).calls_per_second.get(), 2);
     }

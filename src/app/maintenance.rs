@@ -45,10 +45,10 @@ pub(super) struct Maintenance {
     pub(super) outbox: Outbox,
     pub(super) event_log: EventLog,
     pub(super) audit: AuditLog,
-    pub(super) settings: Retention,
+    pub(super) retention: Retention,
     pub(super) events: Events,
     /// For the providers that are expected to report on every message.
-    pub(super) reloaded: Reloadable<Settings>,
+    pub(super) settings: Reloadable<Settings>,
     pub(super) roles: Roles,
     pub(super) gauges: OutboxGauges,
     /// Which partitions there are, for readiness.
@@ -80,10 +80,10 @@ impl Maintenance {
     pub(super) async fn check_partitions(&self) {
         let check = || self.log_failure("check the tables of the coming days", self.outbox.partition_status());
         let Some(mut days) = check().await else { return };
-        let is_short = !days.is_enough || days.ahead < self.settings.days_ahead;
+        let is_short = !days.is_enough || days.ahead < self.retention.days_ahead;
         if is_short && self.roles.has(Role::Maintain) {
             if let Some(made) =
-                self.log_failure(CREATE_PARTITIONS, self.outbox.create_partitions(self.settings.days_ahead)).await
+                self.log_failure(CREATE_PARTITIONS, self.outbox.create_partitions(self.retention.days_ahead)).await
                 && made > 0
             {
                 tracing::info!(made, "tables for the coming days were created");
@@ -104,7 +104,8 @@ impl Maintenance {
     async fn watch_partitions(&self) {
         loop {
             let is_enough = self.partitions.borrow().is_enough;
-            let pause = if is_enough { self.settings.interval } else { self.settings.interval.min(SHORTEST_INTERVAL) };
+            let pause =
+                if is_enough { self.retention.interval } else { self.retention.interval.min(SHORTEST_INTERVAL) };
             drop(timeout(pause, self.partition_missing.notified()).await);
             self.log_failure("measure the clock", self.outbox.database().measure_clock()).await;
             self.check_partitions().await;
@@ -120,36 +121,36 @@ impl Maintenance {
             {
                 self.gauges.set_waiting(counts, ages, paused);
             }
-            tokio::time::sleep(self.settings.interval.min(COUNT_INTERVAL)).await;
+            tokio::time::sleep(self.retention.interval.min(COUNT_INTERVAL)).await;
         }
     }
 
     /// Counts for metrics the sent messages that their provider has not reported on in time.
     async fn count_unreported(&self) {
         while telemetry::has_readers() {
-            let settings = self.reloaded.get();
+            let settings = self.settings.get();
             let reporting = settings.providers.iter().filter(|(_, provider)| provider.reports_deliveries());
             let check = ReportCheck {
                 events: self.event_log.clone(),
                 providers: reporting.map(|(name, _)| name.clone()).collect(),
                 timeout: self.events.report_timeout,
-                batch: self.settings.batch,
+                batch: self.retention.batch,
             };
             if check.providers.is_empty() {
                 self.gauges.set_unreported(Vec::new());
             } else if let Some(counts) = self.log_failure("count unreported messages", check.run_once()).await {
                 self.gauges.set_unreported(counts);
             }
-            drop(timeout(self.settings.interval.min(UNREPORTED_INTERVAL), self.reloaded.replaced(&settings)).await);
+            drop(timeout(self.retention.interval.min(UNREPORTED_INTERVAL), self.settings.replaced(&settings)).await);
         }
     }
 
     /// Removes messages past their retention.
     async fn run_retention(&self) {
-        let mut retention = RetentionJob::new(self.outbox.clone(), self.settings.clone());
-        let mut events = EventRetention::new(self.event_log.clone(), &self.events, self.settings.clone());
-        let mut audit_log = AuditRetention::new(self.audit.clone(), self.settings.clone());
-        let mut ticks = tokio::time::interval(self.settings.interval);
+        let mut retention = RetentionJob::new(self.outbox.clone(), self.retention.clone());
+        let mut events = EventRetention::new(self.event_log.clone(), &self.events, self.retention.clone());
+        let mut audit_log = AuditRetention::new(self.audit.clone(), self.retention.clone());
+        let mut ticks = tokio::time::interval(self.retention.interval);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
@@ -176,19 +177,19 @@ impl Maintenance {
     async fn index_provider_ids(&self) {
         while self.events.listen.is_some() {
             self.log_failure("index the message ids of providers", self.event_log.index_provider_ids()).await;
-            tokio::time::sleep(self.settings.interval).await;
+            tokio::time::sleep(self.retention.interval).await;
         }
     }
 
     /// Removes the content of sent messages, if the settings say so.
     async fn purge(&self) {
-        if self.settings.content_after_success == SentContent::Keep {
+        if self.retention.content_after_success == SentContent::Keep {
             return;
         }
-        let mut content = SentContentPurge::new(self.outbox.clone(), self.settings.batch);
+        let mut content = SentContentPurge::new(self.outbox.clone(), self.retention.batch);
         loop {
             self.log_failure("remove the content of sent messages", content.drop_all()).await;
-            tokio::time::sleep(self.settings.interval).await;
+            tokio::time::sleep(self.retention.interval).await;
         }
     }
 

@@ -55,7 +55,7 @@ async fn start(database: Arc<Database>, store: Store, change: impl FnOnce(&mut S
     let wake = Notifier::new(store.database.clock().clone());
     let statuses = StatusLookup::new(store.outbox.clone(), ProviderRegistry::default(), &settings.retention);
     let rules = Reloadable::new(IntakeRules::new(&settings, Chains::new()));
-    let clients = Reloadable::new(ClientDirectory::new(&settings.clients));
+    let clients = Reloadable::new(ClientDirectory::default().reloaded(&settings.clients));
     let api = Api::new(ApiContext {
         intake: Intake::new(&settings, store.outbox.clone(), rules, None, wake.clone()),
         operator: Operator::new(

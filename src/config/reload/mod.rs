@@ -1,7 +1,6 @@
 //! Reads the settings again while a process runs, and decides which of them it takes over.
 //!
-//! To make a setting reloadable, list it in [`RELOADED`] and [`Settings::with_reloaded`], and build what depends on it
-//! in `app/reloadable.rs`.
+//! To make a setting reloadable, list it in `reloaded!`, and build what depends on it in `app/reloadable.rs`.
 
 mod fingerprint;
 mod reloadable;
@@ -19,34 +18,23 @@ use super::{
 pub use fingerprint::{Changes, Fingerprint};
 pub use reloadable::Reloadable;
 
-/// The settings and tables that a running process takes over. All others need a restart.
-const RELOADED: [&str; 9] = [
-    "clients",
-    "providers",
-    "chains",
-    "routes",
-    "policy",
-    "checks",
-    "events.webhook",
-    "console.keys",
-    "telemetry.log_level",
-];
+/// Lists the settings and tables that a running process takes over. All others need a restart.
+macro_rules! reloaded {
+    ($($table:ident $(.$key:ident)?),*) => {
+        /// Their names.
+        const RELOADED: &[&str] = &[$(concat!(stringify!($table) $(, ".", stringify!($key))?)),*];
 
-impl Settings {
-    /// These settings, with those of `read` that a running process takes over.
-    fn with_reloaded(mut self, read: Self) -> Self {
-        self.clients = read.clients;
-        self.providers = read.providers;
-        self.chains = read.chains;
-        self.routes = read.routes;
-        self.policy = read.policy;
-        self.checks = read.checks;
-        self.events.webhook = read.events.webhook;
-        self.console.keys = read.console.keys;
-        self.telemetry.log_level = read.telemetry.log_level;
-        self
-    }
+        impl Settings {
+            /// These settings, with those of `read` that a running process takes over.
+            fn with_reloaded(mut self, read: Self) -> Self {
+                $(self.$table$(.$key)? = read.$table$(.$key)?;)*
+                self
+            }
+        }
+    };
 }
+
+reloaded!(clients, providers, chains, routes, policy, checks, events.webhook, console.keys, telemetry.log_level);
 
 /// The settings file as it was at one moment, and the environment. The files that they name are read at each use.
 #[derive(Clone)]
