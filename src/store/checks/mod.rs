@@ -187,7 +187,7 @@ impl CheckStore {
             )
             .fetch_all(general)
         };
-        Ok(general.repeat("provider_checks", statement).await?)
+        general.repeat("provider_checks", statement).await
     }
 }
 

@@ -168,7 +168,7 @@ impl Cluster {
             )
             .fetch_all(&self.database.general)
         };
-        Ok(self.database.general.repeat("dispatchers", statement).await?)
+        self.database.general.repeat("dispatchers", statement).await
     }
 
     /// Why running processes could not reload their settings, each error with the number of processes. One statement.
