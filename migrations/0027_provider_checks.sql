@@ -9,13 +9,18 @@ create table provider_check (
     provider text primary key,
     -- The chains that have it, for processes without providers in their settings.
     chains text[] not null default '{}',
+    -- A hash of the settings that identify its account, without passwords, and when a process last changed them.
+    -- Earlier successes do not count.
+    account bytea,
+    account_changed_at timestamptz,
     -- When a process last took the right to check it, and to send it the regular test email.
     check_claimed_at timestamptz,
     email_claimed_at timestamptz,
     -- The last check: when it began, and PASSED, FAILED or INCONCLUSIVE.
     checked_at timestamptz,
     result text,
-    -- Of a failed check: the step and its cause, which may be logged, and the provider's reply.
+    -- Of a failed check: the step, the step with its cause, which may be logged, and the provider's reply.
+    failed_step text not null default '',
     cause text not null default '',
     reply text not null default '',
     -- When a check last passed, last failed, and last passed as the first one with a process's settings.

@@ -139,7 +139,9 @@ impl<'a> Cell<'a> {
     /// Checks the providers until `stop`, if this process sends.
     pub(super) fn checks(&self, stop: &CancellationToken) -> BoxFuture<'static, ()> {
         match self.checker() {
-            Some(checker) => stop.clone().run_until_cancelled_owned(checker.run()).map(drop).boxed(),
+            Some(checker) => {
+                stop.clone().run_until_cancelled_owned(checker.run(self.notifier.clone())).map(drop).boxed()
+            }
             None => async {}.boxed(),
         }
     }
@@ -175,6 +177,7 @@ impl<'a> Cell<'a> {
             event_log: self.store.events.clone(),
             audit: self.store.audit.clone(),
             retention: self.settings.retention.clone(),
+            checks: self.store.checks.clone(),
             events: self.settings.events.clone(),
             settings: self.parts.settings.clone(),
             roles: self.settings.process.roles.clone(),

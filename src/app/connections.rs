@@ -7,17 +7,17 @@ use super::StartError;
 use crate::{
     checks::{test_message, test_unrecorded},
     config::Settings,
-    delivery::StepResult,
+    delivery::{CheckStep, StepResult, TestAddresses},
     provider::registry,
-    store::{Store, StoreError, TestAddresses, TestStep},
+    store::{Store, StoreError},
 };
 
 /// The steps of testing the database, and those of each provider.
 pub struct ConnectionTests {
     /// The steps for the database.
-    pub database: Vec<TestStep>,
+    pub database: Vec<CheckStep>,
     /// The name and the steps of each provider.
-    pub providers: Vec<(String, Vec<TestStep>)>,
+    pub providers: Vec<(String, Vec<CheckStep>)>,
 }
 
 /// Tests the database, then all providers at once. With a sender and a recipient, each provider also gets a test email.
@@ -46,10 +46,10 @@ pub async fn test_connections(settings: &Settings, email: Option<(String, String
         let email = message(name).ok().flatten().filter(|_| is_suppressed.is_some());
         let mut steps = match registry::build(name, provider) {
             Ok(adapter) => test_unrecorded(&*adapter, email, is_suppressed == Some(true)).await,
-            Err(error) => vec![TestStep::new("settings", StepResult::Failed, error.to_string())],
+            Err(error) => vec![CheckStep::new("settings", StepResult::Failed, error.to_string())],
         };
         if sample.is_some() && is_suppressed.is_none() {
-            steps.push(TestStep::new("email", StepResult::Failed, "not sent: the suppression list cannot be read"));
+            steps.push(CheckStep::new("email", StepResult::Failed, "not sent: the suppression list cannot be read"));
         }
         (name.clone(), steps)
     };
@@ -64,20 +64,20 @@ pub(super) fn test_email_warning(settings: &Settings) -> Option<String> {
     Some(format!("checks: no test email can be sent: {}", violations.summary()))
 }
 
-async fn test_database(settings: &Settings) -> (Vec<TestStep>, Option<Store>) {
+async fn test_database(settings: &Settings) -> (Vec<CheckStep>, Option<Store>) {
     let connected = match &settings.database.url {
         Some(url) => Store::connect(&settings.database, url).await.map_err(StartError::from),
         None => Err(StartError::NoDatabase),
     };
     let store = match connected {
         Ok(store) => store,
-        Err(error) => return (vec![TestStep::new("connection", StepResult::Failed, error.to_string())], None),
+        Err(error) => return (vec![CheckStep::new("connection", StepResult::Failed, error.to_string())], None),
     };
     let (result, detail) = match store.database.missing_migrations().await {
         Ok(0) => (StepResult::Passed, "they are up to date".to_owned()),
         Ok(missing) => (StepResult::Failed, StartError::NotMigrated(missing).to_string()),
         Err(error) => (StepResult::Failed, error.to_string()),
     };
-    let connection = TestStep::new("connection", StepResult::Passed, "connected and logged in");
-    (vec![connection, TestStep::new("tables", result, detail)], Some(store))
+    let connection = CheckStep::new("connection", StepResult::Passed, "connected and logged in");
+    (vec![connection, CheckStep::new("tables", result, detail)], Some(store))
 }

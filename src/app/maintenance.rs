@@ -15,8 +15,8 @@ use super::faults::Faults;
 use crate::{
     config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings},
     store::{
-        AuditLog, AuditRetention, EventLog, EventRetention, Outbox, PartitionStatus, ReportCheck, RetentionBacklog,
-        RetentionJob, SentContentPurge, StoreError,
+        AuditLog, AuditRetention, CheckStore, EventLog, EventRetention, Outbox, PartitionStatus, ReportCheck,
+        RetentionBacklog, RetentionJob, SentContentPurge, StoreError,
     },
     telemetry::{self, OutboxGauges},
 };
@@ -46,6 +46,7 @@ pub(super) struct Maintenance {
     pub(super) event_log: EventLog,
     pub(super) audit: AuditLog,
     pub(super) retention: Retention,
+    pub(super) checks: CheckStore,
     pub(super) events: Events,
     /// For the providers that are expected to report on every message.
     pub(super) settings: Reloadable<Settings>,
@@ -155,6 +156,7 @@ impl Maintenance {
         loop {
             ticks.tick().await;
             self.log_failure("remove old entries of the audit log", audit_log.run_once()).await;
+            self.log_failure("remove old requests to test a provider", self.checks.remove_abandoned_requests()).await;
             let Some(removed) = self.log_failure("remove old messages", retention.run_once()).await else {
                 continue;
             };

@@ -100,12 +100,13 @@ const CHECKS_PER_PROBE: u32 = 5;
 const MIN_CHECK_PAUSE: Duration = Duration::from_millis(10);
 
 impl ManagedProviders {
-    /// Regularly checks each misconfigured account.
+    /// Regularly checks each misconfigured account at a provider with its own API.
     pub async fn check_accounts(&self) {
         loop {
             let providers = self.providers.get();
             let checks = async {
-                join_all(providers.values().map(|provider| check_account(provider))).await;
+                let checked = providers.values().filter(|provider| provider.settings.has_account_checks());
+                join_all(checked.map(|provider| check_account(provider))).await;
                 std::future::pending().await
             };
             tokio::select! {
@@ -118,7 +119,7 @@ impl ManagedProviders {
 
 async fn check_account(provider: &ManagedProvider) {
     let health = &provider.health;
-    let pause = (provider.account_rest / CHECKS_PER_PROBE).max(MIN_CHECK_PAUSE);
+    let pause = (provider.settings.account_rest / CHECKS_PER_PROBE).max(MIN_CHECK_PAUSE);
     loop {
         sleep(pause).await;
         // One of the processes that share the account checks it and tells the others.
@@ -141,13 +142,19 @@ mod tests {
 
     use super::*;
     use crate::{
-        chain::test_support::{MockProvider, TestChain, answer, offer, summary},
+        chain::test_support::{MockProvider, TestChain, answer, offer, settings, summary},
+        config::{self, ApiProvider, ApiService, ProviderKind},
         delivery::{OutcomeClass, ProviderSignal},
     };
 
     /// Only `a` has account checks, with these answers. A misconfigured account is unavailable for 300 s.
     fn test_chain(answers: impl IntoIterator<Item = ProviderSignal>) -> TestChain {
-        let test = TestChain::new([MockProvider::new("a").with_account_checks(answers), MockProvider::new("b")]);
+        test_chain_of(ProviderKind::Api(ApiProvider::new(ApiService::Resend)), answers)
+    }
+
+    fn test_chain_of(kind: ProviderKind, answers: impl IntoIterator<Item = ProviderSignal>) -> TestChain {
+        let first = (MockProvider::new("a").with_account_checks(answers), config::Provider { kind, ..settings() });
+        let test = TestChain::with_settings([first, (MockProvider::new("b"), settings())]);
         let providers = test.providers.clone();
         tokio::spawn(async move { providers.check_accounts().await });
         test
@@ -202,6 +209,17 @@ mod tests {
         misconfigure(&test).await;
         pass(61).await;
         assert_eq!(test.mock("a").account_checks(), 2);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_relay_and_a_gateway_get_no_account_checks() {
+        for kind in [settings().kind, ProviderKind::Http(config::HttpProvider::new("http://127.0.0.1:1"))] {
+            let test = test_chain_of(kind, []);
+            misconfigure(&test).await;
+            pass(301).await;
+            assert_eq!(test.mock("a").account_checks(), 0);
+            assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
+        }
     }
 
     #[tokio::test(start_paused = true)]

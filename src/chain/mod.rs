@@ -27,7 +27,7 @@ use crate::{
 };
 pub use capacity::{ChainCapacity, ReadyChain};
 use managed_provider::ManagedProvider;
-pub use managed_provider::ManagedProviders;
+pub use managed_provider::{ManagedProviders, ProviderInUse};
 pub use obstacle::ObstacleState;
 pub use reload::ConfiguredProvider;
 pub use reservations::Reservation;

@@ -145,7 +145,7 @@ impl Provider for MockProvider {
                 ProviderSignal::Misconfigured | ProviderSignal::Failing { .. } => StepResult::Failed,
                 _ => StepResult::Inconclusive,
             };
-            Check { steps: vec![CheckStep { name: "login", result, detail: String::new() }], signal, cause: None }
+            Check { steps: vec![CheckStep::new("login", result, "")], signal, cause: None }
         })
     }
 

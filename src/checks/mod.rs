@@ -1,8 +1,10 @@
 //! Finds out whether providers work before they are needed: by checks without an email, and by test emails.
 //!
-//! `steps.rs` talks to the provider, [`Checker`] also records what it said, `schedule.rs` decides when, and `report.rs`
-//! logs and exports the results. [`crate::provider_health::Findings`] has the rules for what counts as working.
+//! `steps.rs` talks to the provider, [`Checker`] also records what it said, `schedule.rs` starts what `due.rs` finds
+//! due, and `report.rs` logs and exports the results. [`crate::provider_health::Evidence`] has the rules for what
+//! counts as working.
 
+mod due;
 mod report;
 mod schedule;
 mod steps;
@@ -14,11 +16,11 @@ use tokio::time::Instant;
 use crate::{
     chain::ManagedProviders,
     config::{Reloadable, Settings},
-    delivery::{Check, StepResult},
+    delivery::{Check, CheckStep, StepResult, TestAddresses},
     message::MessageId,
     provider::Provider,
     provider_health::registry::ProviderRegistry,
-    store::{Store, StoreError, TestAddresses, TestEmailAnswer, TestStep},
+    store::{Store, StoreError, TestEmailAnswer},
 };
 use steps::TestEmailResult;
 pub use steps::{test_message, test_unrecorded};
@@ -44,13 +46,15 @@ impl Checker {
     }
 
     /// Checks a provider now, and sends a test email if there are addresses. `None` if this process does not have it.
-    pub async fn test(&self, provider: &str, email: Option<&TestAddresses>) -> Option<Vec<TestStep>> {
+    pub async fn test(&self, provider: &str, email: Option<&TestAddresses>) -> Option<Vec<CheckStep>> {
         let adapter = self.providers.adapters().into_iter().find(|adapter| adapter.name().as_str() == provider)?;
-        let began = Instant::now();
-        let check = self.check(&adapter, false).await;
-        let mut steps: Vec<TestStep> = check.steps.into_iter().map(TestStep::from).collect();
-        if let Some(addresses) = email.filter(|_| steps::has_time_for_email(began)) {
-            let sent = self.send_test_email(&*adapter, addresses).await;
+        let deadline = Instant::now() + steps::LIMIT;
+        let mut steps = self.check(&adapter, false).await.steps;
+        let Some(addresses) = email else { return Some(steps) };
+        if let Some(step) = steps::too_late_for_email(deadline) {
+            steps.push(step);
+        } else {
+            let sent = self.send_test_email(&*adapter, addresses, deadline).await;
             steps.extend(sent.unwrap_or_else(|error| vec![steps::without_database(&error)]));
         }
         Some(steps)
@@ -72,7 +76,8 @@ impl Checker {
         &self,
         adapter: &dyn Provider,
         addresses: &TestAddresses,
-    ) -> Result<Vec<TestStep>, StoreError> {
+        deadline: Instant,
+    ) -> Result<Vec<CheckStep>, StoreError> {
         let (settings, checks, name) = (self.settings(), &self.store.checks, adapter.name());
         let now = self.store.database.clock().now();
         let message = test_message(&settings, name.as_str(), addresses, now);
@@ -82,7 +87,7 @@ impl Checker {
             Err(_) => false,
         };
         checks.add_test_email(id, name, addresses).await?;
-        let TestEmailResult { mut answer, step } = steps::send(adapter, message, is_suppressed).await;
+        let TestEmailResult { mut answer, step } = steps::send(adapter, message, is_suppressed, deadline).await;
         let mut steps = vec![step];
         if let TestEmailAnswer::Accepted { awaited_until, .. } = &mut answer
             && settings.providers.get(name.as_str()).is_some_and(|provider| provider.reports_deliveries())
@@ -91,7 +96,7 @@ impl Checker {
             *awaited_until = Some(self.store.database.clock().now() + limit);
             let limit = humantime::format_duration(limit);
             let detail = format!("the provider counts as failing unless it reports the delivery within {limit}");
-            steps.push(TestStep::new("delivery", StepResult::Inconclusive, detail));
+            steps.push(CheckStep::new("delivery", StepResult::Inconclusive, detail));
         }
         if let Err(error) = checks.finish_test_email(id, &answer, &steps[0].detail).await {
             tracing::warn!(provider = name.as_str(), %error, "the result of a test email was not recorded");
@@ -102,4 +107,10 @@ impl Checker {
     fn settings(&self) -> Arc<Settings> {
         self.settings.get()
     }
+}
+
+/// The names of the chains that have a provider.
+fn chains_with(settings: &Settings, provider: &str) -> Vec<String> {
+    let chains = settings.chains.iter().filter(|(_, chain)| chain.providers().any(|name| name == provider));
+    chains.map(|(name, _)| name.clone()).collect()
 }

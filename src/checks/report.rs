@@ -5,6 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use parking_lot::Mutex;
 use time::OffsetDateTime;
 
+use super::chains_with;
 use crate::{
     config::Settings,
     delivery::ProviderName,
@@ -38,9 +39,10 @@ impl Report {
     ) {
         let (now, mut gauges, mut states) = (self.clock.now(), CheckGauges::default(), BTreeMap::new());
         self.logged.retain(|provider, _| records.contains_key(provider));
-        for (provider, record) in records {
+        // A provider that is in no chain must raise no alert.
+        for (provider, record) in records.iter().filter(|(provider, _)| !chains_with(settings, provider).is_empty()) {
             let state = registry.provider(&ProviderName::new(provider)).unwrap_or_default();
-            let assessment = record.findings.assess(&state.health, now);
+            let assessment = record.evidence.assess(&state.health, now);
             self.log_change(provider, &assessment);
             states.insert(provider.as_str(), (state.mode, assessment.condition));
             let values =

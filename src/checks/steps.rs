@@ -10,16 +10,20 @@ use tokio::time::{Instant, timeout};
 
 use crate::{
     config::{self, Settings},
-    delivery::{Check, CheckStep, HealthCause, Outcome, OutcomeClass, ProviderSignal, StepResult},
+    delivery::{Check, CheckStep, HealthCause, Outcome, OutcomeClass, ProviderSignal, StepResult, TestAddresses},
     message::{ClientId, Message, RecipientIndex, mime::MimeCache},
     policy::{Draft, DraftMailbox, Policy, Violations},
     provider::{OtherRecipients, Provider, Submission},
     provider_health::FailureKind,
-    store::{StoreError, TestAddresses, TestEmailAnswer, TestStep},
+    store::{StoreError, TestEmailAnswer},
 };
 
-/// The longest time for a check, and for a test email. It is below the default limit of a gRPC call.
+/// The longest time for a test: a check, a test email, or both together. It is below the limits of a gRPC call and of a
+/// page of the console.
 pub(super) const LIMIT: Duration = Duration::from_secs(20);
+
+/// With less time left, an email could fail only because of our limit.
+const TIME_FOR_EMAIL: Duration = Duration::from_secs(10);
 
 /// The client that providers are told as the origin of a test email.
 const CLIENT: &str = "postrider";
@@ -29,13 +33,13 @@ const EMAIL: &str = "email";
 /// What became of a test email.
 pub(super) struct TestEmailResult {
     pub(super) answer: TestEmailAnswer,
-    pub(super) step: TestStep,
+    pub(super) step: CheckStep,
 }
 
 impl TestEmailResult {
     fn failed(kind: FailureKind, cause: &str, detail: impl Into<String>) -> Self {
         let answer = TestEmailAnswer::Failed { kind, cause: cause.to_owned() };
-        Self { answer, step: TestStep::new(EMAIL, StepResult::Failed, detail) }
+        Self { answer, step: CheckStep::new(EMAIL, StepResult::Failed, detail) }
     }
 }
 
@@ -68,29 +72,33 @@ pub fn test_message(
 }
 
 /// Checks a provider, and sends it the test email if there is one. For a process that is not running as a service.
-pub async fn test_unrecorded(adapter: &dyn Provider, email: Option<Message>, is_suppressed: bool) -> Vec<TestStep> {
-    let began = Instant::now();
-    let mut steps: Vec<TestStep> = check(adapter).await.steps.into_iter().map(TestStep::from).collect();
-    if let Some(message) = email.filter(|_| has_time_for_email(began)) {
-        steps.push(send(adapter, Ok(message), is_suppressed).await.step);
+pub async fn test_unrecorded(adapter: &dyn Provider, email: Option<Message>, is_suppressed: bool) -> Vec<CheckStep> {
+    let deadline = Instant::now() + LIMIT;
+    let mut steps = check(adapter).await.steps;
+    if let Some(message) = email {
+        steps.push(match too_late_for_email(deadline) {
+            Some(step) => step,
+            None => send(adapter, Ok(message), is_suppressed, deadline).await.step,
+        });
     }
     steps
 }
 
-/// An email follows a failed check too, since only it can show that the check is wrong. It does not follow a check that
-/// got no answer.
-pub(super) fn has_time_for_email(check_began: Instant) -> bool {
-    check_began.elapsed() < LIMIT
+/// The step of an email that is not sent because its check was slow. After any other failed check the email is sent,
+/// since only it can show that the check is wrong.
+pub(super) fn too_late_for_email(deadline: Instant) -> Option<CheckStep> {
+    let detail = format!("not sent: the check took more than {} s", LIMIT.saturating_sub(TIME_FOR_EMAIL).as_secs());
+    (deadline < Instant::now() + TIME_FOR_EMAIL).then(|| CheckStep::new(EMAIL, StepResult::Failed, detail))
 }
 
-pub(super) fn without_database(error: &StoreError) -> TestStep {
+pub(super) fn without_database(error: &StoreError) -> CheckStep {
     tracing::debug!(%error, "a test email was not sent");
-    TestStep::new(EMAIL, StepResult::Failed, "not sent: the database is not available")
+    CheckStep::new(EMAIL, StepResult::Failed, "not sent: the database is not available")
 }
 
 pub(super) async fn check(adapter: &dyn Provider) -> Check {
     let unfinished = |result, detail: String, cause| Check {
-        steps: vec![CheckStep { name: "connection", result, detail }],
+        steps: vec![CheckStep::new("connection", result, detail)],
         signal: ProviderSignal::Neutral,
         cause,
     };
@@ -108,6 +116,7 @@ pub(super) async fn send(
     adapter: &dyn Provider,
     message: Result<Message, Violations>,
     is_suppressed: bool,
+    deadline: Instant,
 ) -> TestEmailResult {
     let refused = |cause, why: &str| TestEmailResult::failed(FailureKind::Refusal, cause, format!("not sent: {why}"));
     let message = match message {
@@ -123,7 +132,7 @@ pub(super) async fn send(
         message: Arc::new(message),
         mime: MimeCache::default(),
         recipients,
-        deadline: Instant::now() + LIMIT,
+        deadline,
         traceparent: String::new(),
     };
     match AssertUnwindSafe(async { adapter.send(submission).await }).catch_unwind().await {
@@ -137,7 +146,7 @@ fn result_of(outcome: Outcome) -> TestEmailResult {
     let reply = verdict.map(|verdict| format!("{} {}", verdict.code, verdict.detail)).unwrap_or_default();
     if verdict.is_some_and(|verdict| verdict.class == OutcomeClass::Accepted) {
         return TestEmailResult {
-            step: TestStep::new(EMAIL, StepResult::Passed, format!("accepted: {}", reply.trim())),
+            step: CheckStep::new(EMAIL, StepResult::Passed, format!("accepted: {}", reply.trim())),
             answer: TestEmailAnswer::Accepted { provider_message_id: outcome.provider_message_id, awaited_until: None },
         };
     }

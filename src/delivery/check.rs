@@ -1,4 +1,4 @@
-//! The result of checking a provider without an email.
+//! The result of checking a provider without an email, and the addresses of a test email.
 
 use super::{HealthCause, ProviderSignal};
 
@@ -27,16 +27,32 @@ impl Check {
     }
 }
 
-/// One step of a check.
+/// One step of a check or of a test.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckStep {
     /// What was tried, in a word or two: `connection`, `TLS`, `greeting`, `token`, `login`, `email`.
-    pub name: &'static str,
+    pub name: String,
     /// How it ended.
     pub result: StepResult,
-    /// One line for operators, with the provider's reply and its text. It may name the account, so it is not logged. It
-    /// holds no secret.
+    /// One line for operators, with the provider's reply and its text. It may name the account or an address, so it is
+    /// not logged. It holds no secret.
     pub detail: String,
+}
+
+impl CheckStep {
+    /// A step that has ended in that way.
+    pub fn new(name: &str, result: StepResult, detail: impl Into<String>) -> Self {
+        Self { name: name.to_owned(), result, detail: detail.into() }
+    }
+}
+
+/// The sender and the recipient of a test email, as an operator wrote them.
+#[derive(Clone)]
+pub struct TestAddresses {
+    /// The sender.
+    pub from: String,
+    /// The recipient.
+    pub to: String,
 }
 
 named_enum! {

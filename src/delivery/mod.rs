@@ -44,7 +44,7 @@ mod transition;
 
 pub use crate::config::Growth;
 pub use cause::HealthCause;
-pub use check::{Check, CheckStep, StepResult};
+pub use check::{Check, CheckStep, StepResult, TestAddresses};
 pub use events::{
     Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, RecordedEvent, SuppressionReason,
     latest_event,

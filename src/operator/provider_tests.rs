@@ -8,12 +8,13 @@ use tokio::time::{Instant, sleep};
 use super::{Error, Operator, audit::target, input};
 use crate::{
     checks::test_message,
-    delivery::StepResult,
+    delivery::{CheckStep, StepResult, TestAddresses},
     policy::Violations,
-    store::{Actor, AuditAction, AuditTarget, TestAddresses, TestStep},
+    store::{Actor, AuditAction, AuditTarget},
 };
 
-/// How long another process has for a test. It is below the limits of a call and of a page.
+/// How long another process has to notice a request, and then 20 s for the test. It is below the limits of a call and
+/// of a page.
 const ANSWER_LIMIT: Duration = Duration::from_secs(24);
 
 const ANSWER_POLL: Duration = Duration::from_millis(200);
@@ -21,7 +22,7 @@ const ANSWER_POLL: Duration = Duration::from_millis(200);
 /// The test of one provider.
 pub(crate) struct ProviderTest {
     pub provider: String,
-    pub steps: Vec<TestStep>,
+    pub steps: Vec<CheckStep>,
 }
 
 impl ProviderTest {
@@ -89,6 +90,7 @@ impl Operator {
         }
         let checks = &self.store.checks;
         let (id, deadline) = (checks.request_test(&provider, email).await?, Instant::now() + ANSWER_LIMIT);
+        self.notifier.provider_test_requested();
         let mut answer = Ok(None);
         while matches!(answer, Ok(None)) && Instant::now() < deadline {
             sleep(ANSWER_POLL).await;
@@ -96,7 +98,7 @@ impl Operator {
         }
         checks.remove_request(id).await?;
         let detail = "no process that sends through it has answered in time; its state may show the result later";
-        let steps = answer?.unwrap_or_else(|| vec![TestStep::new("request", StepResult::Failed, detail)]);
+        let steps = answer?.unwrap_or_else(|| vec![CheckStep::new("request", StepResult::Failed, detail)]);
         Ok(ProviderTest { provider, steps })
     }
 }

@@ -84,9 +84,9 @@ impl ProviderSummary {
             circuit: state.known.circuit_state(now),
             resting_until: unavailable.map(|(_, until)| until),
             reason: reasons(state, now).join("; "),
-            assessment: record.findings.assess(&state.known, now),
-            accepted_at: record.findings.accepted_at,
-            check: record.findings.check,
+            assessment: record.evidence.assess(&state.known, now),
+            accepted_at: record.evidence.accepted_at,
+            check: record.evidence.check,
             chains: record.chains,
         }
     }

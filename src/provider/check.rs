@@ -49,8 +49,8 @@ impl Finding {
     /// each with its detail if it passes.
     pub(super) fn ends(self, name: &'static str, steps: Vec<(&'static str, String)>) -> Check {
         let earlier = steps.into_iter().take_while(|(step, _)| *step != name);
-        let passed = earlier.map(|(name, detail)| CheckStep { name, result: StepResult::Passed, detail });
-        let last = CheckStep { name, result: self.result, detail: self.detail };
+        let passed = earlier.map(|(name, detail)| CheckStep::new(name, StepResult::Passed, detail));
+        let last = CheckStep::new(name, self.result, self.detail);
         Check { steps: passed.chain([last]).collect(), signal: self.signal, cause: self.cause }
     }
 }

@@ -52,7 +52,7 @@ pub trait Provider: Send + Sync {
     /// Sends the message to the recipients of the submission only.
     fn send(&self, submission: Submission) -> BoxFuture<'_, Outcome>;
 
-    /// Checks whether the provider works, without sending an email and on a connection of its own. Ends within 20
+    /// Checks whether the provider works, without sending an email and on a connection of its own. Gives up after 15
     /// seconds, whatever the server does.
     fn check(&self) -> BoxFuture<'_, Check>;
 

@@ -1,5 +1,5 @@
-//! Decides from checks, emails and test emails whether a provider works. The result is only reported: it has no effect
-//! on which provider gets a message.
+//! Decides from checks, emails and test emails whether a provider works. The result has no effect on which provider
+//! gets a message.
 
 use time::{Duration, OffsetDateTime};
 
@@ -102,7 +102,7 @@ pub struct Failure {
 
 /// What is recorded about a provider.
 #[derive(Clone, Default)]
-pub struct Findings {
+pub struct Evidence {
     /// When its last check began, and how that ended.
     pub check: Option<(OffsetDateTime, StepResult)>,
     /// The last check that failed. Cause and reply are kept only until the next check.
@@ -121,6 +121,8 @@ pub struct Findings {
     pub failed_delivery: Option<Failure>,
     /// When an operator last cleared its problems.
     pub cleared_at: Option<OffsetDateTime>,
+    /// When its settings last changed to another account, or to other credentials.
+    pub account_changed_at: Option<OffsetDateTime>,
 }
 
 /// Whether a provider works, and since when that is known.
@@ -128,18 +130,18 @@ pub struct Findings {
 pub struct Assessment {
     /// Whether it works.
     pub condition: Condition,
-    /// When it last passed a check or accepted an email.
+    /// When it last passed a check or accepted an email with its present account.
     pub worked_at: Option<OffsetDateTime>,
     /// Set if, and only if, it is failing.
     pub problem: Option<ProviderProblem>,
 }
 
-impl Findings {
+impl Evidence {
     /// Whether the provider works. `health` is what its circuit breaker and cooldowns know.
     pub fn assess(&self, health: &ProviderHealth, now: OffsetDateTime) -> Assessment {
         let problem = self.check_problem().or_else(|| self.test_email_problem());
         let problem = problem.or_else(|| self.email_problem(health, now)).or_else(|| self.delivery_problem());
-        let worked_at = self.passed_at.max(self.accepted_at);
+        let worked_at = self.passed_at.max(self.accepted_at).filter(|at| Some(*at) >= self.account_changed_at);
         let condition = match &problem {
             Some(_) => Condition::Failing,
             None if worked_at > self.failed_check.as_ref().map(|failure| failure.at) => Condition::Working,
@@ -150,18 +152,18 @@ impl Findings {
 
     /// Whether the last check or the last email has failed, with no email accepted since.
     pub fn has_recent_failure(&self) -> bool {
-        self.check_problem().is_some() || self.standing_email_failure().is_some()
+        self.check_problem().is_some() || self.open_email_failure().is_some()
     }
 
     fn check_problem(&self) -> Option<ProviderProblem> {
-        let failure = self.failed_check.as_ref().filter(|failure| self.last_check_failed() && self.stands(failure))?;
+        let failure = self.failed_check.as_ref().filter(|failure| self.last_check_failed() && self.is_open(failure))?;
         Some(failure.problem(ProblemSource::Check, format!("the check failed at {}", failure.cause)))
     }
 
     fn test_email_problem(&self) -> Option<ProviderProblem> {
         let (kind, failure) = self.failed_test_email.as_ref()?;
         let summary = format!("the last test email was not accepted ({})", failure.cause);
-        (self.stands(failure) && !self.has_recovered(*kind, failure))
+        (self.is_open(failure) && !self.has_recovered(*kind, failure))
             .then(|| failure.problem(ProblemSource::TestEmail, summary))
     }
 
@@ -172,7 +174,7 @@ impl Findings {
     }
 
     fn email_problem(&self, health: &ProviderHealth, now: OffsetDateTime) -> Option<ProviderProblem> {
-        let failure = self.standing_email_failure();
+        let failure = self.open_email_failure();
         let left_out = [UnavailableReason::CircuitOpen, UnavailableReason::Misconfigured];
         let cause = match health.unavailable(now).filter(|(reason, _)| left_out.contains(reason)) {
             Some((reason, _)) => with_cause(&reason, health.causes.get(&reason)),
@@ -182,7 +184,12 @@ impl Findings {
         Some(ProviderProblem { source: ProblemSource::Emails, at, summary, reply: String::new() })
     }
 
-    fn standing_email_failure(&self) -> Option<&Failure> {
+    /// The last failed email, unless its cause is known to be gone. That is so if it is no longer
+    /// [open](Self::is_open), if the provider [has recovered](Self::has_recovered), or if a check has passed:
+    ///
+    /// - after an outage, at least `OUTAGE_LASTS` later;
+    /// - after wrong settings, as the first check after a start or a reload, which may have corrected them.
+    fn open_email_failure(&self) -> Option<&Failure> {
         let (kind, failure) = self.failed_email.as_ref()?;
         let has_new_settings = self.first_passed_at > Some(failure.at);
         let is_over = match kind {
@@ -190,16 +197,20 @@ impl Findings {
             FailureKind::Setup => has_new_settings,
             FailureKind::Refusal => false,
         };
-        (self.stands(failure) && !is_over && !self.has_recovered(*kind, failure)).then_some(failure)
+        (self.is_open(failure) && !is_over && !self.has_recovered(*kind, failure)).then_some(failure)
     }
 
     /// Whether no email was accepted since, and no operator has cleared it.
-    fn stands(&self, failure: &Failure) -> bool {
+    fn is_open(&self, failure: &Failure) -> bool {
         Some(failure.at) > self.accepted_at.max(self.cleared_at)
     }
 
-    /// Whether checks have failed too, and have stopped failing since. A check that never noticed the failure says
-    /// nothing about its end.
+    /// Whether checks show that the cause of a failed email or test email is gone. All of this must hold:
+    ///
+    /// - It was no refusal, which a check cannot see.
+    /// - A check failed too, at most `SAME_CAUSE_WITHIN` before the email or at any time after it. Checks that never
+    ///   noticed the failure say nothing about its end.
+    /// - The last check began after the email, and did not fail.
     fn has_recovered(&self, kind: FailureKind, failure: &Failure) -> bool {
         let has_noticed = self.failed_check.as_ref().is_some_and(|check| check.at > failure.at - SAME_CAUSE_WITHIN);
         let is_checked_since = self.check.is_some_and(|(at, _)| at > failure.at);
@@ -271,7 +282,7 @@ mod tests {
 
     /// The condition at second 1,000 after these things have happened, each at its second.
     fn after(story: &[(i64, &str)]) -> Condition {
-        let mut found = Findings::default();
+        let mut found = Evidence::default();
         for &(second, what) in story {
             let (now, failure) = (at(second), Failure { at: at(second), cause: "503".into(), reply: String::new() });
             match what.split_once(' ').unwrap_or((what, "")) {
@@ -285,6 +296,7 @@ mod tests {
                 ("email", kind) => found.failed_email = Some((FailureKind::parse(kind).unwrap(), failure)),
                 ("test", kind) => found.failed_test_email = Some((FailureKind::parse(kind).unwrap(), failure)),
                 ("bounced", _) => found.failed_delivery = Some(failure),
+                ("changed", _) => found.account_changed_at = Some(now),
                 ("on", _) => found.cleared_at = Some(now),
                 _ => unreachable!("{what}"),
             }
@@ -304,6 +316,9 @@ mod tests {
             (&[(0, "accepted"), (1, "failed"), (2, "inconclusive")], Unknown),
             (&[(0, "failed"), (1, "accepted")], Working),
             (&[(0, "failed"), (1, "on")], Unknown),
+            (&[(0, "passed"), (1, "accepted"), (2, "changed"), (3, "inconclusive")], Unknown),
+            (&[(0, "accepted"), (1, "changed"), (2, "passed")], Working),
+            (&[(0, "email REFUSAL"), (1, "accepted"), (2, "changed")], Unknown),
             (&[(0, "email OUTAGE"), (60, "passed")], Failing),
             (&[(0, "email OUTAGE"), (301, "passed")], Working),
             (&[(0, "email OUTAGE"), (1, "failed"), (60, "passed")], Working),
@@ -324,7 +339,7 @@ mod tests {
 
     #[test]
     fn a_provider_with_an_open_circuit_fails_whatever_its_check_says() {
-        let found = Findings { passed_at: Some(at(0)), ..Findings::default() };
+        let found = Evidence { passed_at: Some(at(0)), ..Evidence::default() };
         let circuit = Some(OpenCircuit { until: at(5), reopened: 0 });
         let problem = found.assess(&ProviderHealth { circuit, ..ProviderHealth::default() }, at(1)).problem;
         assert_eq!(problem.unwrap().summary, "emails fail: circuit is open");

@@ -11,7 +11,7 @@ use time::OffsetDateTime;
 
 use crate::delivery::{HealthCause, ProviderName, named_enum};
 pub use condition::{
-    Assessment, ChainCondition, Condition, Failure, FailureKind, Findings, ProblemSource, ProviderProblem,
+    Assessment, ChainCondition, Condition, Evidence, Failure, FailureKind, ProblemSource, ProviderProblem,
 };
 pub use limit_share::LimitShare;
 

@@ -25,8 +25,7 @@ use crate::config;
 
 pub use audit::{Actor, AuditAction, AuditEntry, AuditFilter, AuditLog, AuditSource, remove::AuditRetention};
 pub(crate) use audit::{AuditKey, AuditTarget};
-pub use checks::requests::TestStep;
-pub use checks::test_emails::{TestAddresses, TestEmailAnswer};
+pub use checks::test_emails::TestEmailAnswer;
 pub use checks::{CheckStore, FailedAttempt, ProviderRecord};
 pub(crate) use cluster::Dispatchers;
 pub use cluster::notifier::{DueWork, Notifier, PeerEvents};

@@ -143,3 +143,73 @@ async fn a_stored_cause_is_marked_as_earlier_and_the_next_one_is_logged() {
     assert_eq!(becomes(&service, "relay", Working).await.reason, "");
     service.finish().await;
 }
+
+#[tokio::test]
+async fn a_wrong_password_is_tried_at_a_relay_once_in_an_interval() {
+    let (relay, backup) = (relay().await, gateway().await);
+    let setup = with_relay(checked_every("2s"), &relay, "wrong-passw0rd").http("backup", &backup.url());
+    let app = TestApp::start(&setup.set("providers.relay.account_rest", "2s")).await;
+    becomes(&app, "relay", Failing).await;
+    app.wait_for(&app.send(email_to(TO)).await, Status::SuccessSent).await;
+    let (before, began) = (relay.connections(), Instant::now());
+    until("it is checked twice", || async { relay.connections() >= before + 2 }).await;
+    assert!(relay.connections() - before <= began.elapsed().as_secs() / 2 + 1);
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_provider_is_neither_called_nor_reported_until_it_is_in_a_chain() {
+    let (database, primary, relay) = (Database::new().await, gateway().await, relay().await);
+    let setup = checked_every("1s").set("checks.from", FROM).set("checks.to", TO).set("web.listen", "127.0.0.1:0");
+    let setup = with_relay(setup.http("primary", &primary.url()), &relay, PASSWORD);
+    let service = Process::start(&database, &setup.default_chain(r#"["primary"]"#)).await;
+    let checked_at = becomes(&service, "primary", Working).await.checked_at;
+    until("the other is checked again", || async { provider(&service, "primary").await.checked_at != checked_at })
+        .await;
+    assert_eq!(relay.connections(), 0);
+    let metrics = WebPort::of(&service).await.metrics().await;
+    let conditions = metrics.series("postrider_provider_condition");
+    assert!(!conditions.is_empty() && conditions.iter().all(|(labels, _)| labels["provider"] == "primary"));
+
+    service.reload(r#"["primary"]"#, r#"["primary", "relay"]"#);
+    until("it is checked", || async { provider(&service, "relay").await.checked_at.is_some() }).await;
+    until("it gets the test email", || async { relay.inbox().count() == 1 }).await;
+    service.finish().await;
+}
+
+#[tokio::test]
+async fn a_success_counts_only_for_the_account_and_the_credentials_that_had_it() {
+    let (database, relay, other) = (Database::new().await, relay().await, relay().await);
+    let setup = with_relay(checked_every("0s"), &relay, PASSWORD);
+    // A process saves its accounts before its chains.
+    let start = async |setup: &Setup| {
+        database.execute("update provider_check set chains = '{}'").await;
+        let service = Process::start(&database, setup).await;
+        until("its account is saved", || async { database.count("provider_check where chains <> '{}'").await == 1 })
+            .await;
+        service
+    };
+    let first = start(&setup).await;
+    first.wait_for(&first.send(email_to(TO)).await, Status::SuccessSent).await;
+    becomes(&first, "relay", Working).await;
+    let limited = start(&setup.clone().set("providers.relay.concurrency", 3)).await;
+    assert_eq!(provider(&first, "relay").await.condition(), Working);
+    limited.finish().await;
+
+    let moved = start(&setup.set("providers.relay.port", other.address().port())).await;
+    let shown = provider(&moved, "relay").await;
+    assert_eq!((shown.condition(), shown.worked_at), (Unknown, None));
+    test(&moved, "relay", "", "").await.unwrap();
+    let changed_at = || database.scalar::<String>("select account_changed_at::text from provider_check");
+    let before = changed_at().await;
+    first.reload(r#"chains.default = ["relay"]"#, "chains.default = [\"relay\"]\nchains.more = [\"relay\"]");
+    until("the first one has looked again", || async {
+        database.count("provider_check where 'more' = any (chains)").await == 1
+    })
+    .await;
+    assert_eq!((provider(&moved, "relay").await.condition(), changed_at().await), (Working, before));
+
+    moved.reload(PASSWORD, "wrong-passw0rd");
+    becomes(&moved, "relay", Unknown).await;
+    tokio::join!(first.finish(), moved.finish());
+}

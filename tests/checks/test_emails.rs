@@ -164,3 +164,41 @@ async fn an_event_finds_its_test_email_by_the_id_of_the_provider_too() {
     }
     app.finish().await;
 }
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn providers_that_hang_get_their_steps_in_time_also_through_another_process() {
+    let (database, good, mute, slow) = (Arc::new(Database::new().await), gateway().await, relay().await, relay().await);
+    mute.set_fault("silent:banner".parse().unwrap()).unwrap();
+    slow.set_fault("silent:dot".parse().unwrap()).unwrap();
+    let setup = with_relay(Setup::new().http("good", &good.url()).smtp("mute", mute.address()), &slow, PASSWORD);
+    let sender = TestApp::start_on(database.clone(), &setup).await;
+    let api = TestApp::start_on(database, &Setup::new().set("process.roles", vec!["api"])).await;
+    let (direct, passed_on) = tokio::join!(test(&sender, "", FROM, TO), test(&api, "", FROM, TO));
+    for tests in [direct.unwrap(), passed_on.unwrap()] {
+        let end = |name: &str| {
+            let test = tests.iter().find(|test| test.provider == name).unwrap();
+            let last = test.steps.last().unwrap();
+            (test.failed, last.name.as_str(), last.detail.starts_with("not sent"))
+        };
+        let expected = [(false, "email", false), (true, "email", true), (true, "email", false)];
+        assert_eq!(["good", "mute", "relay"].map(end), expected, "{tests:?}");
+    }
+    tokio::join!(sender.finish(), api.finish());
+}
+
+#[tokio::test]
+async fn the_requests_of_a_process_that_has_stopped_are_removed() {
+    let database = Arc::new(Database::new().await);
+    let requests = format!(
+        "insert into provider_test_request (id, provider, requested_at, sender, recipient, is_claimed) values
+            (gen_random_uuid(), 'claimed', now() - interval '1 hour', '{FROM}', '{TO}', true),
+            (gen_random_uuid(), 'removed', now() - interval '1 hour', '{FROM}', '{TO}', false),
+            (gen_random_uuid(), 'waiting', now() + interval '1 hour', '{FROM}', '{TO}', true)"
+    );
+    database.execute(&requests).await;
+    let app = TestApp::start_on(database.clone(), &Setup::new().http("gateway", &gateway().await.url())).await;
+    until("the old ones are gone", || async { database.count("provider_test_request").await == 1 }).await;
+    assert_eq!(database.count("provider_test_request where provider = 'waiting'").await, 1);
+    app.finish().await;
+}

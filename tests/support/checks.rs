@@ -25,7 +25,7 @@ pub fn steps(check: &Check) -> String {
     assert!(earlier.iter().all(|step| step.result == StepResult::Passed), "{check:?}");
     assert!(check.steps.iter().all(|step| !step.detail.is_empty()), "{check:?}");
     assert!(last.result != StepResult::Failed || check.cause.is_some(), "{check:?}");
-    let names: Vec<&str> = check.steps.iter().map(|step| step.name).collect();
+    let names: Vec<&str> = check.steps.iter().map(|step| step.name.as_str()).collect();
     format!("{} {:?}", names.join(", "), last.result)
         .replace("Passed", "passed")
         .replace("Failed", "failed")

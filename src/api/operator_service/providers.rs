@@ -2,11 +2,10 @@
 
 use crate::{
     contract::to_proto,
-    delivery::StepResult,
+    delivery::{CheckStep, StepResult},
     operator::{ProviderSummary, ProviderTest},
     proto::v1 as pb,
     provider_health::{ChainCondition, Condition},
-    store::TestStep,
 };
 
 pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
@@ -45,7 +44,7 @@ pub(super) fn chain(chain: ChainCondition) -> pb::ProviderChain {
 }
 
 pub(super) fn test(test: ProviderTest) -> pb::ProviderTest {
-    let step = |TestStep { name, result, detail }| {
+    let step = |CheckStep { name, result, detail }| {
         let result = match result {
             StepResult::Passed => pb::TestStepResult::Passed,
             StepResult::Failed => pb::TestStepResult::Failed,

@@ -22,8 +22,8 @@ pub(super) struct LoggedHealth {
     pub(super) mode: ProviderMode,
     /// Why the account is misconfigured, if it is.
     pub(super) account_cause: Option<HealthCause>,
-    /// Whether that was stored before this process started, and nothing has confirmed it since.
-    pub(super) is_from_before_start: bool,
+    /// Whether that was found before the start or a reload, and not again since.
+    pub(super) is_unconfirmed: bool,
     /// Why the circuit is not closed, if it is not.
     pub(super) circuit_cause: Option<HealthCause>,
 }
@@ -35,7 +35,7 @@ impl LoggedHealth {
         is_misconfigured: false,
         mode: ProviderMode::On,
         account_cause: None,
-        is_from_before_start: false,
+        is_unconfirmed: false,
         circuit_cause: None,
     };
 
@@ -95,13 +95,13 @@ pub(super) fn log_changes(
 
 fn log_account(provider: &str, before: &LoggedHealth, after: &LoggedHealth, for_ms: Option<u64>) {
     let has_another_cause = after.account_cause.is_some() && after.account_cause != before.account_cause;
-    let is_confirmed = before.is_from_before_start && !after.is_from_before_start;
+    let is_confirmed = before.is_unconfirmed && !after.is_unconfirmed;
     if !after.is_misconfigured || (before.is_misconfigured && !has_another_cause && !is_confirmed) {
         return;
     }
     let (reason, cause) = (UnavailableReason::Misconfigured, after.account_cause.as_ref().map(HealthCause::as_str));
-    if after.is_from_before_start {
-        tracing::warn!(provider, %reason, cause, "provider was left out before the start; it is tried again");
+    if after.is_unconfirmed {
+        tracing::warn!(provider, %reason, cause, "provider was left out before the start or reload; it is tried again");
     } else {
         tracing::error!(provider, %reason, for_ms, cause, "provider left out");
     }

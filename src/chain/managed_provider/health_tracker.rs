@@ -1,7 +1,10 @@
 //! Health of one provider: its circuit breaker, cooldowns and mode under one lock. Publishes, logs and shares changes.
 //! Our own rate and concurrency limits are not part of it.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+mod permit;
+mod state;
+
+use std::sync::Arc;
 
 use parking_lot::{Mutex, MutexGuard};
 use tokio::{
@@ -9,29 +12,19 @@ use tokio::{
     time::Instant,
 };
 
-use super::{
-    circuit_breaker::{BreakerCall, CallResult, CircuitBreaker, Generation},
-    cooldown::{CallReport, CooldownCall, Cooldowns, Unavailable, jitter},
-    health_log::{LoggedHealth, log_changes},
-    unclear_refusals::UnclearRefusals,
-};
+pub(super) use self::permit::HealthPermit;
+use self::state::TrackerState;
+use super::{cooldown::Unavailable, health_log::log_changes};
 use crate::{
     chain::clock_pair::ClockPair,
     config,
-    delivery::{HealthCause, Outcome, ProviderName, ProviderSignal},
-    message::{ClientId, Clock, Message, MessageId, Priority},
+    delivery::{HealthCause, ProviderName, ProviderSignal},
+    message::{ClientId, Clock, Message, Priority},
     provider_health::{
         HealthChange, ProviderHealth, ProviderMode, UnavailableReason,
         registry::{ProviderRegistry, ProviderState},
     },
 };
-
-/// When to ask again for a provider that an operator turned off.
-const MODE_RETRY: Duration = Duration::from_secs(30);
-
-/// For the log line about failover, an outage is over when the provider succeeds this long after the last message that
-/// was sent without it.
-const OUTAGE_ENDS_AFTER: Duration = Duration::from_secs(60);
 
 /// What admission needs to know of a message.
 #[derive(Clone, Copy, Debug)]
@@ -87,53 +80,10 @@ struct TrackerInner {
     state: Mutex<TrackerState>,
 }
 
-struct TrackerState {
-    breaker: CircuitBreaker,
-    cooldowns: Cooldowns,
-    deferrals: Deferrals,
-    unclear_refusals: UnclearRefusals,
-    mode: ProviderMode,
-    /// The cause of each reason why the provider is unavailable.
-    causes: BTreeMap<UnavailableReason, HealthCause>,
-    /// Whether the account is misconfigured only by what was found before this process read the provider's settings.
-    is_from_before_start: bool,
-    logged: LoggedHealth,
-    /// When a message was last sent through another provider in the current outage.
-    failed_over: Option<Instant>,
-    /// The changes to share with other processes.
-    unshared: HealthChange<Instant>,
-    /// The health, and the state of breaker and cooldowns, when changes were last collected.
-    collected: ProviderHealth<Instant>,
-    collected_at: (Generation, u64),
-    /// The last merged version.
-    version: i64,
-    /// A reload has removed or replaced the provider, so changes are neither published nor logged.
-    is_retired: bool,
-}
-
 impl HealthTracker {
     /// A provider counts as healthy until a call shows otherwise.
     pub(super) fn new(provider: ProviderName, settings: config::Provider, context: TrackerContext) -> Self {
-        let now = Instant::now();
-        let breaker = CircuitBreaker::new(settings.breaker.clone(), now);
-        let cooldowns = Cooldowns::new(settings.account_rest, now);
-        let mode = ProviderMode::On;
-        let state = TrackerState {
-            collected_at: (breaker.generation(), cooldowns.revision()),
-            breaker,
-            cooldowns,
-            deferrals: Deferrals::default(),
-            unclear_refusals: UnclearRefusals::default(),
-            mode,
-            causes: BTreeMap::new(),
-            is_from_before_start: false,
-            logged: LoggedHealth::HEALTHY,
-            failed_over: None,
-            unshared: HealthChange::default(),
-            collected: ProviderHealth::default(),
-            version: 0,
-            is_retired: false,
-        };
+        let state = TrackerState::new(&settings, Instant::now());
         context.registry.set(&provider, ProviderState::default());
         let (changes, state) = (watch::Sender::new(()), Mutex::new(state));
         Self { shared: Arc::new(TrackerInner { provider, settings, context, changes, state }) }
@@ -163,7 +113,7 @@ impl HealthTracker {
         let mut state = next.shared.state.lock();
         (state.version, state.mode, state.logged) = (before.version, before.mode, before.logged.clone());
         // If the account is refused with these settings too, that is logged again.
-        state.is_from_before_start = health.misconfigured_until.is_some();
+        state.is_unconfirmed = health.misconfigured_until.is_some();
         state.unshared = before.unshared.clone();
         state.unshared.extend(HealthChange::changes_since(&before.health(), &health));
         state.adopt(health, context.random, now);
@@ -309,14 +259,14 @@ impl HealthTracker {
         // Others do not know these changes yet.
         remote.apply(&state.unshared);
         let misconfigured = UnavailableReason::Misconfigured;
-        state.is_from_before_start = match state.version {
+        state.is_unconfirmed = match state.version {
             0 => remote.misconfigured_until.is_some() && !state.cooldowns.is_misconfigured(),
             _ => {
                 let is_same = remote
                     .causes
                     .get(&misconfigured)
                     .is_none_or(|cause| state.causes.get(&misconfigured) == Some(cause));
-                state.is_from_before_start && state.cooldowns.is_misconfigured() && is_same
+                state.is_unconfirmed && state.cooldowns.is_misconfigured() && is_same
             }
         };
         state.version = version;
@@ -369,188 +319,5 @@ impl TrackerInner {
         let times = ClockPair::now(&self.context.clock);
         let health = health.map(|moment| times.time_of(moment));
         self.context.registry.set(&self.provider, ProviderState { health, mode: state.mode });
-    }
-}
-
-impl TrackerState {
-    /// Merges a health that was found elsewhere, and that needs no sharing.
-    fn adopt(&mut self, remote: ProviderHealth<Instant>, random: f64, now: Instant) {
-        let cooldown = remote.rest.as_ref().map_or(Duration::ZERO, |rest| rest.until.saturating_duration_since(now));
-        // Causes that others do not report stay.
-        self.causes.retain(|reason, _| !remote.is_unavailable_for(reason));
-        self.causes.extend(remote.causes.clone());
-        self.breaker.merge(remote.circuit, now);
-        self.cooldowns.merge(remote, jitter(cooldown, random), now);
-        self.collected = self.health();
-        self.collected_at = self.changed_at();
-    }
-
-    fn admits(&self, call: CallContext<'_>, now: Instant) -> Result<(), Unavailable> {
-        let by_operator = self.mode.unavailable_reason();
-        if let Some(reason) = by_operator.filter(|_| !(self.mode == ProviderMode::Drain && call.is_retry)) {
-            return Err(Unavailable::ask_again_at(now + MODE_RETRY, reason));
-        }
-        let circuit = self.breaker.check(now);
-        match (circuit, self.cooldowns.admits(call.domain, now)) {
-            (Err(circuit), Err(cooldown)) if circuit.until >= cooldown.until => Err(circuit),
-            (Err(circuit), Ok(())) => Err(circuit),
-            (_, cooldown) => cooldown,
-        }
-    }
-
-    fn probe_capacity(&self) -> Option<usize> {
-        let probes = [self.breaker.probes_left(), self.cooldowns.probe_capacity()];
-        probes.into_iter().flatten().min().map(|probes| probes as usize)
-    }
-
-    fn health(&self) -> ProviderHealth<Instant> {
-        let mut health = ProviderHealth { circuit: self.breaker.snapshot(), ..self.cooldowns.known() };
-        let causes = self.causes.iter().filter(|(reason, _)| health.is_unavailable_for(reason));
-        health.causes = causes.map(|(reason, cause)| (reason.clone(), cause.clone())).collect();
-        health
-    }
-
-    fn set_cause(&mut self, reason: UnavailableReason, cause: Option<HealthCause>) {
-        self.is_from_before_start &= reason != UnavailableReason::Misconfigured;
-        match cause {
-            Some(cause) => _ = self.causes.insert(reason, cause),
-            None => _ = self.causes.remove(&reason),
-        }
-    }
-
-    /// Differs after each change to share, so that the health need not be compared after each call.
-    fn changed_at(&self) -> (Generation, u64) {
-        (self.breaker.generation(), self.cooldowns.revision())
-    }
-
-    /// Collects the changes to share. Returns whether there are any.
-    fn collect_changes(&mut self) -> bool {
-        if self.collected_at == self.changed_at() {
-            return false;
-        }
-        self.collected_at = self.changed_at();
-        let health = self.health();
-        let changes = HealthChange::changes_since(&self.collected, &health);
-        self.causes.clone_from(&health.causes);
-        self.collected = health;
-        let has_changes = !changes.is_empty();
-        self.unshared.extend(changes);
-        has_changes
-    }
-
-    fn report_to_breaker(&mut self, call: BreakerCall, result: CallResult, cause: Option<&HealthCause>, now: Instant) {
-        let generation = self.breaker.generation();
-        // An outage in which no circuit opened ends once the provider has been healthy for a while.
-        self.failed_over.take_if(|last| result == CallResult::Success && *last + OUTAGE_ENDS_AFTER <= now);
-        self.breaker.finish_call(call, result, now);
-        if self.breaker.generation() != generation {
-            self.set_cause(UnavailableReason::CircuitOpen, cause.cloned());
-        }
-    }
-
-    fn to_log(&self, now: Instant) -> LoggedHealth {
-        let open = self.breaker.check(now).err().filter(|unavailable| unavailable.has_known_end);
-        let cause = |reason, applies: bool| applies.then(|| self.causes.get(&reason).cloned()).flatten();
-        let is_misconfigured = self.cooldowns.is_misconfigured();
-        LoggedHealth {
-            account_cause: cause(UnavailableReason::Misconfigured, is_misconfigured),
-            is_from_before_start: self.is_from_before_start && is_misconfigured,
-            circuit_cause: cause(UnavailableReason::CircuitOpen, self.breaker.snapshot().is_some()),
-            circuit: self.breaker.circuit_state(now),
-            unavailable: self.cooldowns.unavailable(now).into_iter().chain(open).max_by_key(|reason| reason.until),
-            is_misconfigured,
-            mode: self.mode,
-        }
-    }
-}
-
-/// The different messages deferred since the provider was last healthy. One message may be deferred for its content;
-/// several in a row show that the provider is unhealthy, though it answers.
-#[derive(Debug, Default)]
-struct Deferrals(Vec<MessageId>);
-
-impl Deferrals {
-    /// Records how a call ended. Returns whether the message was deferred, and at least `enough` different ones in a
-    /// row.
-    fn note(&mut self, message: MessageId, signal: ProviderSignal, enough: u32) -> bool {
-        let enough = usize::try_from(enough).unwrap_or(usize::MAX);
-        match signal {
-            ProviderSignal::Healthy => self.0.clear(),
-            ProviderSignal::Deferring if self.0.len() < enough && !self.0.contains(&message) => self.0.push(message),
-            _ => {}
-        }
-        signal == ProviderSignal::Deferring && self.0.len() >= enough
-    }
-}
-
-/// The right to make one call. Its result is reported once. If it is dropped without an outcome (the call was
-/// canceled), it says nothing about the provider.
-pub(super) struct HealthPermit {
-    health: HealthTracker,
-    domain: String,
-    breaker: Option<BreakerCall>,
-    cooldowns: Option<CooldownCall>,
-}
-
-impl HealthPermit {
-    pub(super) fn slow_after(&self) -> Duration {
-        self.health.shared.settings.breaker.slow_call
-    }
-
-    /// Reports a slow call, which counts as a failure however it ends. Reported during the call, so that other messages
-    /// need not wait until the call to a silent provider times out.
-    pub(super) fn report_slow(&mut self) {
-        self.report(CallResult::Failure { retry_after: None }, None, Some(HealthCause::SLOW));
-    }
-
-    /// Decides whether a refusal that may be about our account or about the message is about the account.
-    pub(super) fn judge_refusal(&self, message: MessageId, outcome: Outcome) -> Outcome {
-        self.health.shared.state.lock().unclear_refusals.judge(message, outcome)
-    }
-
-    /// Reports what the outcome says about the provider. Returns whether the provider is deferring every message, not
-    /// just this one.
-    pub(super) fn finish(mut self, message: MessageId, outcome: &Outcome) -> bool {
-        let TrackerInner { settings, context, .. } = &*self.health.shared;
-        let report = CallReport::of(outcome, settings, context.random);
-        let enough = settings.breaker.consecutive_failures;
-        let defers_all = self.health.shared.state.lock().deferrals.note(message, outcome.signal, enough);
-        let result = if defers_all { CallResult::Outage } else { CallResult::of(outcome.signal) };
-        self.report(result, Some(report), outcome.why());
-        defers_all
-    }
-
-    /// The breaker gets only the first report of a call, the cooldowns only the one with a [`CallReport`].
-    fn report(&mut self, result: CallResult, report: Option<CallReport>, cause: Option<HealthCause>) {
-        let now = Instant::now();
-        let Self { health, domain, breaker, cooldowns } = self;
-        let domain_failed = health.shared.change(now, |state| {
-            if let Some(call) = breaker.take() {
-                state.report_to_breaker(call, result, cause.as_ref(), now);
-            }
-            let Some(report) = report else { return false };
-            let Some(call) = cooldowns.take() else { return false };
-            let (revision, reason) = (state.cooldowns.revision(), report.reason(domain));
-            let mut domain_failed = state.cooldowns.finish_call(call, domain, report, now);
-            if let Some(reason) = reason.filter(|_| state.cooldowns.revision() != revision) {
-                let is_of_domain = matches!(reason, UnavailableReason::MisconfiguredForSenderDomain(_));
-                domain_failed |= is_of_domain && cause.is_some() && state.causes.get(&reason) != cause.as_ref();
-                state.set_cause(reason, cause.clone());
-            }
-            domain_failed
-        });
-        if domain_failed {
-            let provider = health.shared.provider.as_str();
-            let cause = cause.as_ref().map(HealthCause::as_str);
-            tracing::error!(provider, domain, cause, "provider left out for a sender domain: misconfigured");
-        }
-    }
-}
-
-impl Drop for HealthPermit {
-    fn drop(&mut self) {
-        if self.cooldowns.is_some() {
-            self.report(CallResult::Neutral, Some(CallReport::Nothing), None);
-        }
     }
 }

@@ -19,7 +19,6 @@ use std::{
         Arc,
         atomic::{AtomicU64, Ordering},
     },
-    time::Duration,
 };
 
 use time::OffsetDateTime;
@@ -48,6 +47,16 @@ use crate::{
 pub struct ManagedProviders {
     pub(super) providers: Reloadable<BTreeMap<ProviderName, Arc<ManagedProvider>>>,
     pub(super) context: TrackerContext,
+}
+
+/// A provider as this process uses it.
+pub struct ProviderInUse {
+    /// Its adapter.
+    pub adapter: Arc<dyn Provider>,
+    /// The settings of the adapter.
+    pub settings: Arc<config::Provider>,
+    /// When this process began to use the adapter.
+    pub since: Instant,
 }
 
 impl ManagedProviders {
@@ -81,6 +90,16 @@ impl ManagedProviders {
         self.providers.get().values().map(|provider| provider.adapter.clone()).collect()
     }
 
+    /// The same, with their settings.
+    pub fn in_use(&self) -> Vec<ProviderInUse> {
+        let in_use = |provider: &Arc<ManagedProvider>| ProviderInUse {
+            adapter: provider.adapter.clone(),
+            settings: provider.settings.clone(),
+            since: provider.created_at,
+        };
+        self.providers.get().values().map(in_use).collect()
+    }
+
     pub(super) fn get(&self, name: &ProviderName) -> Option<Arc<ManagedProvider>> {
         self.providers.get().get(name).cloned()
     }
@@ -90,12 +109,11 @@ pub(super) struct ManagedProvider {
     pub(super) adapter: Arc<dyn Provider>,
     pub(super) admission: Admission,
     pub(super) health: HealthTracker,
-    when_busy: WhenBusy,
+    pub(super) settings: Arc<config::Provider>,
+    created_at: Instant,
     stack: ProviderStack,
     clock: Clock,
     pub(super) calls: AtomicU64,
-    /// How long the provider is unavailable when the account is misconfigured.
-    pub(super) account_rest: Duration,
     refusals: RefusalLog,
 }
 
@@ -131,11 +149,11 @@ impl ManagedProvider {
         Self {
             admission,
             health,
-            when_busy: settings.when_busy,
+            settings: Arc::new(settings.clone()),
+            created_at: Instant::now(),
             stack: ProviderStack::new(layers::stack(provider.clone())),
             clock,
             calls: AtomicU64::new(0),
-            account_rest: settings.account_rest,
             refusals: RefusalLog::new(),
             adapter: provider,
         }
@@ -152,7 +170,7 @@ impl ManagedProvider {
     /// What messages do while it is busy. If the provider takes fewer connections than are configured, they always go
     /// to the next, which is faster for most of them.
     pub(super) fn when_busy(&self) -> WhenBusy {
-        if self.admission.concurrency.is_lowered() { WhenBusy::Next } else { self.when_busy }
+        if self.admission.concurrency.is_lowered() { WhenBusy::Next } else { self.settings.when_busy }
     }
 
     /// Whether it is available for a correctly configured sender domain.

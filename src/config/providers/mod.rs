@@ -109,6 +109,17 @@ impl Provider {
         self.events.is_some() && !matches!(self.kind, ProviderKind::Smtp(_)) && !self.kind.is_graph()
     }
 
+    /// Whether its account is checked while it is misconfigured, even with the regular checks off. A relay and a
+    /// gateway get only the regular checks.
+    pub fn has_account_checks(&self) -> bool {
+        matches!(self.kind, ProviderKind::Api(_))
+    }
+
+    /// Whether failed logins can lock the account, or get our address blocked. That is common at SMTP relays.
+    pub fn counts_failed_logins(&self) -> bool {
+        matches!(self.kind, ProviderKind::Smtp(_))
+    }
+
     /// A placeholder that a table of the file is read into, before the kind is known.
     pub(super) fn blank() -> Self {
         Self::new(ProviderKind::Http(HttpProvider::new("")))

@@ -29,9 +29,19 @@ pub struct Changes {
 impl Fingerprint {
     /// Reads the files that the settings name.
     pub fn of(settings: &Settings) -> Self {
+        Self::of_section(settings.clone())
+    }
+
+    pub(super) fn of_section(section: impl Section) -> Self {
         let mut hasher = SettingsHasher { table: String::new(), hashes: BTreeMap::new() };
-        settings.clone().visit(&mut hasher);
+        section.visit(&mut hasher);
         Self(hasher.hashes)
+    }
+
+    /// One hash of the settings at these paths.
+    pub(super) fn hash_of(&self, paths: &[&str]) -> [u8; 32] {
+        let hashes = paths.iter().filter_map(|path| self.0.get(*path));
+        hashes.fold(Sha256::new(), |all, hash| all.chain_update(hash)).finalize().into()
     }
 
     /// What differs from `earlier`.

@@ -2,6 +2,7 @@
 //!
 //! To make a setting reloadable, list it in `reloaded!`, and build what depends on it in `app/reloadable.rs`.
 
+mod account;
 mod fingerprint;
 mod reloadable;
 
@@ -15,6 +16,7 @@ use super::{
     Role, Settings, SettingsErrors,
     reader::{Problems, Table, source, source::Environment},
 };
+pub use account::AccountFingerprint;
 pub use fingerprint::{Changes, Fingerprint};
 pub use reloadable::Reloadable;
 

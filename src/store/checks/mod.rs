@@ -11,8 +11,9 @@ use uuid::Uuid;
 
 use super::{Database, StoreError};
 use crate::{
+    config::AccountFingerprint,
     delivery::{Check, ProviderName, StepResult},
-    provider_health::{Failure, FailureKind, Findings, with_cause},
+    provider_health::{Evidence, Failure, FailureKind, with_cause},
 };
 
 /// The records of checks and test emails.
@@ -25,7 +26,9 @@ pub struct CheckStore {
 #[derive(Clone, Default)]
 pub struct ProviderRecord {
     /// What shows whether it works.
-    pub findings: Findings,
+    pub evidence: Evidence,
+    /// The step at which its last check failed; empty if that did not fail.
+    pub failed_step: String,
     /// The chains that have it.
     pub chains: Vec<String>,
     /// When a process last claimed a check.
@@ -104,7 +107,7 @@ impl CheckStore {
         began_at: OffsetDateTime,
         is_first: bool,
     ) -> Result<(), StoreError> {
-        let cause = check.failure().map(|step| with_cause(step.name, check.cause.as_ref())).unwrap_or_default();
+        let cause = check.failure().map(|step| with_cause(&step.name, check.cause.as_ref())).unwrap_or_default();
         let reply = check.failure().map(|step| step.detail.replace('\0', " ")).unwrap_or_default();
         let statement = || {
             sqlx::query_file!(
@@ -114,11 +117,41 @@ impl CheckStore {
                 check.result().as_str(),
                 cause,
                 reply,
-                is_first
+                is_first,
+                check.failure().map_or("", |step| step.name.as_str())
             )
             .execute(&self.database.general)
         };
         self.database.general.repeat("provider_checks", statement).await?;
+        Ok(())
+    }
+
+    /// Saves the account that a process has used since that time, in place of `before`. If it differs from that or from
+    /// the stored one, earlier successes no longer count. One statement.
+    pub async fn save_account(
+        &self,
+        provider: &ProviderName,
+        account: &AccountFingerprint,
+        before: Option<&AccountFingerprint>,
+        since: OffsetDateTime,
+    ) -> Result<(), StoreError> {
+        let statement = sqlx::query!(
+            r#"
+            insert into provider_check as known (provider, account)
+            values ($1, $2)
+            on conflict (provider) do update
+            set account = excluded.account,
+                account_changed_at = greatest(
+                    known.account_changed_at,
+                    case when $3 or known.account <> excluded.account then $4::timestamptz end
+                )
+            "#,
+            provider.as_str(),
+            account.identity.as_slice(),
+            before.is_some_and(|before| before != account),
+            since
+        );
+        statement.execute(&self.database.general).await?;
         Ok(())
     }
 
@@ -203,6 +236,8 @@ struct RecordRow {
     passed_at: Option<OffsetDateTime>,
     check_failed_at: Option<OffsetDateTime>,
     first_passed_at: Option<OffsetDateTime>,
+    account_changed_at: Option<OffsetDateTime>,
+    failed_step: String,
     cleared_at: Option<OffsetDateTime>,
     accepted_at: Option<OffsetDateTime>,
     email_failed_at: Option<OffsetDateTime>,
@@ -228,7 +263,7 @@ impl RecordRow {
         let result = self.result.as_deref().and_then(StepResult::parse).unwrap_or(StepResult::Inconclusive);
         let bounce = failure(self.bounced_at, "the last test email bounced", &self.bounce_reply);
         let missed = failure(self.missed_at, "the delivery of a test email was not reported in time", "");
-        let findings = Findings {
+        let evidence = Evidence {
             check: self.checked_at.map(|at| (at, result)),
             failed_check: failure(self.check_failed_at, &self.check_cause, &self.check_reply),
             passed_at: self.passed_at,
@@ -242,8 +277,9 @@ impl RecordRow {
             )),
             failed_delivery: bounce.or(missed),
             cleared_at: self.cleared_at,
+            account_changed_at: self.account_changed_at,
         };
-        let Self { chains, check_claimed_at, email_claimed_at, has_request, .. } = self;
-        ProviderRecord { findings, chains, check_claimed_at, email_claimed_at, has_request }
+        let Self { failed_step, chains, check_claimed_at, email_claimed_at, has_request, .. } = self;
+        ProviderRecord { evidence, failed_step, chains, check_claimed_at, email_claimed_at, has_request }
     }
 }

@@ -13,6 +13,8 @@ select
     checks.passed_at as "passed_at?",
     checks.failed_at as "check_failed_at?",
     checks.first_passed_at as "first_passed_at?",
+    checks.account_changed_at as "account_changed_at?",
+    coalesce(checks.failed_step, '') as "failed_step!",
     checks.cleared_at as "cleared_at?",
     traffic.accepted_at as "accepted_at?",
     traffic.failed_at as "email_failed_at?",

@@ -5,9 +5,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::{CheckStore, test_emails::TestAddresses};
+use super::CheckStore;
 use crate::{
-    delivery::{CheckStep, ProviderName, StepResult},
+    delivery::{CheckStep, ProviderName, StepResult, TestAddresses},
     store::{
         StoreError,
         error::{interval, unreadable},
@@ -16,30 +16,6 @@ use crate::{
 
 /// A request of this age was left by a process that has stopped.
 const ABANDONED_AFTER: Duration = Duration::from_secs(60);
-
-/// One step of a test of a provider, or of the database. No `Debug`, since the detail may hold an address.
-#[derive(Clone)]
-pub struct TestStep {
-    /// What was tried.
-    pub name: String,
-    /// How it ended.
-    pub result: StepResult,
-    /// One line for operators.
-    pub detail: String,
-}
-
-impl TestStep {
-    /// A step that has ended in that way.
-    pub fn new(name: &str, result: StepResult, detail: impl Into<String>) -> Self {
-        Self { name: name.to_owned(), result, detail: detail.into() }
-    }
-}
-
-impl From<CheckStep> for TestStep {
-    fn from(step: CheckStep) -> Self {
-        Self::new(step.name, step.result, step.detail)
-    }
-}
 
 #[derive(Deserialize, Serialize)]
 struct StoredStep {
@@ -63,18 +39,13 @@ impl CheckStore {
         Ok(id)
     }
 
-    /// Takes the requests for a provider that no other process has taken, and deletes abandoned ones. One statement.
+    /// Takes the requests for a provider that no other process has taken. One statement.
     pub async fn claim_requests(
         &self,
         provider: &ProviderName,
     ) -> Result<Vec<(Uuid, Option<TestAddresses>)>, StoreError> {
         let statement = sqlx::query!(
             r#"
-            with abandoned as (
-                delete from provider_test_request
-                where provider = $1
-                    and requested_at <= now() - $2::interval
-            )
             update provider_test_request
             set is_claimed = true
             where provider = $1
@@ -92,8 +63,8 @@ impl CheckStore {
     }
 
     /// Answers a request. One statement.
-    pub async fn answer_request(&self, id: Uuid, steps: Vec<TestStep>) -> Result<(), StoreError> {
-        let stored = |TestStep { name, result, detail }| StoredStep { name, result: result.as_str().into(), detail };
+    pub async fn answer_request(&self, id: Uuid, steps: Vec<CheckStep>) -> Result<(), StoreError> {
+        let stored = |CheckStep { name, result, detail }| StoredStep { name, result: result.as_str().into(), detail };
         let steps = serde_json::to_value(steps.into_iter().map(stored).collect::<Vec<_>>()).map_err(unreadable)?;
         let statement = sqlx::query!("update provider_test_request set steps = $2 where id = $1", id, steps);
         statement.execute(&self.database.general).await?;
@@ -101,7 +72,7 @@ impl CheckStore {
     }
 
     /// The answer to a request, if it is there. One statement.
-    pub async fn request_answer(&self, id: Uuid) -> Result<Option<Vec<TestStep>>, StoreError> {
+    pub async fn request_answer(&self, id: Uuid) -> Result<Option<Vec<CheckStep>>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select steps from provider_test_request where id = $1", id)
                 .fetch_optional(&self.database.general)
@@ -111,12 +82,22 @@ impl CheckStore {
         };
         let steps: Vec<StoredStep> =
             serde_json::from_value(steps).map_err(|_| unreadable("invalid steps of a test"))?;
-        let step = |StoredStep { name, result, detail }| TestStep {
+        let step = |StoredStep { name, result, detail }| CheckStep {
             name,
             result: StepResult::parse(&result).unwrap_or(StepResult::Inconclusive),
             detail,
         };
         Ok(Some(steps.into_iter().map(step).collect()))
+    }
+
+    /// Deletes the requests that stopped processes have left, since they hold addresses. One statement.
+    pub async fn remove_abandoned_requests(&self) -> Result<(), StoreError> {
+        let statement = sqlx::query!(
+            "delete from provider_test_request where requested_at <= now() - $1::interval",
+            interval(ABANDONED_AFTER)
+        );
+        statement.execute(&self.database.general).await?;
+        Ok(())
     }
 
     /// Deletes a request, answered or not. One statement.

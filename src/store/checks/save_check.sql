@@ -4,9 +4,12 @@
 --  $2, $3  when the check began, and its result
 --  $4, $5  the cause and the reply, if it failed
 --  $6      whether it was the first one with the settings of its process
-insert into provider_check as known (provider, checked_at, result, cause, reply, passed_at, failed_at, first_passed_at)
+--  $7      the step, if it failed
+insert into provider_check as known (
+    provider, checked_at, result, cause, reply, failed_step, passed_at, failed_at, first_passed_at
+)
 values (
-    $1, $2::timestamptz, $3::text, $4, $5,
+    $1, $2::timestamptz, $3::text, $4, $5, $7,
     case when $3 = 'PASSED' then $2 end,
     case when $3 = 'FAILED' then $2 end,
     case when $3 = 'PASSED' and $6 then $2 end
@@ -16,6 +19,7 @@ set checked_at = excluded.checked_at,
     result = excluded.result,
     cause = excluded.cause,
     reply = excluded.reply,
+    failed_step = excluded.failed_step,
     passed_at = greatest(known.passed_at, excluded.passed_at),
     failed_at = greatest(known.failed_at, excluded.failed_at),
     first_passed_at = greatest(known.first_passed_at, excluded.first_passed_at)

@@ -6,20 +6,11 @@ use uuid::Uuid;
 
 use super::CheckStore;
 use crate::{
-    delivery::{DeliveryEventKind, IncomingEvent, ProviderName, Verdict, one_line},
+    delivery::{DeliveryEventKind, IncomingEvent, ProviderName, TestAddresses, Verdict, one_line},
     message::{EmailAddress, MessageId},
     provider_health::FailureKind,
     store::{ERASED_ADDRESS, StoreError, database::Tx},
 };
-
-/// The sender and the recipient of a test email, as an operator wrote them.
-#[derive(Clone)]
-pub struct TestAddresses {
-    /// The sender.
-    pub from: String,
-    /// The recipient.
-    pub to: String,
-}
 
 /// What became of handing a test email to its provider.
 pub enum TestEmailAnswer {

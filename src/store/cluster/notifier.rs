@@ -36,6 +36,7 @@ struct Shared {
     listening: AtomicBool,
     received: Mutex<PeerEvents>,
     has_received: Notify,
+    test_request: Notify,
     /// Processes that send from this outbox, besides this one.
     others: AtomicUsize,
 }
@@ -74,6 +75,8 @@ pub(in crate::store) struct PeerMessage {
     /// Whether they have to scan all lanes.
     pub(in crate::store) rescan: bool,
     pub(in crate::store) events: PeerEvents,
+    /// Whether they have to look for requests to test a provider.
+    pub(in crate::store) test_request: bool,
 }
 
 /// While this exists, the process receives the notifications of others.
@@ -151,7 +154,18 @@ impl Notifier {
         self.provider_health_changed();
     }
 
-    /// Waits for a notification that is not about messages.
+    /// Makes other processes look for requests to test a provider.
+    pub fn provider_test_requested(&self) {
+        self.shared.for_others.lock().test_request = true;
+        self.shared.peer_message_ready.notify_one();
+    }
+
+    /// Waits until another process may have requested a test of a provider.
+    pub async fn next_test_request(&self) {
+        self.shared.test_request.notified().await;
+    }
+
+    /// Waits for a notification about processes or the state of providers.
     pub async fn received(&self) -> PeerEvents {
         loop {
             let received = std::mem::take(&mut *self.shared.received.lock());
@@ -225,6 +239,10 @@ impl Notifier {
         received.providers |= more.providers;
         drop(received);
         self.shared.has_received.notify_one();
+    }
+
+    pub(in crate::store) fn receive_test_request(&self) {
+        self.shared.test_request.notify_one();
     }
 
     pub(in crate::store) fn take_for_others(&self) -> PeerMessage {

@@ -1,5 +1,5 @@
-//! Notifications between processes over Postgres NOTIFY: messages accepted in a lane, processes that start or stop, and
-//! changes of provider states.
+//! Notifications between processes over Postgres NOTIFY: messages accepted in a lane, processes that start or stop,
+//! changes of provider states, and requests to test a provider.
 //!
 //! Nothing depends on them: dispatchers poll, and so find what a lost notification was about.
 
@@ -15,10 +15,11 @@ const LANES_AT_MOST: usize = 200;
 /// Asks receivers to scan all lanes.
 const RESCAN: &str = "*";
 
-/// These ask receivers to refresh their membership, and to read the provider states. Older versions scan all lanes
-/// instead. Sent between versions: do not change them.
+/// These ask receivers to refresh their membership, to read the provider states, and to look for requests to test a
+/// provider. Older versions scan all lanes instead. Sent between versions: do not change them.
 const MEMBERSHIP: &str = "company";
 const PROVIDERS: &str = "providers";
+const TEST_REQUEST: &str = "test";
 
 impl Cluster {
     /// Sends the pending notifications of this process, if there are any. It is a statement of its own: within the one
@@ -50,6 +51,7 @@ impl PeerListener {
         let _listening = notifier.listening();
         // Earlier notifications were missed.
         notifier.rescan();
+        notifier.receive_test_request();
         notifier.receive(PeerEvents { membership: true, ..PeerEvents::default() });
         while let Some(notification) = self.0.next().await? {
             decode(notification.payload(), notifier);
@@ -65,7 +67,11 @@ const LATE: Duration = Duration::milliseconds(500);
 /// milliseconds since 1970 (in the future, or long ago), separated by commas.
 fn encode(for_others: &PeerMessage) -> Option<String> {
     let PeerEvents { membership, providers } = for_others.events;
-    let events = [membership.then_some(MEMBERSHIP), providers.then_some(PROVIDERS)];
+    let events = [
+        membership.then_some(MEMBERSHIP),
+        providers.then_some(PROVIDERS),
+        for_others.test_request.then_some(TEST_REQUEST),
+    ];
     let mut words: Vec<String> = events.into_iter().flatten().map(str::to_owned).collect();
     let now = OffsetDateTime::now_utc();
     let word = |(lane, due_at): (&LaneId, &OffsetDateTime)| match due_at {
@@ -85,6 +91,7 @@ fn decode(words: &str, notifier: &Notifier) {
         match (word, read(word)) {
             (MEMBERSHIP, _) => notifier.receive(PeerEvents { membership: true, ..PeerEvents::default() }),
             (PROVIDERS, _) => notifier.receive(PeerEvents { providers: true, ..PeerEvents::default() }),
+            (TEST_REQUEST, _) => notifier.receive_test_request(),
             (_, Some((lane, due_at))) => notifier.add_due(lane, due_at),
             (_, None) => notifier.rescan(),
         }
@@ -101,6 +108,8 @@ fn read(word: &str) -> Option<(LaneId, OffsetDateTime)> {
 
 #[cfg(test)]
 mod tests {
+    use futures_util::FutureExt as _;
+
     use super::*;
     use crate::{message::Clock, store::DueWork};
 
@@ -147,6 +156,15 @@ mod tests {
             PeerEvents { membership: false, providers: true },
             "a changed mode also applies to this process"
         );
+    }
+
+    #[test]
+    fn a_request_to_test_a_provider_wakes_other_processes() {
+        let (here, there) = (Notifier::new(Clock::default()), Notifier::new(Clock::default()));
+        assert!(there.next_test_request().now_or_never().is_none());
+        here.provider_test_requested();
+        decode(&encode(&here.take_for_others()).unwrap(), &there);
+        assert!(there.next_test_request().now_or_never().is_some() && !there.take().rescan);
     }
 
     #[test]

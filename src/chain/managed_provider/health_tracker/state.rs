@@ -1,0 +1,188 @@
+//! What the tracker of a provider keeps under its lock.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use tokio::time::Instant;
+
+use super::CallContext;
+use crate::{
+    chain::managed_provider::{
+        circuit_breaker::{BreakerCall, CallResult, CircuitBreaker, Generation},
+        cooldown::{Cooldowns, Unavailable, jitter},
+        health_log::LoggedHealth,
+        unclear_refusals::UnclearRefusals,
+    },
+    config,
+    delivery::{HealthCause, ProviderSignal},
+    message::MessageId,
+    provider_health::{HealthChange, ProviderHealth, ProviderMode, UnavailableReason},
+};
+
+/// When to ask again for a provider that an operator turned off.
+const MODE_RETRY: Duration = Duration::from_secs(30);
+
+/// For the log line about failover, an outage is over when the provider succeeds this long after the last message that
+/// was sent without it.
+const OUTAGE_ENDS_AFTER: Duration = Duration::from_secs(60);
+
+pub(super) struct TrackerState {
+    pub(super) breaker: CircuitBreaker,
+    pub(super) cooldowns: Cooldowns,
+    pub(super) deferrals: Deferrals,
+    pub(super) unclear_refusals: UnclearRefusals,
+    pub(super) mode: ProviderMode,
+    /// The cause of each reason why the provider is unavailable.
+    pub(super) causes: BTreeMap<UnavailableReason, HealthCause>,
+    /// Whether the account is misconfigured only by what was found before this process read the provider's settings.
+    pub(super) is_unconfirmed: bool,
+    pub(super) logged: LoggedHealth,
+    /// When a message was last sent through another provider in the current outage.
+    pub(super) failed_over: Option<Instant>,
+    /// The changes to share with other processes.
+    pub(super) unshared: HealthChange<Instant>,
+    /// The health, and the state of breaker and cooldowns, when changes were last collected.
+    collected: ProviderHealth<Instant>,
+    collected_at: (Generation, u64),
+    /// The last merged version.
+    pub(super) version: i64,
+    /// A reload has removed or replaced the provider, so changes are neither published nor logged.
+    pub(super) is_retired: bool,
+}
+
+impl TrackerState {
+    pub(super) fn new(settings: &config::Provider, now: Instant) -> Self {
+        let breaker = CircuitBreaker::new(settings.breaker.clone(), now);
+        let cooldowns = Cooldowns::new(settings.account_rest, now);
+        Self {
+            collected_at: (breaker.generation(), cooldowns.revision()),
+            breaker,
+            cooldowns,
+            deferrals: Deferrals::default(),
+            unclear_refusals: UnclearRefusals::default(),
+            mode: ProviderMode::On,
+            causes: BTreeMap::new(),
+            is_unconfirmed: false,
+            logged: LoggedHealth::HEALTHY,
+            failed_over: None,
+            unshared: HealthChange::default(),
+            collected: ProviderHealth::default(),
+            version: 0,
+            is_retired: false,
+        }
+    }
+
+    /// Merges a health that was found elsewhere, and that needs no sharing.
+    pub(super) fn adopt(&mut self, remote: ProviderHealth<Instant>, random: f64, now: Instant) {
+        let cooldown = remote.rest.as_ref().map_or(Duration::ZERO, |rest| rest.until.saturating_duration_since(now));
+        // Causes that others do not report stay.
+        self.causes.retain(|reason, _| !remote.is_unavailable_for(reason));
+        self.causes.extend(remote.causes.clone());
+        self.breaker.merge(remote.circuit, now);
+        self.cooldowns.merge(remote, jitter(cooldown, random), now);
+        self.collected = self.health();
+        self.collected_at = self.changed_at();
+    }
+
+    pub(super) fn admits(&self, call: CallContext<'_>, now: Instant) -> Result<(), Unavailable> {
+        let by_operator = self.mode.unavailable_reason();
+        if let Some(reason) = by_operator.filter(|_| !(self.mode == ProviderMode::Drain && call.is_retry)) {
+            return Err(Unavailable::ask_again_at(now + MODE_RETRY, reason));
+        }
+        let circuit = self.breaker.check(now);
+        match (circuit, self.cooldowns.admits(call.domain, now)) {
+            (Err(circuit), Err(cooldown)) if circuit.until >= cooldown.until => Err(circuit),
+            (Err(circuit), Ok(())) => Err(circuit),
+            (_, cooldown) => cooldown,
+        }
+    }
+
+    pub(super) fn probe_capacity(&self) -> Option<usize> {
+        let probes = [self.breaker.probes_left(), self.cooldowns.probe_capacity()];
+        probes.into_iter().flatten().min().map(|probes| probes as usize)
+    }
+
+    pub(super) fn health(&self) -> ProviderHealth<Instant> {
+        let mut health = ProviderHealth { circuit: self.breaker.snapshot(), ..self.cooldowns.known() };
+        let causes = self.causes.iter().filter(|(reason, _)| health.is_unavailable_for(reason));
+        health.causes = causes.map(|(reason, cause)| (reason.clone(), cause.clone())).collect();
+        health
+    }
+
+    pub(super) fn set_cause(&mut self, reason: UnavailableReason, cause: Option<HealthCause>) {
+        self.is_unconfirmed &= reason != UnavailableReason::Misconfigured;
+        match cause {
+            Some(cause) => _ = self.causes.insert(reason, cause),
+            None => _ = self.causes.remove(&reason),
+        }
+    }
+
+    /// Differs after each change to share, so that the health need not be compared after each call.
+    fn changed_at(&self) -> (Generation, u64) {
+        (self.breaker.generation(), self.cooldowns.revision())
+    }
+
+    /// Collects the changes to share. Returns whether there are any.
+    pub(super) fn collect_changes(&mut self) -> bool {
+        if self.collected_at == self.changed_at() {
+            return false;
+        }
+        self.collected_at = self.changed_at();
+        let health = self.health();
+        let changes = HealthChange::changes_since(&self.collected, &health);
+        self.causes.clone_from(&health.causes);
+        self.collected = health;
+        let has_changes = !changes.is_empty();
+        self.unshared.extend(changes);
+        has_changes
+    }
+
+    pub(super) fn report_to_breaker(
+        &mut self,
+        call: BreakerCall,
+        result: CallResult,
+        cause: Option<&HealthCause>,
+        now: Instant,
+    ) {
+        let generation = self.breaker.generation();
+        // An outage in which no circuit opened ends once the provider has been healthy for a while.
+        self.failed_over.take_if(|last| result == CallResult::Success && *last + OUTAGE_ENDS_AFTER <= now);
+        self.breaker.finish_call(call, result, now);
+        if self.breaker.generation() != generation {
+            self.set_cause(UnavailableReason::CircuitOpen, cause.cloned());
+        }
+    }
+
+    pub(super) fn to_log(&self, now: Instant) -> LoggedHealth {
+        let open = self.breaker.check(now).err().filter(|unavailable| unavailable.has_known_end);
+        let cause = |reason, applies: bool| applies.then(|| self.causes.get(&reason).cloned()).flatten();
+        let is_misconfigured = self.cooldowns.is_misconfigured();
+        LoggedHealth {
+            account_cause: cause(UnavailableReason::Misconfigured, is_misconfigured),
+            is_unconfirmed: self.is_unconfirmed && is_misconfigured,
+            circuit_cause: cause(UnavailableReason::CircuitOpen, self.breaker.snapshot().is_some()),
+            circuit: self.breaker.circuit_state(now),
+            unavailable: self.cooldowns.unavailable(now).into_iter().chain(open).max_by_key(|reason| reason.until),
+            is_misconfigured,
+            mode: self.mode,
+        }
+    }
+}
+
+/// The different messages deferred since the provider was last healthy. One message may be deferred for its content;
+/// several in a row show that the provider is unhealthy, though it answers.
+#[derive(Debug, Default)]
+pub(super) struct Deferrals(Vec<MessageId>);
+
+impl Deferrals {
+    /// Records how a call ended. Returns whether the message was deferred, and at least `enough` different ones in a
+    /// row.
+    pub(super) fn note(&mut self, message: MessageId, signal: ProviderSignal, enough: u32) -> bool {
+        let enough = usize::try_from(enough).unwrap_or(usize::MAX);
+        match signal {
+            ProviderSignal::Healthy => self.0.clear(),
+            ProviderSignal::Deferring if self.0.len() < enough && !self.0.contains(&message) => self.0.push(message),
+            _ => {}
+        }
+        signal == ProviderSignal::Deferring && self.0.len() >= enough
+    }
+}

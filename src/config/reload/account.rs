@@ -1,0 +1,67 @@
+//! Tells whether two settings of a provider are for the same account.
+
+use super::Fingerprint;
+use crate::config::Provider;
+
+/// The settings that identify an account. The only secret among them is the API key, which the provider has generated
+/// at random.
+const IDENTITY: [&str; 14] = [
+    "kind",
+    "url",
+    "host",
+    "port",
+    "username",
+    "region",
+    "domain",
+    "message_stream",
+    "mailbox",
+    "role",
+    "access_key_id",
+    "key",
+    "oauth.token_url",
+    "oauth.client_id",
+];
+
+/// The secrets that a person may have chosen. With their hash, guesses could be tested.
+const PASSWORDS: [&str; 4] = ["password", "token", "oauth.client_secret", "oauth.refresh_token"];
+
+/// Hashes of the account and the credentials of a provider. Limits and timeouts are not part of them.
+#[derive(Clone, PartialEq, Eq)]
+pub struct AccountFingerprint {
+    /// May be stored.
+    pub identity: [u8; 32],
+    /// Never leaves the process.
+    passwords: [u8; 32],
+}
+
+impl AccountFingerprint {
+    /// That of these settings.
+    pub fn of(provider: &Provider) -> Self {
+        let settings = Fingerprint::of_section(provider.clone());
+        Self { identity: settings.hash_of(&IDENTITY), passwords: settings.hash_of(&PASSWORDS) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::{ApiProvider, ApiService, ProviderKind, SmtpProvider};
+
+    #[test]
+    fn a_host_or_key_changes_the_identity_and_a_password_or_limit_does_not() {
+        let relay = |host: &str, password: &str, concurrency| {
+            let kind = ProviderKind::Smtp(SmtpProvider { password: Some(password.into()), ..SmtpProvider::new(host) });
+            AccountFingerprint::of(&Provider { concurrency, ..Provider::new(kind) })
+        };
+        let api = |service, key: &str| {
+            let kind = ProviderKind::Api(ApiProvider { key: Some(key.into()), ..ApiProvider::new(service) });
+            AccountFingerprint::of(&Provider::new(kind)).identity
+        };
+        let (first, other_password) = (relay("a.example", "one", 1), relay("a.example", "two", 1));
+        assert!(first == relay("a.example", "one", 2));
+        assert!(first != other_password && first.identity == other_password.identity);
+        assert_ne!(first.identity, relay("b.example", "one", 1).identity);
+        assert_ne!(api(ApiService::Brevo, "one"), api(ApiService::Brevo, "two"));
+        assert_ne!(api(ApiService::Brevo, "one"), api(ApiService::Resend, "one"));
+    }
+}
