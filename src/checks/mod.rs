@@ -87,8 +87,12 @@ impl Checker {
             Err(_) => false,
         };
         checks.add_test_email(id, name, addresses).await?;
-        let TestEmailResult { mut answer, step } = steps::send(adapter, message, is_suppressed, deadline).await;
+        let TestEmailResult { answer, step } = steps::send(adapter, message, is_suppressed, deadline).await;
         let mut steps = vec![step];
+        let Some(mut answer) = answer else {
+            tracing::warn!(provider = name.as_str(), "a test email was not sent: an address is suppressed or refused");
+            return Ok(steps);
+        };
         if let TestEmailAnswer::Accepted { awaited_until, .. } = &mut answer
             && settings.providers.get(name.as_str()).is_some_and(|provider| provider.reports_deliveries())
         {

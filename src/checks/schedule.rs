@@ -5,7 +5,10 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Weak},
+    sync::{
+        Arc, Weak,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
@@ -42,7 +45,10 @@ const TICK: Duration = Duration::from_secs(1);
 struct Progress {
     adapter: Weak<dyn Provider>,
     is_account_saved: bool,
-    is_checked: bool,
+    /// When this process last began a check.
+    checked_at: Option<Instant>,
+    /// Whether that check has failed.
+    has_failed: Arc<AtomicBool>,
     /// The chains that it last saved.
     chains: Option<Vec<String>>,
 }
@@ -97,7 +103,8 @@ impl Schedule {
             let new = || Progress {
                 adapter: Arc::downgrade(adapter),
                 is_account_saved: false,
-                is_checked: false,
+                checked_at: None,
+                has_failed: Arc::default(),
                 chains: None,
             };
             self.progress.entry(adapter.name().clone()).or_insert_with(new);
@@ -154,15 +161,26 @@ impl Schedule {
     ) -> Result<(), StoreError> {
         let adapter = &provider.adapter;
         let Some(progress) = self.progress.get_mut(adapter.name()) else { return Ok(()) };
-        let (store, is_first) = (&self.checker.store, !progress.is_checked);
-        if !is_first && !is_check_due(settings.interval, &provider.settings, record, store.database.clock().now()) {
+        let (store, is_first) = (&self.checker.store, progress.checked_at.is_none());
+        let is_due_after = |interval| is_check_due(interval, &provider.settings, record, store.database.clock().now());
+        // A provider may fail for one process only, which has an old key or another network. So that process repeats
+        // its check, and the others, whose success would hide the failure, wait twice as long.
+        let is_due = match (progress.has_failed.load(Ordering::Relaxed), record.failed_step.is_empty()) {
+            (true, true) => progress.checked_at.is_some_and(|at| at.elapsed() >= settings.interval),
+            (false, false) => is_due_after(settings.interval.saturating_mul(2)),
+            _ => is_due_after(settings.interval),
+        };
+        if !is_first && !is_due {
             return Ok(());
         }
         // The settings of this process may differ from those of the last check, so its first one needs no claim.
         if store.checks.claim_check(adapter.name(), record).await? || is_first {
-            progress.is_checked = true;
-            let (checker, adapter) = (self.checker.clone(), adapter.clone());
-            self.running.spawn(async move { drop(checker.check(&adapter, is_first).await) });
+            progress.checked_at = Some(Instant::now());
+            let (checker, adapter, has_failed) = (self.checker.clone(), adapter.clone(), progress.has_failed.clone());
+            self.running.spawn(async move {
+                let check = checker.check(&adapter, is_first).await;
+                has_failed.store(check.failure().is_some(), Ordering::Relaxed);
+            });
         }
         Ok(())
     }

@@ -32,14 +32,19 @@ const EMAIL: &str = "email";
 
 /// What became of a test email.
 pub(super) struct TestEmailResult {
-    pub(super) answer: TestEmailAnswer,
+    /// `None` if it says nothing about the provider: its addresses are at fault.
+    pub(super) answer: Option<TestEmailAnswer>,
     pub(super) step: CheckStep,
 }
 
 impl TestEmailResult {
     fn failed(kind: FailureKind, cause: &str, detail: impl Into<String>) -> Self {
-        let answer = TestEmailAnswer::Failed { kind, cause: cause.to_owned() };
-        Self { answer, step: CheckStep::new(EMAIL, StepResult::Failed, detail) }
+        let answer = Some(TestEmailAnswer::Failed { kind, cause: cause.to_owned() });
+        Self { answer, ..Self::wrong_address(detail) }
+    }
+
+    fn wrong_address(detail: impl Into<String>) -> Self {
+        Self { answer: None, step: CheckStep::new(EMAIL, StepResult::Failed, detail) }
     }
 }
 
@@ -118,15 +123,15 @@ pub(super) async fn send(
     is_suppressed: bool,
     deadline: Instant,
 ) -> TestEmailResult {
-    let refused = |cause, why: &str| TestEmailResult::failed(FailureKind::Refusal, cause, format!("not sent: {why}"));
+    let refused = |why: &str| TestEmailResult::wrong_address(format!("not sent: {why}"));
     let message = match message {
-        Ok(_) if is_suppressed => return refused("recipient suppressed", "the recipient is on the suppression list"),
+        Ok(_) if is_suppressed => return refused("the recipient is on the suppression list"),
         Ok(message) => message,
-        Err(violations) => return refused("address not allowed", &violations.summary()),
+        Err(violations) => return refused(&violations.summary()),
     };
     let recipients = vec![RecipientIndex(0)];
     if let Some(missing) = adapter.capabilities().missing(&message.email, &recipients, OtherRecipients::Refused) {
-        return refused("the provider cannot carry it", &missing.to_string());
+        return refused(&missing.to_string());
     }
     let submission = Submission {
         message: Arc::new(message),
@@ -144,12 +149,19 @@ pub(super) async fn send(
 fn result_of(outcome: Outcome) -> TestEmailResult {
     let verdict = outcome.overall_verdict();
     let reply = verdict.map(|verdict| format!("{} {}", verdict.code, verdict.detail)).unwrap_or_default();
-    if verdict.is_some_and(|verdict| verdict.class == OutcomeClass::Accepted) {
-        return TestEmailResult {
+    match (verdict.map(|verdict| verdict.class), FailureKind::of(&outcome)) {
+        (Some(OutcomeClass::Accepted), _) => TestEmailResult {
             step: CheckStep::new(EMAIL, StepResult::Passed, format!("accepted: {}", reply.trim())),
-            answer: TestEmailAnswer::Accepted { provider_message_id: outcome.provider_message_id, awaited_until: None },
-        };
+            answer: Some(TestEmailAnswer::Accepted {
+                provider_message_id: outcome.provider_message_id,
+                awaited_until: None,
+            }),
+        },
+        (Some(OutcomeClass::RecipientRejected), None) => TestEmailResult::wrong_address(reply.trim()),
+        (_, kind) => {
+            let cause = outcome.why();
+            let cause = cause.as_ref().map_or("no cause is known", HealthCause::as_str);
+            TestEmailResult::failed(kind.unwrap_or(FailureKind::Refusal), cause, reply.trim())
+        }
     }
-    let (kind, cause) = (FailureKind::of(&outcome).unwrap_or(FailureKind::Refusal), outcome.why());
-    TestEmailResult::failed(kind, cause.as_ref().map_or("no cause is known", HealthCause::as_str), reply.trim())
 }

@@ -1,6 +1,6 @@
 //! `postrider providers`, and how the steps of a test are printed.
 
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Args, Subcommand, ValueEnum, builder::NonEmptyStringValueParser};
 use serde_json::{Value, json};
 
 use super::{
@@ -45,6 +45,7 @@ enum ProvidersAction {
     /// Check providers now and print each step. Exits with 1 if a step fails.
     Test {
         /// Name of the provider in the settings. Default: all providers.
+        #[arg(value_parser = NonEmptyStringValueParser::new())]
         name: Option<String>,
         #[command(flatten)]
         email: TestEmailOptions,
@@ -55,10 +56,10 @@ enum ProvidersAction {
 #[derive(Debug, Args)]
 pub(super) struct TestEmailOptions {
     /// Also send an email from this address through each tested provider.
-    #[arg(long, requires = "to", value_name = "ADDRESS")]
+    #[arg(long, requires = "to", value_name = "ADDRESS", value_parser = NonEmptyStringValueParser::new())]
     from: Option<String>,
     /// The recipient of that email.
-    #[arg(long, requires = "from", value_name = "ADDRESS")]
+    #[arg(long, requires = "from", value_name = "ADDRESS", value_parser = NonEmptyStringValueParser::new())]
     to: Option<String>,
 }
 

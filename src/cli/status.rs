@@ -83,7 +83,7 @@ fn progress_lines(response: &GetStatusResponse) -> Vec<String> {
     }
     lines.extend(response.skipped.iter().map(skipped_line));
     if response.status() != v1::Status::InProcess && !response.waiting_for.is_empty() {
-        lines.push(format!("    waiting for {}", response.waiting_for));
+        lines.push(format!("    waiting for: {}", response.waiting_for));
     }
     lines
 }

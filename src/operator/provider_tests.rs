@@ -73,12 +73,12 @@ impl Operator {
     }
 
     async fn providers_to_test(&self, provider: &str) -> Result<Vec<String>, Error> {
-        let mut names = self.store.cluster.providers_in_use().await?;
-        names.retain(|name| provider.is_empty() || name == provider);
-        match (names.is_empty(), provider) {
-            (false, _) => Ok(names),
-            (true, "") => Err(Error::invalid("provider", "no running process has the role dispatch")),
-            (true, _) => Err(Error::invalid("provider", "is not a provider of any running process")),
+        let names = self.store.cluster.providers_in_use().await?;
+        match provider {
+            _ if names.is_empty() => Err(Error::invalid("provider", "no running process has the role dispatch")),
+            "" => Ok(names),
+            _ if names.iter().any(|name| name == provider) => Ok(vec![provider.to_owned()]),
+            _ => Err(Error::invalid("provider", format!("is not one of the providers in use: {}", names.join(", ")))),
         }
     }
 

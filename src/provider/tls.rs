@@ -1,8 +1,9 @@
 //! TLS settings for connections to providers: trusted certificates and our client certificate.
 
-use std::{fmt::Display, path::Path};
+use std::{fmt::Display, path::Path, time::Duration};
 
-use rustls::{CertificateError as Refused, ClientConfig, ConfigBuilder, client::WantsClientCert};
+use rustls::{CertificateError as Refused, ClientConfig, ConfigBuilder, client::WantsClientCert, pki_types::UnixTime};
+use time::OffsetDateTime;
 
 use super::SettingsError;
 use crate::{config, delivery::HealthCause};
@@ -47,7 +48,17 @@ pub(super) fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
 
 /// The text of an error, with advice where that of rustls has none.
 pub(super) fn describe(error: &rustls::Error) -> String {
-    config::explain_certificate(error, "ca_file").unwrap_or_else(|| error.to_string())
+    // rustls prints times as seconds since 1970.
+    let day = |time: &UnixTime| (OffsetDateTime::UNIX_EPOCH + Duration::from_secs(time.as_secs())).date();
+    match error {
+        rustls::Error::InvalidCertificate(Refused::ExpiredContext { not_after, .. }) => {
+            format!("invalid peer certificate: certificate expired on {}", day(not_after))
+        }
+        rustls::Error::InvalidCertificate(Refused::NotValidYetContext { not_before, .. }) => {
+            format!("invalid peer certificate: certificate not valid yet, it begins on {}", day(not_before))
+        }
+        _ => config::explain_certificate(error, "ca_file").unwrap_or_else(|| error.to_string()),
+    }
 }
 
 fn trusting(ca_file: Option<&Path>) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, SettingsError> {
@@ -58,6 +69,13 @@ fn trusting(ca_file: Option<&Path>) -> Result<ConfigBuilder<ClientConfig, WantsC
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_expired_certificate_is_described_with_its_last_day() {
+        let not_after = UnixTime::since_unix_epoch(Duration::from_secs(1_796_126_400));
+        let error = rustls::Error::InvalidCertificate(Refused::ExpiredContext { time: not_after, not_after });
+        assert_eq!(describe(&error), "invalid peer certificate: certificate expired on 2026-12-01");
+    }
 
     #[test]
     fn only_certificate_errors_have_a_cause() {

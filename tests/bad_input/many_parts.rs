@@ -41,7 +41,10 @@ async fn serve() -> Program {
     );
     // The settings that every test needs have a section of that name too.
     let workspace = crate::support::program::Workspace::new("").await;
-    workspace.write("postrider.toml", format!("{limits}[telemetry]\nlog_format = \"json\"\n[checks]\ninterval = \"0s\"\n{NOBODY}"));
+    workspace.write(
+        "postrider.toml",
+        format!("{limits}[telemetry]\nlog_format = \"json\"\n[checks]\ninterval = \"0s\"\n{NOBODY}"),
+    );
     workspace.serve().await
 }
 

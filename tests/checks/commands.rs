@@ -41,6 +41,9 @@ async fn providers_test_prints_each_step_and_fails_if_one_does() {
     assert_lines(call("operate", &["test", "good", "--from", FROM, "--to", TO]).await.well(), &["good email passed"]);
     assert_eq!(relay.inbox().count(), 1);
     assert_eq!(call("operate", &["test", "good", "--to", TO]).await.code, 2);
+    // As from a script whose variables are not set.
+    assert_eq!(call("operate", &["test", "good", "--from", "", "--to", ""]).await.code, 2);
+    assert_eq!(call("operate", &["test", ""]).await.code, 2);
 
     let shown = call("operate", &[]).await;
     assert_lines(

@@ -213,3 +213,23 @@ async fn a_success_counts_only_for_the_account_and_the_credentials_that_had_it()
     becomes(&moved, "relay", Unknown).await;
     tokio::join!(first.finish(), moved.finish());
 }
+
+#[tokio::test]
+async fn a_provider_that_fails_for_one_of_two_processes_is_checked_by_that_one() {
+    let (database, right, wrong) = (Arc::new(Database::new().await), relay().await, relay().await);
+    let setup = |relay, password| with_relay(checked_every("3s"), relay, password);
+    let good = TestApp::start_on(database.clone(), &setup(&right, PASSWORD)).await;
+    becomes(&good, "relay", Working).await;
+    let bad = TestApp::start_on(database.clone(), &setup(&wrong, "wrong-passw0rd")).await;
+    // A stalled process loses its turn to the other, so one undisturbed series is enough.
+    until("it stays failing for three checks in a row", || async {
+        becomes(&good, "relay", Failing).await;
+        let (passed, failed) = (right.connections(), wrong.connections());
+        until("checks follow", || async { wrong.connections() >= failed + 3 || right.connections() > passed }).await;
+        right.connections() == passed
+    })
+    .await;
+    bad.finish().await;
+    becomes(&good, "relay", Working).await;
+    good.finish().await;
+}

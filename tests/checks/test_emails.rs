@@ -78,6 +78,18 @@ async fn the_policy_and_the_suppression_list_apply_and_bad_requests_are_refused(
     let tested = test(&app, "gateway", FROM, TO).await.unwrap().remove(0);
     assert!(tested.failed && tested.steps.last().unwrap().detail.contains("suppression list"), "{tested:?}");
     assert_eq!(gateway.inbox().count(), 0);
+    assert_eq!(provider(&app, "gateway").await.condition(), Working, "the address is at fault");
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_refused_recipient_fails_the_test_and_not_the_provider() {
+    let relay = relay().await;
+    relay.set_fault("reject:*@example.org".parse().unwrap()).unwrap();
+    let app = TestApp::start(&with_relay(Setup::new(), &relay, PASSWORD)).await;
+    let tested = test(&app, "relay", FROM, TO).await.unwrap().remove(0);
+    assert!(tested.failed && tested.steps.last().unwrap().detail.contains("550 5.1.1"), "{tested:?}");
+    assert_eq!(provider(&app, "relay").await.condition(), Working);
     app.finish().await;
 }
 

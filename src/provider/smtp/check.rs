@@ -5,7 +5,7 @@ use tokio::time::Instant;
 use super::{
     SmtpProvider, SmtpTimeouts,
     classify::{classify, may_be_one_too_many},
-    failure::{Cause, LocalRefusal, SmtpFailure, Stage},
+    failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     session::Session,
     stream::StageTimeouts,
 };
@@ -91,6 +91,10 @@ fn by_failure(failure: &SmtpFailure) -> (&'static str, Finding) {
     if meaning.verdict.class == OutcomeClass::Throttled {
         return (step, Finding { signal: meaning.signal, ..Finding::inconclusive(detail) });
     }
-    let cause = meaning.cause.or_else(|| HealthCause::of_code(&meaning.verdict.code));
+    let code = match failure.cause {
+        Cause::Lost(ConnectionLoss::Connect(kind)) => kind.to_string(),
+        _ => meaning.verdict.code,
+    };
+    let cause = meaning.cause.or_else(|| HealthCause::of_code(&code));
     (step, Finding::failed(detail, meaning.signal, cause))
 }
