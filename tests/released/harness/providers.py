@@ -21,6 +21,8 @@ class Providers:
         self.lock = threading.Lock()
         # Set, the emails that were told to wait are answered.
         self.released, self.late = threading.Event(), threading.Event()
+        # With the default of 5, connections time out on a busy machine, and their emails fail over.
+        socketserver.TCPServer.request_queue_size = 128
         self.http_port = workspace.port()
         gateway = http.server.ThreadingHTTPServer(("127.0.0.1", self.http_port), self.gateway())
         self.smtp_port = workspace.port()
