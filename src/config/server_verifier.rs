@@ -20,7 +20,7 @@ use super::credentials;
 
 /// The verifier of rustls, with a difference for the certificates that the user has named: a server may show one of
 /// them although it is marked as an authority's, or has the host only as its common name. `openssl req -x509` makes
-/// such certificates. Times and name are still checked.
+/// such certificates. Times and name are still checked. With revocation lists there is no such difference.
 #[derive(Debug)]
 pub struct ServerVerifier {
     standard: Arc<WebPkiServerVerifier>,
@@ -38,6 +38,8 @@ impl ServerVerifier {
     ) -> Result<Self, VerifierBuilderError> {
         roots.add_parsable_certificates(named.iter().cloned());
         let builder = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(ring::default_provider()));
+        // The standard verifier refuses the certificate of an authority before it has read the revocation lists.
+        let named = if revoked.is_empty() { named } else { Vec::new() };
         Ok(Self {
             standard: builder.with_crls(revoked).enforce_revocation_expiration().build()?,
             named,
