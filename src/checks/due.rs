@@ -38,6 +38,23 @@ pub(super) fn is_check_due(
     checked_at <= Some(now - interval / SOONER)
 }
 
+/// Whether this process should check now. `own_failure` is the age of its last check, if that failed.
+///
+/// A provider may fail for one process only, which has an old key or another network. So that process repeats its
+/// check, and the others, whose success would hide the failure, wait twice as long.
+pub(super) fn is_own_turn(
+    interval: Duration,
+    own_failure: Option<Duration>,
+    record: &ProviderRecord,
+    is_due_after: impl Fn(Duration) -> bool,
+) -> bool {
+    match (own_failure, record.failed_step.is_empty()) {
+        (Some(age), true) => age >= interval,
+        (None, false) => is_due_after(interval.saturating_mul(2)),
+        _ => is_due_after(interval),
+    }
+}
+
 pub(super) fn is_email_due(
     interval: Duration,
     provider: &config::Provider,
@@ -131,5 +148,19 @@ mod tests {
             |provider| (0..1_000).find(|second| is_email_due(INTERVAL * 2, provider, &record, at(*second)));
         let relay = relay();
         assert_eq!((first_email(&relay), first_email(&gateway)), (Some(300), Some(120)));
+    }
+
+    #[test]
+    fn the_process_that_has_seen_a_failure_checks_before_the_others() {
+        // Each row: how long before the last check its own one failed, the last check's failed step, when it is due.
+        for (own_failure, step, due) in [(None, "", 300), (Some(0), "TLS", 300), (None, "TLS", 600), (Some(9), "", 291)]
+        {
+            let record = ProviderRecord { failed_step: step.to_owned(), ..ProviderRecord::default() };
+            let is_turn = |second: &u64| {
+                let age = own_failure.map(|before: u64| Duration::from_secs(before + second));
+                is_own_turn(Duration::from_secs(300), age, &record, |interval| interval.as_secs() <= *second)
+            };
+            assert_eq!((0..1_000).find(is_turn), Some(due), "{own_failure:?} {step}");
+        }
     }
 }

@@ -19,7 +19,7 @@ use tokio::{
 
 use super::{
     Checker, chains_with,
-    due::{SOONER, is_check_due, is_email_due},
+    due::{SOONER, is_check_due, is_email_due, is_own_turn},
     report::Report,
     steps::LIMIT,
 };
@@ -163,13 +163,8 @@ impl Schedule {
         let Some(progress) = self.progress.get_mut(adapter.name()) else { return Ok(()) };
         let (store, is_first) = (&self.checker.store, progress.checked_at.is_none());
         let is_due_after = |interval| is_check_due(interval, &provider.settings, record, store.database.clock().now());
-        // A provider may fail for one process only, which has an old key or another network. So that process repeats
-        // its check, and the others, whose success would hide the failure, wait twice as long.
-        let is_due = match (progress.has_failed.load(Ordering::Relaxed), record.failed_step.is_empty()) {
-            (true, true) => progress.checked_at.is_some_and(|at| at.elapsed() >= settings.interval),
-            (false, false) => is_due_after(settings.interval.saturating_mul(2)),
-            _ => is_due_after(settings.interval),
-        };
+        let failed_since = progress.checked_at.filter(|_| progress.has_failed.load(Ordering::Relaxed));
+        let is_due = is_own_turn(settings.interval, failed_since.map(|at| at.elapsed()), record, is_due_after);
         if !is_first && !is_due {
             return Ok(());
         }

@@ -152,29 +152,30 @@ impl Evidence {
 
     /// Whether the last check or the last email has failed, with no email accepted since.
     pub fn has_recent_failure(&self) -> bool {
-        self.check_problem().is_some() || self.open_email_failure().is_some()
+        self.check_problem().is_some() || self.current_email_failure().is_some()
     }
 
     fn check_problem(&self) -> Option<ProviderProblem> {
-        let failure = self.failed_check.as_ref().filter(|failure| self.last_check_failed() && self.is_open(failure))?;
+        let failure =
+            self.failed_check.as_ref().filter(|failure| self.last_check_failed() && self.is_current(failure))?;
         Some(failure.problem(ProblemSource::Check, format!("the check failed at {}", failure.cause)))
     }
 
     fn test_email_problem(&self) -> Option<ProviderProblem> {
         let (kind, failure) = self.failed_test_email.as_ref()?;
         let summary = format!("the last test email was not accepted ({})", failure.cause);
-        (self.is_open(failure) && !self.has_recovered(*kind, failure))
+        (self.is_current(failure) && !self.has_recovered(*kind, failure))
             .then(|| failure.problem(ProblemSource::TestEmail, summary))
     }
 
     /// That the provider accepts other emails does not show that it delivers them.
     fn delivery_problem(&self) -> Option<ProviderProblem> {
-        let failure = self.failed_delivery.as_ref().filter(|failure| Some(failure.at) > self.cleared_at)?;
+        let failure = self.failed_delivery.as_ref().filter(|failure| Some(failure.at) > self.counts_from())?;
         Some(failure.problem(ProblemSource::TestEmail, failure.cause.clone()))
     }
 
     fn email_problem(&self, health: &ProviderHealth, now: OffsetDateTime) -> Option<ProviderProblem> {
-        let failure = self.open_email_failure();
+        let failure = self.current_email_failure();
         let left_out = [UnavailableReason::CircuitOpen, UnavailableReason::Misconfigured];
         let cause = match health.unavailable(now).filter(|(reason, _)| left_out.contains(reason)) {
             Some((reason, _)) => with_cause(&reason, health.causes.get(&reason)),
@@ -185,11 +186,11 @@ impl Evidence {
     }
 
     /// The last failed email, unless its cause is known to be gone. That is so if it is no longer
-    /// [open](Self::is_open), if the provider [has recovered](Self::has_recovered), or if a check has passed:
+    /// [current](Self::is_current), if the provider [has recovered](Self::has_recovered), or if a check has passed:
     ///
     /// - after an outage, at least `OUTAGE_LASTS` later;
     /// - after wrong settings, as the first check after a start or a reload, which may have corrected them.
-    fn open_email_failure(&self) -> Option<&Failure> {
+    fn current_email_failure(&self) -> Option<&Failure> {
         let (kind, failure) = self.failed_email.as_ref()?;
         let has_new_settings = self.first_passed_at > Some(failure.at);
         let is_over = match kind {
@@ -197,12 +198,17 @@ impl Evidence {
             FailureKind::Setup => has_new_settings,
             FailureKind::Refusal => false,
         };
-        (self.is_open(failure) && !is_over && !self.has_recovered(*kind, failure)).then_some(failure)
+        (self.is_current(failure) && !is_over && !self.has_recovered(*kind, failure)).then_some(failure)
     }
 
-    /// Whether no email was accepted since, and no operator has cleared it.
-    fn is_open(&self, failure: &Failure) -> bool {
-        Some(failure.at) > self.accepted_at.max(self.cleared_at)
+    /// Earlier failures were cleared by an operator, or are those of another account.
+    fn counts_from(&self) -> Option<OffsetDateTime> {
+        self.cleared_at.max(self.account_changed_at)
+    }
+
+    /// Whether the failure still counts, and no email was accepted since.
+    fn is_current(&self, failure: &Failure) -> bool {
+        Some(failure.at) > self.accepted_at.max(self.counts_from())
     }
 
     /// Whether checks show that the cause of a failed email or test email is gone. All of this must hold:
@@ -319,6 +325,7 @@ mod tests {
             (&[(0, "passed"), (1, "accepted"), (2, "changed"), (3, "inconclusive")], Unknown),
             (&[(0, "accepted"), (1, "changed"), (2, "passed")], Working),
             (&[(0, "email REFUSAL"), (1, "accepted"), (2, "changed")], Unknown),
+            (&[(0, "email REFUSAL"), (1, "bounced"), (2, "changed"), (3, "passed")], Working),
             (&[(0, "email OUTAGE"), (60, "passed")], Failing),
             (&[(0, "email OUTAGE"), (301, "passed")], Working),
             (&[(0, "email OUTAGE"), (1, "failed"), (60, "passed")], Working),

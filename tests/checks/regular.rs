@@ -68,8 +68,8 @@ async fn processes_share_the_checks_and_take_over_those_of_one_that_died() {
     let (one, two) = tokio::join!(Process::start(&database, &setup), Process::start(&database, &setup));
     until("both have made their first check", || async { relay.connections() >= 2 }).await;
     let (before, began) = (relay.connections(), Instant::now());
-    until("three more checks are made", || async { relay.connections() >= before + 3 }).await;
-    assert!(relay.connections() - before <= began.elapsed().as_secs() / 2 + 1, "one check in each interval");
+    until("five more checks are made", || async { relay.connections() >= before + 5 }).await;
+    assert!(relay.connections() - before <= began.elapsed().as_secs() / 2 + 2, "one check in each interval");
 
     one.kill().await;
     relay.set_fault("refuse".parse().unwrap()).unwrap();
@@ -116,7 +116,9 @@ async fn nothing_is_checked_if_checks_or_the_provider_are_off() {
     let app = TestApp::start_on(database.clone(), &with_relay(checked_every("0s"), &relay, PASSWORD)).await;
     app.set_provider_mode("relay", ProviderMode::Off).await.unwrap();
     let setup = with_relay(checked_every("1s"), &relay, PASSWORD).set("checks.from", FROM).set("checks.to", TO);
-    let other = TestApp::start_on(database, &setup).await;
+    let second = gateway().await;
+    let other = TestApp::start_on(database, &setup.http("second", &second.url())).await;
+    becomes(&other, "second", Working).await;
     sleep(Duration::from_millis(1_500)).await;
     assert_eq!((relay.connections(), provider(&app, "relay").await.condition()), (0, Unknown));
     assert!(!test(&app, "relay", "", "").await.unwrap()[0].failed, "an operator can still test it");

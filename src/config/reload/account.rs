@@ -35,7 +35,7 @@ pub struct AccountFingerprint {
 }
 
 impl AccountFingerprint {
-    /// That of these settings.
+    /// The fingerprint of the account that these settings use.
     pub fn of(provider: &Provider) -> Self {
         let settings = Fingerprint::of_section(provider.clone());
         Self { identity: settings.hash_of(&IDENTITY), passwords: settings.hash_of(&PASSWORDS) }

@@ -31,8 +31,8 @@ pub enum TestEmailAnswer {
 }
 
 impl CheckStore {
-    /// Records a test email before it is sent, and removes old ones. The newest of those that are a day old stays: it
-    /// may be the last one whose delivery is no longer awaited. One statement.
+    /// Records a test email before it is sent, and removes old ones. The newest accepted one that is a day old stays:
+    /// it may be the last one whose delivery is no longer awaited. One statement.
     pub async fn add_test_email(
         &self,
         id: MessageId,
@@ -49,6 +49,7 @@ impl CheckStore {
                             select max(sent_at)
                             from test_email
                             where provider = $2
+                                and accepted
                                 and sent_at < now() - interval '1 day'
                         )
                 )
