@@ -4,7 +4,10 @@
 use std::{collections::HashMap, io::Write as _};
 
 use flate2::{Compression, write::GzEncoder};
-use postrider::proto::DESCRIPTORS;
+use postrider::{
+    proto::DESCRIPTORS,
+    sandbox::http::{HttpOptions, HttpServer},
+};
 use proptest::{
     collection::vec,
     prelude::*,
@@ -34,6 +37,10 @@ const REQUEST_BYTES: usize = 4 * MEGABYTE;
 const MEMORY: usize = 64 * MEGABYTE;
 
 async fn serve() -> Program {
+    serve_with(NOBODY).await
+}
+
+async fn serve_with(providers: &str) -> Program {
     let limits = format!(
         "[server]\nlisten = \"127.0.0.1:0\"\nmax_request_bytes = {REQUEST_BYTES}\nmax_inflight_bytes = {}\n\
          [policy]\nmax_message_bytes = {REQUEST_BYTES}\n",
@@ -43,7 +50,7 @@ async fn serve() -> Program {
     let workspace = crate::support::program::Workspace::new("").await;
     workspace.write(
         "postrider.toml",
-        format!("{limits}[telemetry]\nlog_format = \"json\"\n[checks]\ninterval = \"0s\"\n{NOBODY}"),
+        format!("{limits}[telemetry]\nlog_format = \"json\"\n[checks]\ninterval = \"0s\"\n{providers}"),
     );
     workspace.serve().await
 }
@@ -179,7 +186,10 @@ async fn the_longest_list_of_every_request_stays_within_the_memory_limit() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn generated_requests_stay_within_the_memory_limit() {
-    let (contract, http, program) = (Contract::read(), http(), serve().await);
+    // Some requests test the provider, and one that fails is logged as an error.
+    let gateway = HttpServer::start(HttpOptions::default()).await.expect("it starts");
+    let providers = NOBODY.replace("http://127.0.0.1:1/v1/emails", &gateway.url());
+    let (contract, http, program) = (Contract::read(), http(), serve_with(&providers).await);
     let idle = program.peak_memory();
     let config = Config { cases: 150, failure_persistence: None, max_shrink_iters: 100, ..Config::default() };
     let rng = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
