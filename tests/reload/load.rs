@@ -42,7 +42,9 @@ fn settings(nth: usize, gateway: &str, relay: SocketAddr) -> Setup {
 async fn resources(server: &Server) -> (u64, usize) {
     let tasks = server.web.metrics().await.value("postrider_runtime_tasks", &[]) as u64;
     let port = url::Url::parse(secrecy::ExposeSecret::expose_secret(&server.database.url)).unwrap().port();
-    (tasks, server.tcp_sockets().values().filter(|peer| Some(**peer) != port).count())
+    // The kernel's list can skip a socket while others are opened and closed.
+    let sockets = (0..5).map(|_| server.tcp_sockets().values().filter(|peer| Some(**peer) != port).count()).max();
+    (tasks, sockets.unwrap_or_default())
 }
 
 #[tokio::test]
@@ -53,6 +55,8 @@ async fn a_hundred_reloads_fail_no_call_lose_and_repeat_no_email_and_leak_nothin
     let idle = with_client(Setup::new().smtp("idle", ([127, 0, 0, 1], 1).into()), "shop", &["key"], &["send"]);
     let server = Server::start(&idle).await;
     let connection = server.connect().await;
+    // Only an answer shows that the process has accepted the connection, which is counted before and after.
+    connection.clone().send_email(with_key("key", email_to("nobody"))).await.expect_err("it is no address");
     let before = resources(&server).await;
     server.reload(&settings(0, &gateway.url(), relay.address())).await;
 
@@ -89,10 +93,13 @@ async fn a_hundred_reloads_fail_no_call_lose_and_repeat_no_email_and_leak_nothin
     server.reload(&idle).await;
     let after = Cell::new(before);
     let is_back = async || {
-        after.set(resources(&server).await);
+        let now = resources(&server).await;
+        if after.replace(now) != now {
+            eprintln!("tasks and sockets: {now:?}");
+        }
         after.get().0 <= before.0 && after.get().1 <= before.1
     };
-    until("tasks and sockets are as before", is_back).await;
+    until(&format!("tasks and sockets are as before, {before:?}"), is_back).await;
     eprintln!(
         "{RELOADS} reloads, {} emails over {} HTTP and {} SMTP connections; tasks and sockets: {before:?}, then {:?}",
         addresses.len(),
