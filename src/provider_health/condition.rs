@@ -117,7 +117,7 @@ pub struct Evidence {
     pub failed_email: Option<(FailureKind, Failure)>,
     /// The last test email, if that was not accepted.
     pub failed_test_email: Option<(FailureKind, Failure)>,
-    /// The last test email whose delivery is no longer awaited, if it bounced or was not reported.
+    /// The last test email with a final result, if it bounced or its delivery was not reported in time.
     pub failed_delivery: Option<Failure>,
     /// When an operator last cleared its problems.
     pub cleared_at: Option<OffsetDateTime>,
@@ -185,7 +185,7 @@ impl Evidence {
         Some(ProviderProblem { source: ProblemSource::Emails, at, summary, reply: String::new() })
     }
 
-    /// The last failed email, unless its cause is known to be gone. That is so if it is no longer
+    /// The last failed email, unless its cause is known to be gone. That is so if it is not
     /// [current](Self::is_current), if the provider [has recovered](Self::has_recovered), or if a check has passed:
     ///
     /// - after an outage, at least `OUTAGE_LASTS` later;

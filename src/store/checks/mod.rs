@@ -127,7 +127,7 @@ impl CheckStore {
     }
 
     /// Saves the account that a process has used since that time, in place of `before`. If it differs from that or from
-    /// the stored one, earlier successes no longer count. One statement.
+    /// the stored one, earlier successes and failures do not count. One statement.
     pub async fn save_account(
         &self,
         provider: &ProviderName,
@@ -171,7 +171,7 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Lets the failures of a provider up to now no longer count. One statement.
+    /// Marks the earlier failures of a provider as cleared. One statement.
     pub async fn clear_failures(&self, provider: &ProviderName) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(

@@ -32,7 +32,7 @@ pub enum TestEmailAnswer {
 
 impl CheckStore {
     /// Records a test email before it is sent, and removes old ones. The newest accepted one that is a day old stays:
-    /// it may be the last one whose delivery is no longer awaited. One statement.
+    /// it may be the last one with a final result. One statement.
     pub async fn add_test_email(
         &self,
         id: MessageId,
