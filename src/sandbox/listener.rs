@@ -3,7 +3,8 @@
 use std::{
     future::poll_fn,
     io,
-    net::SocketAddr,
+    net::{Shutdown, SocketAddr},
+    os::fd::OwnedFd,
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering},
@@ -132,7 +133,9 @@ impl FaultyListener {
     /// Refuses new connections and cuts the open ones.
     pub(super) fn close(&self) {
         let mut state = self.state.lock();
-        state.listener = None;
+        if let Some(listener) = state.listener.take() {
+            stop_listening(listener);
+        }
         state.connections.cancel();
     }
 
@@ -201,8 +204,18 @@ fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
     Ok(socket)
 }
 
+/// Closes the port at once. Dropping the listener is not enough: a child process that is being started has a copy of it.
+fn stop_listening(listener: TcpListener) {
+    // Only Linux can shut a listener down. Elsewhere the port closes with the last copy.
+    let _unsupported = listener
+        .into_std()
+        .and_then(|socket| std::net::TcpStream::from(OwnedFd::from(socket)).shutdown(Shutdown::Both));
+}
+
 #[cfg(test)]
 mod tests {
+    use std::os::fd::AsFd;
+
     use tokio::io::AsyncReadExt;
 
     use super::*;
@@ -227,6 +240,17 @@ mod tests {
         listener.open().expect("opening twice is allowed");
         let (again, _) = tokio::join!(TcpStream::connect(listener.address()), listener.accept());
         again.expect("it is open again");
+    }
+
+    #[tokio::test]
+    async fn a_listener_closes_and_reopens_while_a_child_process_has_a_copy_of_it() {
+        let listener = FaultyListener::open_at(None).expect("a free port");
+        let _copy =
+            listener.state.lock().listener.as_ref().expect("open").as_fd().try_clone_to_owned().expect("a copy");
+        listener.close();
+        TcpStream::connect(listener.address()).await.expect_err("it is closed");
+        listener.open().expect("the port is free");
+        TcpStream::connect(listener.address()).await.expect("it is open again");
     }
 
     #[tokio::test]
