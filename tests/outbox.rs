@@ -104,6 +104,7 @@ impl Draft {
             tags: vec!["a".into(), "b".into()],
             metadata: BTreeMap::new(),
             document_type: Some("INVOICE".into()),
+            origin: Default::default(),
         };
         let message = Message {
             id: MessageId::new_at(accepted_at),

@@ -43,6 +43,17 @@ pub fn read(file: Vec<u8>) -> Result<Draft, EmlError> {
     panic::catch_unwind(|| parse(&source)).unwrap_or_else(|_| Err(Unreadable::Malformed.to_string())).map_err(EmlError)
 }
 
+/// The converted form of a submitted email, with [`Origin::Converted`](crate::message::Origin). It does not depend on the
+/// settings.
+pub fn convert(_email: &crate::message::Email) -> Result<crate::message::Email, crate::message::ConversionError> {
+    Err(crate::message::ConversionError::Invalid("SKELETON"))
+}
+
+/// What can be read of a submitted email as fields, for people to look at. It also reads one that cannot be converted.
+pub fn preview(email: &crate::message::Email) -> crate::message::Email {
+    email.clone() // SKELETON
+}
+
 fn parse(source: &Source) -> Result<Draft, String> {
     let wanted =
         FURTHER_HEADERS.into_iter().fold(MessageParser::new().with_minimal_headers(), MessageParser::header_text);

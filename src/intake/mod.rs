@@ -60,6 +60,16 @@ pub struct Caller {
     pub trace: TraceContext,
 }
 
+/// An email as a client has submitted it by SMTP.
+pub struct MimeRequest {
+    /// The path of `MAIL FROM` without its brackets. It may be empty, or no valid address.
+    pub mail_from: String,
+    /// The recipients of the envelope, in their order. One may be named twice.
+    pub recipients: Vec<crate::message::EmailAddress>,
+    /// The data without the dots of SMTP, and otherwise unchanged.
+    pub data: Vec<u8>,
+}
+
 /// What has become of a valid request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Submitted {
@@ -152,6 +162,11 @@ impl Intake {
         let parser = self.parser(&rules, caller);
         let requests = parse_requests(requests.map(move |request| parser.parse(request, None)), size_bytes).await?;
         Ok(self.answer_all(&client, requests, IdOrigin::Generated).await)
+    }
+
+    /// Accepts an email that was submitted as MIME.
+    pub async fn submit_mime(&self, _caller: Caller, _request: MimeRequest) -> Answer {
+        Err(Error::Panicked) // SKELETON
     }
 
     /// Waits until all commits have finished, including those whose callers have gone.

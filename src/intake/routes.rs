@@ -121,6 +121,7 @@ mod tests {
             tags: vec!["invoice".into(), "eu".into()],
             metadata: BTreeMap::new(),
             document_type: Some("INVOICE".into()),
+            origin: Default::default(),
         };
         change(&mut email);
         email

@@ -11,6 +11,7 @@ mod clock;
 mod id;
 pub mod mime;
 mod nesting;
+mod origin;
 pub mod parser;
 mod structured;
 
@@ -24,6 +25,7 @@ pub use attachment::{Attachment, EMAIL_TYPE, MediaType, MediaTypeError};
 pub(crate) use attachment::{MAX_CONTENT_ID, is_content_id};
 pub use clock::Clock;
 pub use id::{MessageId, MessageIdError};
+pub use origin::{ConversionError, Converted, Origin, Original, Requirement};
 pub use structured::{HeaderKind, MAX_TOKEN, NotAscii, unfold};
 
 /// A message as it was accepted. It never changes.
@@ -174,6 +176,8 @@ pub struct Email {
     pub metadata: BTreeMap<String, String>,
     /// The caller's name for the kind of document it carries.
     pub document_type: Option<String>,
+    /// How it came in.
+    pub origin: Origin,
 }
 
 impl Email {
@@ -193,6 +197,7 @@ impl Email {
             tags: Vec::new(),
             metadata: BTreeMap::new(),
             document_type: None,
+            origin: Origin::Fields,
         }
     }
 

@@ -23,7 +23,7 @@ pub use self::request::{Draft, DraftAttachment, DraftHeader, DraftMailbox, Email
 use self::{mailboxes::RecipientAllowlist, media_type::AllowedTypes};
 use crate::{
     config,
-    message::{ClientId, Email},
+    message::{ClientId, Email, Origin},
 };
 
 /// The policy of each client. Clones share their data.
@@ -111,6 +111,11 @@ impl Policy {
         }
     }
 
+    /// Whether `policy.recipients` allows this recipient.
+    pub fn allows_recipient(&self, _address: &crate::message::EmailAddress) -> bool {
+        true // SKELETON
+    }
+
     /// Checks a request, and parses its email. Returns all problems, those of the email first; `now` is the database's
     /// time.
     pub fn check(&self, request: &mut EmailRequest, now: OffsetDateTime) -> Result<Email, Violations> {
@@ -171,6 +176,7 @@ impl Policy {
             tags,
             metadata,
             document_type,
+            origin: Origin::Fields,
         })
     }
 }

@@ -211,6 +211,11 @@ impl Violations {
         self.count == 0
     }
 
+    /// Whether one of them is that the email exceeds `policy.max_message_bytes`.
+    pub fn is_too_large(&self) -> bool {
+        false // SKELETON
+    }
+
     /// How many there are.
     pub fn count(&self) -> usize {
         self.count

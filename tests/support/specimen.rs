@@ -54,6 +54,7 @@ pub fn message() -> Message {
             tags: vec!["invoice".to_owned()],
             metadata: BTreeMap::from([("order".to_owned(), "4711".to_owned())]),
             document_type: Some("INVOICE".to_owned()),
+            origin: Default::default(),
         },
     }
 }

@@ -221,6 +221,7 @@ fn into_email(content: stored::Content, document_type: Option<String>) -> Result
         tags: content.tags,
         metadata: content.metadata.into_iter().collect(),
         document_type,
+        origin: crate::message::Origin::Fields,
     })
 }
 
@@ -298,6 +299,7 @@ mod tests {
             tags: vec!["invoice".into()],
             metadata: [("order".to_owned(), "7".to_owned())].into(),
             document_type: Some("INVOICE".into()),
+            origin: Default::default(),
         }
     }
 

@@ -1,0 +1,75 @@
+//! How an email came in: as fields, or as MIME that a client has submitted by SMTP.
+
+use bytes::Bytes;
+
+use super::EmailAddress;
+
+/// How an email came in, which decides where its content is.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub enum Origin {
+    /// As fields.
+    #[default]
+    Fields,
+    /// As MIME. The email has no bodies, attachments or headers of its own: they are in the original.
+    Submitted(Box<Original>),
+    /// As MIME, from which the fields were read for a provider that cannot carry the original. It is never stored.
+    Converted(Box<Converted>),
+}
+
+/// An email as a client has submitted it, after the repairs.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Original {
+    /// Headers and body. Each line ends in CRLF, and may begin with a dot.
+    pub mime: Bytes,
+    /// What a provider must support to carry it.
+    pub requirement: Requirement,
+    /// The address of `MAIL FROM`, if it is a valid one.
+    pub mail_from: Option<EmailAddress>,
+    /// The addresses in its headers that are in no mailbox of the email. Erasure searches them too.
+    pub other_addresses: Vec<EmailAddress>,
+}
+
+/// What a provider must support to carry an original. Each includes those before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Requirement {
+    /// Nothing: it is ASCII.
+    SevenBit,
+    /// Other bytes than ASCII in the body (RFC 6152).
+    EightBitBody,
+    /// UTF-8 in the headers (RFC 6532).
+    Utf8Headers,
+    /// No provider carries it: it has a line of over 998 bytes, a NUL, a header that is not UTF-8, or something in To
+    /// or Cc that is no address.
+    Conversion,
+}
+
+/// What a converted email keeps of its original, besides its fields.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Converted {
+    /// The value of the header Message-ID, in printable ASCII with its angle brackets, if it is valid.
+    pub message_id: Option<String>,
+    /// The value of the header Date, in printable ASCII, if it is valid.
+    pub date: Option<String>,
+    /// The address of `MAIL FROM`, if it is a valid one.
+    pub mail_from: Option<EmailAddress>,
+}
+
+/// Why an original cannot be converted to fields. The text has no content of the email.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ConversionError {
+    /// A conversion would break a signature.
+    #[error("a part is signed")]
+    Signed,
+    /// The content cannot be read.
+    #[error("a part is encrypted")]
+    Encrypted,
+    /// Fields cannot express a report (RFC 6522).
+    #[error("it is a report")]
+    Report,
+    /// A text would be changed.
+    #[error("a text is not in its charset")]
+    Charset,
+    /// `SendEmail` would refuse the result, for this reason.
+    #[error("{0}")]
+    Invalid(&'static str),
+}
