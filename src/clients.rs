@@ -31,6 +31,17 @@ pub struct KnownClient {
     certificate_names: Vec<String>,
 }
 
+/// What a caller has presented.
+#[derive(Clone)]
+pub(crate) enum Credential {
+    Missing,
+    /// Something that cannot be a key.
+    Unreadable,
+    Key(KeyHash),
+    /// The names in a valid certificate.
+    Certificate(Arc<[String]>),
+}
+
 /// How often a client may call this process.
 #[derive(Debug)]
 struct Rate {
@@ -48,6 +59,11 @@ pub struct RateLimited {
 }
 
 impl KnownClient {
+    /// Whether it has this scope, or one that includes it.
+    pub fn has(&self, wanted: ClientScope) -> bool {
+        self.scopes.iter().any(|scope| scope.includes(wanted))
+    }
+
     /// Counts a call. Fails if the client exceeds its rate limit.
     pub fn count_call(&self) -> Result<(), RateLimited> {
         let Some(Rate { calls_per_second, limiter }) = self.rate.as_deref() else { return Ok(()) };
@@ -83,6 +99,15 @@ impl ClientDirectory {
     /// Without clients, calls need no authentication.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    /// The client that has presented this.
+    pub(crate) fn identify(&self, credential: &Credential) -> Option<&KnownClient> {
+        match credential {
+            Credential::Missing | Credential::Unreadable => None,
+            Credential::Key(hash) => self.by_key(hash),
+            Credential::Certificate(names) => self.by_certificate(names),
+        }
     }
 
     /// The client with that key. The time taken does not depend on how much of the key is right, or on which client has

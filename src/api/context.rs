@@ -14,6 +14,7 @@ use crate::{
     contract::to_proto,
     intake::{Caller, Intake},
     message::{ClientId, MessageId, TraceContext},
+    net::MemoryBudget,
     operator::Operator,
     policy::request::is_correlation_id,
     proto::v1 as pb,
@@ -95,6 +96,8 @@ pub struct ApiContext {
     pub operator: Operator,
     /// How many calls may watch messages at once.
     pub max_watchers: usize,
+    /// The memory of all requests.
+    pub memory: MemoryBudget,
 }
 
 impl ApiContext {

@@ -8,8 +8,16 @@ use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, FieldViolation, StatusExt as _};
 
 use crate::{
-    clients::RateLimited, config::ClientScope, intake, message::MessageId, operator, policy::Violations,
-    proto::v1 as pb, status::NotFound, store::StoreError,
+    clients::RateLimited,
+    config::ClientScope,
+    intake,
+    message::MessageId,
+    operator,
+    policy::Violations,
+    proto::v1 as pb,
+    refusal::{Refusal, reason},
+    status::NotFound,
+    store::StoreError,
 };
 
 /// The domain of every [`ErrorReason`] in `google.rpc.ErrorInfo`.
@@ -20,26 +28,26 @@ pub const DOMAIN: &str = "postrider";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ErrorReason(&'static str, Code);
 
-const INVALID_REQUEST: ErrorReason = ErrorReason("INVALID_REQUEST", Code::InvalidArgument);
-const REQUEST_TOO_LARGE: ErrorReason = ErrorReason("REQUEST_TOO_LARGE", Code::OutOfRange);
-const CREDENTIALS_MISSING: ErrorReason = ErrorReason("CREDENTIALS_MISSING", Code::Unauthenticated);
-const CREDENTIALS_UNKNOWN: ErrorReason = ErrorReason("CREDENTIALS_UNKNOWN", Code::Unauthenticated);
-const SCOPE_MISSING: ErrorReason = ErrorReason("SCOPE_MISSING", Code::PermissionDenied);
+const INVALID_REQUEST: ErrorReason = ErrorReason(reason::INVALID_REQUEST, Code::InvalidArgument);
+const REQUEST_TOO_LARGE: ErrorReason = ErrorReason(reason::REQUEST_TOO_LARGE, Code::OutOfRange);
+const CREDENTIALS_MISSING: ErrorReason = ErrorReason(reason::CREDENTIALS_MISSING, Code::Unauthenticated);
+const CREDENTIALS_UNKNOWN: ErrorReason = ErrorReason(reason::CREDENTIALS_UNKNOWN, Code::Unauthenticated);
+const SCOPE_MISSING: ErrorReason = ErrorReason(reason::SCOPE_MISSING, Code::PermissionDenied);
 const CLIENT_MISMATCH: ErrorReason = ErrorReason("CLIENT_MISMATCH", Code::PermissionDenied);
-const IDEMPOTENCY_KEY_REUSED: ErrorReason = ErrorReason("IDEMPOTENCY_KEY_REUSED", Code::AlreadyExists);
+const IDEMPOTENCY_KEY_REUSED: ErrorReason = ErrorReason(reason::IDEMPOTENCY_KEY_REUSED, Code::AlreadyExists);
 const MESSAGE_NOT_FOUND: ErrorReason = ErrorReason("MESSAGE_NOT_FOUND", Code::NotFound);
 const MESSAGE_NOT_YET_READ: ErrorReason = ErrorReason("MESSAGE_NOT_YET_READ", Code::NotFound);
 const RETENTION_PASSED: ErrorReason = ErrorReason("RETENTION_PASSED", Code::NotFound);
 const CURSOR_EXPIRED: ErrorReason = ErrorReason("CURSOR_EXPIRED", Code::OutOfRange);
-const DATABASE_UNAVAILABLE: ErrorReason = ErrorReason("DATABASE_UNAVAILABLE", Code::Unavailable);
-const OVERLOADED: ErrorReason = ErrorReason("OVERLOADED", Code::ResourceExhausted);
-const RATE_LIMITED: ErrorReason = ErrorReason("RATE_LIMITED", Code::ResourceExhausted);
-const QUOTA_USED_UP: ErrorReason = ErrorReason("QUOTA_USED_UP", Code::ResourceExhausted);
+const DATABASE_UNAVAILABLE: ErrorReason = ErrorReason(reason::DATABASE_UNAVAILABLE, Code::Unavailable);
+const OVERLOADED: ErrorReason = ErrorReason(reason::OVERLOADED, Code::ResourceExhausted);
+const RATE_LIMITED: ErrorReason = ErrorReason(reason::RATE_LIMITED, Code::ResourceExhausted);
+const QUOTA_USED_UP: ErrorReason = ErrorReason(reason::QUOTA_USED_UP, Code::ResourceExhausted);
 const TOO_MANY_WATCHERS: ErrorReason = ErrorReason("TOO_MANY_WATCHERS", Code::ResourceExhausted);
-const STOPPING: ErrorReason = ErrorReason("STOPPING", Code::Unavailable);
-const DEADLINE_PASSED: ErrorReason = ErrorReason("DEADLINE_PASSED", Code::DeadlineExceeded);
+const STOPPING: ErrorReason = ErrorReason(reason::STOPPING, Code::Unavailable);
+const DEADLINE_PASSED: ErrorReason = ErrorReason(reason::DEADLINE_PASSED, Code::DeadlineExceeded);
 const CALL_NOT_IMPLEMENTED: ErrorReason = ErrorReason("CALL_NOT_IMPLEMENTED", Code::Unimplemented);
-const INTERNAL_ERROR: ErrorReason = ErrorReason("INTERNAL_ERROR", Code::Internal);
+const INTERNAL_ERROR: ErrorReason = ErrorReason(reason::INTERNAL_ERROR, Code::Internal);
 
 impl ErrorReason {
     /// All reasons.
@@ -92,6 +100,40 @@ impl ErrorReason {
     }
 }
 
+impl From<Refusal> for Status {
+    fn from(refusal: Refusal) -> Self {
+        let message = refusal.to_string();
+        match refusal {
+            Refusal::Invalid(violations) => violations.into(),
+            Refusal::TooLarge { limit_bytes } => {
+                let limit = Some(("limit_bytes", limit_bytes.to_string()));
+                REQUEST_TOO_LARGE.with_details(&message, ErrorDetails::new(), limit)
+            }
+            Refusal::CredentialsUnknown => CREDENTIALS_UNKNOWN.status(&message),
+            Refusal::ScopeMissing(scope) => {
+                SCOPE_MISSING.with_details(&message, ErrorDetails::new(), Some(("scope", scope.as_str().to_owned())))
+            }
+            Refusal::KeyReused(id) => {
+                let details = about_message(id, "the message of the idempotency_key");
+                IDEMPOTENCY_KEY_REUSED.with_details(&message, details, Some(("message_id", id.to_string())))
+            }
+            Refusal::RateLimited(RateLimited { calls_per_second, retry_after }) => {
+                over_quota(RATE_LIMITED, message, ("calls_per_second", calls_per_second.to_string()), retry_after)
+            }
+            Refusal::QuotaUsedUp { messages_per_day, retry_after } => {
+                over_quota(QUOTA_USED_UP, message, ("messages_per_day", messages_per_day.to_string()), retry_after)
+            }
+            Refusal::QueueFull { retry_after } => {
+                OVERLOADED.with_details(&message, ErrorDetails::with_retry_info(Some(retry_after)), None)
+            }
+            Refusal::MemoryFull => OVERLOADED.retryable(&message),
+            Refusal::DeadlinePassed => DEADLINE_PASSED.status(&message),
+            Refusal::DatabaseUnavailable => DATABASE_UNAVAILABLE.retryable(&message),
+            Refusal::Internal(_) => INTERNAL_ERROR.status(&message),
+        }
+    }
+}
+
 impl From<Violations> for Status {
     fn from(violations: Violations) -> Self {
         let fields = violations.listed().iter().map(|v| FieldViolation::new(&v.field, &v.description)).collect();
@@ -115,8 +157,7 @@ fn invalid(message: &str, fields: Vec<FieldViolation>, count: usize) -> Status {
 }
 
 pub(super) fn request_too_large(limit_bytes: usize) -> Status {
-    let message = format!("the request is larger than the limit of {limit_bytes} bytes");
-    REQUEST_TOO_LARGE.with_details(&message, ErrorDetails::new(), Some(("limit_bytes", limit_bytes.to_string())))
+    Refusal::TooLarge { limit_bytes }.into()
 }
 
 pub(super) fn metadata_too_large(limit_bytes: usize) -> Status {
@@ -135,25 +176,16 @@ pub(super) fn credentials_missing() -> Status {
     CREDENTIALS_MISSING.status("the call needs an API key (metadata authorization: Bearer KEY) or a client certificate")
 }
 
-/// An unknown key or certificate. The answer does not say what is wrong with it.
 pub(super) fn credentials_unknown() -> Status {
-    CREDENTIALS_UNKNOWN.status("unknown API key or client certificate")
+    Refusal::CredentialsUnknown.into()
 }
 
 pub(super) fn scope_missing(scope: ClientScope) -> Status {
-    let message = format!("this client lacks the scope {}, which the call needs", scope.as_str());
-    SCOPE_MISSING.with_details(&message, ErrorDetails::new(), Some(("scope", scope.as_str().to_owned())))
+    Refusal::ScopeMissing(scope).into()
 }
 
 pub(super) fn client_mismatch() -> Status {
     CLIENT_MISMATCH.status("x-client-id names another client than the key or the certificate; it may be left out")
-}
-
-/// The key was used for another request, whose message is `id`.
-pub(super) fn key_reused(id: MessageId) -> Status {
-    let message = format!("the idempotency_key was used for another request, which is message {id}");
-    let details = about_message(id, "the message of the idempotency_key");
-    IDEMPOTENCY_KEY_REUSED.with_details(&message, details, Some(("message_id", id.to_string())))
 }
 
 impl From<NotFound> for Status {
@@ -179,7 +211,7 @@ pub(super) fn cursor_expired() -> Status {
 }
 
 pub(super) fn deadline_passed() -> Status {
-    DEADLINE_PASSED.status("the deadline passed before the call was answered; its emails may have been accepted")
+    Refusal::DeadlinePassed.into()
 }
 
 pub(super) fn call_not_implemented() -> Status {
@@ -209,33 +241,14 @@ impl From<StoreError> for Status {
 }
 
 impl From<RateLimited> for Status {
-    fn from(RateLimited { calls_per_second, retry_after }: RateLimited) -> Self {
-        let message = format!("this client may make {calls_per_second} calls a second; repeat the call later");
-        over_quota(RATE_LIMITED, message, ("calls_per_second", calls_per_second.to_string()), retry_after)
+    fn from(limited: RateLimited) -> Self {
+        Refusal::from(limited).into()
     }
 }
 
 impl From<intake::Error> for Status {
     fn from(error: intake::Error) -> Self {
-        match error {
-            intake::Error::Invalid(violations) => violations.into(),
-            intake::Error::KeyReused(id) => key_reused(id),
-            intake::Error::ScopeMissing(scope) => scope_missing(scope),
-            intake::Error::QuotaUsedUp { messages_per_day, retry_after } => {
-                let message = format!(
-                    "this client has used up its quota of {messages_per_day} messages a day; it is reset at midnight UTC"
-                );
-                let limit = ("messages_per_day", messages_per_day.to_string());
-                over_quota(QUOTA_USED_UP, message, limit, retry_after)
-            }
-            intake::Error::Overloaded { retry_after } => {
-                let details = ErrorDetails::with_retry_info(Some(retry_after));
-                let message = "too many messages are waiting to be stored; repeat the call later";
-                OVERLOADED.with_details(message, details, None)
-            }
-            intake::Error::Outbox(error) => error.into(),
-            intake::Error::Panicked => panicked(),
-        }
+        Refusal::from(error).into()
     }
 }
 
@@ -247,7 +260,7 @@ fn over_quota(reason: ErrorReason, message: String, limit: (&str, String), retry
 
 /// A request that does not fit into the memory that other requests leave.
 pub(super) fn requests_too_large_together() -> Status {
-    OVERLOADED.retryable("other requests take all the memory that is allowed; repeat the call later")
+    Refusal::MemoryFull.into()
 }
 
 /// Whether a call was refused because the server is overloaded, and not for a limit of the client.

@@ -126,7 +126,7 @@ fn routes(
     let Some(email) = email else { return Ok(routes.prepare()) };
     let operator = OperatorApi { context: email.context.clone() };
     let rules = email.context.intake.rules().clone();
-    let config::Server { max_request_bytes, max_inflight_bytes, .. } = settings.server;
+    let (budget, max_request_bytes) = (email.context.memory.clone(), settings.server.max_request_bytes);
     let email = EmailServiceServer::new(email)
         .max_decoding_message_size(max_request_bytes)
         .accept_compressed(CompressionEncoding::Gzip)
@@ -141,7 +141,7 @@ fn routes(
         .send_compressed(CompressionEncoding::Zstd);
     let files = FileDescriptorSet::decode(proto::DESCRIPTORS).expect("the build script writes valid descriptors");
     // Inside the deadline, which ends an upload that never completes and so releases its memory.
-    let memory = MemoryLimit::new(max_inflight_bytes, max_request_bytes, Requests::new(&files), rules);
+    let memory = MemoryLimit::new(budget, max_request_bytes, Requests::new(&files), rules);
     Ok(routes
         .add_service(memory.around(email))
         .add_service(memory.around(operator))

@@ -25,6 +25,7 @@ use crate::{
     delivery::RetryPolicy,
     dispatcher::{Dispatcher, ExpressPath, ExpressReceiver},
     intake::Intake,
+    net::MemoryBudget,
     operator::Operator,
     provider_health::registry::ProviderRegistry,
     readiness::DatabaseState,
@@ -241,6 +242,7 @@ impl<'a> Cell<'a> {
         let operator =
             Operator::new(&self.parts.settings, store.clone(), statuses.clone(), provider_lists, self.notifier.clone());
         let operator = operator.with_checker(self.checker());
-        ApiContext { store, intake, statuses, operator, max_watchers: settings.server.max_watchers }
+        let memory = MemoryBudget::new(settings.server.max_inflight_bytes);
+        ApiContext { store, intake, statuses, operator, max_watchers: settings.server.max_watchers, memory }
     }
 }

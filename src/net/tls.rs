@@ -1,4 +1,4 @@
-//! TLS of the API: the server certificate, and the CA certificates for clients.
+//! TLS of the API and of SMTP: the server certificate, and the CA certificates for clients.
 //!
 //! The files are read again when they change. If the changed files are invalid, the error is logged and the previous
 //! certificates stay in use.
@@ -12,7 +12,12 @@ use rustls::{
     sign::SingleCertAndKey,
 };
 use sha2::{Digest as _, Sha256};
-use tokio::{net::TcpStream, sync::watch, task::spawn_blocking, time::sleep};
+use tokio::{
+    io::{AsyncRead, AsyncWrite},
+    sync::watch,
+    task::spawn_blocking,
+    time::sleep,
+};
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
 use webpki::EndEntityCert;
 
@@ -26,25 +31,32 @@ const EVERY: Duration = Duration::from_secs(1);
 
 pub(crate) struct Tls {
     settings: ServerTls,
+    protocols: Protocols,
     /// The hash of the files when they were first read.
     first: Contents,
     present: watch::Sender<Arc<ServerConfig>>,
 }
+
+/// The protocols that are offered by ALPN, the preferred one first.
+type Protocols = &'static [&'static str];
 
 /// A hash of all files; `None` if one cannot be read.
 type Contents = Option<[u8; 32]>;
 
 impl Tls {
     /// Returns `None` if the settings name no certificate.
-    pub(crate) fn new(settings: &ServerTls) -> Result<Option<Self>, CertificateError> {
+    pub(crate) fn new(settings: &ServerTls, protocols: Protocols) -> Result<Option<Self>, CertificateError> {
         // Hashed before they are read, so that a change in between is detected later.
         let first = hash_files(settings);
-        let Some(present) = configure(settings)? else { return Ok(None) };
-        Ok(Some(Self { settings: settings.clone(), first, present: watch::Sender::new(Arc::new(present)) }))
+        let Some(present) = configure(settings, protocols)? else { return Ok(None) };
+        Ok(Some(Self { settings: settings.clone(), protocols, first, present: watch::Sender::new(Arc::new(present)) }))
     }
 
     /// Does the TLS handshake. Also returns the names in the client's certificate, or `None` if it has presented none.
-    pub(crate) async fn accept(&self, stream: TcpStream) -> io::Result<(TlsStream<TcpStream>, Option<Vec<String>>)> {
+    pub(crate) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
+        &self,
+        stream: S,
+    ) -> io::Result<(TlsStream<S>, Option<Vec<String>>)> {
         let present = self.present.borrow().clone();
         let stream = TlsAcceptor::from(present).accept(stream).await?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
@@ -74,7 +86,7 @@ impl Tls {
     }
 
     fn renew(&self) {
-        match configure(&self.settings) {
+        match configure(&self.settings, self.protocols) {
             Ok(Some(new)) => {
                 self.present.send_replace(Arc::new(new));
                 tracing::info!(target: LOG_TARGET, "the changed certificates were loaded; new connections use them");
@@ -100,7 +112,7 @@ fn hash_files(settings: &ServerTls) -> Contents {
     Some(all.finalize().into())
 }
 
-fn configure(settings: &ServerTls) -> Result<Option<ServerConfig>, CertificateError> {
+fn configure(settings: &ServerTls, protocols: Protocols) -> Result<Option<ServerConfig>, CertificateError> {
     let Some((certificate, key)) = settings.identity() else { return Ok(None) };
     let provider = Arc::new(ring::default_provider());
     let builder = ServerConfig::builder_with_provider(provider.clone())
@@ -116,7 +128,7 @@ fn configure(settings: &ServerTls) -> Result<Option<ServerConfig>, CertificateEr
         }
     };
     let mut config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(read_identity(certificate, key)?)));
-    config.alpn_protocols = vec![b"h2".to_vec()];
+    config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
     // A resumed session presents no certificate, so one that has expired since would be accepted. Connections are few
     // and long, so resumption would save little.
     config.session_storage = Arc::new(NoServerSessionStorage {});

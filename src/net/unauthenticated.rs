@@ -66,6 +66,14 @@ impl UnauthenticatedConnections {
         Arc::new(UnauthenticatedConnection { nth, all: self.clone(), known: Once::new(), calls, given_up })
     }
 
+    /// A permit for a connection. If none is free, the oldest unauthenticated connection is closed for it.
+    pub(crate) async fn make_room(&self, permits: &Arc<Semaphore>) -> Option<OwnedSemaphorePermit> {
+        match permits.clone().try_acquire_owned() {
+            Err(_) if self.evict_oldest() => permits.clone().acquire_owned().await.ok(),
+            permit => permit.ok(),
+        }
+    }
+
     /// Closes the oldest connection. Returns whether there was one.
     pub(crate) fn evict_oldest(&self) -> bool {
         let mut waiting = self.0.lock();

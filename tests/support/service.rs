@@ -8,6 +8,7 @@ use postrider::{
     clients::ClientDirectory,
     config::{Reloadable, Settings},
     intake::{Intake, IntakeRules},
+    net::MemoryBudget,
     operator::Operator,
     provider_health::registry::ProviderRegistry,
     status::StatusLookup,
@@ -68,6 +69,7 @@ async fn start(database: Arc<Database>, store: Store, change: impl FnOnce(&mut S
         store,
         statuses,
         max_watchers: settings.server.max_watchers,
+        memory: MemoryBudget::new(settings.server.max_inflight_bytes),
     });
     let readiness = api.readiness();
     readiness.set_serving().await;

@@ -10,7 +10,7 @@ use std::{convert::Infallible, io, net::SocketAddr, sync::Arc, time::Duration};
 use http::{Request, Response};
 use tokio::{
     net::{TcpListener, TcpStream},
-    sync::{OwnedSemaphorePermit, Semaphore},
+    sync::Semaphore,
     time::{sleep, timeout},
 };
 use tokio_util::{either::Either, sync::CancellationToken, task::TaskTracker};
@@ -48,7 +48,7 @@ impl Listener {
         stopping: CancellationToken,
     ) -> Result<Self, CertificateError> {
         let permits = Arc::new(Semaphore::new(settings.max_connections));
-        let handshake = Handshake { tls: Tls::new(&settings.tls)?, settings: settings.clone(), stopping };
+        let handshake = Handshake { tls: Tls::new(&settings.tls, &["h2"])?, settings: settings.clone(), stopping };
         Ok(Self {
             socket,
             handshake: Arc::new(handshake),
@@ -89,7 +89,7 @@ impl Listener {
                     continue;
                 }
             };
-            let Some(permit) = self.connection_permit().await else {
+            let Some(permit) = self.unauthenticated.make_room(&self.permits).await else {
                 tracing::debug!(%address, "a connection was closed: server.max_connections is reached");
                 continue;
             };
@@ -110,14 +110,6 @@ impl Listener {
                 unauthenticated.mark_authenticated();
                 drop(permit);
             });
-        }
-    }
-
-    /// A permit for a connection. If none is free, the oldest unauthenticated connection is closed for it.
-    async fn connection_permit(&self) -> Option<OwnedSemaphorePermit> {
-        match self.permits.clone().try_acquire_owned() {
-            Err(_) if self.unauthenticated.evict_oldest() => self.permits.clone().acquire_owned().await.ok(),
-            permit => permit.ok(),
         }
     }
 }

@@ -18,10 +18,10 @@ use tokio::sync::OwnedSemaphorePermit;
 use tonic::{Code, Status, body::Body};
 use tower::Service;
 
-use super::grant::{Credential, Grant, check_scope};
+use super::grant::{Grant, check_scope};
 use crate::{
     api::{CLIENT_ID, connections::connection::Peer, context::client_id, errors},
-    clients::{ClientDirectory, KnownClient},
+    clients::{ClientDirectory, Credential, KnownClient},
     config::{ClientScope, Reloadable},
 };
 

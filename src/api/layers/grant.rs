@@ -1,28 +1,15 @@
 //! Who makes a call, and whether the clients of the settings allow it. A stream is checked again after each reload.
 
-use std::sync::Arc;
-
 use http::{HeaderValue, Request, header::AUTHORIZATION};
 use tonic::Status;
 
 use super::auth::RequiredAccess;
 use crate::{
     api::{connections::connection::Peer, errors},
-    clients::{ClientDirectory, KnownClient},
+    clients::{ClientDirectory, Credential, KnownClient},
     config::{ClientScope, KeyHash, Reloadable},
     message::ClientId,
 };
-
-/// What a caller has presented.
-#[derive(Clone)]
-pub(super) enum Credential {
-    Missing,
-    /// An `authorization` that is no bearer token, or several.
-    Unreadable,
-    Key(KeyHash),
-    /// The names in a valid certificate.
-    Certificate(Arc<[String]>),
-}
 
 impl Credential {
     /// The key or, without a key, the certificate. A certificate does not make up for an unknown key: the call would
@@ -40,13 +27,10 @@ impl Credential {
     }
 
     pub(super) fn client<'a>(&self, clients: &'a ClientDirectory) -> Result<&'a KnownClient, Status> {
-        let client = match self {
-            Self::Missing => return Err(errors::credentials_missing()),
-            Self::Unreadable => None,
-            Self::Key(hash) => clients.by_key(hash),
-            Self::Certificate(names) => clients.by_certificate(names),
-        };
-        client.ok_or_else(errors::credentials_unknown)
+        match self {
+            Self::Missing => Err(errors::credentials_missing()),
+            _ => clients.identify(self).ok_or_else(errors::credentials_unknown),
+        }
     }
 }
 
@@ -59,11 +43,10 @@ fn bearer(value: &HeaderValue) -> Option<&[u8]> {
 /// A client without any access to `OperatorService` is told that it lacks `operate`, whichever of the calls it makes.
 pub(super) fn check_scope(client: &KnownClient, needs: RequiredAccess) -> Result<(), Status> {
     let RequiredAccess::Scope(needed) = needs else { return Ok(()) };
-    let has = |wanted| client.scopes.iter().any(|scope| scope.includes(wanted));
-    if has(needed) {
+    if client.has(needed) {
         return Ok(());
     }
-    let lacks_all = ClientScope::Operate.includes(needed) && !has(ClientScope::Monitor);
+    let lacks_all = ClientScope::Operate.includes(needed) && !client.has(ClientScope::Monitor);
     Err(errors::scope_missing(if lacks_all { ClientScope::Operate } else { needed }))
 }
 

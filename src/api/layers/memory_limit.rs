@@ -8,10 +8,7 @@
 use std::{
     collections::VecDeque,
     pin::Pin,
-    sync::{
-        Arc,
-        atomic::{AtomicUsize, Ordering},
-    },
+    sync::Arc,
     task::{Context, Poll, ready},
 };
 
@@ -27,15 +24,9 @@ use crate::{
     api::{context, errors},
     config::Reloadable,
     intake::IntakeRules,
+    net::{MemoryBudget, ReservedMemory},
     policy::ListLimits,
 };
-
-/// Requests up to this size may also use the last part of the budget, so that large ones do not block the many small
-/// ones.
-const SMALL_BYTES: usize = 64 * 1024;
-
-/// One in this many bytes of the budget is reserved for small requests.
-const KEPT_FOR_SMALL: usize = 8;
 
 tokio::task_local! {
     /// The call whose request is being decoded.
@@ -45,35 +36,21 @@ tokio::task_local! {
 /// Answers RESOURCE_EXHAUSTED to calls whose requests exceed the budget.
 #[derive(Clone, Debug)]
 pub(in crate::api) struct MemoryLimit {
-    budget: Arc<Budget>,
+    budget: MemoryBudget,
     max_request_bytes: usize,
     requests: Arc<Requests>,
     rules: Reloadable<IntakeRules>,
 }
 
-#[derive(Debug)]
-struct Budget {
-    limit: usize,
-    taken: AtomicUsize,
-}
-
-impl Budget {
-    /// The budget without the part that is reserved for small requests.
-    fn most_for_one(&self) -> usize {
-        self.limit - self.limit / KEPT_FOR_SMALL
-    }
-}
-
 impl MemoryLimit {
-    /// `limit` applies to all requests together, `max_request_bytes` to each compressed request before it is
+    /// `budget` applies to all requests together, `max_request_bytes` to each compressed request before it is
     /// decompressed.
     pub(in crate::api) fn new(
-        limit: usize,
+        budget: MemoryBudget,
         max_request_bytes: usize,
         requests: Requests,
         rules: Reloadable<IntakeRules>,
     ) -> Self {
-        let budget = Arc::new(Budget { limit, taken: AtomicUsize::new(0) });
         Self { budget, max_request_bytes, requests: Arc::new(requests), rules }
     }
 
@@ -109,7 +86,7 @@ where
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         let MemoryLimit { budget, max_request_bytes, requests, rules } = &self.limit;
         let policies = &rules.get().policies;
-        let share = Arc::new(ReservedMemory { budget: budget.clone(), bytes: AtomicUsize::new(0) });
+        let share = Arc::new(budget.reserve());
         // The service refuses an invalid client name later.
         let policy =
             context::client_id(request.headers()).map_or_else(|_| policies.of_all(), |client| policies.of(&client));
@@ -125,13 +102,6 @@ where
         }
         Box::pin(CALL.scope(call, self.inner.call(request)))
     }
-}
-
-/// What one call has reserved of the budget, until dropped.
-#[derive(Debug)]
-struct ReservedMemory {
-    budget: Arc<Budget>,
-    bytes: AtomicUsize,
 }
 
 /// A call whose request is not decoded yet.
@@ -151,34 +121,14 @@ pub(in crate::api) fn take_for_request(request: &[u8]) -> Result<(), Status> {
             None => request.len(),
         };
         // With such long lists the request never fits, so the caller must not retry it.
-        let most = share.budget.most_for_one();
+        let most = share.budget().most_for_one();
         if request.len() <= most && needed > most {
             return Err(errors::request_takes_too_much(most));
         }
-        share.take(needed.saturating_sub(share.bytes.load(Ordering::Relaxed)))
+        share.grow_to(needed).map_err(|_| errors::requests_too_large_together())
     };
     // Outside of a call, a client decodes a response.
     CALL.try_with(take).unwrap_or(Ok(()))
-}
-
-impl ReservedMemory {
-    fn take(&self, bytes: usize) -> Result<(), Status> {
-        let Budget { limit, taken } = &*self.budget;
-        let is_small = self.bytes.load(Ordering::Relaxed) + bytes <= SMALL_BYTES;
-        let limit = if is_small { *limit } else { self.budget.most_for_one() };
-        let with_these = |taken: usize| taken.checked_add(bytes).filter(|sum| *sum <= limit);
-        taken
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, with_these)
-            .map_err(|_| errors::requests_too_large_together())?;
-        self.bytes.fetch_add(bytes, Ordering::Relaxed);
-        Ok(())
-    }
-}
-
-impl Drop for ReservedMemory {
-    fn drop(&mut self) {
-        self.budget.taken.fetch_sub(*self.bytes.get_mut(), Ordering::Relaxed);
-    }
 }
 
 /// Counts a request body as it arrives. Beyond the budget, the body ends with the error that answers the call.
@@ -196,7 +146,7 @@ impl http_body::Body for CountedBody {
         if let Some(Ok(frame)) = &frame
             && let Some(data) = frame.data_ref()
         {
-            self.share.take(data.len())?;
+            self.share.take(data.len()).map_err(|_| errors::requests_too_large_together())?;
         }
         Poll::Ready(frame)
     }
@@ -239,29 +189,5 @@ impl http_body::Body for BufferedBody {
             this.frames.push_back(frame);
         }
         Poll::Ready(this.frames.pop_front().map(Ok))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn share(budget: &Arc<Budget>) -> ReservedMemory {
-        ReservedMemory { budget: budget.clone(), bytes: AtomicUsize::new(0) }
-    }
-
-    #[test]
-    fn large_requests_leave_room_for_small_ones() {
-        let budget = Arc::new(Budget { limit: 8 * SMALL_BYTES, taken: AtomicUsize::new(0) });
-        let (large, other, small) = (share(&budget), share(&budget), share(&budget));
-        large.take(6 * SMALL_BYTES).expect("there is room");
-        other.take(SMALL_BYTES).expect("there is room");
-        other.take(1).expect_err("the rest is for small ones");
-        small.take(SMALL_BYTES).expect("there is room for it");
-        small.take(1).expect_err("all is taken");
-        drop(large);
-        other.take(SMALL_BYTES).expect("there is room again");
-        drop((other, small));
-        assert_eq!(budget.taken.load(Ordering::Relaxed), 0);
     }
 }

@@ -1,0 +1,108 @@
+//! Why a request to send is refused, in the words that gRPC, HTTP and SMTP share: a stable reason and a message.
+//!
+//! Messages to callers never quote the database.
+
+use std::time::Duration;
+
+use crate::{
+    clients::RateLimited, config::ClientScope, intake, message::MessageId, net::MemoryFull, operator,
+    policy::Violations,
+};
+
+/// The reasons of a [`Refusal`]. The values are stable, for use by programs.
+pub(crate) mod reason {
+    pub(crate) const INVALID_REQUEST: &str = "INVALID_REQUEST";
+    pub(crate) const REQUEST_TOO_LARGE: &str = "REQUEST_TOO_LARGE";
+    pub(crate) const CREDENTIALS_MISSING: &str = "CREDENTIALS_MISSING";
+    pub(crate) const CREDENTIALS_UNKNOWN: &str = "CREDENTIALS_UNKNOWN";
+    pub(crate) const SCOPE_MISSING: &str = "SCOPE_MISSING";
+    pub(crate) const IDEMPOTENCY_KEY_REUSED: &str = "IDEMPOTENCY_KEY_REUSED";
+    pub(crate) const DATABASE_UNAVAILABLE: &str = "DATABASE_UNAVAILABLE";
+    pub(crate) const OVERLOADED: &str = "OVERLOADED";
+    pub(crate) const RATE_LIMITED: &str = "RATE_LIMITED";
+    pub(crate) const QUOTA_USED_UP: &str = "QUOTA_USED_UP";
+    pub(crate) const STOPPING: &str = "STOPPING";
+    pub(crate) const DEADLINE_PASSED: &str = "DEADLINE_PASSED";
+    pub(crate) const INTERNAL_ERROR: &str = "INTERNAL_ERROR";
+}
+
+/// A refusal. Its text is the message for the caller.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Refusal {
+    #[error("{}", .0.summary())]
+    Invalid(Violations),
+    #[error("the request is larger than the limit of {limit_bytes} bytes")]
+    TooLarge { limit_bytes: usize },
+    /// The message does not say what is wrong with the key or the certificate.
+    #[error("unknown API key or client certificate")]
+    CredentialsUnknown,
+    #[error("this client lacks the scope {}, which the call needs", .0.as_str())]
+    ScopeMissing(ClientScope),
+    #[error("the idempotency_key was used for another request, which is message {0}")]
+    KeyReused(MessageId),
+    #[error("this client may make {} calls a second; repeat the call later", .0.calls_per_second)]
+    RateLimited(RateLimited),
+    #[error("this client has used up its quota of {messages_per_day} messages a day; it is reset at midnight UTC")]
+    QuotaUsedUp { messages_per_day: u64, retry_after: Duration },
+    #[error("too many messages are waiting to be stored; repeat the call later")]
+    QueueFull { retry_after: Duration },
+    #[error("other requests take all the memory that is allowed; repeat the call later")]
+    MemoryFull,
+    #[error("the deadline passed before the call was answered; its emails may have been accepted")]
+    DeadlinePassed,
+    #[error("{}", operator::Error::DatabaseUnavailable)]
+    DatabaseUnavailable,
+    /// The cause has been logged.
+    #[error("{0}")]
+    Internal(String),
+}
+
+impl Refusal {
+    /// One of [`reason`](mod@reason).
+    pub(crate) fn reason(&self) -> &'static str {
+        match self {
+            Self::Invalid(_) => reason::INVALID_REQUEST,
+            Self::TooLarge { .. } => reason::REQUEST_TOO_LARGE,
+            Self::CredentialsUnknown => reason::CREDENTIALS_UNKNOWN,
+            Self::ScopeMissing(_) => reason::SCOPE_MISSING,
+            Self::KeyReused(_) => reason::IDEMPOTENCY_KEY_REUSED,
+            Self::RateLimited(_) => reason::RATE_LIMITED,
+            Self::QuotaUsedUp { .. } => reason::QUOTA_USED_UP,
+            Self::QueueFull { .. } | Self::MemoryFull => reason::OVERLOADED,
+            Self::DeadlinePassed => reason::DEADLINE_PASSED,
+            Self::DatabaseUnavailable => reason::DATABASE_UNAVAILABLE,
+            Self::Internal(_) => reason::INTERNAL_ERROR,
+        }
+    }
+}
+
+impl From<intake::Error> for Refusal {
+    fn from(error: intake::Error) -> Self {
+        match error {
+            intake::Error::Invalid(violations) => Self::Invalid(violations),
+            intake::Error::KeyReused(id) => Self::KeyReused(id),
+            intake::Error::ScopeMissing(scope) => Self::ScopeMissing(scope),
+            intake::Error::QuotaUsedUp { messages_per_day, retry_after } => {
+                Self::QuotaUsedUp { messages_per_day, retry_after }
+            }
+            intake::Error::Overloaded { retry_after } => Self::QueueFull { retry_after },
+            intake::Error::Outbox(error) => match operator::Error::from(error) {
+                operator::Error::DatabaseUnavailable => Self::DatabaseUnavailable,
+                error => Self::Internal(error.to_string()),
+            },
+            intake::Error::Panicked => Self::Internal(operator::Error::panicked().to_string()),
+        }
+    }
+}
+
+impl From<RateLimited> for Refusal {
+    fn from(limited: RateLimited) -> Self {
+        Self::RateLimited(limited)
+    }
+}
+
+impl From<MemoryFull> for Refusal {
+    fn from(_: MemoryFull) -> Self {
+        Self::MemoryFull
+    }
+}
