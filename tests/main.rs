@@ -9,6 +9,7 @@ mod bench;
 mod checks;
 mod cli;
 mod config;
+mod connect;
 mod console;
 mod database;
 mod deploy;

@@ -34,6 +34,7 @@ const CREDENTIALS_MISSING: ErrorReason = ErrorReason(reason::CREDENTIALS_MISSING
 const CREDENTIALS_UNKNOWN: ErrorReason = ErrorReason(reason::CREDENTIALS_UNKNOWN, Code::Unauthenticated);
 const SCOPE_MISSING: ErrorReason = ErrorReason(reason::SCOPE_MISSING, Code::PermissionDenied);
 const CLIENT_MISMATCH: ErrorReason = ErrorReason("CLIENT_MISMATCH", Code::PermissionDenied);
+const ORIGIN_NOT_ALLOWED: ErrorReason = ErrorReason("ORIGIN_NOT_ALLOWED", Code::PermissionDenied);
 const IDEMPOTENCY_KEY_REUSED: ErrorReason = ErrorReason(reason::IDEMPOTENCY_KEY_REUSED, Code::AlreadyExists);
 const MESSAGE_NOT_FOUND: ErrorReason = ErrorReason("MESSAGE_NOT_FOUND", Code::NotFound);
 const MESSAGE_NOT_YET_READ: ErrorReason = ErrorReason("MESSAGE_NOT_YET_READ", Code::NotFound);
@@ -51,13 +52,14 @@ const INTERNAL_ERROR: ErrorReason = ErrorReason(reason::INTERNAL_ERROR, Code::In
 
 impl ErrorReason {
     /// All reasons.
-    pub const ALL: [ErrorReason; 20] = [
+    pub const ALL: [ErrorReason; 21] = [
         INVALID_REQUEST,
         REQUEST_TOO_LARGE,
         CREDENTIALS_MISSING,
         CREDENTIALS_UNKNOWN,
         SCOPE_MISSING,
         CLIENT_MISMATCH,
+        ORIGIN_NOT_ALLOWED,
         IDEMPOTENCY_KEY_REUSED,
         MESSAGE_NOT_FOUND,
         MESSAGE_NOT_YET_READ,
@@ -216,6 +218,36 @@ pub(super) fn deadline_passed() -> Status {
 
 pub(super) fn call_not_implemented() -> Status {
     CALL_NOT_IMPLEMENTED.status("this version does not have the call")
+}
+
+/// The path of an HTTP request names no call.
+pub(super) fn unknown_path() -> Status {
+    CALL_NOT_IMPLEMENTED
+        .status("this version has no call at this path; a path is like /postrider.v1.EmailService/SendEmail")
+}
+
+pub(super) fn method_not_allowed() -> Status {
+    CALL_NOT_IMPLEMENTED.status(
+        "a call is a POST to a path like /postrider.v1.EmailService/SendEmail; \
+         the console, metrics and probes are on the port of web.listen",
+    )
+}
+
+pub(super) fn unsupported_content_type() -> Status {
+    invalid_field("content-type", "is not application/json or application/proto, or application/grpc over HTTP/2")
+}
+
+pub(super) fn stream_needs_grpc() -> Status {
+    CALL_NOT_IMPLEMENTED.status("this call is a stream, which needs gRPC")
+}
+
+pub(super) fn compression_needs_grpc() -> Status {
+    CALL_NOT_IMPLEMENTED.status("the only supported content-encoding is identity; compression needs gRPC")
+}
+
+pub(super) fn origin_not_allowed() -> Status {
+    ORIGIN_NOT_ALLOWED
+        .status("a server without configured clients refuses web pages: the request has the header origin")
 }
 
 impl From<operator::Error> for Status {

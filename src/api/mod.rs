@@ -1,9 +1,10 @@
-//! The gRPC API: connections, authentication, the services, and their status codes.
+//! The API, by gRPC and as JSON over HTTP: connections, authentication, the services, and their status codes.
 //!
 //! [`crate::intake`] accepts emails, and [`crate::operator`] carries out the calls of operators. No call waits for a
 //! provider.
 
 mod codec;
+mod connect;
 mod connections;
 mod context;
 mod email_service;

@@ -1,5 +1,7 @@
 //! The gRPC server: the services, the layers around them, and the graceful stop.
 
+use std::sync::Arc;
+
 use http::Response;
 use prost::Message as _;
 use prost_types::FileDescriptorSet;
@@ -9,6 +11,7 @@ use tonic::{Code, Status, body::Body, codec::CompressionEncoding, service::Route
 use tower::ServiceBuilder;
 
 use super::{
+    connect::{Connect, Translator},
     connections::Listener,
     context::ApiContext,
     email_service::EmailApi,
@@ -27,7 +30,7 @@ use crate::{
 };
 
 /// The largest request for health or reflection. They contain only a name, and unauthenticated clients may send them.
-const OPEN_REQUEST_BYTES: usize = 4 * 1024;
+pub(super) const OPEN_REQUEST_BYTES: usize = 4 * 1024;
 
 /// Why the server could not serve.
 #[derive(Debug, thiserror::Error)]
@@ -81,8 +84,15 @@ impl Api {
         let server = &settings.server;
         let stopping = CancellationToken::new();
         let listener = Listener::new(listener, server, stopping.clone())?;
+        let translator = Arc::new(Translator {
+            clients: clients.clone(),
+            max_request_bytes: server.max_request_bytes,
+            memory: email.as_ref().map(|email| email.context.memory.clone()),
+        });
         let service = ServiceBuilder::new()
-            // Outermost, so that spans include refused calls and passed deadlines.
+            // Outermost, so that all other layers see only gRPC.
+            .layer_fn(|inner| Connect { inner, translator: translator.clone() })
+            // Outside the checks, so that spans include refused calls and passed deadlines.
             .layer_fn(Traced::new)
             // Before any of the body is read.
             .layer_fn(|inner| Auth::new(inner, clients.clone()))

@@ -27,7 +27,7 @@ section! {
         max_connection_calls: u32 = 10_000 => within(1..=1_000_000),
         /// A connection is replaced after this time, or up to a tenth sooner; never by default.
         max_connection_age: Option<Duration> => optional_within(SECOND..=YEAR),
-        /// The longest time for the TLS handshake, and again for the first HTTP/2 bytes.
+        /// The longest time for the TLS handshake, and again for the HTTP/2 preface or the first HTTP/1.1 headers.
         handshake_timeout: Duration = 10 * SECOND => within(millis(100)..=10 * MINUTE),
         /// The largest request in bytes.
         max_request_bytes: usize = 40 * 1024 * 1024 => within(64 * 1024..=GIB),

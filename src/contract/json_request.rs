@@ -1,5 +1,5 @@
-//! Reads a `SendEmailRequest` in protobuf's JSON form, for the SQL function and for `postrider send`. The policy
-//! validates the values.
+//! Reads a `SendEmailRequest` in protobuf's JSON form, for the SQL function, calls by HTTP and `postrider send`. The
+//! policy validates the values.
 
 use std::{
     collections::HashMap,
@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// The most values in a request. A decoded value takes far more memory than its shortest text.
-const MAX_VALUES: usize = 50_000;
+pub(crate) const MAX_VALUES: usize = 50_000;
 
 /// Why a text is not a request. Its `Display` may quote the request; converted to [`Violations`] it quotes no value.
 #[derive(Debug, thiserror::Error)]
@@ -43,7 +43,7 @@ impl JsonError {
     }
 
     /// An unknown field, or a value of the wrong type. serde tells them apart only by its text.
-    fn of_structure(field: String, error: &serde_json::Error) -> Self {
+    pub(crate) fn of_structure(field: String, error: &serde_json::Error) -> Self {
         let message = error.to_string().replace(", expected a sequence", ", expected a list");
         let text = message.trim_end_matches(&format!(" at line {} column {}", error.line(), error.column()));
         let cause = match text.rsplit_once("expected ") {
@@ -297,17 +297,24 @@ impl Attachment {
 }
 
 /// Counts the commas and opening brackets outside of strings: one precedes each value in a list or an object.
-fn count_values(json: &[u8]) -> usize {
-    let (mut bytes, mut is_in_string, mut count) = (json.iter(), false, 0);
-    while let Some(byte) = bytes.next() {
-        match byte {
-            b'"' => is_in_string = !is_in_string,
-            b'\\' => _ = bytes.next(),
-            b',' | b'[' | b'{' if !is_in_string => count += 1,
-            _ => {}
-        }
+pub(crate) fn count_values(mut json: &[u8]) -> usize {
+    let mut count = 0;
+    while let Some((byte, rest)) = json.split_first() {
+        count += usize::from(matches!(byte, b',' | b'[' | b'{'));
+        json = if *byte == b'"' { after_string(rest) } else { rest };
     }
     count
+}
+
+/// What follows the closing quote of a string.
+fn after_string(mut json: &[u8]) -> &[u8] {
+    while let Some(at) = memchr::memchr2(b'"', b'\\', json) {
+        if json[at] == b'"' {
+            return &json[at + 1..];
+        }
+        json = json.get(at + 2..).unwrap_or_default();
+    }
+    &[]
 }
 
 /// Removes fields that are null. Returns whether there were any.
@@ -331,6 +338,10 @@ fn decode_base64(text: &str) -> Option<Vec<u8>> {
         GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
     );
     let text = text.split_once(";base64,").map_or(text, |(_, content)| content);
+    // The usual form needs no copy.
+    if let Ok(content) = ENGINE.decode(text) {
+        return Some(content);
+    }
     let standard = |byte| match byte {
         b'-' => b'+',
         b'_' => b'/',
@@ -343,6 +354,13 @@ fn decode_base64(text: &str) -> Option<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn values_are_counted_outside_of_strings() {
+        for (json, expected) in [(r#"{"a": [1, 2]}"#, 3), (r#"["{,[\\", "\",", 3]"#, 3), (r#"["a,\"#, 1), ("", 0)] {
+            assert_eq!(count_values(json.as_bytes()), expected, "{json}");
+        }
+    }
 
     #[test]
     fn base64_is_read_as_people_and_programs_write_it() {

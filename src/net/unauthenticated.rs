@@ -121,12 +121,17 @@ impl UnauthenticatedConnection {
         });
     }
 
+    /// Whether one of its calls was authenticated.
+    pub(crate) fn is_authenticated(&self) -> bool {
+        self.known.is_completed()
+    }
+
     /// A permit for a call that needs no client, to be held until the call ends. Fails with the limit if too many are
     /// open.
     pub(crate) fn open_call(&self, metadata_bytes: usize) -> Result<OwnedSemaphorePermit, usize> {
         let counts_as = metadata_bytes.div_ceil(METADATA_OF_ONE_CALL).max(1);
         let permit = self.calls.clone().try_acquire_many_owned(u32::try_from(counts_as).unwrap_or(u32::MAX));
-        permit.map_err(|_| if self.known.is_completed() { CALLS_OF_AUTHENTICATED } else { CALLS_OF_UNAUTHENTICATED })
+        permit.map_err(|_| if self.is_authenticated() { CALLS_OF_AUTHENTICATED } else { CALLS_OF_UNAUTHENTICATED })
     }
 }
 

@@ -127,17 +127,18 @@ fn fresh() -> TraceContext {
     TraceContext { traceparent: format!("00-{trace:032x}-{span:016x}-01"), tracestate: String::new() }
 }
 
-/// The span of a call to the server, a child of the caller's span. `method` is the full name, `package.Service/Method`.
+/// The span of a call to the server, a child of the caller's span. `system` is the protocol, and `method` the full name,
+/// `package.Service/Method`.
 ///
 /// Recorded during the call: `messaging.message.id` and `postrider.correlation_id`. Recorded at its end:
 /// `rpc.response.status_code`, and only for errors of the server `otel.status_code` and `error.type`.
-pub fn server_span(method: &str, headers: &HeaderMap) -> Span {
+pub fn server_span(system: &'static str, method: &str, headers: &HeaderMap) -> Span {
     let span = tracing::info_span!(
         "call",
         otel.name = method,
         otel.kind = "server",
         otel.status_code = field::Empty,
-        rpc.system.name = "grpc",
+        rpc.system.name = system,
         rpc.method = method,
         rpc.response.status_code = field::Empty,
         error.type = field::Empty,

@@ -6,6 +6,7 @@ use postrider::{
     config::{Client, KeyHash, Settings},
     proto::v1::email_service_client::EmailServiceClient,
 };
+use reqwest::Version;
 use serde_json::json;
 use tempfile::TempDir;
 use tokio::{
@@ -22,6 +23,7 @@ use super::{admit, assert_authenticated, keyed, reason, unknown_message, with_ke
 use crate::support::{
     caller::PATIENCE,
     certificates::{Authority, Pair},
+    json_caller::{client_builder, email},
     postgres::Database,
     process::Process,
     program::address,
@@ -103,6 +105,31 @@ async fn a_name_in_its_certificate_identifies_the_client() {
     assert_eq!(reason(&stranger.unwrap_err()), (Code::Unauthenticated, "CREDENTIALS_UNKNOWN".into()));
     let nobody = call_with(&service, &files, None).await;
     assert_eq!(reason(&nobody.unwrap_err()), (Code::Unauthenticated, "CREDENTIALS_MISSING".into()));
+}
+
+#[tokio::test]
+async fn json_calls_agree_on_the_version_of_http_and_are_identified_by_certificate_or_key() {
+    let files = Files::new();
+    let service = files.service(|_| {}).await;
+    let url = format!("https://localhost:{}/postrider.v1.EmailService/SendEmail", service.address.port());
+    let Pair { certificate, key } = files.clients.issue("billing.internal");
+    for version in [Version::HTTP_11, Version::HTTP_2] {
+        let client = || {
+            let authority = reqwest::Certificate::from_pem(files.servers.pem().as_bytes()).unwrap();
+            let client = client_builder().tls_certs_only([authority]);
+            if version == Version::HTTP_11 { client.http1_only() } else { client }
+        };
+        let identity = reqwest::Identity::from_pem(format!("{certificate}{key}").as_bytes()).unwrap();
+        for (request, status) in [
+            (client().identity(identity).build().unwrap().post(&url), 200),
+            (client().build().unwrap().post(&url).bearer_auth("billing-key"), 200),
+            (client().build().unwrap().post(&url), 401),
+        ] {
+            let response = request.json(&email()).send().await.expect("answered");
+            assert_eq!((response.version(), response.status().as_u16()), (version, status));
+        }
+    }
+    assert_eq!(service.database.count("message where client = 'billing'").await, 4);
 }
 
 #[tokio::test]

@@ -1,7 +1,8 @@
-//! Every call of both services, over TLS and with a key, by clients of two languages.
+//! Every call of both services, over TLS and with a key: by gRPC clients of two languages, and by Connect's client.
 
 use postrider::{
     config::KeyHash,
+    proto::DESCRIPTORS,
     sandbox::{
         AddressPattern,
         http::{Fault, HttpServer},
@@ -56,4 +57,19 @@ async fn nodes_client_makes_every_call() {
     let mut client = foreign("node");
     client.env("NODE_PATH", packages).arg(repository("tests/peers/every_call.js")).arg(&program.address);
     makes_every_call(client, program).await;
+}
+
+#[tokio::test]
+#[ignore = "needs node"]
+async fn connects_client_makes_every_unary_call() {
+    let packages = installed("target/peers/npm/node_modules");
+    for (codec, version) in [("json", "1.1"), ("json", "2"), ("binary", "1.1"), ("binary", "2")] {
+        let (_sink, program) = service().await;
+        // Two encoded sets of files, one after the other, are one set.
+        let descriptors = [DESCRIPTORS, tonic_types::pb::FILE_DESCRIPTOR_SET].concat();
+        let mut client = foreign("node");
+        client.env("NODE_PATH", &packages).arg(repository("tests/peers/connect.js")).args([codec, version]);
+        client.arg(program.workspace.write("descriptors.bin", descriptors)).arg(&program.address);
+        makes_every_call(client, program).await;
+    }
 }

@@ -16,6 +16,7 @@ pub mod generated;
 pub mod http_peer;
 pub mod installed;
 pub mod intake_source;
+pub mod json_caller;
 pub mod nginx;
 pub mod own_server;
 pub mod pgbouncer;

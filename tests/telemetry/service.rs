@@ -87,7 +87,7 @@ pub fn message(trace: TraceContext) -> Arc<Message> {
 
 /// Accepts a message in a call with these headers.
 pub fn accept(headers: &HeaderMap) -> Arc<Message> {
-    let call = telemetry::server_span(METHOD, headers);
+    let call = telemetry::server_span("grpc", METHOD, headers);
     call.in_scope(|| {
         tracing::info_span!(target: "h2::client", "a library's span").in_scope(|| {});
         message(telemetry::accept_context(headers))

@@ -20,7 +20,7 @@ use tonic::{Status, body::Body};
 use crate::api::errors;
 
 /// How long a connection must be quiet to count as idle. Long enough for a distant client to read the last response.
-const QUIET: Duration = Duration::from_secs(1);
+pub(super) const QUIET: Duration = Duration::from_secs(1);
 
 /// Counts what happens on one connection. Clones share the counts.
 #[derive(Clone, Debug, Default)]
@@ -50,8 +50,9 @@ impl Activity {
         self.0.written.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
-    /// Returns once no call is open and nothing more is written to the client.
-    pub(in crate::api) async fn ended(&self) {
+    /// Returns once no call is open and nothing was written to the client for that time, at most twice the time after
+    /// the last write.
+    pub(in crate::api) async fn quiet_for(&self, time: Duration) {
         let mut before = None;
         loop {
             let present = (self.0.calls.load(Ordering::Relaxed), self.0.written.load(Ordering::Relaxed));
@@ -59,7 +60,7 @@ impl Activity {
                 return;
             }
             before = Some(present);
-            sleep(QUIET).await;
+            sleep(time).await;
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Serves one HTTP/2 connection, from the preface to the end of its last call.
+//! What a connection has in both versions of HTTP: its client, its calls, its maximum age, and its end at a stop.
 //!
 //! tonic's own server can close connections at a maximum age, but at the same age for all, so that clients which
 //! connected together reconnect together. It also either waits for the last watch forever, or cuts off calls that have
@@ -6,25 +6,21 @@
 
 use std::{convert::Infallible, net::SocketAddr, pin::pin, sync::Arc, time::Duration};
 
-use futures_util::{
-    Stream, StreamExt as _,
-    future::{Either, select},
-    stream,
-};
+use bytes::Bytes;
+use futures_util::{Stream, StreamExt as _, future::select, stream};
 use http::{Extensions, Request, Response};
-use hyper::{body::Incoming, server::conn::http2, service::service_fn};
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use tokio::{
     io::{AsyncRead, AsyncWrite},
-    time::{sleep, timeout},
+    time::{Instant, sleep, timeout, timeout_at},
 };
 use tokio_util::sync::CancellationToken;
 use tonic::{Status, body::Body};
 use tower::{Service, ServiceExt as _};
 
 use super::{
-    activity::{Activity, Awaited},
-    stream::Observed,
+    activity::{Activity, Awaited, QUIET},
+    http1, http2,
+    stream::{Observed, Version, read_version},
 };
 use crate::{
     api::{errors, layers::grant::Grant},
@@ -32,21 +28,16 @@ use crate::{
     net::UnauthenticatedConnection,
 };
 
-/// A connection without traffic for this long gets a ping, so that a client that vanished does not keep its connection.
-const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(30);
-
-const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// The most bytes of metadata that h2 reads. The auth layer refuses calls with far less, with an error that the client
-/// understands; beyond this limit, h2 answers with HTTP status 431 or closes the connection. Keys are checked only once
-/// all headers have arrived, so any client can make the server hold this much.
-const READ_METADATA_BYTES: u32 = 96 * 1024;
+/// The most bytes of metadata that hyper reads. The auth layer refuses calls with far less, with an error that the
+/// client understands; beyond this limit, hyper answers with HTTP status 431 or closes the connection. Keys are checked
+/// only once all headers have arrived, so any client can make the server hold this much.
+pub(super) const READ_METADATA_BYTES: u32 = 96 * 1024;
 
 /// How long a client has to read the last responses after all watches were told to end.
 const LAST_ANSWERS: Duration = Duration::from_secs(5);
 
 /// How long a client has to finish sending a request when the server stops.
-const LAST_REQUESTS: Duration = Duration::from_secs(2);
+pub(super) const LAST_REQUESTS: Duration = Duration::from_secs(2);
 
 /// The client side of a connection. Each call gets it as an extension.
 #[derive(Clone, Debug)]
@@ -75,93 +66,117 @@ impl Peer {
     }
 }
 
-/// The limits of one connection.
-pub(in crate::api) struct ConnectionLifetime {
-    /// Until the client must have sent the preface.
-    handshake_timeout: Duration,
+/// A connection whose calls that service answers.
+pub(super) struct Connection<S> {
+    service: S,
+    pub(super) peer: Peer,
+    pub(super) activity: Activity,
     /// Until the connection accepts no more calls.
     age: Option<Duration>,
     /// After that, until all calls except watches have been answered.
     call_timeout: Duration,
-    max_calls: u32,
+    stopping: CancellationToken,
+    /// Cancelled when incomplete requests are not waited for any longer.
+    given_up: CancellationToken,
 }
 
-impl ConnectionLifetime {
+impl<S> Connection<S> {
     /// Shortens the maximum age by up to 10 % at random, so that connections do not all end together.
-    pub(in crate::api) fn new(settings: &config::Server) -> Self {
-        let age = settings.max_connection_age.map(|age| age.mul_f64(rand::random_range(0.9..=1.0)));
+    pub(super) fn new(service: S, peer: Peer, settings: &config::Server, stopping: CancellationToken) -> Self {
         Self {
-            handshake_timeout: settings.handshake_timeout,
-            age,
+            service,
+            peer,
+            activity: Activity::default(),
+            age: settings.max_connection_age.map(|age| age.mul_f64(rand::random_range(0.9..=1.0))),
             call_timeout: settings.call_timeout,
-            max_calls: settings.max_connection_calls,
+            stopping,
+            given_up: CancellationToken::new(),
         }
+    }
+
+    /// Returns when the connection has reached its maximum age, or the server stops.
+    pub(super) async fn retired(&self) {
+        match self.age {
+            Some(age) => drop(timeout(age, self.stopping.cancelled()).await),
+            None => self.stopping.cancelled().await,
+        }
+    }
+
+    /// Returns when the last calls of a retired connection have had their time.
+    pub(super) async fn drained(&self) {
+        let aged = pin!(async {
+            sleep(self.call_timeout).await;
+            self.peer.closing.cancel();
+            sleep(LAST_ANSWERS).await;
+        });
+        let stopped = pin!(async {
+            self.stopping.cancelled().await;
+            let requests_end = pin!(async {
+                sleep(LAST_REQUESTS).await;
+                self.given_up.cancel();
+                std::future::pending::<()>().await;
+            });
+            select(pin!(self.activity.quiet_for(QUIET)), requests_end).await;
+        });
+        select(aged, stopped).await;
+    }
+
+    /// Returns that long after the server has begun to stop.
+    pub(super) async fn stopped_for(&self, time: Duration) {
+        self.stopping.cancelled().await;
+        sleep(time).await;
     }
 }
 
-/// Answers the calls of one connection until the client closes it, it reaches its maximum age, or the server stops.
-pub(in crate::api) async fn serve<S>(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    peer: Peer,
-    service: S,
-    life: ConnectionLifetime,
-    stopping: CancellationToken,
-) where
+impl<S> Connection<S>
+where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
     S::Future: Send + 'static,
 {
-    let closing = peer.closing.clone();
-    let (activity, given_up) = (Activity::default(), CancellationToken::new());
-    let stream = Observed::new(stream, activity.clone(), peer.unauthenticated.clone(), life.handshake_timeout);
-    let answer = service_fn({
-        let (activity, given_up) = (activity.clone(), given_up.clone());
-        move |request: Request<Incoming>| {
-            let mut request = request.map(|body| Body::new(Awaited::new(Body::new(body), given_up.clone())));
-            request.extensions_mut().insert(peer.clone());
-            let (call, answer) = (activity.call(), service.clone().oneshot(request));
-            async move {
-                let answer = answer.await;
-                drop(call);
-                answer
+    /// Answers calls until the client closes the connection, it reaches its maximum age, or the server stops. Unless
+    /// TLS has agreed on HTTP/2, the first bytes decide the version.
+    pub(super) async fn serve(
+        self,
+        mut stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+        agreed: Option<Version>,
+        settings: &config::Server,
+    ) {
+        let handshake_end = Instant::now() + settings.handshake_timeout;
+        let (version, first_bytes) = match agreed {
+            Some(version) => (version, Bytes::new()),
+            None => tokio::select! {
+                read = timeout_at(handshake_end, read_version(&mut stream)) => match read {
+                    Ok(Ok(beginning)) => beginning,
+                    // The client is silent or gone, like a probe that only connects.
+                    _ => return,
+                },
+                () = self.stopped_for(QUIET) => return,
+            },
+        };
+        let stream = Observed::new(stream, first_bytes, self.activity.clone());
+        match version {
+            Version::Http1 => Box::pin(http1::serve(Arc::new(self), stream, handshake_end)).await,
+            Version::Http2 => {
+                let stream = stream.with_http2(self.peer.unauthenticated.clone(), handshake_end);
+                http2::serve(Arc::new(self), stream, settings.max_connection_calls).await;
             }
         }
-    });
-    let mut connection = pin!(protocol(&life).serve_connection(TokioIo::new(stream), answer));
-    let ages = pin!(async {
-        match life.age {
-            Some(age) => drop(timeout(age, stopping.cancelled()).await),
-            None => stopping.cancelled().await,
-        }
-    });
-    // How the connection ended matters only to the client, which knows it.
-    let Either::Right(_) = select(connection.as_mut(), ages).await else { return };
-    connection.as_mut().graceful_shutdown();
-    let aged = pin!(async {
-        sleep(life.call_timeout).await;
-        closing.cancel();
-        sleep(LAST_ANSWERS).await;
-    });
-    let stopped = pin!(async {
-        stopping.cancelled().await;
-        let requests_end = pin!(async {
-            sleep(LAST_REQUESTS).await;
-            given_up.cancel();
-            std::future::pending::<()>().await;
-        });
-        select(pin!(activity.ended()), requests_end).await;
-    });
-    select(connection, select(aged, stopped)).await;
-}
+    }
 
-fn protocol(life: &ConnectionLifetime) -> http2::Builder<TokioExecutor> {
-    let mut protocol = http2::Builder::new(TokioExecutor::new());
-    protocol
-        .timer(TokioTimer::new())
-        .keep_alive_interval(KEEPALIVE_INTERVAL)
-        .keep_alive_timeout(KEEPALIVE_TIMEOUT)
-        .max_concurrent_streams(life.max_calls)
-        .max_header_list_size(READ_METADATA_BYTES);
-    protocol
+    /// Passes a request to the service, as a call of this connection.
+    pub(super) fn answer(
+        &self,
+        request: Request<Body>,
+    ) -> impl Future<Output = Result<Response<Body>, Infallible>> + Send + use<S> {
+        let mut request = request.map(|body| Body::new(Awaited::new(body, self.given_up.clone())));
+        request.extensions_mut().insert(self.peer.clone());
+        let (call, answer) = (self.activity.call(), self.service.clone().oneshot(request));
+        async move {
+            let answer = answer.await;
+            drop(call);
+            answer
+        }
+    }
 }
 
 /// Ends the stream with an error when its connection is about to be closed, or its client loses access.

@@ -3,6 +3,8 @@
 mod activity;
 mod authority;
 pub(super) mod connection;
+mod http1;
+mod http2;
 mod stream;
 
 use std::{convert::Infallible, io, net::SocketAddr, sync::Arc, time::Duration};
@@ -17,7 +19,10 @@ use tokio_util::{either::Either, sync::CancellationToken, task::TaskTracker};
 use tonic::body::Body;
 use tower::Service;
 
-use self::connection::{ConnectionLifetime, Peer};
+use self::{
+    connection::{Connection, Peer},
+    stream::Version,
+};
 use crate::{
     config::{self, CertificateError},
     net::{Tls, UnauthenticatedConnection, UnauthenticatedConnections},
@@ -25,6 +30,10 @@ use crate::{
 
 /// The pause after a failed accept. Usually the process has too many open files, and an immediate retry would fail too.
 const AFTER_FAILURE: Duration = Duration::from_millis(100);
+
+/// The names of the protocols in ALPN.
+const HTTP2: &str = "h2";
+const HTTP1: &str = "http/1.1";
 
 pub(super) struct Listener {
     socket: TcpListener,
@@ -48,7 +57,8 @@ impl Listener {
         stopping: CancellationToken,
     ) -> Result<Self, CertificateError> {
         let permits = Arc::new(Semaphore::new(settings.max_connections));
-        let handshake = Handshake { tls: Tls::new(&settings.tls, &["h2"])?, settings: settings.clone(), stopping };
+        let handshake =
+            Handshake { tls: Tls::new(&settings.tls, &[HTTP2, HTTP1])?, settings: settings.clone(), stopping };
         Ok(Self {
             socket,
             handshake: Arc::new(handshake),
@@ -129,18 +139,20 @@ impl Handshake {
     {
         stream.set_nodelay(true)?;
         let limit = self.settings.handshake_timeout;
-        let (stream, names) = match &self.tls {
-            None => (Either::Left(stream), None),
+        let (stream, names, version) = match &self.tls {
+            None => (Either::Left(stream), None, None),
             Some(tls) => {
                 // A client that is still in the handshake when the server stops has no call yet.
                 let handshake = self.stopping.run_until_cancelled(timeout(limit, tls.accept(stream)));
                 let Some(accepted) = handshake.await else { return Ok(()) };
                 let (stream, names) = accepted??;
-                (Either::Right(stream), names)
+                let is_http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP2.as_bytes());
+                (Either::Right(stream), names, is_http2.then_some(Version::Http2))
             }
         };
         let peer = Peer::new(address, names, unauthenticated);
-        connection::serve(stream, peer, service, ConnectionLifetime::new(&self.settings), self.stopping.clone()).await;
+        let connection = Connection::new(service, peer, &self.settings, self.stopping.clone());
+        connection.serve(stream, version, &self.settings).await;
         Ok(())
     }
 

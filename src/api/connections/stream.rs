@@ -1,19 +1,20 @@
-//! The byte stream of a connection. It enforces the time limit for the preface, counts written bytes, rewrites
-//! authorities, reports unfinished headers, and lets responses share a write.
+//! The byte stream of a connection. Its first bytes tell the version of HTTP. It counts written bytes, and lets
+//! responses share a write.
 //!
-//! After the preface, HTTP/2 pings detect a client that is gone.
+//! For HTTP/2, it also enforces the time limit for the preface, rewrites authorities, and reports unfinished headers.
+//! After the preface, pings detect a client that is gone.
 
 use std::{
     io,
     pin::Pin,
     sync::Arc,
     task::{Context, Poll, ready},
-    time::Duration,
 };
 
+use bytes::Bytes;
 use tokio::{
-    io::{AsyncRead, AsyncWrite, ReadBuf},
-    time::{Sleep, sleep},
+    io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf},
+    time::{Instant, Sleep, sleep_until},
 };
 
 use super::{
@@ -22,36 +23,54 @@ use super::{
 };
 use crate::net::{UnauthenticatedConnection, UnfinishedHeaders};
 
-pub(in crate::api) struct Observed<S> {
+/// How the preface of HTTP/2 begins. No request of HTTP/1.1 has this method (RFC 9113, section 3.4).
+const PREFACE_START: &[u8; 4] = b"PRI ";
+
+/// The version of HTTP on a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Version {
+    Http1,
+    Http2,
+}
+
+/// Reads the first bytes of a connection. Returns the version that they belong to, and the bytes.
+pub(super) async fn read_version(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<(Version, Bytes)> {
+    let mut first = [0; PREFACE_START.len()];
+    stream.read_exact(&mut first).await?;
+    let version = if first == *PREFACE_START { Version::Http2 } else { Version::Http1 };
+    Ok((version, Bytes::copy_from_slice(&first)))
+}
+
+pub(super) struct Observed<S> {
     stream: S,
-    /// Until the preface is complete: how many bytes are missing, and the timeout.
-    awaited: Option<(usize, Pin<Box<Sleep>>)>,
+    /// What was read to find the version, and is not passed on yet.
+    first_bytes: Bytes,
     activity: Activity,
-    authorities: Authorities,
-    unauthenticated: Arc<UnauthenticatedConnection>,
-    unfinished: Option<UnfinishedHeaders>,
+    http2: Option<Http2Input>,
     /// Whether other tasks have had their turn since the last flush.
     has_yielded: bool,
 }
 
+/// Follows what a client of HTTP/2 sends.
+struct Http2Input {
+    /// Until the preface is complete: how many bytes are missing, and the timeout.
+    awaited: Option<(usize, Pin<Box<Sleep>>)>,
+    authorities: Authorities,
+    unauthenticated: Arc<UnauthenticatedConnection>,
+    unfinished: Option<UnfinishedHeaders>,
+}
+
 impl<S> Observed<S> {
-    /// Reading fails if the preface does not arrive within `limit`.
-    pub(in crate::api) fn new(
-        stream: S,
-        activity: Activity,
-        unauthenticated: Arc<UnauthenticatedConnection>,
-        limit: Duration,
-    ) -> Self {
-        let awaited = Some((PREFACE_BYTES, Box::pin(sleep(limit))));
-        Self {
-            stream,
-            awaited,
-            activity,
-            authorities: Authorities::new(),
-            unauthenticated,
-            unfinished: None,
-            has_yielded: false,
-        }
+    /// A stream that begins with `first_bytes`, which were read from it already.
+    pub(super) fn new(stream: S, first_bytes: Bytes, activity: Activity) -> Self {
+        Self { stream, first_bytes, activity, http2: None, has_yielded: false }
+    }
+
+    /// The same for HTTP/2. Reading fails if the preface is not complete at `handshake_end`.
+    pub(super) fn with_http2(self, unauthenticated: Arc<UnauthenticatedConnection>, handshake_end: Instant) -> Self {
+        let awaited = Some((PREFACE_BYTES, Box::pin(sleep_until(handshake_end))));
+        let input = Http2Input { awaited, authorities: Authorities::new(), unauthenticated, unfinished: None };
+        Self { http2: Some(input), ..self }
     }
 
     /// Lets other tasks run once before a write, if other calls are open. A group commit answers many calls at once:
@@ -76,21 +95,27 @@ impl<S: AsyncRead + Unpin> AsyncRead for Observed<S> {
     fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let this = self.get_mut();
         let before = buffer.filled().len();
-        let read = Pin::new(&mut this.stream).poll_read(context, buffer);
-        let bytes = &mut buffer.filled_mut()[before..];
-        this.authorities.correct(bytes);
-        if this.authorities.are_headers_unfinished() {
-            this.unfinished.get_or_insert_with(|| this.unauthenticated.begin_headers());
+        let read = if this.first_bytes.is_empty() {
+            Pin::new(&mut this.stream).poll_read(context, buffer)
         } else {
-            this.unfinished = None;
+            buffer.put_slice(&this.first_bytes.split_to(this.first_bytes.len().min(buffer.remaining())));
+            Poll::Ready(Ok(()))
+        };
+        let Some(input) = &mut this.http2 else { return read };
+        let bytes = &mut buffer.filled_mut()[before..];
+        input.authorities.correct(bytes);
+        if input.authorities.are_headers_unfinished() {
+            input.unfinished.get_or_insert_with(|| input.unauthenticated.begin_headers());
+        } else {
+            input.unfinished = None;
         }
-        let Some((missing, patience)) = &mut this.awaited else { return read };
+        let Some((missing, patience)) = &mut input.awaited else { return read };
         if read.is_pending() {
             return patience.as_mut().poll(context).map(|()| Err(io::ErrorKind::TimedOut.into()));
         }
         *missing = missing.saturating_sub(bytes.len());
         if *missing == 0 {
-            this.awaited = None;
+            input.awaited = None;
         }
         read
     }
@@ -131,9 +156,11 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Observed<S> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use tokio::{
-        io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, duplex},
-        time::{Instant, advance},
+        io::{AsyncWriteExt as _, DuplexStream, duplex},
+        time::advance,
     };
 
     use super::*;
@@ -142,7 +169,23 @@ mod tests {
     const LIMIT: Duration = Duration::from_secs(10);
 
     fn observed(stream: DuplexStream) -> Observed<DuplexStream> {
-        Observed::new(stream, Activity::default(), UnauthenticatedConnections::default().register(), LIMIT)
+        let unauthenticated = UnauthenticatedConnections::default().register();
+        Observed::new(stream, Bytes::new(), Activity::default()).with_http2(unauthenticated, Instant::now() + LIMIT)
+    }
+
+    #[tokio::test]
+    async fn the_first_bytes_tell_the_version_and_are_passed_on() {
+        for (sent, expected) in
+            [("PRI * HTTP/2.0", Version::Http2), ("POST /", Version::Http1), ("PRIX", Version::Http1)]
+        {
+            // One byte at a time.
+            let (mut peer, mut stream) = duplex(1);
+            tokio::spawn(async move { peer.write_all(sent.as_bytes()).await });
+            let (version, first_bytes) = read_version(&mut stream).await.unwrap();
+            let mut read = String::new();
+            Observed::new(stream, first_bytes, Activity::default()).read_to_string(&mut read).await.unwrap();
+            assert_eq!((version, read.as_str()), (expected, sent));
+        }
     }
 
     #[tokio::test(start_paused = true)]

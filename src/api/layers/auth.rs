@@ -184,7 +184,7 @@ impl http_body::Body for PermitBody {
 
 /// What a call requires of its client. A call that is not listed requires a known client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum RequiredAccess {
+pub(in crate::api) enum RequiredAccess {
     /// Nothing. Probes of load balancers have no key, and reflection only returns the contract, which is public.
     Nothing,
     /// A known client.
@@ -194,8 +194,8 @@ pub(super) enum RequiredAccess {
 }
 
 impl RequiredAccess {
-    /// Takes the HTTP/2 path of a call, such as `/postrider.v1.EmailService/SendEmail`.
-    pub(super) fn of(path: &str) -> Self {
+    /// Takes the path of a call, such as `/postrider.v1.EmailService/SendEmail`.
+    pub(in crate::api) fn of(path: &str) -> Self {
         let (service, method) = path.strip_prefix('/').and_then(|path| path.split_once('/')).unwrap_or_default();
         match (service, method) {
             ("postrider.v1.EmailService", "SendEmail" | "SendEmailBatch" | "CancelEmail") => {

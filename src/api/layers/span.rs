@@ -16,8 +16,8 @@ use tonic::{Code, Status};
 use tower::Service;
 use tracing::{Instrument as _, Span};
 
-use crate::api::errors::is_overloaded;
 use crate::{
+    api::{connect::Translated, errors::is_overloaded},
     proto,
     telemetry::{self, CallTimer},
 };
@@ -51,8 +51,9 @@ where
         let method = request.uri().path().trim_start_matches('/');
         // An unknown path is arbitrary input, and must not become a span name.
         let Some(method) = self.methods.get(method) else { return Box::pin(self.inner.call(request)) };
-        let span = telemetry::server_span(method, request.headers());
-        let timer = CallTimer::begin(method);
+        let system = if request.extensions().get::<Translated>().is_some() { "connectrpc" } else { "grpc" };
+        let span = telemetry::server_span(system, method, request.headers());
+        let timer = CallTimer::begin(system, method);
         let answer = span.in_scope(|| self.inner.call(request)).instrument(span.clone());
         Box::pin(async move {
             let response = answer.await?;

@@ -21,15 +21,16 @@ static CALLS: LazyLock<Histogram<f64>> =
 
 /// Measures a call once, however it ends. Dropping it means that the caller gave up.
 pub struct CallTimer {
+    system: &'static str,
     method: KeyValue,
     began: Instant,
     is_over: bool,
 }
 
 impl CallTimer {
-    /// Starts the measurement. `method` is the full name.
-    pub fn begin(method: &std::sync::Arc<str>) -> Self {
-        Self { method: KeyValue::new("rpc.method", method.clone()), began: Instant::now(), is_over: false }
+    /// Starts the measurement. `system` is the protocol, and `method` the full name.
+    pub fn begin(system: &'static str, method: &std::sync::Arc<str>) -> Self {
+        Self { system, method: KeyValue::new("rpc.method", method.clone()), began: Instant::now(), is_over: false }
     }
 
     /// Records that the call was answered with this code, and whether the server caused an error.
@@ -40,7 +41,7 @@ impl CallTimer {
     fn record(&mut self, code: &'static str, is_servers_error: bool) {
         self.is_over = true;
         let attributes = [
-            KeyValue::new("rpc.system.name", "grpc"),
+            KeyValue::new("rpc.system.name", self.system),
             self.method.clone(),
             KeyValue::new("rpc.response.status_code", code),
             KeyValue::new("error.type", code),

@@ -1,0 +1,118 @@
+//! Reads the body of a call within its limits, and passes it on as the body of a gRPC call.
+//!
+//! gRPC has the length before the message, so the body is read to its end first. Its memory is reserved here until it
+//! is converted; from then on it counts like any gRPC request.
+
+use std::{
+    future::poll_fn,
+    pin::Pin,
+    task::{Context, Poll, ready},
+};
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use http_body::{Body as _, Frame};
+use prost_reflect::MessageDescriptor;
+use tonic::{Status, body::Body};
+
+use super::{Codec, PREFIX_BYTES, convert, json::JsonRequest};
+use crate::{api::errors, net::ReservedMemory};
+
+/// The body of a call, of which nothing is read yet.
+pub(super) struct Upload {
+    pub(super) body: Body,
+    /// Its `Content-Length`.
+    pub(super) length: Option<usize>,
+    pub(super) limits: Limits,
+}
+
+/// What a body may take.
+pub(super) struct Limits {
+    pub(super) bytes: usize,
+    /// `None` for calls that need no client: their callers must not be able to use the budget up.
+    pub(super) memory: Option<ReservedMemory>,
+}
+
+impl Upload {
+    /// A body with one gRPC message. If the request is refused, the body ends with the error that answers the call.
+    pub(super) fn into_grpc(self, message: MessageDescriptor, codec: Codec) -> Body {
+        Body::new(OneFrame(Some(Box::pin(self.translate(message, codec)))))
+    }
+
+    async fn translate(mut self, message: MessageDescriptor, codec: Codec) -> Result<Bytes, Status> {
+        let prefix = vec![0; PREFIX_BYTES];
+        let mut framed = match codec {
+            Codec::Proto => self.read(prefix).await?,
+            Codec::Json => {
+                let json = self.read(Vec::new()).await?;
+                let (bytes, limits) = (json.len(), self.limits);
+                // The conversion owns the reservation, since it goes on after a deadline.
+                let conversion = move || {
+                    let request = JsonRequest::new(json, message)?;
+                    limits.reserve(request.memory())?;
+                    request.encode(prefix)
+                };
+                convert(bytes, conversion).await?
+            }
+        };
+        let length = u32::try_from(framed.len() - PREFIX_BYTES).expect("a request has at most 1 GiB");
+        framed[1..PREFIX_BYTES].copy_from_slice(&length.to_be_bytes());
+        Ok(framed.into())
+    }
+
+    /// Appends the body to the buffer.
+    async fn read(&mut self, mut buffer: Vec<u8>) -> Result<Vec<u8>, Status> {
+        // Before the first read, at which a client that expects `100 Continue` is told to send.
+        let expected = self.length.unwrap_or(0);
+        self.limits.check_size(expected)?;
+        buffer.reserve_exact(expected);
+        let mut received = 0;
+        while let Some(frame) = poll_fn(|context| Pin::new(&mut self.body).poll_frame(context)).await {
+            let Ok(data) = frame.map_err(explain)?.into_data() else { continue };
+            received += data.len();
+            self.limits.check_size(received)?;
+            self.limits.reserve(received)?;
+            buffer.extend_from_slice(&data);
+        }
+        Ok(buffer)
+    }
+}
+
+impl Limits {
+    fn check_size(&self, bytes: usize) -> Result<(), Status> {
+        if bytes > self.bytes { Err(errors::request_too_large(self.bytes)) } else { Ok(()) }
+    }
+
+    /// Reserves that many bytes in all.
+    fn reserve(&self, bytes: usize) -> Result<(), Status> {
+        let Some(memory) = &self.memory else { return Ok(()) };
+        let most = memory.budget().most_for_one();
+        if bytes > most {
+            return Err(errors::request_takes_too_much(most));
+        }
+        memory.grow_to(bytes).map_err(|_| errors::requests_too_large_together())
+    }
+}
+
+/// Replaces an error of the connection, which has no details.
+fn explain(error: Status) -> Status {
+    if error.details().is_empty() {
+        return errors::invalid_field("request", "has an incomplete body, or an invalid chunk");
+    }
+    error
+}
+
+/// A body whose only frame is the result of a future.
+struct OneFrame(Option<BoxFuture<'static, Result<Bytes, Status>>>);
+
+impl http_body::Body for OneFrame {
+    type Data = Bytes;
+    type Error = Status;
+
+    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        let Some(future) = &mut self.0 else { return Poll::Ready(None) };
+        let data = ready!(future.as_mut().poll(context));
+        self.0 = None;
+        Poll::Ready(Some(data.map(Frame::data)))
+    }
+}

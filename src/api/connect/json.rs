@@ -1,0 +1,187 @@
+//! Converts a request from JSON to protobuf.
+//!
+//! A `SendEmailRequest` is read by [`json_request`], like one that comes by SQL. Every other message is read by its
+//! descriptor, in protobuf's JSON mapping. No error quotes a value.
+
+use prost::Message;
+use prost_reflect::{DynamicMessage, FieldDescriptor, Kind, MessageDescriptor};
+use serde::Deserialize;
+use serde_json::value::RawValue;
+use serde_path_to_error::{Path, Segment, Track};
+use tonic::Status;
+
+use crate::{
+    api::{context::check_count, errors},
+    contract::json_request::{self, JsonError},
+    policy::Violations,
+    proto::v1 as pb,
+};
+
+const SEND_EMAIL: &str = "postrider.v1.SendEmailRequest";
+const SEND_EMAIL_BATCH: &str = "postrider.v1.SendEmailBatchRequest";
+
+/// The most values in a batch. A thousand emails to a hundred recipients with names have 300,000.
+const MAX_BATCH_VALUES: usize = 500_000;
+
+/// What is reserved for each value while a request is decoded. An empty object has 2 bytes of text, and becomes a
+/// struct, or a node of a tree.
+const VALUE_BYTES: usize = 256;
+
+/// Some editors and shells of Windows write it. A parser may ignore it (RFC 8259, section 8.1).
+const BYTE_ORDER_MARK: char = '\u{feff}';
+
+/// A request whose values are counted, but not decoded yet.
+pub(super) struct JsonRequest {
+    text: String,
+    message: MessageDescriptor,
+    values: usize,
+}
+
+impl JsonRequest {
+    /// Fails if the body is not UTF-8, or has too many values.
+    pub(super) fn new(body: Vec<u8>, message: MessageDescriptor) -> Result<Self, Status> {
+        let text = String::from_utf8(body).map_err(|error| {
+            let position = error.utf8_error().valid_up_to() + 1;
+            errors::invalid_field("request", format!("is not UTF-8 at byte {position}"))
+        })?;
+        let limit = if message.full_name() == SEND_EMAIL_BATCH { MAX_BATCH_VALUES } else { json_request::MAX_VALUES };
+        let values = json_request::count_values(text.as_bytes());
+        if values > limit {
+            return Err(errors::invalid_field("request", format!("has more than {limit} values")));
+        }
+        Ok(Self { text, message, values })
+    }
+
+    /// The bytes to reserve for the text and its decoded values.
+    pub(super) fn memory(&self) -> usize {
+        self.text.len() + self.values * VALUE_BYTES
+    }
+
+    /// Appends the request to the buffer, as protobuf. An empty text is an empty request, as it is in protobuf.
+    pub(super) fn encode(self, buffer: Vec<u8>) -> Result<Vec<u8>, Status> {
+        let Self { text, message, .. } = self;
+        let json = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&text);
+        let json = if json.is_empty() { "{}" } else { json };
+        Ok(match message.full_name() {
+            SEND_EMAIL => encode(read_email(json)?, text, buffer),
+            SEND_EMAIL_BATCH => encode(read_batch(json)?, text, buffer),
+            _ => encode(read_message(json, &message)?, text, buffer),
+        })
+    }
+}
+
+/// Frees the text first, so that only two forms of a request are in memory at once.
+fn encode(request: impl Message, text: String, mut buffer: Vec<u8>) -> Vec<u8> {
+    drop(text);
+    buffer.reserve_exact(request.encoded_len());
+    request.encode(&mut buffer).expect("a vector grows as needed");
+    buffer
+}
+
+fn read_email(json: &str) -> Result<pb::SendEmailRequest, Violations> {
+    Ok(json_request::read(json.as_bytes(), None)?)
+}
+
+/// A `SendEmailBatchRequest` with the text of each request.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "an object with \"requests\"")]
+struct Batch<'a> {
+    #[serde(borrow)]
+    requests: Option<Vec<&'a RawValue>>,
+}
+
+/// A request that cannot be read fails the whole batch, as invalid protobuf does.
+fn read_batch(json: &str) -> Result<pb::SendEmailBatchRequest, Status> {
+    let mut reader = serde_json::Deserializer::from_str(json);
+    let batch: Batch<'_> = serde_path_to_error::deserialize(&mut reader).map_err(|error| {
+        Violations::from(match error.inner().is_data() {
+            true => JsonError::of_structure(error.path().to_string(), error.inner()),
+            false => JsonError::Syntax(error.into_inner()),
+        })
+    })?;
+    reader.end().map_err(not_json)?;
+    let texts = batch.requests.unwrap_or_default();
+    check_count("requests", texts.len())?;
+    let read = |(nth, text): (usize, &RawValue)| read_email(text.get()).map_err(|wrong| in_batch(nth, &wrong));
+    Ok(pb::SendEmailBatchRequest { requests: texts.into_iter().enumerate().map(read).collect::<Result<_, _>>()? })
+}
+
+/// The violations of one request, with their paths in the batch.
+fn in_batch(nth: usize, violations: &Violations) -> Violations {
+    let mut all = Violations::default();
+    for violation in violations.listed() {
+        let field = match violation.field.as_str() {
+            "request" => format!("requests[{nth}]"),
+            field => format!("requests[{nth}].{field}"),
+        };
+        all.add(field, violation.description.as_str());
+    }
+    all
+}
+
+fn read_message(json: &str, message: &MessageDescriptor) -> Result<DynamicMessage, Violations> {
+    let (mut reader, mut track) = (serde_json::Deserializer::from_str(json), Track::new());
+    let tracked = serde_path_to_error::Deserializer::new(&mut reader, &mut track);
+    match DynamicMessage::deserialize(message.clone(), tracked) {
+        Ok(request) => reader.end().map(|()| request).map_err(not_json),
+        Err(error) if error.is_data() => Err(wrong_value(message, &track.path(), &error)),
+        Err(error) => Err(not_json(error)),
+    }
+}
+
+fn not_json(error: serde_json::Error) -> Violations {
+    JsonError::Syntax(error).into()
+}
+
+/// Names the field and says what it takes. prost-reflect tells the causes apart only by its text.
+fn wrong_value(request: &MessageDescriptor, path: &Path, error: &serde_json::Error) -> Violations {
+    let text = error.to_string();
+    let is_top = path.iter().len() == 0;
+    if let Some((name, _)) = text.strip_prefix("unrecognized field name '").and_then(|rest| rest.rsplit_once('\'')) {
+        return Violations::one(
+            if is_top { name.to_owned() } else { format!("{path}.{name}") },
+            "is not a known field",
+        );
+    }
+    let cause = match (field_at(request, path), path.iter().next_back()) {
+        _ if text.starts_with("multiple fields provided") => "has several fields of which only one may be set".into(),
+        (Some(field), Some(Segment::Map { .. })) if field.is_list() => "is not a list".into(),
+        (Some(field), _) => format!("is not {}", expected(&field.kind())),
+        (None, _) if is_top => "is not an object".into(),
+        (None, _) => "has a value of the wrong type".into(),
+    };
+    Violations::one(if is_top { "request".to_owned() } else { path.to_string() }, cause)
+}
+
+/// The last field in the path.
+fn field_at(request: &MessageDescriptor, path: &Path) -> Option<FieldDescriptor> {
+    let (mut message, mut found) = (Some(request.clone()), None);
+    for segment in path {
+        let Segment::Map { key } = segment else { continue };
+        let outer = message?;
+        let field = outer.get_field_by_json_name(key).or_else(|| outer.get_field_by_name(key))?;
+        message = field.kind().as_message().cloned();
+        found = Some(field);
+    }
+    found
+}
+
+fn expected(kind: &Kind) -> String {
+    match kind {
+        Kind::Message(message) if message.full_name() == "google.protobuf.Timestamp" => {
+            "a time like 2026-12-24T18:00:00Z".into()
+        }
+        Kind::Message(_) => "an object".into(),
+        Kind::Enum(values) => {
+            let example = values.get_value(1).unwrap_or_else(|| values.default_value());
+            format!("a value of {}, such as {}", values.name(), example.name())
+        }
+        Kind::String => "a string".into(),
+        Kind::Bytes => "base64".into(),
+        Kind::Bool => "true or false".into(),
+        number => format!("a number of the type {number:?}"),
+    }
+}
+
+#[cfg(test)]
+mod tests;

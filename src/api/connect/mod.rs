@@ -1,0 +1,234 @@
+//! The unary calls of the [Connect protocol](https://connectrpc.com/docs/protocol): JSON or protobuf in a plain HTTP
+//! request.
+//!
+//! Each call is translated to gRPC, passes the same layers and services as any other, and its response is translated
+//! back. The calls come from the descriptors of the contract, so a further call needs no code here.
+
+mod body;
+mod descriptors;
+mod json;
+mod response;
+
+use std::{
+    convert::Infallible,
+    future::ready,
+    sync::Arc,
+    task::{Context, Poll},
+};
+
+use futures_util::future::{BoxFuture, Either};
+use http::{
+    HeaderMap, HeaderValue, Method, Request, Response, Version,
+    header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ORIGIN},
+};
+use prost_reflect::MethodDescriptor;
+use tonic::{Status, body::Body};
+use tower::Service;
+
+use self::body::{Limits, Upload};
+use super::{errors, layers::auth::RequiredAccess, server::OPEN_REQUEST_BYTES};
+use crate::{clients::ClientDirectory, config::Reloadable, net::MemoryBudget};
+
+const TIMEOUT: &str = "connect-timeout-ms";
+const PROTOCOL_VERSION: &str = "connect-protocol-version";
+
+/// The largest number in `grpc-timeout`. In milliseconds it is more than `server.call_timeout` can be.
+const LONGEST_TIMEOUT_MS: u64 = 99_999_999;
+
+/// What precedes a message in gRPC: a flag for compression, and the length.
+const PREFIX_BYTES: usize = 5;
+
+/// A larger message is converted on a thread for blocking work, so that it does not delay other calls.
+const INLINE_BYTES: usize = 64 * 1024;
+
+/// Passes gRPC calls on as they are, and translates all other requests.
+#[derive(Clone)]
+pub(super) struct Connect<S> {
+    pub(super) inner: S,
+    pub(super) translator: Arc<Translator>,
+}
+
+/// What the translation needs.
+pub(super) struct Translator {
+    pub(super) clients: Reloadable<ClientDirectory>,
+    pub(super) max_request_bytes: usize,
+    /// `None` in a process without the API.
+    pub(super) memory: Option<MemoryBudget>,
+}
+
+/// Marks a call that was translated from Connect.
+#[derive(Clone, Copy)]
+pub(super) struct Translated;
+
+/// How the messages of a call are written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Codec {
+    Json,
+    Proto,
+}
+
+/// A call whose headers are valid.
+struct Call {
+    method: MethodDescriptor,
+    codec: Codec,
+    timeout_ms: Option<u64>,
+}
+
+/// Why a request is not a call.
+enum Rejection {
+    Method,
+    ContentType,
+    Other(Status),
+}
+
+impl<S> Service<Request<Body>> for Connect<S>
+where
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
+    S::Future: Send + 'static,
+{
+    type Response = Response<Body>;
+    type Error = Infallible;
+    type Future = Either<S::Future, BoxFuture<'static, Result<Response<Body>, Infallible>>>;
+
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        self.inner.poll_ready(context)
+    }
+
+    fn call(&mut self, request: Request<Body>) -> Self::Future {
+        if is_grpc(&request) {
+            return Either::Left(self.inner.call(request));
+        }
+        let call = match self.translator.check(&request) {
+            Ok(call) => call,
+            Err(rejection) => return Either::Right(Box::pin(ready(Ok(response::rejected(rejection))))),
+        };
+        let answer = self.inner.call(self.translator.to_grpc(request, &call));
+        let (message, codec) = (call.method.output(), call.codec);
+        Either::Right(Box::pin(async move { Ok(response::from_grpc(answer.await?, message, codec).await) }))
+    }
+}
+
+impl Translator {
+    /// Checks what makes a request a call. Who may make it is checked later, as for gRPC.
+    fn check<B>(&self, request: &Request<B>) -> Result<Call, Rejection> {
+        let headers = request.headers();
+        // Browsers send the header with every POST, also after a page has pointed its own host name to this address.
+        if headers.contains_key(ORIGIN) && self.clients.get().is_empty() {
+            return Err(errors::origin_not_allowed().into());
+        }
+        if request.method() != Method::POST {
+            return Err(Rejection::Method);
+        }
+        let method = descriptors::method(request.uri().path()).ok_or_else(errors::unknown_path)?;
+        if method.is_client_streaming() || method.is_server_streaming() {
+            return Err(errors::stream_needs_grpc().into());
+        }
+        let codec = Codec::of(headers).ok_or(Rejection::ContentType)?;
+        if headers.get_all(CONTENT_ENCODING).iter().any(|coding| !coding.as_bytes().eq_ignore_ascii_case(b"identity")) {
+            return Err(errors::compression_needs_grpc().into());
+        }
+        if headers.get(PROTOCOL_VERSION).is_some_and(|version| version != "1") {
+            return Err(errors::invalid_field(PROTOCOL_VERSION, "is not 1").into());
+        }
+        Ok(Call { method, codec, timeout_ms: timeout_ms(headers)? })
+    }
+
+    /// Reads nothing: the body is read and converted when the service asks for it.
+    fn to_grpc(&self, request: Request<Body>, call: &Call) -> Request<Body> {
+        let (mut parts, body) = request.into_parts();
+        let limits = match RequiredAccess::of(parts.uri.path()) {
+            RequiredAccess::Nothing => Limits { bytes: OPEN_REQUEST_BYTES, memory: None },
+            _ => Limits { bytes: self.max_request_bytes, memory: self.memory.as_ref().map(MemoryBudget::reserve) },
+        };
+        let length = parts.headers.remove(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse().ok());
+        for name in ["grpc-encoding", "grpc-accept-encoding", "grpc-timeout"] {
+            parts.headers.remove(name);
+        }
+        if let Some(timeout_ms) = call.timeout_ms {
+            let timeout = HeaderValue::try_from(format!("{}m", timeout_ms.min(LONGEST_TIMEOUT_MS)));
+            parts.headers.insert("grpc-timeout", timeout.expect("digits and a letter are valid in a header"));
+        }
+        parts.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
+        parts.extensions.insert(Translated);
+        let upload = Upload { body, length, limits };
+        Request::from_parts(parts, upload.into_grpc(call.method.input(), call.codec))
+    }
+}
+
+impl Codec {
+    /// Parameters are ignored: JSON is UTF-8, and `charset` has no effect on it (RFC 8259, sections 8.1 and 11).
+    fn of(headers: &HeaderMap) -> Option<Self> {
+        let media_type = headers.get(CONTENT_TYPE)?.to_str().ok()?.split(';').next()?.trim();
+        [Self::Json, Self::Proto].into_iter().find(|codec| media_type.eq_ignore_ascii_case(codec.media_type()))
+    }
+
+    fn media_type(self) -> &'static str {
+        match self {
+            Self::Json => "application/json",
+            Self::Proto => "application/proto",
+        }
+    }
+}
+
+impl From<Status> for Rejection {
+    fn from(status: Status) -> Self {
+        Self::Other(status)
+    }
+}
+
+/// Whether it is HTTP/2 with the type `application/grpc` or `application/grpc+proto`, and not gRPC-Web.
+fn is_grpc<B>(request: &Request<B>) -> bool {
+    let rest = request.headers().get(CONTENT_TYPE).and_then(|value| value.as_bytes().strip_prefix(b"application/grpc"));
+    request.version() == Version::HTTP_2 && matches!(rest, Some([] | [b'+' | b';', ..]))
+}
+
+fn timeout_ms(headers: &HeaderMap) -> Result<Option<u64>, Status> {
+    let Some(value) = headers.get(TIMEOUT) else { return Ok(None) };
+    let digits = value.to_str().ok().filter(|text| text.len() <= 10 && text.bytes().all(|byte| byte.is_ascii_digit()));
+    match digits.and_then(|digits| digits.parse().ok()) {
+        Some(timeout_ms) => Ok(Some(timeout_ms)),
+        None => Err(errors::invalid_field(TIMEOUT, "is not a number of milliseconds with up to 10 digits")),
+    }
+}
+
+/// Runs the conversion of a message of that size.
+async fn convert<T: Send + 'static>(
+    bytes: usize,
+    conversion: impl FnOnce() -> Result<T, Status> + Send + 'static,
+) -> Result<T, Status> {
+    if bytes <= INLINE_BYTES {
+        return conversion();
+    }
+    tokio::task::spawn_blocking(conversion).await.unwrap_or_else(|_| Err(errors::panicked()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_http2_with_the_type_of_grpc_is_grpc() {
+        for (version, content_type, expected) in [
+            (Version::HTTP_2, "application/grpc", true),
+            (Version::HTTP_2, "application/grpc+proto", true),
+            (Version::HTTP_2, "application/grpc; charset=utf-8", true),
+            (Version::HTTP_2, "application/grpc-web+proto", false),
+            (Version::HTTP_2, "application/json", false),
+            (Version::HTTP_11, "application/grpc", false),
+        ] {
+            let request = Request::post("/").version(version).header(CONTENT_TYPE, content_type).body(());
+            assert_eq!(is_grpc(&request.expect("a request")), expected, "{version:?} {content_type}");
+        }
+    }
+
+    #[test]
+    fn a_timeout_has_up_to_ten_digits() {
+        let read =
+            |text| timeout_ms(&HeaderMap::from_iter([(TIMEOUT.parse().unwrap(), HeaderValue::from_static(text))]));
+        assert_eq!(read("0").unwrap(), Some(0));
+        assert_eq!(read("9999999999").unwrap(), Some(9_999_999_999));
+        for text in ["", "10000000000", "+5", "-1", "1.5", "5s"] {
+            assert!(read(text).is_err(), "{text:?}");
+        }
+    }
+}

@@ -1,0 +1,182 @@
+//! Translates the response of a gRPC call: its message, or its status as an error in JSON.
+
+use std::{future::poll_fn, pin::Pin, time::Duration};
+
+use base64::{Engine as _, prelude::BASE64_STANDARD_NO_PAD};
+use bytes::{Buf as _, Bytes};
+use http::{
+    HeaderValue, Response, StatusCode,
+    header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE},
+};
+use http_body::Body as _;
+use prost::Message as _;
+use prost_reflect::{DynamicMessage, MessageDescriptor, SerializeOptions};
+use serde::Serialize;
+use tonic::{Code, Status, body::Body};
+use tonic_types::StatusExt as _;
+
+use super::{Codec, PREFIX_BYTES, Rejection, convert, descriptors};
+use crate::{api::errors, operator};
+
+/// Scripts can then read every field without a test for its presence.
+const WITH_DEFAULTS: SerializeOptions = SerializeOptions::new().skip_default_fields(false);
+
+/// The response to a call whose answer is a `message`.
+pub(super) async fn from_grpc(response: Response<Body>, message: MessageDescriptor, codec: Codec) -> Response<Body> {
+    let content = match (read_message(response).await, codec) {
+        (Ok(encoded), Codec::Json) => convert(encoded.len(), move || to_json(encoded, message)).await,
+        (encoded, _) => encoded,
+    };
+    match content {
+        Ok(content) => with_content(content, codec),
+        Err(status) => failed(&status),
+    }
+}
+
+/// The response to a request that is not a call.
+pub(super) fn rejected(rejection: Rejection) -> Response<Body> {
+    let (error, status, name, value) = match rejection {
+        Rejection::Method => (errors::method_not_allowed(), StatusCode::METHOD_NOT_ALLOWED, "allow", "POST"),
+        Rejection::ContentType => (
+            errors::unsupported_content_type(),
+            StatusCode::UNSUPPORTED_MEDIA_TYPE,
+            "accept-post",
+            "application/json, application/proto",
+        ),
+        Rejection::Other(error) => return failed(&error),
+    };
+    let mut response = failed(&error);
+    *response.status_mut() = status;
+    response.headers_mut().insert(name, HeaderValue::from_static(value));
+    response
+}
+
+/// The message of a unary call, without its prefix.
+async fn read_message(response: Response<Body>) -> Result<Bytes, Status> {
+    let check = |status: Option<Status>| status.filter(|status| status.code() != Code::Ok).map_or(Ok(()), Err);
+    check(Status::from_header_map(response.headers()))?;
+    let (mut body, mut pieces) = (response.into_body(), Vec::new());
+    while let Some(frame) = poll_fn(|context| Pin::new(&mut body).poll_frame(context)).await {
+        match frame?.into_data() {
+            Ok(data) => pieces.push(data),
+            Err(frame) => check(frame.trailers_ref().and_then(Status::from_header_map))?,
+        }
+    }
+    // tonic writes a message in one piece, which needs no copy.
+    let mut framed = if pieces.len() == 1 { pieces.remove(0) } else { pieces.concat().into() };
+    framed.advance(PREFIX_BYTES.min(framed.len()));
+    Ok(framed)
+}
+
+fn to_json(encoded: Bytes, message: MessageDescriptor) -> Result<Bytes, Status> {
+    let unwritable = |error: String| {
+        tracing::error!(error, response = message.full_name(), "a response could not be written as JSON");
+        Status::from(operator::Error::Internal("the response could not be written as JSON".into()))
+    };
+    // Most of a large message is base64.
+    let mut json = Vec::with_capacity(encoded.len() / 2 * 3);
+    let decoded = DynamicMessage::decode(message.clone(), encoded).map_err(|error| unwritable(error.to_string()))?;
+    let written = decoded.serialize_with_options(&mut serde_json::Serializer::new(&mut json), &WITH_DEFAULTS);
+    written.map_err(|error| unwritable(error.to_string()))?;
+    json.push(b'\n');
+    Ok(json.into())
+}
+
+fn with_content(content: Bytes, codec: Codec) -> Response<Body> {
+    let mut response = Response::new(Body::new(axum::body::Body::from(content)));
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(codec.media_type()));
+    response
+}
+
+/// An error as Connect writes it, whatever the codec of the call.
+#[derive(Serialize)]
+struct JsonError<'a> {
+    code: &'static str,
+    message: &'a str,
+    details: Vec<Detail>,
+}
+
+#[derive(Serialize)]
+struct Detail {
+    r#type: String,
+    /// The message as protobuf, which Connect's libraries read.
+    value: String,
+    /// The same as JSON.
+    debug: Option<DynamicMessage>,
+}
+
+impl From<prost_types::Any> for Detail {
+    fn from(any: prost_types::Any) -> Self {
+        let name = any.type_url.rsplit('/').next().unwrap_or_default();
+        let debug = descriptors::message(name).and_then(|message| DynamicMessage::decode(message, &*any.value).ok());
+        Self { r#type: name.to_owned(), value: BASE64_STANDARD_NO_PAD.encode(&any.value), debug }
+    }
+}
+
+fn failed(status: &Status) -> Response<Body> {
+    let (code, http_status) = code_and_status(status.code());
+    let details = tonic_types::Status::decode(status.details()).unwrap_or_default().details;
+    let error = JsonError { code, message: status.message(), details: details.into_iter().map(Detail::from).collect() };
+    let mut json = serde_json::to_vec(&error).expect("details have only strings and valid durations");
+    json.push(b'\n');
+    let mut response = with_content(json.into(), Codec::Json);
+    *response.status_mut() = StatusCode::from_u16(http_status).expect("the statuses have three digits");
+    if let Some(delay) = status.get_details_retry_info().and_then(|info| info.retry_delay) {
+        response.headers_mut().insert(RETRY_AFTER, seconds_rounded_up(delay).into());
+    }
+    // RFC 9110, section 15.5.2.
+    if status.code() == Code::Unauthenticated {
+        response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+    }
+    response
+}
+
+fn seconds_rounded_up(delay: Duration) -> u64 {
+    delay.as_secs() + u64::from(delay.subsec_nanos() > 0)
+}
+
+/// The table "Error Codes" of the protocol.
+fn code_and_status(code: Code) -> (&'static str, u16) {
+    match code {
+        Code::Cancelled => ("canceled", 499),
+        Code::Ok | Code::Unknown => ("unknown", 500),
+        Code::InvalidArgument => ("invalid_argument", 400),
+        Code::DeadlineExceeded => ("deadline_exceeded", 504),
+        Code::NotFound => ("not_found", 404),
+        Code::AlreadyExists => ("already_exists", 409),
+        Code::PermissionDenied => ("permission_denied", 403),
+        Code::ResourceExhausted => ("resource_exhausted", 429),
+        Code::FailedPrecondition => ("failed_precondition", 400),
+        Code::Aborted => ("aborted", 409),
+        Code::OutOfRange => ("out_of_range", 400),
+        Code::Unimplemented => ("unimplemented", 501),
+        Code::Internal => ("internal", 500),
+        Code::Unavailable => ("unavailable", 503),
+        Code::DataLoss => ("data_loss", 500),
+        Code::Unauthenticated => ("unauthenticated", 401),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{api::ErrorReason, clients::RateLimited};
+
+    #[test]
+    fn the_documented_statuses_are_those_of_the_codes() {
+        let page = include_str!("../../../docs/http.md");
+        for reason in ErrorReason::ALL {
+            let (code, status) = code_and_status(reason.code());
+            let has_both = |row: &str| row.starts_with(&format!("| {status} |")) && row.contains(&format!("`{code}`"));
+            assert!(page.lines().any(has_both), "{code} {status}");
+        }
+    }
+
+    #[test]
+    fn a_retry_delay_is_rounded_up_to_seconds() {
+        for (delay_ms, expected) in [(1, "1"), (1_000, "1"), (1_001, "2"), (86_400_000, "86400")] {
+            let limited = RateLimited { calls_per_second: 1, retry_after: Duration::from_millis(delay_ms) };
+            assert_eq!(failed(&limited.into()).headers()[RETRY_AFTER], expected);
+        }
+    }
+}

@@ -1,0 +1,159 @@
+//! Serves one HTTP/1.1 connection, which carries calls of the Connect protocol.
+//!
+//! Until a call is authenticated, a connection gets one request. So only its first headers need the time limit of the
+//! handshake, and count as unfinished.
+
+use std::{
+    convert::Infallible,
+    pin::Pin,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    task::{Context, Poll, ready},
+    time::Duration,
+};
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use http::{HeaderValue, Request, Response, header::CONNECTION};
+use http_body::{Body as _, Frame};
+use hyper::{body::Incoming, server::conn::http1, service::service_fn};
+use hyper_util::rt::TokioIo;
+use tokio::{
+    io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, copy, sink},
+    time::{Instant, timeout, timeout_at},
+};
+use tokio_util::sync::CancellationToken;
+use tonic::body::Body;
+use tower::Service;
+
+use super::connection::{Connection, LAST_REQUESTS, READ_METADATA_BYTES};
+
+/// A connection without a call is closed after one to two times this. Load balancers keep theirs for up to 10 minutes,
+/// and a request fails if the server closes first. HTTP/1.1 has no pings, so this also detects a client that is gone.
+const IDLE: Duration = Duration::from_secs(11 * 60);
+
+/// How long a client may go on sending a request that was refused.
+const LINGER: Duration = Duration::from_secs(30);
+
+/// The most bytes that hyper buffers for each direction.
+const BUFFER_BYTES: usize = 128 * 1024;
+
+/// How far the requests of a connection have come.
+#[derive(Default)]
+struct Progress {
+    /// Cancelled when the first headers are complete.
+    has_begun: CancellationToken,
+    /// Whether the latest request was read to its end.
+    is_read: AtomicBool,
+}
+
+/// Answers requests until the connection ends. The first headers must be complete at `handshake_end`.
+pub(super) async fn serve<S>(
+    connection: Arc<Connection<S>>,
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    handshake_end: Instant,
+) where
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
+    S::Future: Send + 'static,
+{
+    let progress = Arc::new(Progress::default());
+    let service = service_fn({
+        let (connection, progress) = (connection.clone(), progress.clone());
+        move |request: Request<Incoming>| answer(&connection, &progress, request)
+    });
+    let mut served = protocol().serve_connection(TokioIo::new(stream), service);
+    let result = tokio::select! {
+        biased;
+        result = &mut served => result,
+        () = abandoned(&connection, &progress, handshake_end) => return,
+        () = connection.retired() => {
+            // This closes an idle connection at once.
+            Pin::new(&mut served).graceful_shutdown();
+            tokio::select! {
+                biased;
+                result = &mut served => result,
+                () = connection.drained() => return,
+            }
+        }
+    };
+    if result.is_err() || !progress.is_read.load(Ordering::Relaxed) {
+        let stream = served.into_parts().io.into_inner();
+        tokio::select! {
+            _ = timeout(LINGER, linger(stream)) => {}
+            () = connection.stopped_for(LAST_REQUESTS) => {}
+        }
+    }
+}
+
+fn protocol() -> http1::Builder {
+    let mut protocol = http1::Builder::new();
+    // hyper's time limit for headers also runs between requests.
+    protocol.header_read_timeout(None).max_header_size(READ_METADATA_BYTES as usize).max_buf_size(BUFFER_BYTES);
+    protocol
+}
+
+fn answer<S>(
+    connection: &Connection<S>,
+    progress: &Arc<Progress>,
+    request: Request<Incoming>,
+) -> BoxFuture<'static, Result<Response<Body>, Infallible>>
+where
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
+    S::Future: Send + 'static,
+{
+    progress.has_begun.cancel();
+    progress.is_read.store(request.body().is_end_stream(), Ordering::Relaxed);
+    let answer = connection.answer(request.map(|body| Body::new(Tracked { body, progress: progress.clone() })));
+    let (progress, unauthenticated) = (progress.clone(), connection.peer.unauthenticated.clone());
+    Box::pin(async move {
+        let mut response = answer.await?;
+        // After an unread body hyper may close the connection, but without telling the client.
+        if !progress.is_read.load(Ordering::Relaxed) || !unauthenticated.is_authenticated() {
+            response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+        }
+        Ok(response)
+    })
+}
+
+/// Returns when the first headers are late, or when the client has long neither called nor read.
+async fn abandoned<S>(connection: &Connection<S>, progress: &Progress, handshake_end: Instant) {
+    if !progress.has_begun.is_cancelled() {
+        let _unfinished = connection.peer.unauthenticated.begin_headers();
+        if timeout_at(handshake_end, progress.has_begun.cancelled()).await.is_err() {
+            return;
+        }
+    }
+    connection.activity.quiet_for(IDLE).await;
+}
+
+/// Discards what the client still sends. A socket that is closed with unread bytes resets the connection, and the
+/// client loses the response (RFC 9112, section 9.6).
+async fn linger(mut stream: impl AsyncRead + AsyncWrite + Unpin) {
+    // An error means that the client is gone.
+    stream.shutdown().await.ok();
+    copy(&mut stream, &mut sink()).await.ok();
+}
+
+/// A request body that records when it has been read to its end.
+struct Tracked {
+    body: Incoming,
+    progress: Arc<Progress>,
+}
+
+impl http_body::Body for Tracked {
+    type Data = Bytes;
+    type Error = hyper::Error;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, hyper::Error>>> {
+        let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
+        if frame.as_ref().is_none_or(|frame| frame.as_ref().is_ok_and(Frame::is_trailers)) {
+            self.progress.is_read.store(true, Ordering::Relaxed);
+        }
+        Poll::Ready(frame)
+    }
+}

@@ -1,0 +1,50 @@
+//! Serves one HTTP/2 connection, from the preface to the end of its last call.
+
+use std::{convert::Infallible, pin::pin, sync::Arc, time::Duration};
+
+use futures_util::future::{Either, select};
+use http::{Request, Response};
+use hyper::{body::Incoming, server::conn::http2, service::service_fn};
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tonic::body::Body;
+use tower::Service;
+
+use super::connection::{Connection, READ_METADATA_BYTES};
+
+/// A connection without traffic for this long gets a ping, so that a client that vanished does not keep its connection.
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(30);
+
+const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Answers calls until the connection ends, up to `max_calls` at once.
+pub(super) async fn serve<S>(
+    connection: Arc<Connection<S>>,
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    max_calls: u32,
+) where
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
+    S::Future: Send + 'static,
+{
+    let service = service_fn({
+        let connection = connection.clone();
+        move |request: Request<Incoming>| connection.answer(request.map(Body::new))
+    });
+    let mut served = pin!(protocol(max_calls).serve_connection(TokioIo::new(stream), service));
+    let retired = pin!(connection.retired());
+    // How the connection ended matters only to the client, which knows it.
+    let Either::Right(_) = select(served.as_mut(), retired).await else { return };
+    served.as_mut().graceful_shutdown();
+    select(served, pin!(connection.drained())).await;
+}
+
+fn protocol(max_calls: u32) -> http2::Builder<TokioExecutor> {
+    let mut protocol = http2::Builder::new(TokioExecutor::new());
+    protocol
+        .timer(TokioTimer::new())
+        .keep_alive_interval(KEEPALIVE_INTERVAL)
+        .keep_alive_timeout(KEEPALIVE_TIMEOUT)
+        .max_concurrent_streams(max_calls)
+        .max_header_list_size(READ_METADATA_BYTES);
+    protocol
+}

@@ -1,0 +1,177 @@
+//! Who may call, and how calls fail.
+
+use base64::{Engine as _, prelude::BASE64_STANDARD_NO_PAD};
+use prost::Message as _;
+use reqwest::Method;
+use serde_json::json;
+
+use super::{KEY, SEND, admit};
+use crate::support::{
+    caller::PATIENCE,
+    json_caller::{JsonAnswer, JsonCaller, email},
+    service::{service, service_with, service_without_database},
+};
+
+#[tokio::test]
+async fn an_error_has_every_detail_as_protobuf_and_as_json() {
+    let service = service().await;
+    let mut request = email();
+    request["email"]["to"][0]["address"] = json!("nobody");
+    for caller in JsonCaller::of_both_versions(service.address) {
+        let answer = caller.call(SEND, &request).await;
+        assert_eq!(answer.error(), (400, "invalid_argument", "INVALID_REQUEST"));
+        assert_eq!(answer.body["message"], format!("the request is invalid: {}", answer.violation()));
+        let info = json!({"reason": "INVALID_REQUEST", "domain": "postrider", "metadata": {"violations": "1"}});
+        assert_eq!(*answer.detail("ErrorInfo"), info);
+        let details = answer.body["details"].as_array().unwrap();
+        let detail = details.iter().find(|detail| detail["type"] == "google.rpc.BadRequest").unwrap();
+        let value = BASE64_STANDARD_NO_PAD.decode(detail["value"].as_str().unwrap()).unwrap();
+        let violations = tonic_types::pb::BadRequest::decode(&*value).unwrap().field_violations;
+        assert_eq!(violations[0].field, "email.to[0].address");
+    }
+}
+
+#[tokio::test]
+async fn keys_scopes_rates_and_quotas_apply() {
+    let service = service_with(|settings| admit(settings).messages_per_day = Some(1)).await;
+    let caller = JsonCaller::new(service.address);
+    let send = |key| JsonAnswer::to(caller.post(SEND).bearer_auth(key).json(&email()));
+    let missing = caller.call(SEND, &email()).await;
+    assert_eq!(missing.error(), (401, "unauthenticated", "CREDENTIALS_MISSING"));
+    assert_eq!(missing.headers["www-authenticate"], "Bearer");
+    assert_eq!(send("another").await.error(), (401, "unauthenticated", "CREDENTIALS_UNKNOWN"));
+    let overview = caller.post("OperatorService/GetOverview").bearer_auth(KEY).json(&json!({}));
+    assert_eq!(JsonAnswer::to(overview).await.error(), (403, "permission_denied", "SCOPE_MISSING"));
+    send(KEY).await.ok();
+    let used_up = send(KEY).await;
+    assert_eq!(used_up.error(), (429, "resource_exhausted", "QUOTA_USED_UP"));
+    assert_eq!(used_up.detail("QuotaFailure")["violations"][0]["subject"], "client");
+    let delay: f64 = used_up.detail("RetryInfo")["retryDelay"].as_str().unwrap().trim_end_matches('s').parse().unwrap();
+    assert_eq!(used_up.headers["retry-after"], delay.ceil().to_string());
+
+    let limited = service.beside(|settings| admit(settings).calls_per_second = Some(1)).await;
+    let caller = JsonCaller::new(limited.address);
+    let calls = (0..50).map(|_| JsonAnswer::to(caller.post(SEND).bearer_auth(KEY).json(&json!({}))));
+    let answers = futures_util::future::join_all(calls).await;
+    let refused = answers.iter().find(|answer| answer.status == 429).expect("one is refused");
+    assert_eq!(refused.error().2, "RATE_LIMITED");
+    assert_eq!(refused.headers["retry-after"], "1");
+}
+
+#[tokio::test]
+async fn errors_of_the_services_have_their_statuses() {
+    let service = service().await;
+    let caller = JsonCaller::new(service.address);
+    let mut request = email();
+    request["idempotencyKey"] = json!("invoice");
+    let id = caller.call(SEND, &request).await.ok()["messageId"].take();
+    request["email"]["text"] = json!("Another");
+    let reused = caller.call(SEND, &request).await;
+    assert_eq!(reused.error(), (409, "already_exists", "IDEMPOTENCY_KEY_REUSED"));
+    assert_eq!(reused.detail("ResourceInfo")["resourceName"], id);
+    let of_another =
+        caller.post("EmailService/GetStatus").header("x-client-id", "other").json(&json!({"messageId": id}));
+    assert_eq!(JsonAnswer::to(of_another).await.error(), (404, "not_found", "MESSAGE_NOT_FOUND"));
+
+    let alone = service_without_database().await;
+    let away = JsonCaller::new(alone.address).call(SEND, &email()).await;
+    assert_eq!(away.error(), (503, "unavailable", "DATABASE_UNAVAILABLE"));
+    assert_eq!(away.headers["retry-after"], "1");
+}
+
+#[tokio::test]
+async fn the_deadline_of_the_caller_ends_a_call() {
+    let service = service_with(|settings| settings.server.call_timeout = 2 * PATIENCE).await;
+    let callers = JsonCaller::of_both_versions(service.address);
+    let send = |caller: &JsonCaller, timeout: &str| {
+        JsonAnswer::to(caller.post(SEND).header("connect-timeout-ms", timeout).json(&email()))
+    };
+    send(&callers[0], "9999999999").await.ok();
+    assert!(send(&callers[0], "5s").await.violation().starts_with("connect-timeout-ms: "));
+    let _held = service.hold_commits().await;
+    for caller in &callers {
+        assert_eq!(send(caller, "50").await.error(), (504, "deadline_exceeded", "DEADLINE_PASSED"));
+    }
+}
+
+#[tokio::test]
+async fn other_methods_and_types_are_told_what_to_send() {
+    let service = service().await;
+    for caller in JsonCaller::of_both_versions(service.address) {
+        for (method, path) in [(Method::GET, "/"), (Method::PUT, "/postrider.v1.EmailService/SendEmail")] {
+            let answer = JsonAnswer::to(caller.client.request(method, format!("{}{path}", caller.url))).await;
+            assert_eq!((answer.status, answer.headers["allow"].to_str().unwrap()), (405, "POST"));
+            assert!(answer.body["message"].as_str().unwrap().contains("POST"), "{answer:?}");
+        }
+        let types =
+            ["application/x-www-form-urlencoded", "text/plain", "application/grpc-web+proto", "application/jsonl"];
+        let typed = types.map(|content_type| caller.post(SEND).header("content-type", content_type));
+        for request in typed.into_iter().chain([caller.post(SEND)]) {
+            let answer = JsonAnswer::to(request.body(email().to_string())).await;
+            assert_eq!(answer.status, 415);
+            assert!(answer.violation().starts_with("content-type: is not application/json"), "{answer:?}");
+        }
+        let later = caller.post(SEND).header("connect-protocol-version", "2").json(&email());
+        assert_eq!(JsonAnswer::to(later).await.violation(), "connect-protocol-version: is not 1");
+    }
+    let grpc = JsonCaller::new(service.address).post(SEND).header("content-type", "application/grpc");
+    assert!(JsonAnswer::to(grpc).await.violation().ends_with("application/grpc over HTTP/2"));
+    assert_eq!(service.database.count("message").await, 0);
+}
+
+#[tokio::test]
+async fn streams_compression_and_unknown_paths_are_not_implemented() {
+    let service = service().await;
+    for caller in JsonCaller::of_both_versions(service.address) {
+        let at = |path: &str| caller.client.post(format!("{}{path}", caller.url)).json(&json!({}));
+        for (request, cause) in [
+            (caller.post("EmailService/WatchStatus").json(&json!({})), "stream"),
+            (caller.post("EmailService/StreamEvents").header("content-type", "application/connect+json"), "stream"),
+            (at("/grpc.health.v1.Health/Watch"), "stream"),
+            (at("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"), "stream"),
+            (caller.post(SEND).header("content-encoding", "gzip").json(&email()), "identity"),
+            (at("/postrider.v1.EmailService/SendFax"), "no call at this path"),
+            (at("/v1/emails"), "no call at this path"),
+        ] {
+            let answer = JsonAnswer::to(request).await;
+            assert_eq!(answer.error(), (501, "unimplemented", "CALL_NOT_IMPLEMENTED"));
+            assert!(answer.body["message"].as_str().unwrap().contains(cause), "{answer:?}");
+        }
+        JsonAnswer::to(caller.post(SEND).header("content-encoding", "identity").json(&email())).await.ok();
+    }
+}
+
+#[tokio::test]
+async fn web_pages_reach_only_a_server_with_clients_and_get_no_cors_headers() {
+    let open = service().await;
+    let from_page = |caller: &JsonCaller, method| {
+        let request = caller.client.request(method, format!("{}/postrider.v1.{SEND}", caller.url));
+        JsonAnswer::to(request.header("origin", "https://page.example").bearer_auth(KEY).json(&email()))
+    };
+    for caller in JsonCaller::of_both_versions(open.address) {
+        for method in [Method::POST, Method::OPTIONS] {
+            assert_eq!(from_page(&caller, method).await.error(), (403, "permission_denied", "ORIGIN_NOT_ALLOWED"));
+        }
+    }
+    assert_eq!(open.database.count("message").await, 0);
+    let guarded = open.beside(|settings| _ = admit(settings)).await;
+    for (method, status) in [(Method::POST, 200), (Method::OPTIONS, 405)] {
+        let answer = from_page(&JsonCaller::new(guarded.address), method).await;
+        assert_eq!((answer.status, answer.headers.get("access-control-allow-origin")), (status, None));
+    }
+}
+
+#[tokio::test]
+async fn a_health_check_needs_no_key_and_has_a_small_limit() {
+    let service = service_with(|settings| _ = admit(settings)).await;
+    for caller in JsonCaller::of_both_versions(service.address) {
+        let check = |name: &str| {
+            let request = caller.client.post(format!("{}/grpc.health.v1.Health/Check", caller.url));
+            JsonAnswer::to(request.json(&json!({"service": name})))
+        };
+        assert_eq!(check("").await.ok(), json!({"status": "SERVING"}));
+        let unknown = check("unknown").await;
+        assert_eq!((unknown.status, &unknown.body["code"]), (404, &json!("not_found")));
+        assert_eq!(check(&"x".repeat(5_000)).await.detail("ErrorInfo")["metadata"]["limit_bytes"], "4096");
+    }
+}

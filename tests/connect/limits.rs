@@ -1,0 +1,94 @@
+//! The limits on the size and the memory of requests.
+
+use postrider::proto::v1::email_service_client::EmailServiceClient;
+use serde_json::{Value, json};
+use tonic::Code;
+
+use super::{SEND, Socket, head, request};
+use crate::support::{
+    caller::{PATIENCE, email_to, until},
+    json_caller::{JsonAnswer, JsonCaller, email},
+    service::{Service, service_with},
+};
+
+const LIMIT: usize = 256 * 1024;
+
+/// A service with the least memory that its limit for one request allows.
+async fn small_service() -> Service {
+    service_with(|settings| {
+        settings.server.max_request_bytes = LIMIT;
+        settings.server.max_inflight_bytes = 2 * LIMIT;
+        settings.server.call_timeout = PATIENCE;
+    })
+    .await
+}
+
+/// A request whose JSON has that many bytes.
+fn of_size(bytes: usize) -> Value {
+    let mut request = email();
+    request["email"]["text"] = json!("");
+    request["email"]["text"] = json!("a".repeat(bytes - request.to_string().len()));
+    request
+}
+
+#[tokio::test]
+async fn the_limit_of_a_request_applies_to_its_json() {
+    let service = small_service().await;
+    for caller in JsonCaller::of_both_versions(service.address) {
+        caller.call(SEND, &of_size(LIMIT)).await.ok();
+        let refused = caller.call(SEND, &of_size(LIMIT + 1)).await;
+        assert_eq!(refused.error(), (400, "out_of_range", "REQUEST_TOO_LARGE"));
+        assert_eq!(refused.detail("ErrorInfo")["metadata"]["limit_bytes"], LIMIT.to_string());
+    }
+    let endless = head(&["Transfer-Encoding: chunked"]) + &format!("400\r\n{}\r\n", " ".repeat(1024)).repeat(257);
+    assert_eq!(Socket::with(service.address, &endless).await.answer().await.error().2, "REQUEST_TOO_LARGE");
+}
+
+#[tokio::test]
+async fn an_unfinished_body_takes_memory_from_all_calls_until_its_connection_ends() {
+    let service = small_service().await;
+    let (caller, grpc) = (JsonCaller::new(service.address), EmailServiceClient::new(service.channel().await));
+    let whole = request(&[], &of_size(LIMIT).to_string());
+    // There is no memory for two such requests. So one is refused, and the other waits for its last byte.
+    let mut first = Socket::with(service.address, &whole[..whole.len() - 1]).await;
+    let mut second = Socket::with(service.address, &whole[..whole.len() - 1]).await;
+    let refused = tokio::select! {
+        answer = first.answer() => answer,
+        answer = second.answer() => answer,
+    };
+    assert_eq!(refused.error(), (429, "resource_exhausted", "OVERLOADED"));
+    let mut large = email_to("ada@example.net");
+    (large.validate_only, large.email.as_mut().unwrap().text) = (true, "a".repeat(LIMIT - 1_000));
+    let is_refused = async || {
+        let answer = grpc.clone().send_email(large.clone()).await;
+        answer.is_err_and(|status| status.code() == Code::ResourceExhausted)
+    };
+    until("a large gRPC call is refused", is_refused).await;
+    caller.call(SEND, &email()).await.ok();
+    drop((first, second));
+    until("the memory is free", async || caller.call(SEND, &of_size(LIMIT)).await.status == 200).await;
+}
+
+#[tokio::test]
+async fn values_are_counted_before_they_are_decoded() {
+    let service = small_service().await;
+    let caller = JsonCaller::new(service.address);
+    // Decoding would find the unknown field first.
+    let with_values = |count| json!({"a": vec![0; count]});
+    assert_eq!(caller.call(SEND, &with_values(50_000)).await.violation(), "request: has more than 50000 values");
+    let too_much_memory = caller.call("OperatorService/ListMessages", &with_values(10_000)).await;
+    assert_eq!(too_much_memory.error(), (400, "out_of_range", "REQUEST_TOO_LARGE"));
+    assert_eq!(caller.call(SEND, &with_values(100)).await.violation(), "a: is not a known field");
+}
+
+#[tokio::test]
+async fn the_limit_of_metadata_applies_to_headers() {
+    let service = small_service().await;
+    for caller in JsonCaller::of_both_versions(service.address) {
+        let send = |bytes| JsonAnswer::to(caller.post(SEND).header("x-much", "x".repeat(bytes)).json(&email()));
+        send(15_000).await.ok();
+        assert_eq!(send(20_000).await.detail("ErrorInfo")["metadata"]["limit_bytes"], "16384");
+    }
+    let far_too_much = head(&[&format!("X-Much: {}", "x".repeat(1_000_000))]);
+    assert_eq!(Socket::with(service.address, &far_too_much).await.answer().await.status, 431);
+}
