@@ -8,6 +8,7 @@ use h2::{
     client::{ResponseFuture, SendRequest},
 };
 use postrider::proto::v1::email_service_client::EmailServiceClient;
+use prost::Message as _;
 use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::TcpStream,
@@ -16,7 +17,7 @@ use tokio::{
 use tonic::{Code, Status, codegen::http::Request};
 use tonic_types::StatusExt as _;
 
-use super::{admit, assert_authenticated, keyed, lazy, reason, unknown_message, with_key};
+use super::{admit, assert_authenticated, email, keyed, lazy, reason, unknown_message, with_key};
 use crate::support::{
     caller::PATIENCE,
     service::{Service, service_with},
@@ -87,6 +88,18 @@ async fn unauthenticated_calls_are_refused_before_their_body_is_read() {
     let client = connect(service.address).await;
     let (answer, _body) = begin(&client, &[]).await;
     assert_eq!(code(answer).await, Code::Unauthenticated);
+}
+
+#[tokio::test]
+async fn the_trailers_of_a_request_cannot_name_another_client() {
+    let service = guarded().await;
+    let (answer, mut body) = begin(&connect(service.address).await, &[KEY]).await;
+    let message = email().encode_to_vec();
+    let length = u32::try_from(message.len()).unwrap().to_be_bytes();
+    body.send_data([&[0], &length[..], &message].concat().into(), false).unwrap();
+    body.send_trailers([("x-client-id".parse().unwrap(), "orders".parse().unwrap())].into_iter().collect()).unwrap();
+    timeout(PATIENCE, answer).await.expect("in time").expect("answered");
+    assert_eq!(service.database.scalar::<String>("select client from message").await, "billing");
 }
 
 #[tokio::test]

@@ -73,7 +73,7 @@ impl Drop for OpenCall {
     }
 }
 
-/// A request body that fails if it is still incomplete when the server stops waiting for it.
+/// A request body without its trailers. It fails if it is still incomplete when the server stops waiting for it.
 pub(in crate::api) struct Awaited {
     body: Body,
     given_up: CancellationToken,
@@ -94,7 +94,8 @@ impl http_body::Body for Awaited {
     fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         let this = &mut *self;
         if let Poll::Ready(frame) = Pin::new(&mut this.body).poll_frame(context) {
-            return Poll::Ready(frame);
+            // tonic would let trailers replace the metadata, in which the auth layer has named the client.
+            return Poll::Ready(frame.filter(|frame| !frame.as_ref().is_ok_and(Frame::is_trailers)));
         }
         let wait = this.wait.get_or_insert_with(|| Box::pin(this.given_up.clone().cancelled_owned()));
         ready!(wait.as_mut().poll(context));
