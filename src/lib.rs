@@ -27,7 +27,7 @@
 //! | [`delivery`] | status, outcome, retry policy, the transition function; pure | message |
 //! | [`telemetry`] | logs, traces, metrics | message, delivery |
 //! | [`policy`] | validation: what may be sent | message |
-//! | [`eml`] | reads an email of RFC 5322 (an .eml file) as a draft | policy, message |
+//! | [`eml`] | reads emails of RFC 5322: .eml files and submitted emails, with their repairs and their conversion to fields | policy, message |
 //! | [`provider_health`] | the health of providers, shared between processes, and the division of account limits | delivery |
 //! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | message, delivery, provider_health |
 //! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | message, delivery |
@@ -37,7 +37,7 @@
 //! | [`dispatcher`] | the claim loop, sending, settling, leases, draining | store, chain, provider, delivery, message |
 //! | [`webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, provider, delivery, message |
 //! | [`clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
-//! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, policy, delivery, message |
+//! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message |
 //! | [`status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, delivery, message, provider_health |
 //! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule | checks, status, intake, provider, suppression_csv, store, policy, delivery, message, provider_health |
 //! | [`contract`] | conversion between protobuf and domain types; requests as JSON | status, intake, store, policy, delivery, message, provider_health |

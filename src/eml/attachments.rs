@@ -9,7 +9,7 @@ use super::{Source, content, declared_charset, images, on_one_line};
 use crate::{message::MediaType, policy::DraftAttachment};
 
 /// Alternative text formats that only some programs show.
-const OTHER_FORMS: [&str; 4] = ["text/enriched", "text/richtext", "text/watch-html", "text/x-amp-html"];
+pub(super) const OTHER_FORMS: [&str; 4] = ["text/enriched", "text/richtext", "text/watch-html", "text/x-amp-html"];
 
 /// The files of an email. The HTML is changed to refer to each inline image by its Content-ID.
 pub(super) fn read(source: &Source, message: &Message<'_>, html: &mut String) -> Vec<DraftAttachment> {

@@ -1,9 +1,9 @@
-//! Rewrites the headers of an .eml file in UTF-8.
+//! Rewrites the headers of an .eml file in UTF-8, and decodes those of a submitted email.
 //!
 //! Mail programs split long text into encoded words (RFC 2047) and long file names into sections (RFC 2231), sometimes
 //! in the middle of a character. The parser decodes each piece alone, so the pieces are joined first.
 
-use std::{collections::BTreeMap, fmt::Write, iter};
+use std::{borrow::Cow, cell::OnceCell, collections::BTreeMap, fmt::Write, iter};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use mail_parser::{
@@ -20,6 +20,55 @@ const TEXTS: [&str; 2] = ["Subject", "Content-Transfer-Encoding"];
 /// How far to look for further headers after a line of blanks.
 const MOST_LINES: usize = 200;
 const URLS: [&str; 2] = ["Content-ID", "Content-Location"];
+
+/// How many of the charsets that an email names are tried for a header that names none.
+const MOST_CHARSETS: usize = 8;
+
+/// Reads bytes in the charset that a header names. The error is that charset.
+type Read = fn(&[u8], &str) -> Result<String, String>;
+
+/// Decodes the headers of a submitted email. It never fails: what is in no known charset is read as windows-1252.
+pub(super) struct Decoder<'a> {
+    email: &'a [u8],
+    charsets: OnceCell<Vec<String>>,
+}
+
+impl<'a> Decoder<'a> {
+    pub(super) fn new(email: &'a [u8]) -> Self {
+        Self { email, charsets: OnceCell::new() }
+    }
+
+    /// Text that names no charset. Besides UTF-8, programs write headers in the charset of the body.
+    pub(super) fn utf8<'t>(&self, bytes: &'t [u8]) -> Cow<'t, str> {
+        // An escape may begin ISO-2022-JP.
+        if let Some(text) = str::from_utf8(bytes).ok().filter(|text| !text.contains('\x1b')) {
+            return Cow::Borrowed(text);
+        }
+        let named = self.charsets.get_or_init(|| charset::named(self.email).take(MOST_CHARSETS).collect());
+        let mut charsets = iter::once(None).chain(named.iter().map(|name| Some(name.as_str())));
+        Cow::Owned(charsets.find_map(|charset| charset::decode(bytes, charset).ok()).unwrap_or_else(|| western(bytes)))
+    }
+
+    /// A value without its line ends and encoded words.
+    pub(super) fn text(&self, value: &[u8]) -> String {
+        self.joined(value, " ")
+    }
+
+    /// The same for an id or a URL, whose lines are joined without a space.
+    pub(super) fn url(&self, value: &[u8]) -> String {
+        self.joined(value, "")
+    }
+
+    /// A value with parameters, prepared for the parser.
+    pub(super) fn parameters(&self, value: &[u8]) -> String {
+        join_sections(&as_parser_reads(&self.utf8(value)), read_or_western).unwrap_or_default()
+    }
+
+    fn joined(&self, value: &[u8], separator: &str) -> String {
+        let unfolded = self.utf8(value).trim().lines().map(str::trim).collect::<Vec<_>>().join(separator);
+        join_words(&unfolded, str::to_owned, read_or_western).unwrap_or(unfolded)
+    }
+}
 
 /// The name of the header that a line begins.
 pub(super) fn name(line: &[u8]) -> Option<&str> {
@@ -69,12 +118,13 @@ pub(super) fn in_utf8(headers: &[u8], email: &[u8]) -> Result<Vec<u8>, String> {
 fn rewrite(name: &str, value: &[u8], email: &[u8]) -> Result<Vec<u8>, String> {
     let is_one_of = |names: &[&str]| names.iter().any(|known| known.eq_ignore_ascii_case(name));
     let rewrite: fn(&str) -> Result<String, String> = match name {
-        _ if is_one_of(&ADDRESSES) => |value| join_words(value, in_address),
-        _ if is_one_of(&WITH_PARAMETERS) => |value| join_sections(&as_parser_reads(value)),
+        _ if is_one_of(&ADDRESSES) => |value| join_words(value, in_address, read),
+        _ if is_one_of(&WITH_PARAMETERS) => |value| join_sections(&as_parser_reads(value), read),
         _ if is_one_of(&TEXTS) || is_one_of(&FURTHER_HEADERS) => as_one_word,
         // The lines of a long URL are joined without a space.
         _ if is_one_of(&URLS) => |value| {
-            Ok(format!(" {}\r\n", join_words(&value.lines().map(str::trim).collect::<String>(), str::to_owned)?))
+            let url: String = value.lines().map(str::trim).collect();
+            Ok(format!(" {}\r\n", join_words(&url, str::to_owned, read)?))
         },
         _ => return Ok(value.to_vec()),
     };
@@ -98,7 +148,7 @@ struct Word<'a> {
 /// Joins a text with encoded words into a single one, since the parser puts a space around each.
 fn as_one_word(value: &str) -> Result<String, String> {
     let unfolded = value.lines().map(str::trim).collect::<Vec<_>>().join(" ");
-    let text = join_words(&unfolded, str::to_owned)?;
+    let text = join_words(&unfolded, str::to_owned, read)?;
     Ok(if text == unfolded { value.to_owned() } else { format!(" {}\r\n", encoded(&text)) })
 }
 
@@ -117,7 +167,7 @@ fn encoded(text: &str) -> String {
 
 /// Joins adjacent encoded words and inserts their text as `write` returns it. The error is the charset that cannot be
 /// decoded.
-fn join_words(text: &str, write: impl Fn(&str) -> String) -> Result<String, String> {
+fn join_words(text: &str, write: impl Fn(&str) -> String, read_whole: Read) -> Result<String, String> {
     let (mut joined, mut rest) = (String::with_capacity(text.len()), text);
     while let Some((before, first, after)) = next_word(rest) {
         let mut words = vec![first];
@@ -131,7 +181,7 @@ fn join_words(text: &str, write: impl Fn(&str) -> String) -> Result<String, Stri
             let each = words.iter().map(|word| read(&word.bytes, word.charset)).collect::<Result<String, _>>();
             // A word that cannot be decoded alone was split inside a character.
             each.or_else(|_| {
-                read(&words.iter().flat_map(|word| &word.bytes).copied().collect::<Vec<_>>(), words[0].charset)
+                read_whole(&words.iter().flat_map(|word| &word.bytes).copied().collect::<Vec<_>>(), words[0].charset)
             })
         });
         let text = texts.collect::<Result<String, _>>()?;
@@ -159,7 +209,7 @@ fn next_word(text: &str) -> Option<(&str, Word<'_>, &str)> {
 }
 
 /// Unregistered names of text types that some programs use.
-const TEXT_TYPES: [(&str, &str); 4] =
+pub(super) const TEXT_TYPES: [(&str, &str); 4] =
     [("text", "text/plain"), ("plain", "text/plain"), ("plain/text", "text/plain"), ("html", "text/html")];
 
 /// Prepares a header with parameters for the parser: registers text types by their right names and escapes the
@@ -190,7 +240,7 @@ struct Section {
 /// Joins the sections of each parameter, decodes its encoded words and charset, and writes it in UTF-8. A plain
 /// parameter of the same name is a fallback for older programs and is left out. The error is the charset that cannot be
 /// decoded.
-fn join_sections(value: &str) -> Result<String, String> {
+fn join_sections(value: &str, read: Read) -> Result<String, String> {
     let content = value.trim_end();
     let (mut plain, mut extended) = (Vec::new(), BTreeMap::<String, BTreeMap<u32, Section>>::new());
     for part in split_parameters(content) {
@@ -205,7 +255,7 @@ fn join_sections(value: &str) -> Result<String, String> {
     });
     let mut joined = Vec::new();
     for part in plain {
-        let decoded = join_words(part, str::to_owned)?;
+        let decoded = join_words(part, str::to_owned, read)?;
         match section(&decoded.replacen('=', "*0=", 1)).filter(|_| decoded != part) {
             Some((name, number, section)) => drop(extended.entry(name).or_default().insert(number, section)),
             None => joined.push(part),
@@ -213,14 +263,14 @@ fn join_sections(value: &str) -> Result<String, String> {
     }
     let mut joined = joined.join(";");
     for (name, sections) in extended {
-        let text = utf8_percent_encode(&join(sections)?, NON_ALPHANUMERIC).to_string();
+        let text = utf8_percent_encode(&join(sections, read)?, NON_ALPHANUMERIC).to_string();
         write!(joined, "; {name}*=utf-8''{text}").expect("writing to a string cannot fail");
     }
     Ok(joined + &value[content.len()..])
 }
 
 /// Joins and decodes sections. The first one names the charset.
-fn join(mut sections: BTreeMap<u32, Section>) -> Result<String, String> {
+fn join(mut sections: BTreeMap<u32, Section>, read: Read) -> Result<String, String> {
     let mut charset = String::new();
     if let Some(mut first) = sections.first_entry().filter(|first| first.get().is_encoded) {
         let mut steps = first.get().text.splitn(3, '\'');
@@ -240,8 +290,24 @@ fn read(bytes: &[u8], charset: &str) -> Result<String, String> {
     charset::decode(bytes, Some(charset)).map_err(|_| charset.to_owned())
 }
 
+fn read_or_western(bytes: &[u8], charset: &str) -> Result<String, String> {
+    read(bytes, charset).or_else(|_| Ok(western(bytes)))
+}
+
+fn western(bytes: &[u8]) -> String {
+    encoding_rs::WINDOWS_1252.decode_without_bom_handling(bytes).0.into_owned()
+}
+
+/// Whether the sections of each parameter are numbered without a gap or a repetition. Otherwise mail clients differ in
+/// which of them they join.
+pub(super) fn has_clear_sections(value: &str) -> bool {
+    let mut sections: Vec<_> = split_parameters(value).filter_map(section).map(|(name, nth, _)| (name, nth)).collect();
+    sections.sort();
+    sections.windows(2).all(|pair| pair[0].0 != pair[1].0 || pair[1].1 - pair[0].1 == 1)
+}
+
 /// Splits a value at its semicolons, except for those in quotes.
-fn split_parameters(value: &str) -> impl Iterator<Item = &str> {
+pub(super) fn split_parameters(value: &str) -> impl Iterator<Item = &str> {
     let (mut is_quoted, mut is_escaped) = (false, false);
     value.split(move |c| {
         let is_end = c == ';' && !is_quoted;
@@ -280,10 +346,10 @@ mod tests {
             ("=?iso-2022-jp?B?GyRCQEEbKEI=?= =?iso-2022-jp?B?GyRCNWEbKEI=?=", "請求"),
             ("=?a?= =?utf-8?Q?=3D=3F?=", "=?a?= =?"),
         ] {
-            assert_eq!(join_words(value, str::to_owned).as_deref(), Ok(expected), "{value}");
+            assert_eq!(join_words(value, str::to_owned, read).as_deref(), Ok(expected), "{value}");
         }
-        assert_eq!(join_words("=?x-klingon?Q?a?=", encoded), Err("x-klingon".to_owned()));
-        assert_eq!(join_words("1 =? 2 ?b?", encoded), Ok("1 =? 2 ?b?".to_owned()));
+        assert_eq!(join_words("=?x-klingon?Q?a?=", encoded, read), Err("x-klingon".to_owned()));
+        assert_eq!(join_words("1 =? 2 ?b?", encoded, read), Ok("1 =? 2 ?b?".to_owned()));
     }
 
     #[test]
@@ -299,8 +365,8 @@ mod tests {
             ("a; name=\"b-=?iso-8859-1?Q?M=E4?=.pdf\"", "a; name*=utf-8''b%2DM%C3%A4%2Epdf"),
             ("a; name=\"=?utf-8?Q?M?=\"; name*1=c; name*0=b", "a; name*=utf-8''bc"),
         ] {
-            assert_eq!(join_sections(value).as_deref(), Ok(expected), "{value}");
+            assert_eq!(join_sections(value, read).as_deref(), Ok(expected), "{value}");
         }
-        assert_eq!(join_sections("a; name*=x-klingon''b"), Err("x-klingon".to_owned()));
+        assert_eq!(join_sections("a; name*=x-klingon''b", read), Err("x-klingon".to_owned()));
     }
 }

@@ -1,13 +1,22 @@
-//! Converts an email of RFC 5322 (an .eml file) into a [`Draft`].
+//! Reads emails of RFC 5322: an .eml file as a [`Draft`], and an email that was submitted by SMTP.
+//!
+//! [`read_submitted`] repairs a submitted email and finds its parts; [`convert`] makes fields of it when a provider
+//! needs them. Files and conversions share the code that decodes headers and makes bodies and attachments.
 
+mod addresses;
 mod attachments;
 mod bodies;
 mod charset;
+mod conversion;
+mod description;
+mod fields;
 mod flowed;
 mod headers;
 mod images;
 mod parts;
 mod source;
+mod structure;
+mod submitted;
 
 use std::panic;
 
@@ -17,6 +26,10 @@ use mail_parser::{
 };
 
 use self::source::Source;
+pub use self::{
+    conversion::{convert, preview},
+    submitted::read_submitted,
+};
 use crate::{
     message::{
         parser::{self, Unreadable},
@@ -41,17 +54,6 @@ pub struct EmlError(String);
 pub fn read(file: Vec<u8>) -> Result<Draft, EmlError> {
     let source = Source::new(file).map_err(EmlError)?;
     panic::catch_unwind(|| parse(&source)).unwrap_or_else(|_| Err(Unreadable::Malformed.to_string())).map_err(EmlError)
-}
-
-/// The converted form of a submitted email, with [`Origin::Converted`](crate::message::Origin). It does not depend on the
-/// settings.
-pub fn convert(_email: &crate::message::Email) -> Result<crate::message::Email, crate::message::ConversionError> {
-    Err(crate::message::ConversionError::Invalid("SKELETON"))
-}
-
-/// What can be read of a submitted email as fields, for people to look at. It also reads one that cannot be converted.
-pub fn preview(email: &crate::message::Email) -> crate::message::Email {
-    email.clone() // SKELETON
 }
 
 fn parse(source: &Source) -> Result<Draft, String> {
@@ -92,10 +94,7 @@ fn parse(source: &Source) -> Result<Draft, String> {
 fn check_encodings(message: &Message<'_>) -> Result<(), String> {
     for part in &message.parts {
         let encoding = part.content_transfer_encoding().unwrap_or_default();
-        let lower = encoding.to_ascii_lowercase();
-        // The parser knows an encoding only by its bare name, without a comment or a semicolon.
-        let is_read = matches!(lower.as_str(), "base64" | "quoted-printable");
-        if !is_read && ["uu", "binhex", "yenc", "base64", "quoted"].iter().any(|other| lower.contains(other)) {
+        if is_unsupported(&encoding.to_ascii_lowercase()) {
             return Err(format!("a part is encoded as {encoding:?}, which is not supported"));
         }
         if part.is_encoding_problem && part.encoding == Encoding::None && encoding.eq_ignore_ascii_case("base64") {
@@ -103,6 +102,13 @@ fn check_encodings(message: &Message<'_>) -> Result<(), String> {
         }
     }
     Ok(())
+}
+
+/// Whether a transfer encoding, in lower case, needs a decoder that is missing. The parser knows an encoding only by its
+/// bare name, without a comment or a semicolon.
+fn is_unsupported(encoding: &str) -> bool {
+    !matches!(encoding, "base64" | "quoted-printable")
+        && ["uu", "binhex", "yenc", "base64", "quoted"].iter().any(|other| encoding.contains(other))
 }
 
 fn mailboxes<'a>(addresses: impl IntoIterator<Item = &'a Address<'a>>) -> Vec<DraftMailbox> {

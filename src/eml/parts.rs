@@ -163,18 +163,20 @@ fn check_header(line: &[u8]) -> Result<(), String> {
 }
 
 /// Appends a line of quoted-printable text. A `=` at its end is a soft line break, unless another `=` precedes it.
-fn encode_marks(email: &mut Vec<u8>, line: &[u8]) {
-    for (at, byte) in line.iter().enumerate() {
-        email.push(*byte);
-        let is_mark = *byte == b'='
-            && match &line[at + 1..] {
-                [first, second, ..] if first.is_ascii_hexdigit() && second.is_ascii_hexdigit() => false,
-                rest => !rest.trim_ascii().is_empty() || line[..at].ends_with(b"="),
-            };
+pub(super) fn encode_marks(email: &mut Vec<u8>, line: &[u8]) {
+    let (mut copied, length) = (0, line.trim_ascii_end().len());
+    for at in memchr::memchr_iter(b'=', line) {
+        let is_mark = match &line[at + 1..] {
+            [first, second, ..] if first.is_ascii_hexdigit() && second.is_ascii_hexdigit() => false,
+            _ => at + 1 < length || line[..at].ends_with(b"="),
+        };
         if is_mark {
+            email.extend_from_slice(&line[copied..=at]);
             email.extend_from_slice(b"3D");
+            copied = at + 1;
         }
     }
+    email.extend_from_slice(&line[copied..]);
 }
 
 #[cfg(test)]

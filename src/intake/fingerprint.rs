@@ -8,13 +8,15 @@
 //! Left out on purpose: `idempotency_key` (stored beside the fingerprint), `validate_only` (nothing is stored), and
 //! `correlation_id` (a repeat may come from another part of the caller's work). Times count as given, whether they have
 //! passed or not.
+//!
+//! The fields of a submitted email have numbers from 100, so it never equals a request of the API.
 
 use sha2::{Digest, Sha256};
 use time::OffsetDateTime;
 
 use crate::{
-    message::{Priority, UnknownOutcome},
-    policy::{Draft, EmailRequest},
+    message::{Email, Priority, UnknownOutcome},
+    policy::{Draft, EmailRequest, MimeDraft, PartRole},
 };
 
 /// The version of the format, which is the first byte of a fingerprint.
@@ -54,10 +56,39 @@ pub(super) fn fingerprint(request: &EmailRequest) -> Vec<u8> {
     if *ignore_suppression {
         form.bytes(9, &[1]);
     }
+    form.finish()
+}
 
-    let mut fingerprint = vec![VERSION];
-    fingerprint.extend_from_slice(&form.hash.finalize());
-    fingerprint
+/// The fingerprint of a submitted email with a key. Libraries write other boundaries, dates, IDs and signatures for each
+/// try, so it covers only sender, recipients, subject and the decoded parts.
+pub(super) fn of_parts(draft: &MimeDraft) -> Vec<u8> {
+    let mut form = with_addresses(&draft.email);
+    form.bytes(102, draft.email.subject.as_bytes());
+    for part in draft.parts.iter().filter(|part| !part.is_forwarded && part.role != PartRole::Signature) {
+        form.nested(103, |form| {
+            form.bytes(1, part.filenames.first().map(String::as_bytes).unwrap_or_default());
+            form.bytes(2, part.content_type.as_bytes());
+            form.bytes(3, &part.content);
+        });
+    }
+    form.finish()
+}
+
+/// The fingerprint of a submitted email without a key: its data as it came, its recipients, and its sender, which may be
+/// that of `MAIL FROM`.
+pub(super) fn of_bytes(email: &Email, data: &[u8]) -> Vec<u8> {
+    let mut form = with_addresses(email);
+    form.bytes(104, data);
+    form.finish()
+}
+
+fn with_addresses(email: &Email) -> FieldHasher {
+    let mut form = FieldHasher::default();
+    form.bytes(100, email.from.address.as_str().as_bytes());
+    let mut recipients: Vec<String> = email.recipients().map(|(_, it)| it.address.as_str().to_lowercase()).collect();
+    recipients.sort_unstable();
+    recipients.iter().for_each(|address| form.bytes(101, address.as_bytes()));
+    form
 }
 
 fn write_email(form: &mut FieldHasher, email: &Draft) {
@@ -124,6 +155,10 @@ impl FieldHasher {
         if let Some(time) = time {
             self.bytes(number, &[&time.unix_timestamp().to_be_bytes()[..], &time.nanosecond().to_be_bytes()].concat());
         }
+    }
+
+    fn finish(self) -> Vec<u8> {
+        [&[VERSION][..], &self.hash.finalize()].concat()
     }
 
     /// Adds a field that has fields itself.

@@ -3,13 +3,14 @@
 //!
 //! A repeated request gets the answer of the first one, even if it would be refused today.
 //!
-//! A server for another protocol, such as SMTP or REST, builds an [`EmailRequest`] with its `Draft` and calls
-//! [`Intake::submit`]. The rate limit of a client is checked in `api/layers/auth.rs`.
+//! A server calls [`Intake::submit`] with fields, or [`Intake::submit_mime`] with MIME. It checks the rate limit of the
+//! client itself.
 
 mod assigned;
 mod commit_queue;
 mod fingerprint;
 mod group_commit;
+mod mime;
 mod quotas;
 mod routes;
 mod rules;
@@ -20,11 +21,12 @@ use futures_util::future::join_all;
 use time::OffsetDateTime;
 use tracing::Span;
 
+pub use crate::policy::MimeRequest;
 use crate::{
     config::{ClientScope, Reloadable, Settings},
     delivery::Status,
     dispatcher::ExpressPath,
-    message::{ClientId, Message, MessageId, TraceContext},
+    message::{ClientId, Email, Message, MessageId, TraceContext},
     policy::{EmailRequest, Policy, Violations, request::is_idempotency_key},
     store::{Accepted, IdempotencyKey, NewMessage, Notifier, Outbox, StoreError},
 };
@@ -58,16 +60,6 @@ pub struct Caller {
     pub correlation_id: Option<String>,
     /// The trace that the messages continue.
     pub trace: TraceContext,
-}
-
-/// An email as a client has submitted it by SMTP.
-pub struct MimeRequest {
-    /// The path of `MAIL FROM` without its brackets. It may be empty, or no valid address.
-    pub mail_from: String,
-    /// The recipients of the envelope, in their order. One may be named twice.
-    pub recipients: Vec<crate::message::EmailAddress>,
-    /// The data without the dots of SMTP, and otherwise unchanged.
-    pub data: Vec<u8>,
 }
 
 /// What has become of a valid request.
@@ -154,19 +146,10 @@ impl Intake {
         requests: impl Iterator<Item = EmailRequest> + Send + 'static,
         size_bytes: usize,
     ) -> Result<Vec<Answer>, Error> {
-        let (client, rules) = (caller.client.clone(), self.rules.get());
-        // A reload has removed the client since it was authenticated. It must not get the general policy instead.
-        if !rules.knows(&client) {
-            return Err(Error::ScopeMissing(ClientScope::Send));
-        }
-        let parser = self.parser(&rules, caller);
+        let client = caller.client.clone();
+        let parser = self.parser_of_known(caller)?;
         let requests = parse_requests(requests.map(move |request| parser.parse(request, None)), size_bytes).await?;
         Ok(self.answer_all(&client, requests, IdOrigin::Generated).await)
-    }
-
-    /// Accepts an email that was submitted as MIME.
-    pub async fn submit_mime(&self, _caller: Caller, _request: MimeRequest) -> Answer {
-        Err(Error::Panicked) // SKELETON
     }
 
     /// Waits until all commits have finished, including those whose callers have gone.
@@ -182,6 +165,15 @@ impl Intake {
     /// The policies, routes and quotas.
     pub fn rules(&self) -> &Reloadable<IntakeRules> {
         &self.rules
+    }
+
+    /// Fails if a reload has removed the client since it was authenticated. It must not get the general policy instead.
+    fn parser_of_known(&self, caller: Caller) -> Result<RequestParser, Error> {
+        let rules = self.rules.get();
+        match rules.knows(&caller.client) {
+            true => Ok(self.parser(&rules, caller)),
+            false => Err(Error::ScopeMissing(ClientScope::Send)),
+        }
     }
 
     fn parser(&self, rules: &IntakeRules, caller: Caller) -> RequestParser {
@@ -319,15 +311,19 @@ impl RequestParser {
         ParsedRequest { key, validate_only, message }
     }
 
-    /// Checks a request, and creates its message with chain, id, correlation id and times.
+    /// Checks a request, and creates its message.
     fn message(&self, mut request: EmailRequest, assigned: Option<MessageId>) -> Result<NewMessage, Violations> {
         // A request that expired while it waited to be read is valid if it was valid when it was made.
         let has_expired = request.expire_at.is_some_and(|at| at <= self.now);
         let checked_at = assigned.filter(|_| has_expired).map_or(self.now, MessageId::time);
         let email = self.policy.check(&mut request, checked_at)?;
+        self.route(request, email, assigned.unwrap_or_else(|| MessageId::new_at(self.now)))
+    }
+
+    /// Creates the message of a checked email, with chain, correlation id and times.
+    fn route(&self, request: EmailRequest, email: Email, id: MessageId) -> Result<NewMessage, Violations> {
         let Caller { client, correlation_id, trace } = &self.caller;
         let chain = self.routes.choose_chain(client, request.priority, &email)?.to_owned();
-        let id = assigned.unwrap_or_else(|| MessageId::new_at(self.now));
         let own_correlation_id = Some(request.correlation_id).filter(|id| !id.is_empty());
         // The database stores microseconds.
         let scheduled_for = request.send_at.map(OffsetDateTime::truncate_to_microsecond);

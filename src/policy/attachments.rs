@@ -4,13 +4,16 @@ use std::collections::HashSet;
 
 use super::{
     filled,
-    media_type::{AllowedTypes, MediaTypeCheck, check, parameters::parameters_of},
+    media_type::{AllowedTypes, MediaTypeCheck, check, check_exempt, parameters::parameters_of, refused_extension},
     request::{DraftAttachment, Violations, check_bytes},
+    submitted::{DraftPart, PartRole},
 };
 use crate::message::{Attachment, EMAIL_TYPE, MAX_CONTENT_ID, MediaType, is_content_id};
 
 /// The longest file name in bytes, as in most file systems.
 const MAX_FILENAME: usize = 255;
+
+const CHANGES_DIRECTION: &str = "has a character that changes the direction of text";
 
 /// The attachments as they will be sent. `allowed` are the media types to accept; without it, types are not checked.
 pub(super) fn parse(
@@ -39,7 +42,7 @@ pub(super) fn parse(
         }
         let Some(allowed) = allowed.filter(|_| !draft.content.is_empty()) else { continue };
         let checked = check(&draft.content, &draft.filename, declared.as_ref(), allowed, 0);
-        report(&field, &checked, allowed, violations);
+        report(|name| format!("{field}.{name}"), &checked, allowed, violations);
         attachments.push(Attachment {
             content_type: content_type(&draft, declared.as_ref(), &checked),
             filename: draft.filename,
@@ -48,6 +51,42 @@ pub(super) fn parse(
         });
     }
     attachments
+}
+
+/// Checks a part of a submitted email.
+pub(super) fn check_part(part: &DraftPart, allowed: &AllowedTypes, violations: &mut Violations) {
+    let DraftPart { label, role, content, .. } = part;
+    if *role == PartRole::Body || (content.is_empty() && !part.is_forwarded) {
+        return;
+    }
+    if let PartRole::Encrypted(essence) = role
+        && !allowed.names(essence)
+    {
+        let description = format!("cannot be checked; to allow it, add {essence} to policy.extra_attachment_types");
+        return violations.add(label, description);
+    }
+    let field = |name: &str| match name {
+        "filename" => format!("the file name of {label}"),
+        "content_type" => format!("the Content-Type of {label}"),
+        _ => label.clone(),
+    };
+    let filename = part.filenames.first().map_or("", String::as_str);
+    let is_exempt = *role != PartRole::File || part.is_forwarded;
+    let declared = match is_exempt {
+        true => MediaType::parse(&part.content_type).ok(),
+        false => check_content_type(&field("content_type"), &part.content_type, violations),
+    };
+    let mut checked = match is_exempt {
+        true => check_exempt(content, filename, declared.as_ref(), allowed),
+        false => check(content, filename, declared.as_ref(), allowed, 0),
+    };
+    // Mail clients cut a name at a control character, or replace it.
+    let mut names = part.filenames.iter().flat_map(|name| name.trim_end_matches(['/', '\\']).split(char::is_control));
+    checked.refused_extension = names.find_map(|name| refused_extension(name, allowed));
+    report(field, &checked, allowed, violations);
+    if part.filenames.iter().any(|name| name.contains(is_bidi_control)) {
+        violations.add(field("filename"), CHANGES_DIRECTION);
+    }
 }
 
 /// The Content-Type to send: the declared type under its registered name, else the detected one. Missing parameters are
@@ -64,43 +103,52 @@ fn content_type(draft: &DraftAttachment, declared: Option<&MediaType>, checked: 
     if MediaType::parse(&complete).is_ok() { complete } else { essence.to_owned() }
 }
 
-fn report(field: &str, checked: &MediaTypeCheck<'_>, allowed: &AllowedTypes, violations: &mut Violations) {
+/// `field` returns what to call the `content`, the `filename` or the `content_type` of the file.
+fn report(
+    field: impl Fn(&str) -> String,
+    checked: &MediaTypeCheck<'_>,
+    allowed: &AllowedTypes,
+    violations: &mut Violations,
+) {
     let MediaTypeCheck { found, declared, .. } = checked;
     let allows = || format!("the settings allow {}, and policy.extra_attachment_types adds more", allowed.listed());
     if !checked.content_allowed {
         let declared = declared.filter(|declared| declared != found);
         let declared = declared.map(|declared| format!(" and declared {declared}")).unwrap_or_default();
         let description = format!("is detected as {found}{declared}; {}", allows());
-        violations.add(format!("{field}.content"), description);
+        violations.add(field("content"), description);
     }
     if let Some(inside) = &checked.inside {
         let description = format!("is an email that contains {inside}, which may not be attached; {}", allows());
-        violations.add(format!("{field}.content"), description);
+        violations.add(field("content"), description);
     }
     if let Some(extension) = checked.refused_extension {
         let description = format!("ends in \".{extension}\" and may be run as a program");
-        violations.add(format!("{field}.filename"), description);
+        violations.add(field("filename"), description);
     }
     // If the content has the same type, the problem has been reported already.
     let is_named = |declared: &str| !checked.content_allowed && declared == *found;
     if let Some(declared) = declared.filter(|declared| !checked.declared_allowed && !is_named(declared)) {
         let description = format!("is {declared}, but the file is detected as {found}; {}", allows());
-        violations.add(format!("{field}.content_type"), description);
+        violations.add(field("content_type"), description);
     }
     if checked.is_renamed {
-        violations.add(format!("{field}.content_type"), "has a name parameter that lets the file run as a program");
+        violations.add(field("content_type"), "has a name parameter that lets the file run as a program");
     }
 }
 
+/// Bidirectional controls can hide the real extension: "…fdp.exe" is displayed as "…exe.pdf".
+fn is_bidi_control(c: char) -> bool {
+    matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
 fn check_filename(field: &str, name: &str, violations: &mut Violations) {
-    // Bidirectional controls can hide the real extension: "…fdp.exe" is displayed as "…exe.pdf".
-    let is_bidi_control = |c: char| matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     if name.is_empty() {
         violations.add(field, "is empty");
     }
     check_bytes(field, name, MAX_FILENAME, violations);
     if name.chars().any(is_bidi_control) {
-        violations.add(field, "has a character that changes the direction of text");
+        violations.add(field, CHANGES_DIRECTION);
     }
     if name.contains(['/', '\\']) || name == "." || name == ".." {
         violations.add(field, "is a path; only a name is allowed, without \"/\" and \"\\\"");

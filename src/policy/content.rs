@@ -10,7 +10,7 @@ use super::request::{DraftHeader, Violations, check_line, is_control};
 use crate::message::{EmailHeader, HeaderKind, MAX_TOKEN, unfold};
 
 /// The longest subject in characters.
-const MAX_SUBJECT: usize = 998;
+pub(crate) const MAX_SUBJECT: usize = 998;
 
 pub(super) fn check_subject(subject: &str, violations: &mut Violations) {
     check_line("email.subject", subject, MAX_SUBJECT, violations);
@@ -34,7 +34,7 @@ const MAX_VALUE: usize = 2_000;
 const MAX_TOTAL_BYTES: usize = 32 * 1024;
 
 /// Headers that Postrider writes, that describe how a message was transported, or that change its recipients.
-const TAKEN: [&str; 29] = [
+const TAKEN: [&str; 24] = [
     "from",
     "to",
     "cc",
@@ -59,31 +59,35 @@ const TAKEN: [&str; 29] = [
     "domainkey-signature",
     "bimi-indicator",
     "bimi-location",
-    // Instructions to a provider, with which a caller could add recipients or change account settings.
-    "x-smtpapi",
-    "x-msys-api",
-    "x-mandrill-mailclass",
-    "sender.ip",
-    "idempotencykey",
 ];
 
 /// Prefixes of such headers.
-const TAKEN_FAMILIES: [&str; 14] = [
-    "content-",
-    "resent-",
-    "arc-",
-    "x-arc-",
-    "x-postrider-",
-    "x-mailgun-",
-    "x-ses-",
-    "x-pm-",
-    "x-mc-",
-    "x-mj-",
-    "x-sib-",
-    "x-mailin-",
-    "x-sg-",
-    "resend-",
-];
+const TAKEN_FAMILIES: [&str; 5] = ["content-", "resent-", "arc-", "x-arc-", "x-postrider-"];
+
+/// Instructions to a provider, with which a caller could add recipients or change account settings.
+const INSTRUCTIONS: [&str; 5] = ["x-smtpapi", "x-msys-api", "x-mandrill-mailclass", "sender.ip", "idempotencykey"];
+
+/// Prefixes of such instructions.
+const INSTRUCTION_FAMILIES: [&str; 9] =
+    ["x-mailgun-", "x-ses-", "x-pm-", "x-mc-", "x-mj-", "x-sib-", "x-mailin-", "x-sg-", "resend-"];
+
+/// Whether the header of this name is an instruction to a provider.
+pub(crate) fn is_provider_instruction(name: &str) -> bool {
+    is_listed(name, &INSTRUCTIONS, &INSTRUCTION_FAMILIES)
+}
+
+fn is_listed(name: &str, names: &[&str], families: &[&str]) -> bool {
+    let begins_with = |family: &&str| name.get(..family.len()).is_some_and(|start| start.eq_ignore_ascii_case(family));
+    names.iter().any(|listed| listed.eq_ignore_ascii_case(name)) || families.iter().any(begins_with)
+}
+
+/// Whether a caller may set this header to this value.
+pub(crate) fn accepts_header(DraftHeader { name, value }: &DraftHeader) -> bool {
+    let mut violations = Violations::default();
+    check_name("", name, &mut violations);
+    parse_value("", name, value, &mut violations);
+    violations.is_empty()
+}
 
 pub(super) fn parse(drafts: Vec<DraftHeader>, violations: &mut Violations) -> Vec<EmailHeader> {
     if drafts.len() > MAX_HEADERS {
@@ -124,7 +128,6 @@ fn parse_value(field: &str, name: &str, value: &str, violations: &mut Violations
 }
 
 fn check_name(field: &str, name: &str, violations: &mut Violations) {
-    let lower = name.to_ascii_lowercase();
     if name.is_empty() {
         violations.add(field, "is empty");
     } else if name.len() > MAX_NAME {
@@ -132,7 +135,7 @@ fn check_name(field: &str, name: &str, violations: &mut Violations) {
     } else if !name.bytes().all(|b| b.is_ascii_graphic() && b != b':') {
         // RFC 5322, section 3.6.8: ftext.
         violations.add(field, "has a character other than printable ASCII, or a space or a colon");
-    } else if TAKEN.contains(&lower.as_str()) || TAKEN_FAMILIES.iter().any(|family| lower.starts_with(family)) {
+    } else if is_listed(name, &TAKEN, &TAKEN_FAMILIES) || is_provider_instruction(name) {
         violations.add(field, "is reserved for Postrider or a provider; a caller cannot set it");
     }
 }

@@ -9,10 +9,14 @@ use super::{
 use crate::message::{EmailAddress, Mailbox};
 
 /// The longest display name in characters.
-const MAX_NAME: usize = 256;
+pub(crate) const MAX_DISPLAY_NAME: usize = 256;
 
 /// The most reply-to addresses.
-pub(super) const MAX_REPLY_TO: usize = 25;
+pub(crate) const MAX_REPLY_TO: usize = 25;
+
+pub(super) const SENDER_NOT_ALLOWED: &str =
+    "has a domain that the settings do not allow for this client (policy.sender_domains)";
+pub(super) const RECIPIENT_NOT_ALLOWED: &str = "is not a recipient that the settings allow (policy.recipients)";
 
 pub(super) fn sender(
     draft: Option<DraftMailbox>,
@@ -25,10 +29,7 @@ pub(super) fn sender(
     };
     let from = parse("email.from", draft, violations)?;
     if !domains.matches(from.address.domain()) {
-        violations.add(
-            "email.from.address",
-            "has a domain that the settings do not allow for this client (policy.sender_domains)",
-        );
+        violations.add("email.from.address", SENDER_NOT_ALLOWED);
     }
     Some(from)
 }
@@ -57,8 +58,7 @@ pub(super) fn recipients(
             let field = format!("email.{name}[{index}]");
             let mailbox = parse(&field, draft, violations)?;
             if !allowlist.allows(&mailbox.address) {
-                let description = "is not a recipient that the settings allow (policy.recipients)";
-                violations.add(format!("{field}.address"), description);
+                violations.add(format!("{field}.address"), RECIPIENT_NOT_ALLOWED);
                 return None;
             }
             // RFC 5321 makes local parts case-sensitive, but real mailboxes are not.
@@ -84,7 +84,7 @@ fn parse(field: &str, draft: DraftMailbox, violations: &mut Violations) -> Optio
     if let Err(error) = address {
         violations.add(format!("{field}.address"), error.to_string());
     }
-    check_line(&format!("{field}.name"), &draft.name, MAX_NAME, violations);
+    check_line(&format!("{field}.name"), &draft.name, MAX_DISPLAY_NAME, violations);
     Some(Mailbox { address: address.ok()?, name: filled(draft.name) })
 }
 

@@ -1,13 +1,14 @@
 //! Checks what may be sent, before a message is stored.
 //!
 //! [`Policies`] has the policy of each client. [`Policy::check`] takes an [`EmailRequest`] as the caller wrote it, and
-//! returns the parsed [`Email`] or all problems at once.
+//! returns the parsed [`Email`] or all problems at once. [`Policy::check_mime`] checks one that was submitted by SMTP.
 
 mod attachments;
 mod content;
 mod mailboxes;
 mod media_type;
 pub mod request;
+mod submitted;
 #[cfg(test)]
 mod tests;
 
@@ -18,12 +19,17 @@ use std::{
 
 use time::OffsetDateTime;
 
-pub(crate) use self::mailboxes::DomainPatterns;
 pub use self::request::{Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, Violation, Violations};
+pub use self::submitted::{DraftPart, MAX_OTHER_ADDRESSES, MimeDraft, MimeRequest, PartRole};
+pub(crate) use self::{
+    content::{MAX_SUBJECT, accepts_header, is_provider_instruction},
+    mailboxes::{DomainPatterns, MAX_DISPLAY_NAME, MAX_REPLY_TO},
+    submitted::own_headers,
+};
 use self::{mailboxes::RecipientAllowlist, media_type::AllowedTypes};
 use crate::{
     config,
-    message::{ClientId, Email, Origin},
+    message::{ClientId, Email, EmailAddress, Origin},
 };
 
 /// The policy of each client. Clones share their data.
@@ -99,6 +105,24 @@ impl Policy {
         }
     }
 
+    /// The policy that refuses only what no settings can allow.
+    pub(crate) fn without_settings() -> Self {
+        Self {
+            max_recipients: usize::MAX,
+            max_message_bytes: usize::MAX,
+            max_attachments: usize::MAX,
+            senders: DomainPatterns::new(&[]),
+            recipients: RecipientAllowlist::new(&[]),
+            document_types: HashSet::new(),
+            attachment_types: AllowedTypes::without_exception(),
+        }
+    }
+
+    /// The most bytes of bodies and attachments together, before encoding.
+    pub fn max_message_bytes(&self) -> usize {
+        self.max_message_bytes
+    }
+
     /// The most entries in each list of an email.
     pub fn list_limits(&self) -> ListLimits {
         ListLimits {
@@ -112,8 +136,8 @@ impl Policy {
     }
 
     /// Whether `policy.recipients` allows this recipient.
-    pub fn allows_recipient(&self, _address: &crate::message::EmailAddress) -> bool {
-        true // SKELETON
+    pub fn allows_recipient(&self, address: &EmailAddress) -> bool {
+        self.recipients.allows(address)
     }
 
     /// Checks a request, and parses its email. Returns all problems, those of the email first; `now` is the database's
@@ -146,11 +170,7 @@ impl Policy {
         content::check_subject(&draft.subject, &mut violations);
         content::check_bodies(text.as_deref(), html.as_deref(), &mut violations);
         // If the message is too large, its attachments' types are not checked.
-        if bytes > self.max_message_bytes {
-            let limit = self.max_message_bytes;
-            violations.add("email", format!("has {bytes} bytes in bodies and attachments; the limit is {limit}"));
-        }
-        let search = (bytes <= self.max_message_bytes).then_some(&self.attachment_types);
+        let search = self.check_size(bytes, &mut violations).then_some(&self.attachment_types);
         let attachments = attachments::parse(draft.attachments, self.max_attachments, search, &mut violations);
         let headers = content::parse(draft.headers, &mut violations);
         content::check_tags(&draft.tags, &mut violations);
@@ -178,6 +198,15 @@ impl Policy {
             document_type,
             origin: Origin::Fields,
         })
+    }
+
+    /// Returns whether bodies and attachments of this size are within the limit.
+    fn check_size(&self, bytes: usize, violations: &mut Violations) -> bool {
+        let limit = self.max_message_bytes;
+        if bytes > limit {
+            violations.add_too_large(format!("has {bytes} bytes in bodies and attachments; the limit is {limit}"));
+        }
+        bytes <= limit
     }
 }
 

@@ -159,7 +159,8 @@ const SUMMARY_BYTES: usize = 500;
 /// A problem in a request. It contains no content of the email, so it may be logged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The path of the field in the API, for example `email.to[2].address`.
+    /// The path of the field in the API, for example `email.to[2].address`. For a submitted email it is a header or
+    /// a part, such as `From` or `part 2.1`.
     pub field: String,
     /// The problem, as a phrase that follows the field's name: "has no \"@\"".
     pub description: String,
@@ -171,6 +172,7 @@ pub struct Violations {
     listed: Vec<Violation>,
     bytes: usize,
     count: usize,
+    is_too_large: bool,
 }
 
 impl Violations {
@@ -194,11 +196,18 @@ impl Violations {
         }
     }
 
+    /// Adds the problem that the email exceeds `policy.max_message_bytes`.
+    pub(super) fn add_too_large(&mut self, description: String) {
+        self.is_too_large = true;
+        self.add("email", description);
+    }
+
     /// Adds all problems of another list.
     pub fn append(&mut self, other: Self) {
         let unlisted = other.count - other.listed.len();
         other.listed.into_iter().for_each(|Violation { field, description }| self.add(field, description));
         self.count += unlisted;
+        self.is_too_large |= other.is_too_large;
     }
 
     /// The value, or `None` after adding its problem.
@@ -213,7 +222,7 @@ impl Violations {
 
     /// Whether one of them is that the email exceeds `policy.max_message_bytes`.
     pub fn is_too_large(&self) -> bool {
-        false // SKELETON
+        self.is_too_large
     }
 
     /// How many there are.

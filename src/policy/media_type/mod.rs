@@ -75,12 +75,14 @@ const SHORT_NAMES: [(&str, &str); 14] = [
 ];
 
 /// The media types that may be sent.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct AllowedTypes {
     listed: String,
     names: HashSet<String>,
     kinds: HashSet<String>,
     all: bool,
+    /// Whether every type counts as named, also those that can carry a program.
+    is_without_exception: bool,
 }
 
 impl AllowedTypes {
@@ -92,7 +94,7 @@ impl AllowedTypes {
             name.unwrap_or(pattern).to_owned()
         };
         let listed = patterns.iter().map(short_name).collect::<Vec<_>>().join(", ");
-        let mut allowed = Self { listed, names: HashSet::new(), kinds: HashSet::new(), all: false };
+        let mut allowed = Self { listed, ..Self::default() };
         for pattern in patterns {
             let pattern = pattern.trim().to_ascii_lowercase();
             match pattern.split_once('/') {
@@ -104,14 +106,19 @@ impl AllowedTypes {
         allowed
     }
 
+    /// Allows every type, as no settings can.
+    pub(super) fn without_exception() -> Self {
+        Self { is_without_exception: true, ..Self::default() }
+    }
+
     /// The patterns, with common names.
     pub(super) fn listed(&self) -> &str {
         if self.listed.is_empty() { "none" } else { &self.listed }
     }
 
     /// Whether the settings name this type itself.
-    fn names(&self, essence: &str) -> bool {
-        self.names.contains(essence)
+    pub(super) fn names(&self, essence: &str) -> bool {
+        self.is_without_exception || self.names.contains(essence)
     }
 
     /// Whether this type (lower-case, without parameters) may be sent.
@@ -321,7 +328,6 @@ pub(super) fn check<'a>(
     let declared = declared.map(|media| registered(media.essence())).filter(|essence| !is_generic(essence));
     let found = found(content, filename, declared, allowed);
     let declared = declared.map(|essence| if is_opened_alike(essence, found) { found } else { essence });
-    let program = program(filename).filter(|(_, media)| !allowed.covers(media));
     MediaTypeCheck {
         found,
         content_allowed: allowed.covers(found),
@@ -330,14 +336,33 @@ pub(super) fn check<'a>(
         // A file can only be declared as an email if it is one.
         declared_allowed: declared.is_none_or(|it| allowed.covers(it) && (it != EMAIL_TYPE || found == EMAIL_TYPE)),
         is_renamed,
-        refused_extension: program.map(|(extension, _)| extension),
+        refused_extension: refused_extension(filename, allowed),
     }
+}
+
+/// Checks a file whose type the settings need not allow, such as a signature. Text and unrecognized data pass, but
+/// nothing that is recognized as another type, or named like a program.
+pub(super) fn check_exempt<'a>(
+    content: &[u8],
+    filename: &str,
+    declared: Option<&'a MediaType>,
+    allowed: &AllowedTypes,
+) -> MediaTypeCheck<'a> {
+    let declared = declared.filter(|declared| carries_program(declared.essence()));
+    let mut checked = check(content, filename, declared, allowed, 0);
+    checked.content_allowed |= [OCTET_STREAM, PLAIN_TEXT, EMAIL_TYPE].contains(&checked.found);
+    checked
+}
+
+/// The extension of a file name, if it makes the file executable and such files may not be sent.
+pub(super) fn refused_extension(filename: &str, allowed: &AllowedTypes) -> Option<&'static str> {
+    program(filename).filter(|(_, media)| !allowed.covers(media)).map(|(extension, _)| extension)
 }
 
 /// Whether a parameter of the type gives the file an executable name. Some mail clients use that name.
 fn names_program(declared: &MediaType, allowed: &AllowedTypes) -> bool {
     let mut names = declared.parameters().filter(|(name, _)| name.starts_with("name") || name.starts_with("filename"));
-    names.any(|(_, value)| program(value).is_some_and(|(_, media)| !allowed.covers(media)))
+    names.any(|(_, value)| refused_extension(value, allowed).is_some())
 }
 
 /// The type of the content. If the content only shows that it is text, or nothing at all, the declared type is used,

@@ -1,0 +1,169 @@
+//! Reads the lists of addresses in the headers of a submitted email (RFC 5322, section 3.4).
+//!
+//! The parser of .eml files makes the best of a malformed list: it joins `<a@b><.c>` to one address, and takes an encoded
+//! word for one. An original is sent as it is, so here an address counts only if every program would read it the same way.
+
+use std::iter;
+
+use super::{headers::Decoder, on_one_line};
+use crate::{message::EmailAddress, policy::MAX_DISPLAY_NAME};
+
+/// The most bytes of a display name that are decoded.
+const MAX_NAME_BYTES: usize = 4 * 1024;
+
+/// What stands between two commas of a list.
+#[derive(Default)]
+pub(super) struct Entry {
+    /// What is outside angle brackets and comments, as written.
+    outside: Vec<u8>,
+    /// The same without quotation marks and backslashes.
+    phrase: Vec<u8>,
+    /// The same without quoted strings.
+    unquoted: Vec<u8>,
+    comment: Vec<u8>,
+    /// What is in angle brackets.
+    bracketed: Option<Vec<u8>>,
+    /// Whether something is not closed, or follows the angle brackets.
+    is_malformed: bool,
+    has_at: bool,
+}
+
+/// The entries of a list. The names of groups and empty entries are left out.
+pub(super) fn entries(mut list: &[u8]) -> impl Iterator<Item = Entry> {
+    let all = iter::from_fn(move || (!list.is_empty()).then(|| Entry::read(&mut list)));
+    all.filter(|entry| entry.is_malformed || entry.bracketed.is_some() || !entry.outside.trim_ascii().is_empty())
+}
+
+impl Entry {
+    /// Its address, if it has a valid one.
+    pub(super) fn address(&self) -> Option<EmailAddress> {
+        let written = self.bracketed.as_ref().unwrap_or(&self.outside);
+        EmailAddress::parse(str::from_utf8(written).ok().filter(|_| !self.is_malformed)?).ok()
+    }
+
+    /// Whether it has an `@`, so that some program may find an address in it.
+    pub(super) fn has_at(&self) -> bool {
+        self.has_at
+    }
+
+    /// The addresses in a display name without quotation marks. Some programs take the first for the entry's address.
+    pub(super) fn addresses_in_name(&self) -> impl Iterator<Item = EmailAddress> {
+        let words = self.unquoted.split(u8::is_ascii_whitespace).filter(|_| self.bracketed.is_some());
+        words.filter_map(|word| EmailAddress::parse(str::from_utf8(word).ok()?).ok())
+    }
+
+    /// Its display name, else its comment, cut to the length that the policy allows.
+    pub(super) fn name(&self, decoder: &Decoder<'_>) -> Option<String> {
+        let phrase = Some(self.phrase.trim_ascii()).filter(|phrase| self.bracketed.is_some() && !phrase.is_empty());
+        let written = phrase.unwrap_or(&self.comment);
+        let name = on_one_line(&decoder.text(written.get(..MAX_NAME_BYTES).unwrap_or(written)));
+        Some(name.trim().chars().take(MAX_DISPLAY_NAME).collect::<String>()).filter(|name| !name.is_empty())
+    }
+
+    /// Takes the first entry from a list.
+    fn read(list: &mut &[u8]) -> Self {
+        let (mut entry, mut is_in_brackets) = (Self::default(), false);
+        while let Some((&byte, after)) = list.split_first() {
+            let is_closed = entry.bracketed.is_some() && !is_in_brackets;
+            let length = match byte {
+                b'"' | b'(' => enclosed_length(list),
+                _ => Some(1),
+            };
+            let (token, after) = length.map_or((*list, &after[after.len()..]), |length| list.split_at(length));
+            *list = after;
+            match byte {
+                _ if length.is_none() => entry.add_malformed(token),
+                b'\r' | b'\n' => {}
+                b'(' => entry.comment.extend(unescaped(token)),
+                b',' | b';' if !is_in_brackets => break,
+                b':' if entry.bracketed.is_none() && !entry.has_at => entry = Self::default(),
+                b'>' if is_in_brackets => is_in_brackets = false,
+                b'<' if entry.bracketed.is_none() => (entry.bracketed, is_in_brackets) = (Some(Vec::new()), true),
+                b' ' | b'\t' if is_closed => {}
+                _ if is_closed => entry.add_malformed(token),
+                _ => entry.add(token),
+            }
+        }
+        entry.is_malformed |= is_in_brackets;
+        entry
+    }
+
+    /// Adds a byte or a quoted string.
+    fn add(&mut self, token: &[u8]) {
+        self.has_at |= token == b"@";
+        if let Some(bracketed) = &mut self.bracketed {
+            return bracketed.extend_from_slice(token);
+        }
+        self.outside.extend_from_slice(token);
+        if token.starts_with(b"\"") {
+            self.phrase.extend(unescaped(token));
+        } else {
+            self.phrase.extend_from_slice(token);
+            self.unquoted.extend_from_slice(token);
+        }
+    }
+
+    fn add_malformed(&mut self, token: &[u8]) {
+        self.has_at |= token.contains(&b'@');
+        self.is_malformed = true;
+    }
+}
+
+/// The length of the quoted string or the comment at the beginning; `None` if it does not end.
+fn enclosed_length(text: &[u8]) -> Option<usize> {
+    let (is_comment, mut depth) = (text.starts_with(b"("), 1);
+    let mut bytes = text.iter().enumerate().skip(1);
+    while let Some((at, byte)) = bytes.next() {
+        match (byte, is_comment) {
+            (b'\\', _) => _ = bytes.next(),
+            (b'(', true) => depth += 1,
+            (b')', true) | (b'"', false) => depth -= 1,
+            _ => {}
+        }
+        if depth == 0 {
+            return Some(at + 1);
+        }
+    }
+    None
+}
+
+/// The text of a quoted string or a comment.
+fn unescaped(token: &[u8]) -> impl Iterator<Item = u8> {
+    let mut bytes = token[1..token.len() - 1].iter().copied();
+    iter::from_fn(move || bytes.next().and_then(|byte| if byte == b'\\' { bytes.next() } else { Some(byte) }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_clear_addresses_are_read() {
+        for (list, expected) in [
+            (" a@b.example\r\n", "=a@b.example"),
+            (" Ada  L. <a@B.example>,\r\n c@b.example (Cy (2))\r\n", "Ada  L.=a@b.example|Cy (2)=c@b.example"),
+            ("\"L., \\\"Ada\\\" <x@y.example>\" <a@b.example>", "L., \"Ada\" <x@y.example>=a@b.example"),
+            ("=?utf-8?Q?K=C3?=\r\n =?utf-8?Q?=B6ln?= <a@b.example>", "Köln=a@b.example"),
+            ("\"a, b\"@b.example, <\"c>d\"@b.example>", "=\"a, b\"@b.example|=\"c>d\"@b.example"),
+            ("Team: a@b.example, c@b.example;, d@b.example", "=a@b.example|=c@b.example|=d@b.example"),
+            ("undisclosed-recipients:;", ""),
+            (" , (nobody) ,\r\n", ""),
+            ("root (Cron Daemon)", "Cron Daemon=?"),
+            ("L., Ada <a@b.example>", "=?|Ada=a@b.example"),
+            ("<a@b.example><.c.example>", "=?"),
+            ("<a@b.example> c@b.example", "=?"),
+            ("a@b.example: c@b.example;", "=?"),
+            ("=?utf-8?Q?a=40b.example?= (A)", "A=?"),
+            ("\"A <a@b.example>", "=?"),
+            ("A <a@b.example", "A=?"),
+            ("a@b.example (", "=?"),
+        ] {
+            let decoder = Decoder::new(b"");
+            let read = entries(list.as_bytes()).map(|entry| {
+                let address = entry.address().map_or("?".to_owned(), |address| address.as_str().to_owned());
+                format!("{}={address}", entry.name(&decoder).unwrap_or_default())
+            });
+            assert_eq!(read.collect::<Vec<_>>().join("|"), expected, "{list}");
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! Tests of what a converted email has, and of which emails cannot be converted.
+
+use super::*;
+use crate::{
+    config,
+    eml::{
+        structure::tests::{encoded, multipart, pgp_encrypted, report, signed, smime},
+        submitted::tests::{checked, request},
+    },
+};
+
+const TEXT: &str = "Content-Type: text/plain\n\nHello";
+const HTML: &str = "Content-Type: text/html\n\n<p>Hi</p>";
+
+fn submitted_to(recipients: &[&str], data: impl AsRef<[u8]>) -> Email {
+    let types = ["application/pgp-encrypted", "application/pkcs7-mime", "application/octet-stream", "text/html"];
+    let settings = config::Policy { extra_attachment_types: types.map(str::to_owned).into(), ..Default::default() };
+    checked(&settings, &request(recipients, data)).expect("it is accepted").email
+}
+
+fn submitted(data: impl AsRef<[u8]>) -> Email {
+    submitted_to(&["ada@example.com"], data)
+}
+
+fn converted(data: impl AsRef<[u8]>) -> Email {
+    convert(&submitted(data)).expect("it can be converted")
+}
+
+fn kept(email: &Email) -> &Converted {
+    let Origin::Converted(converted) = &email.origin else { panic!("it is not converted") };
+    converted
+}
+
+/// Text, HTML, and each file with its type and its id.
+fn content(email: &Email) -> [String; 3] {
+    let files = email.attachments.iter().map(|file| {
+        let id = file.content_id.as_ref().map(|id| format!(" <{id}>")).unwrap_or_default();
+        format!("{} ({}){id}", file.filename, file.content_type)
+    });
+    let [text, html] = [&email.text, &email.html].map(|body| body.clone().unwrap_or_default());
+    [text, html, files.collect::<Vec<_>>().join(", ")]
+}
+
+#[test]
+fn every_part_arrives() {
+    let gif = encoded("Content-Type: image/gif\nContent-ID: <logo@a>", b"GIF89a\x01\0\x01\0\0\0\0");
+    let page = "Content-Type: text/html\n\n<img src=\"cid:logo@a\">";
+    let amp = "Content-Type: text/x-amp-html\n\n<html amp4email>";
+    let invitation = "Content-Type: text/calendar; method=REQUEST\n\nBEGIN:VCALENDAR";
+    let pdf = "Content-Type: application/octet-stream\nContent-Disposition: attachment;\n \
+               filename*=utf-8''M%C3%A4rz.pdf\n\n%PDF-1.4";
+    let both = multipart("alternative", &[TEXT, HTML]);
+    let forwarded = format!("Content-Type: message/rfc822\n\n{}", signed(TEXT, "pgp"));
+    let one_line = format!("<p>{}</p>", "a".repeat(5_000));
+    for (data, expected) in [
+        ("Disk full".to_owned(), ["Disk full\n", "", ""]),
+        ("Subject: a".to_owned(), ["\n", "", ""]),
+        (format!("Content-Type: text/html\n\n{one_line}"), ["", &format!("{one_line}\n"), ""]),
+        (encoded("Content-Type: text/plain; charset=iso-8859-1", b"K\xf6ln"), ["Köln", "", ""]),
+        ("Content-Transfer-Encoding: quoted-printable\n\nK=C3=\n=B6ln = a=".to_owned(), ["Köln = a", "", ""]),
+        (multipart("alternative", &[TEXT, amp, HTML]), ["Hello", "<p>Hi</p>", ""]),
+        (multipart("mixed", &[&both, "\nList"]), ["Hello\nList", "<p>Hi</p>\n<div>List</div>", ""]),
+        (multipart("mixed", &["\nA --mixed bag"]), ["A --mixed bag", "", ""]),
+        (multipart("mixed", &[TEXT, pdf]).replace("--mixed--\n", ""), ["Hello", "", "März.pdf (application/pdf)"]),
+        (pdf.to_owned(), ["\n", "", "März.pdf (application/pdf)"]),
+        (
+            multipart("alternative", &[TEXT, &multipart("related", &[&gif, page])]),
+            ["Hello", "<img src=\"cid:logo@a\">", "image.gif (image/gif) <logo@a>"],
+        ),
+        (multipart("alternative", &[TEXT, invitation]), ["Hello", "", "invite.ics (text/calendar; method=REQUEST)"]),
+        (multipart("mixed", &[TEXT, &forwarded]), ["Hello", "", "forwarded.eml (message/rfc822)"]),
+        (multipart("digest", &[TEXT, "\nSubject: a\n\nb"]), ["Hello", "", "forwarded.eml (message/rfc822)"]),
+        // The settings that allowed this file do not matter.
+        (
+            multipart("mixed", &[TEXT, "Content-Type: text/html; name=a.html\n\n<html>"]),
+            ["Hello", "", "a.html (text/html)"],
+        ),
+    ] {
+        assert_eq!(content(&converted(&data)), expected, "{data}");
+    }
+}
+
+#[test]
+fn a_file_keeps_its_bytes() {
+    let bytes: Vec<u8> = (0..=255).collect();
+    for (part, expected) in [
+        (encoded("Content-Type: application/octet-stream", &bytes), &bytes[..]),
+        (encoded("Content-Type: text/csv; charset=iso-8859-1", b"K\xf6ln\n"), b"K\xf6ln\n"),
+        ("Content-Type: text/csv\nContent-Transfer-Encoding: quoted-printable\n\na=F6\nb=\nc".into(), b"a\xf6\r\nbc"),
+        ("Content-Type: message/rfc822\n\nSubject: a\n\nb".into(), b"Subject: a\r\n\r\nb"),
+    ] {
+        assert_eq!(converted(multipart("mixed", &[TEXT, &part])).attachments[0].content, expected, "{part}");
+    }
+}
+
+#[test]
+fn mailboxes_and_labels_are_those_of_the_submitted_email() {
+    let submitted = submitted_to(
+        &["cy@example.com", "bob@example.com", "ada@example.com"],
+        "From: Shop <a@shop.example>\nTo: eve@example.com, Ada <ada@example.com>, root\nCc: bob@example.com\n\
+         Bcc: dan@example.com\nReply-To: help@shop.example\nSubject: Hi\nX-Postrider-Tags: a, b\n\
+         X-Postrider-Document-Type: INVOICE\n\nHello",
+    );
+    let email = convert(&submitted).expect("it can be converted");
+    let recipients: Vec<_> = email.recipients().map(|(_, mailbox)| mailbox.address.local()).collect();
+    assert_eq!((recipients, email.tags.len()), (vec!["ada", "bob", "cy"], 2));
+    assert_eq!(kept(&email).mail_from.as_ref().map(|address| address.local()), Some("bounce"));
+    assert_eq!(Email { text: None, origin: submitted.origin.clone(), ..email }, submitted);
+}
+
+#[test]
+fn headers_that_a_caller_may_set_are_kept() {
+    let email = converted(
+        b"Received: from a\nDKIM-Signature: v=1\nSender: b@shop.example\nResent-To: eve@example.com\n\
+          MIME-Version: 1.0\nContent-Language: de\nX-Empty:\nIn-Reply-To: <\xf6@a>\nX-SMTPAPI: {}\n\
+          X-Order: 1\nX-Order: K\xf6ln,\n\t=?utf-8?Q?K=C3=B6ln?=\nReferences: <1@a>\n <2@a>\n\
+          List-Unsubscribe: =?utf-8?q?=3Chttps=3A//a=2Eexample/?=\n =?utf-8?q?u=3E?=\n\
+          List-Help: <https://a.example/\n help>\n\nHello",
+    );
+    let found: Vec<_> = email.headers.iter().map(|header| format!("{}: {}", header.name, header.value)).collect();
+    let expected = [
+        "X-Order: 1",
+        "X-Order: Köln, Köln",
+        "References: <1@a> <2@a>",
+        "List-Unsubscribe: <https://a.example/u>",
+        "List-Help: <https://a.example/help>",
+    ];
+    assert_eq!(found, expected);
+}
+
+#[test]
+fn a_valid_message_id_and_date_are_kept() {
+    let date = "Mon, 5 Jan 2026 10:00:00 +0100 (CET)";
+    for (id, written, expected) in [
+        ("<1@host>", date, [Some("<1@host>"), Some(date)]),
+        ("\n <1@host> (a)", "5 Jan 2026\n 10:00:00 GMT", [Some("<1@host>"), Some("5 Jan 2026 10:00:00 GMT")]),
+        ("1@host", "", [Some("<1@host>"), None]),
+        ("<1 2@host>", "yesterday", [None, None]),
+        ("<ö@host>", "=?utf-8?Q?5_Jan_2026_10:00:00_GMT=0D=0ABcc:_a?=", [None, None]),
+    ] {
+        let email = converted(format!("Message-ID: {id}\nDate: {written}\n\nHello"));
+        assert_eq!([kept(&email).message_id.as_deref(), kept(&email).date.as_deref()], expected, "{id}");
+    }
+    let added = converted("Hello");
+    assert!(kept(&added).message_id.as_ref().is_some_and(|id| id.ends_with("@shop.example>")));
+    assert_eq!(kept(&added).date.as_deref(), Some("Tue, 01 Dec 2026 12:00:00 +0000"));
+}
+
+#[test]
+fn what_cannot_be_converted_has_a_reason_and_a_preview() {
+    let file = |headers: &str| multipart("mixed", &[TEXT, &format!("Content-Type: text/csv{headers}")]);
+    for (data, reason, text) in [
+        (signed(TEXT, "pgp"), "a part is signed", "Hello"),
+        (multipart("mixed", &[&signed(TEXT, "pkcs7")]), "a part is signed", "Hello"),
+        (smime("signed-data"), "a part is signed", ""),
+        (smime("enveloped-data"), "a part is encrypted", ""),
+        (pgp_encrypted(), "a part is encrypted", ""),
+        (report("Content-Type: text/rfc822-headers\n\nSubject: a"), "it is a report", "Hello"),
+        (encoded("Content-Type: text/plain; charset=utf-8", b"K\xf6ln"), "a text is not in its charset", "Köln"),
+        (encoded("Content-Type: text/plain; charset=x-klingon", "a"), "a text is not in its charset", "a"),
+        (file("\n"), "a file is empty", "Hello"),
+        (file(&format!("; name={}\n\na", "a".repeat(256))), "the name of a file is too long or invalid", "Hello"),
+        (format!("Subject: {}\n{TEXT}", "a".repeat(999)), "the subject is too long", "Hello\n"),
+        ("X-A: b\n".repeat(51) + TEXT, "it has too many headers", "Hello\n"),
+        (
+            multipart("alternative", &["Content-Type: text/enriched\n\na"]),
+            "its text is neither plain text nor HTML",
+            "",
+        ),
+    ] {
+        let email = submitted(&data);
+        assert_eq!(convert(&email).expect_err(reason).to_string(), reason, "{data}");
+        let shown = preview(&email);
+        assert!(matches!(shown.origin, Origin::Converted(_)), "{data}");
+        assert_eq!(shown.text.unwrap_or_default(), text, "{data}");
+    }
+}

@@ -1,0 +1,184 @@
+//! Reads what the `Content-` headers of a submitted part say. Headers that mail clients read in different ways are
+//! refused, or all readings are kept for the policy.
+
+use mail_parser::{ContentType, Encoding, Header, HeaderName, HeaderValue, parsers::MessageStream};
+use percent_encoding::percent_decode;
+
+use super::{
+    fields::Head,
+    headers::{self, Decoder},
+    is_unsupported,
+};
+use crate::message::{EMAIL_TYPE, MediaType};
+
+/// The most bytes of one of these headers.
+const MAX_VALUE_BYTES: usize = 4 * 1024;
+
+/// The most file names in one header.
+const MAX_NAMES: usize = 4;
+
+/// What a part is.
+pub(super) struct Description {
+    /// Type and subtype in lower case; empty if the header has no valid ones.
+    pub(super) essence: String,
+    /// The boundary of a multipart.
+    pub(super) boundary: Option<String>,
+    pub(super) encoding: Encoding,
+    /// Whether its encoding is `binary`, in which CR and LF are data.
+    pub(super) is_binary: bool,
+    /// Whether it has a file name, or is not to be shown inline.
+    pub(super) is_file: bool,
+    /// Every name that a mail client may give the file. The first is that of the converted form.
+    pub(super) filenames: Vec<String>,
+    /// The decoded headers, as the parser would return them.
+    pub(super) headers: Vec<Header<'static>>,
+}
+
+impl Description {
+    /// `default_type` is that of a part without Content-Type. The error is the description of a violation.
+    pub(super) fn read(head: &Head<'_>, default_type: &str, decoder: &Decoder<'_>) -> Result<Self, String> {
+        let (declared, disposition) = (only(head, "Content-Type")?, only(head, "Content-Disposition")?);
+        let essence = if declared.is_empty() { default_type.to_owned() } else { essence(declared)? };
+        let encoding = String::from_utf8_lossy(only(head, "Content-Transfer-Encoding")?).to_ascii_lowercase();
+        if is_unsupported(&encoding) || encoding.contains("=?") {
+            return Err("has a Content-Transfer-Encoding that cannot be decoded".to_owned());
+        }
+        let (mut of_type, of_disposition) = (parse(declared, decoder), parse(disposition, decoder));
+        let parsed = [of_disposition.attribute("filename"), of_type.attribute("name")];
+        let mut filenames: Vec<String> = parsed.into_iter().flatten().map(str::to_owned).collect();
+        filenames.extend([possible_names(disposition, decoder)?, possible_names(declared, decoder)?].concat());
+        filenames.retain(|name| !name.is_empty());
+        let boundary = essence.starts_with("multipart/").then(|| boundary(declared)).transpose()?;
+        let (kind, subtype) = essence.split_once('/').unwrap_or_default();
+        (of_type.c_type, of_type.c_subtype) = (kind.to_owned().into(), Some(subtype.to_owned().into()));
+        Ok(Self {
+            boundary,
+            encoding: match encoding.as_str() {
+                "base64" => Encoding::Base64,
+                "quoted-printable" => Encoding::QuotedPrintable,
+                _ => Encoding::None,
+            },
+            is_binary: encoding == "binary",
+            // An unknown disposition means an attachment (RFC 2183, section 2.8).
+            is_file: !filenames.is_empty() || !matches!(first_word(disposition).as_str(), "" | "inline"),
+            filenames,
+            headers: parsed_headers(head, of_type, of_disposition, decoder),
+            essence,
+        })
+    }
+}
+
+/// The value of a header, or nothing. Of two different ones, some mail clients read the first and others the last.
+fn only<'a>(head: &Head<'a>, name: &str) -> Result<&'a [u8], String> {
+    let mut values = head.all(name).map(<[u8]>::trim_ascii);
+    let value = values.next().unwrap_or_default();
+    if values.any(|other| other != value) {
+        return Err(format!("has two different {name} headers"));
+    }
+    if value.len() > MAX_VALUE_BYTES {
+        return Err(format!("has a {name} header of more than {MAX_VALUE_BYTES} bytes"));
+    }
+    Ok(value)
+}
+
+fn first_word(value: &[u8]) -> String {
+    let mut words = value.split(|byte| byte.is_ascii_whitespace() || b";,".contains(byte));
+    String::from_utf8_lossy(words.next().unwrap_or_default()).to_ascii_lowercase()
+}
+
+fn essence(declared: &[u8]) -> Result<String, String> {
+    let word = first_word(declared);
+    let word = headers::TEXT_TYPES.iter().find(|(name, _)| *name == word).map_or(word.as_str(), |(_, known)| known);
+    match MediaType::parse(word) {
+        Ok(_) if word == "message/global" => Ok(EMAIL_TYPE.to_owned()),
+        Ok(_) => Ok(word.to_owned()),
+        // A mail client may still find parts in it.
+        Err(_) if ["multipart", "message", "boundary", "=?"].iter().any(|word| contains(declared, word)) => {
+            Err("has a Content-Type that is not of the form type/subtype".to_owned())
+        }
+        Err(_) => Ok(String::new()),
+    }
+}
+
+fn contains(text: &[u8], word: &str) -> bool {
+    text.windows(word.len()).any(|window| window.eq_ignore_ascii_case(word.as_bytes()))
+}
+
+/// The boundary, if there is one way to read it.
+fn boundary(declared: &[u8]) -> Result<String, String> {
+    let declared = String::from_utf8_lossy(declared);
+    let mut mentions = headers::split_parameters(&declared).filter(|part| contains(part.as_bytes(), "boundary"));
+    let parameter = mentions.next().filter(|_| mentions.next().is_none()).and_then(|part| part.split_once('='));
+    let value = parameter.filter(|(name, _)| name.trim().eq_ignore_ascii_case("boundary")).map(|(_, it)| it.trim());
+    let boundary = value.and_then(|value| match value.strip_prefix('"') {
+        Some(quoted) => quoted.strip_suffix('"'),
+        None => Some(value).filter(|value| !value.contains([' ', '('])),
+    });
+    let is_clear = |boundary: &&str| {
+        let is_plain = boundary.bytes().all(|byte| matches!(byte, b' '..=b'~') && !matches!(byte, b'"' | b'\\'));
+        is_plain && !boundary.is_empty() && !boundary.ends_with(' ') && !boundary.contains("=?")
+    };
+    let boundary = boundary.filter(is_clear).map(str::to_owned);
+    boundary.ok_or_else(|| "is a multipart without exactly one valid boundary parameter".to_owned())
+}
+
+fn parse(value: &[u8], decoder: &Decoder<'_>) -> ContentType<'static> {
+    let decoded = decoder.parameters(value) + "\r\n";
+    match MessageStream::new(decoded.as_bytes()).parse_content_type().into_owned() {
+        HeaderValue::ContentType(parsed) => parsed,
+        _ => ContentType { c_type: "".into(), c_subtype: None, attributes: None },
+    }
+}
+
+/// What follows each `name=` or `name*=` in a header: also a second parameter of the same name, the plain one beside
+/// that of RFC 2231, and one after a missing semicolon.
+fn possible_names(value: &[u8], decoder: &Decoder<'_>) -> Result<Vec<String>, String> {
+    let unclear = || "has a file name that can be read in several ways".to_owned();
+    if !headers::has_clear_sections(&String::from_utf8_lossy(value)) {
+        return Err(unclear());
+    }
+    let mut names = Vec::new();
+    let marks = memchr::memchr_iter(b'=', value).filter_map(|at| {
+        let before = value[..at].trim_ascii_end();
+        let (name, is_encoded) = before.strip_suffix(b"*").map_or((before, false), |name| (name, true));
+        name.last_chunk::<4>()?.eq_ignore_ascii_case(b"name").then(|| (value[at + 1..].trim_ascii(), is_encoded))
+    });
+    for (nth, (rest, is_encoded)) in marks.enumerate() {
+        if nth == MAX_NAMES {
+            return Err(unclear());
+        }
+        let (rest, ends): (&[u8], &[&[u8]]) = match rest.strip_prefix(b"\"") {
+            Some(quoted) => (quoted, &[b"\""]),
+            None => (rest, &[b";", b"; \t\r("]),
+        };
+        for ends in ends {
+            let name = rest.split(|byte| ends.contains(byte)).next().unwrap_or_default();
+            let name: Vec<u8> = if is_encoded { percent_decode(name).collect() } else { name.to_vec() };
+            names.push(decoder.text(&name));
+        }
+    }
+    Ok(names)
+}
+
+fn parsed_headers(
+    head: &Head<'_>,
+    of_type: ContentType<'static>,
+    of_disposition: ContentType<'static>,
+    decoder: &Decoder<'_>,
+) -> Vec<Header<'static>> {
+    let url = |name: &str| {
+        let url = decoder.url(head.first(name).filter(|value| value.len() <= MAX_VALUE_BYTES)?);
+        let bracketed = url.strip_prefix('<').and_then(|url| url.split('>').next());
+        Some(HeaderValue::Text(bracketed.unwrap_or(&url).to_owned().into()))
+    };
+    let values = [
+        (HeaderName::ContentType, Some(HeaderValue::ContentType(of_type))),
+        (HeaderName::ContentDisposition, Some(HeaderValue::ContentType(of_disposition))),
+        (HeaderName::ContentId, url("Content-ID")),
+        (HeaderName::ContentLocation, url("Content-Location")),
+    ];
+    let header = |(name, value): (_, Option<_>)| {
+        Some(Header { name, value: value?, offset_field: 0, offset_start: 0, offset_end: 0 })
+    };
+    values.into_iter().filter_map(header).collect()
+}

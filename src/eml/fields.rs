@@ -1,0 +1,108 @@
+//! Splits the headers of a submitted email, or of one of its parts, into fields, without changing a byte.
+
+use std::borrow::Cow;
+
+/// The most bytes of headers in an email, those of all its parts included.
+pub(super) const MAX_BYTES: usize = 1024 * 1024;
+
+/// The most fields in the headers of one part.
+const MAX_FIELDS: usize = 1_000;
+
+/// The violation of an email past these limits.
+pub(super) const TOO_MANY: &str = "has more than 1000 headers in one place, or more than 1 MiB of headers";
+
+/// A header with all its lines.
+#[derive(Clone, Copy)]
+pub(super) struct Field<'a> {
+    pub(super) name: &'a str,
+    /// What follows the colon, with its line ends.
+    pub(super) value: &'a [u8],
+    /// Name, colon and value.
+    pub(super) bytes: &'a [u8],
+}
+
+impl Field<'_> {
+    pub(super) fn is(&self, name: &str) -> bool {
+        self.name.eq_ignore_ascii_case(name)
+    }
+}
+
+/// What a line among the headers means that is not a header.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum OtherLine {
+    BeginsBody,
+    IsSkipped,
+}
+
+/// The headers at the beginning of an email or a part.
+pub(super) struct Head<'a> {
+    pub(super) fields: Vec<Field<'a>>,
+    /// What follows them. It begins with the empty line, if there is one.
+    pub(super) rest: &'a [u8],
+}
+
+impl<'a> Head<'a> {
+    /// Reads text whose lines end in CRLF. Returns `None` if it has too many headers.
+    pub(super) fn read(text: &'a [u8], other_line: OtherLine) -> Option<Self> {
+        let (mut fields, mut rest) = (Vec::new(), text);
+        while !rest.is_empty() && !rest.starts_with(b"\r\n") {
+            let name = name(rest);
+            if name.is_none() && other_line == OtherLine::BeginsBody {
+                break;
+            }
+            let (bytes, after) = rest.split_at(field_length(rest));
+            fields.extend(name.map(|(name, colon)| Field { name, value: &bytes[colon + 1..], bytes }));
+            rest = after;
+            if fields.len() > MAX_FIELDS || text.len() - rest.len() > MAX_BYTES {
+                return None;
+            }
+        }
+        Some(Self { fields, rest })
+    }
+
+    /// The values of all headers of this name.
+    pub(super) fn all(&self, name: &str) -> impl Iterator<Item = &'a [u8]> {
+        self.fields.iter().filter(move |field| field.is(name)).map(|field| field.value)
+    }
+
+    /// The value of the first header of this name.
+    pub(super) fn first(&self, name: &str) -> Option<&'a [u8]> {
+        self.all(name).next()
+    }
+
+    /// What follows the empty line.
+    pub(super) fn body(&self) -> &'a [u8] {
+        self.rest.strip_prefix(b"\r\n").unwrap_or(self.rest)
+    }
+}
+
+/// The name of the header that the text begins with, and where its colon is. Blanks may stand before the colon
+/// (RFC 5322, section 4.5).
+fn name(text: &[u8]) -> Option<(&str, usize)> {
+    let length = text.iter().position(|byte| !byte.is_ascii_graphic() || *byte == b':')?;
+    let colon = length + text[length..].iter().position(|byte| !matches!(byte, b' ' | b'\t'))?;
+    let name = str::from_utf8(&text[..length]).ok()?;
+    (length > 0 && text[colon] == b':').then_some((name, colon))
+}
+
+/// The length of the first line and of those that continue it.
+fn field_length(text: &[u8]) -> usize {
+    let mut ends = memchr::memchr_iter(b'\n', text).map(|at| at + 1);
+    ends.find(|end| !matches!(text.get(*end), Some(b' ' | b'\t'))).unwrap_or(text.len())
+}
+
+/// The text with CRLF in place of each bare LF or CR. It is borrowed if it has none.
+pub(super) fn with_crlf(text: &[u8]) -> Cow<'_, [u8]> {
+    let count = |byte| memchr::memchr_iter(byte, text).count();
+    if count(b'\r') == count(b'\n') && memchr::memchr_iter(b'\n', text).all(|at| text[..at].ends_with(b"\r")) {
+        return Cow::Borrowed(text);
+    }
+    let (mut repaired, mut rest) = (Vec::with_capacity(text.len() + text.len() / 32), text);
+    while let Some(end) = memchr::memchr2(b'\r', b'\n', rest) {
+        repaired.extend_from_slice(&rest[..end]);
+        repaired.extend_from_slice(b"\r\n");
+        rest = rest[end..].strip_prefix(b"\r\n").unwrap_or(&rest[end + 1..]);
+    }
+    repaired.extend_from_slice(rest);
+    Cow::Owned(repaired)
+}

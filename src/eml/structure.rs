@@ -1,0 +1,334 @@
+//! Finds the parts of a submitted email, without decoding them. The policy and the conversion both read these parts, so
+//! nothing can leave in one form that was not checked in the other.
+//!
+//! The parser of .eml files is not used for this: it decodes every part, and also takes a boundary in the middle of a
+//! line for a delimiter, which mail clients do not. An email in which they could find different parts is refused.
+
+use std::borrow::Cow;
+
+use bytes::Bytes;
+use mail_parser::{
+    Encoding,
+    decoders::{base64::base64_decode, quoted_printable::quoted_printable_decode},
+};
+use memchr::memmem;
+
+use super::{
+    attachments::OTHER_FORMS,
+    description::Description,
+    fields::{self, Head, OtherLine, with_crlf},
+    headers::Decoder,
+    parts::encode_marks,
+};
+use crate::{
+    message::EMAIL_TYPE,
+    policy::{DraftPart, PartRole, Violation},
+};
+
+/// How deeply multiparts and forwarded emails may be nested. Each level is searched for its own delimiters.
+const MAX_DEPTH: usize = 30;
+
+/// The most parts, multiparts included: twice the highest value of `policy.max_attachments`.
+const MAX_PARTS: usize = 2_000;
+
+/// How many times its own size may be decoded to read the emails that an email forwards.
+const MAX_DECODING: usize = 4;
+
+const SIGNATURES: [&str; 3] =
+    ["application/pgp-signature", "application/pkcs7-signature", "application/x-pkcs7-signature"];
+
+/// The types of S/MIME content that is encrypted, or enclosed in its signature.
+pub(super) const SMIME: [&str; 2] = ["application/pkcs7-mime", "application/x-pkcs7-mime"];
+
+/// The parts of reports besides their text (RFC 3464, 5965, 6522, 6533 and 8098).
+const REPORT_PARTS: [&str; 8] = [
+    "message/delivery-status",
+    "message/disposition-notification",
+    "message/feedback-report",
+    "message/global-delivery-status",
+    "message/global-disposition-notification",
+    "message/global-headers",
+    "text/rfc822-headers",
+    EMAIL_TYPE,
+];
+
+/// A part of an email, which may be a multipart.
+pub(super) struct Part {
+    /// Its number as in IMAP, such as `2.1`. It is empty for the multipart that is the whole email.
+    number: String,
+    pub(super) description: Description,
+    /// What it is for; `None` for a multipart.
+    pub(super) role: Option<PartRole>,
+    /// The index of the outermost `multipart/alternative` around it.
+    pub(super) alternative: Option<usize>,
+    /// Its content, still encoded.
+    body: Bytes,
+    depth: usize,
+}
+
+/// Where in an email a part is.
+#[derive(Clone, Default)]
+struct Place {
+    number: String,
+    /// The type of the multipart that it is in; empty for a whole email.
+    parent: String,
+    /// Its index in that multipart.
+    nth: usize,
+    alternative: Option<usize>,
+    depth: usize,
+    /// The delimiters around it that also occur outside a delimiter line.
+    repeated: Vec<String>,
+}
+
+/// Reads the parts of one email, and counts them against the limits.
+pub(super) struct Reader<'a> {
+    decoder: &'a Decoder<'a>,
+    parts: usize,
+    header_bytes: usize,
+    decoded_bytes: usize,
+}
+
+impl<'a> Reader<'a> {
+    pub(super) fn new(decoder: &'a Decoder<'a>) -> Self {
+        Self { decoder, parts: 0, header_bytes: 0, decoded_bytes: 0 }
+    }
+
+    /// The parts of an email whose lines end in CRLF, each multipart before those in it. A forwarded email is one part.
+    pub(super) fn read(&mut self, email: &Bytes) -> Result<Vec<Part>, Violation> {
+        let mut parts = Vec::new();
+        self.read_part(email, &Place::default(), &mut parts).map(|()| parts)
+    }
+
+    /// What the policy checks: the parts with content, and after each forwarded email the files in it. The bodies are
+    /// only checked, and stay encoded unless `bodies` says otherwise.
+    pub(super) fn drafts(&mut self, parts: Vec<Part>, bodies: Bodies) -> Result<Vec<DraftPart>, Violation> {
+        let budget = MAX_DECODING * parts.iter().map(|part| part.body.len()).max().unwrap_or_default();
+        let mut drafts = Vec::new();
+        let mut left: Vec<(Part, bool)> = parts.into_iter().rev().map(|part| (part, false)).collect();
+        while let Some((part, is_forwarded)) = left.pop() {
+            let Some(role) = part.role.filter(|role| !is_forwarded || *role != PartRole::Body) else { continue };
+            let mut content = match (role, bodies) {
+                (PartRole::Body, Bodies::Encoded) => part.checked_body()?,
+                _ => part.content()?,
+            };
+            if part.is_email() {
+                let inside = self.read_forwarded(&part, &content, budget)?;
+                left.extend(inside.into_iter().rev().map(|part| (part, true)));
+                // The policy reads an outer email with all that is in it.
+                content = if is_forwarded { Bytes::new() } else { content };
+            }
+            let (label, Description { essence, filenames, .. }) = (label(&part.number), part.description);
+            drafts.push(DraftPart { label, role, is_forwarded, content_type: essence, filenames, content });
+        }
+        Ok(drafts)
+    }
+
+    fn read_forwarded(&mut self, part: &Part, content: &Bytes, budget: usize) -> Result<Vec<Part>, Violation> {
+        let email = match with_crlf(content) {
+            Cow::Borrowed(_) => content.clone(),
+            Cow::Owned(email) => email.into(),
+        };
+        self.decoded_bytes += if part.description.encoding == Encoding::None { 0 } else { email.len() };
+        if self.decoded_bytes > budget {
+            return Err(violation(&part.number, "is one of too many encoded emails inside each other"));
+        }
+        let place = Place { number: part.number.clone(), depth: part.depth + 1, ..Place::default() };
+        let mut parts = Vec::new();
+        self.read_part(&email, &place, &mut parts).map(|()| parts)
+    }
+
+    fn read_part(&mut self, text: &Bytes, place: &Place, parts: &mut Vec<Part>) -> Result<(), Violation> {
+        let refused = |description: &str| violation(&place.number, description);
+        let head = self.read_head(text, place).map_err(|description| refused(&description))?;
+        let default_type = if place.parent == "multipart/digest" { EMAIL_TYPE } else { "text/plain" };
+        let description = Description::read(&head, default_type, self.decoder).map_err(|it| refused(&it))?;
+        let body = text.slice_ref(head.body());
+        let (number, alternative, depth) = (place.number.clone(), place.alternative, place.depth);
+        let Some(boundary) = description.boundary.clone() else {
+            let hides_part = |it: &String| memmem::find(text, it.as_bytes()).is_some_and(|at| has_headers(&text[at..]));
+            if place.repeated.iter().any(hides_part) {
+                return Err(refused("contains the boundary of a multipart around it, followed by headers"));
+            }
+            let number = if place.parent.is_empty() { child_number(&number, 0) } else { number };
+            parts.push(Part { number, role: Some(role(&description, place)), description, alternative, body, depth });
+            return Ok(());
+        };
+        if description.encoding != Encoding::None {
+            return Err(refused("is a multipart, which must not be encoded as base64 or quoted-printable"));
+        }
+        // A mail client could save it under that name, and the policy checks only the parts in it.
+        if !description.filenames.is_empty() {
+            return Err(refused("is a multipart, which must not have a file name"));
+        }
+        let delimiter = format!("--{boundary}");
+        let (children, is_repeated) = split(&body, &delimiter).map_err(refused)?;
+        let mut inner = Place {
+            parent: description.essence.clone(),
+            alternative: alternative.or((description.essence == "multipart/alternative").then_some(parts.len())),
+            depth: depth + 1,
+            ..place.clone()
+        };
+        inner.repeated.extend(is_repeated.then_some(delimiter));
+        parts.push(Part { number, description, role: None, alternative, body: body.clone(), depth });
+        for (nth, child) in children.into_iter().enumerate() {
+            (inner.number, inner.nth) = (child_number(&place.number, nth), nth);
+            self.read_part(&body.slice_ref(child), &inner, parts)?;
+        }
+        Ok(())
+    }
+
+    fn read_head<'t>(&mut self, text: &'t [u8], place: &Place) -> Result<Head<'t>, String> {
+        self.parts += 1;
+        if self.parts > MAX_PARTS {
+            return Err(format!("is past the limit of {MAX_PARTS} parts"));
+        }
+        if place.depth > MAX_DEPTH {
+            return Err(format!("is nested more than {MAX_DEPTH} deep"));
+        }
+        // A forwarded email may begin with the line of a mailbox file, or have a header that was folded wrongly.
+        let other_line = if place.parent.is_empty() { OtherLine::IsSkipped } else { OtherLine::BeginsBody };
+        let head = Head::read(text, other_line).ok_or(fields::TOO_MANY)?;
+        self.header_bytes += text.len() - head.rest.len();
+        if self.header_bytes > fields::MAX_BYTES {
+            return Err(fields::TOO_MANY.to_owned());
+        }
+        if head.rest.is_empty() || head.rest.starts_with(b"\r\n") {
+            return Ok(head);
+        }
+        // Some mail clients read headers up to the next empty line.
+        match has_headers(&text[..memmem::find(text, b"\r\n\r\n").unwrap_or(text.len())]) {
+            true => Err("has a line among its headers that is not a header; an empty line must end them".to_owned()),
+            false => Ok(Head { fields: Vec::new(), rest: text }),
+        }
+    }
+}
+
+/// In which form the text and HTML bodies are needed.
+#[derive(Clone, Copy)]
+pub(super) enum Bodies {
+    Encoded,
+    Decoded,
+}
+
+impl Part {
+    /// Its content, decoded.
+    pub(super) fn content(&self) -> Result<Bytes, Violation> {
+        let decoded = match self.description.encoding {
+            Encoding::None => return Ok(self.body.clone()),
+            Encoding::Base64 => {
+                // Some mail clients end a file at the padding, and would get another one than was checked.
+                let padding = &self.body[memchr::memchr(b'=', &self.body).unwrap_or(self.body.len())..];
+                let is_whole = padding.iter().all(|byte| b"= \t\r\n".contains(byte));
+                (is_whole || self.role == Some(PartRole::Body)).then(|| base64_decode(&self.body)).flatten()
+            }
+            Encoding::QuotedPrintable => {
+                let mut encoded = Vec::with_capacity(self.body.len());
+                self.body.split_inclusive(|byte| *byte == b'\n').for_each(|line| encode_marks(&mut encoded, line));
+                quoted_printable_decode(&encoded)
+            }
+        };
+        decoded.map(Bytes::from).ok_or_else(|| self.undecodable())
+    }
+
+    /// Whether the repair of line ends would change its data.
+    pub(super) fn check_binary(&self) -> Result<(), Violation> {
+        let is_text = ["text/", "message/", "multipart/"].iter().any(|it| self.description.essence.starts_with(it));
+        match self.description.is_binary && !is_text {
+            true => Err(violation(&self.number, "has the encoding binary, which SMTP does not carry; use base64")),
+            false => Ok(()),
+        }
+    }
+
+    /// Its encoded content, if it can be decoded. Quoted-printable always can: a wrong `=` stands for itself.
+    fn checked_body(&self) -> Result<Bytes, Violation> {
+        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() | b"+/= \t\r\n".iter().any(|other| *other == byte);
+        // Without an early exit, the compiler checks many bytes at once.
+        let is_base64 = || self.body.iter().fold(true, |all, byte| all & is_allowed(*byte));
+        match self.description.encoding != Encoding::Base64 || is_base64() {
+            true => Ok(self.body.clone()),
+            false => Err(self.undecodable()),
+        }
+    }
+
+    fn undecodable(&self) -> Violation {
+        violation(&self.number, "cannot be decoded: it is not in its Content-Transfer-Encoding")
+    }
+
+    /// Whether a mail client may open it as an email.
+    fn is_email(&self) -> bool {
+        let is_named_so = |name: &String| name.trim_end_matches(['.', ' ']).to_ascii_lowercase().ends_with(".eml");
+        let essence = &self.description.essence;
+        essence.ends_with("rfc822") || essence.ends_with("eml") || self.description.filenames.iter().any(is_named_so)
+    }
+}
+
+fn role(description: &Description, place: &Place) -> PartRole {
+    match (place.parent.as_str(), description.essence.as_str()) {
+        ("multipart/encrypted", _) => PartRole::Encrypted("application/pgp-encrypted"),
+        (_, essence) if SMIME.contains(&essence) => PartRole::Encrypted(SMIME[0]),
+        ("multipart/signed", essence) if place.nth == 1 && SIGNATURES.contains(&essence) => PartRole::Signature,
+        ("multipart/report", essence) if REPORT_PARTS.contains(&essence) => PartRole::Report,
+        _ if description.is_file => PartRole::File,
+        (_, "text/plain" | "text/html") => PartRole::Body,
+        ("multipart/alternative", essence) if OTHER_FORMS.contains(&essence) => PartRole::Body,
+        _ => PartRole::File,
+    }
+}
+
+/// The parts of a multipart, and whether its delimiter also occurs elsewhere than on a line of its own. Without a
+/// closing delimiter, the last part goes to the end.
+fn split<'t>(body: &'t [u8], delimiter: &str) -> Result<(Vec<&'t [u8]>, bool), &'static str> {
+    let (mut pieces, mut start, mut is_repeated, mut is_closed) = (Vec::new(), 0, false, false);
+    for at in memmem::find_iter(body, delimiter.as_bytes()) {
+        let after = &body[at + delimiter.len()..];
+        let (after, closes) = after.strip_prefix(b"--").map_or((after, false), |after| (after, true));
+        let after = &after[after.iter().take_while(|byte| matches!(byte, b' ' | b'\t')).count()..];
+        let next_line = after.strip_prefix(b"\r\n").or(after.is_empty().then_some(after));
+        let Some(next_line) = next_line.filter(|_| at == 0 || body[at - 1] == b'\n') else {
+            is_repeated = true;
+            continue;
+        };
+        let piece = &body[start..at];
+        pieces.push(piece.strip_suffix(b"\r\n").unwrap_or(piece));
+        (start, is_closed) = (body.len() - next_line.len(), closes);
+        // The caller refuses the part that is one too many.
+        if is_closed || pieces.len() > MAX_PARTS {
+            break;
+        }
+    }
+    if pieces.is_empty() {
+        return Err("is a multipart in which its boundary does not occur");
+    }
+    let preamble = pieces.remove(0);
+    if has_headers(preamble) || (is_closed && has_headers(&body[start..])) {
+        return Err("has the headers of a part before its first boundary or after its last one");
+    }
+    pieces.extend((!is_closed).then_some(&body[start..]));
+    Ok((pieces, is_repeated))
+}
+
+/// Whether the text has a header that would make a part anything but a plain text.
+fn has_headers(text: &[u8]) -> bool {
+    memchr::memchr_iter(b':', text).any(|colon| {
+        let before = text[..colon].trim_ascii_end();
+        ["content-type", "content-disposition", "content-transfer-encoding"].iter().any(|name| {
+            let start = before.len().checked_sub(name.len());
+            start.is_some_and(|start| before[start..].eq_ignore_ascii_case(name.as_bytes()))
+        })
+    })
+}
+
+fn child_number(parent: &str, nth: usize) -> String {
+    if parent.is_empty() { (nth + 1).to_string() } else { format!("{parent}.{}", nth + 1) }
+}
+
+fn label(number: &str) -> String {
+    if number.is_empty() { "email".to_owned() } else { format!("part {number}") }
+}
+
+fn violation(number: &str, description: &str) -> Violation {
+    Violation { field: label(number), description: description.to_owned() }
+}
+
+#[cfg(test)]
+pub(super) mod tests;

@@ -1,0 +1,246 @@
+//! Tests of which parts the policy gets to see, and which it accepts.
+
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+
+use crate::{
+    config,
+    eml::submitted::tests::{checked, refusal, request},
+};
+
+const TEXT: &str = "Content-Type: text/plain\n\nHello";
+const PDF: &str = "Content-Type: application/pdf; name=a.pdf\n\n%PDF-1.4";
+const PROGRAM: &str = "Content-Type: application/pdf\nContent-Transfer-Encoding: base64\n\nTVqQAAMAAAAEAAAA";
+const IS_PROGRAM: &str = "is detected as application/vnd.microsoft.portable-executable";
+
+/// A multipart of this subtype, which is also its boundary.
+pub(in crate::eml) fn multipart(subtype: &str, parts: &[&str]) -> String {
+    let parts: String = parts.iter().map(|part| format!("--{subtype}\n{part}\n")).collect();
+    format!("Content-Type: multipart/{subtype}; boundary=\"{subtype}\"\n\n{parts}--{subtype}--\n")
+}
+
+/// A part with these headers and this content, in base64.
+pub(in crate::eml) fn encoded(headers: &str, content: impl AsRef<[u8]>) -> String {
+    format!("{headers}\nContent-Transfer-Encoding: base64\n\n{}", BASE64_STANDARD.encode(content))
+}
+
+pub(in crate::eml) fn signed(text: &str, kind: &str) -> String {
+    let content: &[u8] = if kind == "pgp" { b"-----BEGIN PGP SIGNATURE-----" } else { b"\x30\x82\x01\0\x06\x09" };
+    multipart("signed", &[text, &encoded(&format!("Content-Type: application/{kind}-signature"), content)])
+}
+
+pub(in crate::eml) fn pgp_encrypted() -> String {
+    let version = "Content-Type: application/pgp-encrypted\n\nVersion: 1";
+    multipart("encrypted", &[version, "Content-Type: application/octet-stream\n\n-----BEGIN PGP MESSAGE-----"])
+}
+
+pub(in crate::eml) fn smime(kind: &str) -> String {
+    encoded(&format!("Content-Type: application/pkcs7-mime; smime-type={kind}; name=smime.p7m"), b"\x30\x82\x01\0\x06")
+}
+
+pub(in crate::eml) fn report(returned: &str) -> String {
+    multipart("report", &[TEXT, "Content-Type: message/delivery-status\n\nAction: failed", returned])
+}
+
+fn forwarded(email: &str) -> String {
+    format!("Content-Type: message/rfc822\n\nSubject: a\n{email}")
+}
+
+/// Checks that each email is refused with a text that begins as expected, or accepted if nothing is expected.
+fn assert_answers<const N: usize>(settings: &config::Policy, table: [(String, &str); N]) {
+    for (email, expected) in table {
+        let found = refusal(settings, &request(&["ada@example.com"], &email));
+        assert!(found.starts_with(expected) && found.is_empty() == expected.is_empty(), "{email:.2000}\n=> {found}");
+    }
+}
+
+fn after_text(part: &str) -> String {
+    multipart("mixed", &[TEXT, part])
+}
+
+#[test]
+fn some_parts_need_no_setting() {
+    let amp = "Content-Type: text/x-amp-html\n\n<!doctype html><html amp4email>";
+    assert_answers(
+        &config::Policy { attachment_types: Vec::new(), ..Default::default() },
+        [
+            (multipart("alternative", &[TEXT, amp, "Content-Type: Text/HTML charset=utf-8\n\n<html>"]), ""),
+            (after_text("Content-Disposition: inline\n\nRegards"), ""),
+            (after_text("Content-Type: application/zip; name=a.zip\n"), ""),
+            (signed(TEXT, "pgp"), ""),
+            (signed(TEXT, "pkcs7"), ""),
+            (signed(TEXT, "x-pkcs7"), ""),
+            (report("Content-Type: text/rfc822-headers\n\nSubject: a"), ""),
+            (report(&forwarded(TEXT)), ""),
+            (after_text(PDF), "part 2: is detected as application/pdf; the settings allow none"),
+            (after_text(amp), "part 2: is detected as text/html"),
+            (after_text(&forwarded(TEXT)), "part 2: is detected as text/plain and declared message/rfc822"),
+            (signed(&after_text(PDF), "pgp"), "part 1.2: is detected as application/pdf"),
+            (after_text("Content-Type: application/pgp-signature\n\na"), "part 2: is detected as text/plain"),
+            (multipart("alternative", &[TEXT, "Content-Type: text/calendar\n\nBEGIN:VCALENDAR"]), "part 2: is"),
+        ],
+    );
+}
+
+#[test]
+fn encrypted_content_needs_its_type() {
+    let refused = "part 1: cannot be checked; to allow it, add application/";
+    let table = |expected| [pgp_encrypted(), smime("enveloped-data"), smime("signed-data")].map(|it| (it, expected));
+    let with = |types: &[&str]| config::Policy {
+        extra_attachment_types: types.iter().map(|it| it.to_string()).collect(),
+        ..Default::default()
+    };
+    assert_answers(&with(&[]), table(refused));
+    assert_answers(&with(&["*/*"]), table(refused));
+    assert_answers(&with(&["application/pgp-encrypted", "application/pkcs7-mime"]), table(""));
+}
+
+#[test]
+fn every_part_that_can_leave_is_checked() {
+    let [first, second, inner, deep] = ["1", "2", "2.1", "2.2"].map(|number| format!("part {number}: {IS_PROGRAM}"));
+    let as_type = |essence: &str| PROGRAM.replace("application/pdf", essence);
+    let inside = "part 2: is an email that contains application/vnd.microsoft.portable-executable";
+    let named_page = "Content-Type: text/html; name=a.html\n\n<b>Hello</b>";
+    let file = |headers: &str, content: &str| after_text(&format!("Content-Type: {headers}\n\n{content}"));
+    assert_answers(
+        &config::Policy::default(),
+        [
+            (after_text(PDF), ""),
+            (after_text(&forwarded(&multipart("related", &[TEXT, PDF]))), ""),
+            (file("message/rfc822", "From a Mon\nReceived: a\n(b)\nSubject: a\n\nb"), ""),
+            (PROGRAM.to_owned(), &first),
+            (multipart("alternative", &[TEXT, PROGRAM]), &second),
+            (after_text(&multipart("related", &[PROGRAM])), &inner),
+            (after_text(PROGRAM).replace("--mixed--\n", ""), &second),
+            (after_text(PROGRAM).replace("--mixed\n", "--mixed \t\n"), &second),
+            (multipart("signed", &[TEXT, &as_type("application/pkcs7-signature")]), &second),
+            (multipart("report", &[TEXT, &as_type("message/delivery-status")]), &second),
+            (multipart("report", &[TEXT, &forwarded(&after_text(PROGRAM))]), &deep),
+            (after_text(&forwarded(&multipart("related", &[TEXT, PROGRAM]))), inside),
+            (multipart("digest", &[TEXT, &format!("\n{PROGRAM}")]), inside),
+            (after_text(&forwarded(named_page)), "the file name of part 2.1: ends in \".html\""),
+            (after_text(&encoded("Content-Type: application/octet-stream; name=a.eml", named_page)), "the file name"),
+            (after_text(&encoded("Content-Type: application/zip", b"PK\x05\x06\0\0")), "part 2: is detected as"),
+            (file("application/xml", "<?xml version=\"1.0\"?><a/>"), "part 2: is detected as application/xml"),
+            (file("application/json; name=a.json", "{}"), "part 2: is detected as application/json"),
+            (file("text/html\nContent-Disposition: other", "<html>"), "part 2: is detected as text/html"),
+            (file("message/partial; id=a; number=1", "a"), "the Content-Type of part 2: is message/partial"),
+            (file("message/external-body", "a"), "the Content-Type of part 2: is message/external-body"),
+        ],
+    );
+}
+
+#[test]
+fn every_name_of_a_file_is_checked() {
+    let program = "the file name of part 1: ends in \".bat\"";
+    let unclear = "email: has a file name that can be read in several ways";
+    let table = [
+        ("Content-Type: text/plain; name=\"a.bat.txt\"", ""),
+        ("Content-Disposition: attachment; filename*0=shop.com; filename*1=pany.txt", ""),
+        ("Content-Type: text/plain; name=a.bat", program),
+        ("Content-Type: text/plain name = a.bat", program),
+        ("Content-Disposition: inline; filename=\"=?utf-8?Q?a=2Ebat?=\"", program),
+        ("Content-Disposition: inline; filename=a.txt\nContent-Type: text/plain; name=a.bat", program),
+        ("Content-Disposition: inline; filename=a.txt; filename=a.bat; filename=b.txt", program),
+        ("Content-Disposition: inline; filename=\"a.bat\"; filename*=utf-8''a.txt", program),
+        ("Content-Disposition: inline; filename=a.bat (b.txt)", program),
+        ("Content-Disposition: inline; filename*1=at; filename*0*=utf-8''a%2Eb", program),
+        ("Content-Disposition: inline; filename*=utf-8''a.bat%00.txt", program),
+        ("Content-Disposition: inline; filename*0=a.bat; filename*2=.txt", unclear),
+        ("Content-Disposition: inline; filename*0=a.bat; filename*0=a.txt", unclear),
+        ("Content-Disposition: inline; filename=\"a\u{202e}b.txt\"", "the file name of part 1: has a character"),
+    ];
+    assert_answers(&config::Policy::default(), table.map(|(headers, it)| (format!("{headers}\n\nHello"), it)));
+}
+
+#[test]
+fn parts_that_mail_clients_read_differently_are_refused() {
+    let with_type = |declared: &str| after_text(PDF).replace("multipart/mixed; boundary=\"mixed\"", declared);
+    let (no_boundary, outside) = ("email: is a multipart without exactly one", "email: has the headers of a part");
+    let hidden = "part 1: contains the boundary";
+    assert_answers(
+        &config::Policy::default(),
+        [
+            (format!("Content-Type: text/plain\n{TEXT}"), ""),
+            (after_text(PDF).replacen("\n\n", "\n\nThis is MIME.\n", 1) + "--mixed--\nFooter", ""),
+            (multipart("mixed", &[&multipart("mixed.1", &[TEXT, TEXT]), PDF]), ""),
+            (multipart("mixed.1", &[&multipart("mixed", &[TEXT, TEXT]), PDF]), ""),
+            (after_text("\nA text about --mixed parts"), ""),
+            (after_text("Note: a text\nwithout headers"), ""),
+            (format!("Content-Type: text/plain\n{}", after_text(PROGRAM)), "email: has two different Content-Type"),
+            (after_text(&format!("Content-Transfer-Encoding: 7bit\n{PROGRAM}")), "part 2: has two different"),
+            (after_text(&format!("Content-Type : text/plain\n{PROGRAM}")), "part 2: has two different"),
+            (after_text(&format!("no header\n{PROGRAM}")), "part 2: has a line among its headers"),
+            (after_text(&format!(" {PROGRAM}")), "part 2: has a line among its headers"),
+            (with_type("multipart/mixed"), no_boundary),
+            (with_type("multipart/mixed; boundary=a; boundary=mixed"), no_boundary),
+            (with_type("multipart/mixed; boundary=mixed; boundary*=''a"), no_boundary),
+            (with_type("multipart/mixed; boundary=mixed (a)"), no_boundary),
+            (with_type("multipart/mixed; boundary=\"=?utf-8?Q?mixed?=\""), no_boundary),
+            (with_type("multipart/mixed; boundary=mix"), "email: is a multipart in which its boundary does not"),
+            (with_type("(a) multipart/mixed; boundary=mixed"), "email: has a Content-Type that is not"),
+            (with_type("multipart/mixed; boundary=mixed; name=a.mht"), "email: is a multipart, which must not have"),
+            (with_type("multipart/mixed; boundary=mixed\nContent-Transfer-Encoding: base64"), "email: is a multipart,"),
+            (format!("{}--mixed\n{PROGRAM}", after_text(PDF)), outside),
+            (after_text(PDF).replacen("\n\n", &format!("\n\n--mixed.\n{PROGRAM}\n"), 1), outside),
+            (multipart("mixed", &[&format!("{TEXT}\n--mixed.\n{PROGRAM}")]), hidden),
+            (multipart("mixed", &[&format!("{TEXT}--mixed\n{PROGRAM}")]), hidden),
+            (multipart("mixed", &[&multipart("mixed", &[TEXT]), PROGRAM]), "email: has the headers of a part"),
+        ],
+    );
+}
+
+#[test]
+fn a_part_that_cannot_be_decoded_is_refused() {
+    let part = |essence: &str, encoding: &str, content: &str| {
+        after_text(&format!("Content-Type: {essence}\nContent-Transfer-Encoding: {encoding}\n\n{content}"))
+    };
+    let (damaged, unknown) = ("part 2: cannot be decoded", "part 2: has a Content-Transfer-Encoding that");
+    assert_answers(
+        &config::Policy::default(),
+        [
+            (part("text/html", "BASE64", "SGVs\nbG8=\nIQ=="), ""),
+            (part("text/csv", "quoted-printable", "a = b=\n=3D="), ""),
+            (part("text/plain", "8bits", "a"), ""),
+            (part("text/plain", "binary", "a"), ""),
+            (part("text/html", "base64", "<p>Hello</p>"), damaged),
+            (part("application/pdf", "base64", "%PDF-1.4"), damaged),
+            (part("application/pdf", "base64", "JVBERi0xLjQ=\nIQ=="), damaged),
+            (part("text/plain", "x-uuencode", "begin 644 a.exe"), unknown),
+            (part("text/plain", "base64 (a)", "SGVsbG8="), unknown),
+            (part("application/pdf", "binary", "%PDF-1.4\n"), "part 2: has the encoding binary"),
+        ],
+    );
+}
+
+#[test]
+fn depth_and_number_of_parts_are_limited() {
+    let nested = |depth| (0..depth).fold(TEXT.to_owned(), |inner, nth| multipart(&format!("x{nth}x"), &[&inner]));
+    let quoted = "Content-Type: message/rfc822\nContent-Transfer-Encoding: quoted-printable\n\n";
+    let [deep, forwards] = [30, 29].map(|depth| format!("part 1{}", ".1".repeat(depth)));
+    assert_answers(
+        &config::Policy { max_attachments: 2, ..Default::default() },
+        [
+            (nested(30), ""),
+            (nested(31), &format!("{deep}: is nested more than 30 deep")),
+            ("Content-Type: message/rfc822\n\n".repeat(10_000), &forwards),
+            (quoted.repeat(6) + &"a\n".repeat(1_000), "part 1.1.1.1.1: is one of too many encoded emails"),
+            (multipart("mixed", &[TEXT; 1_999]), ""),
+            (multipart("mixed", &vec![""; 100_000]), "part 2000: is past the limit of 2000 parts"),
+            (multipart("mixed", &[TEXT, PDF, PDF]), ""),
+            (multipart("mixed", &[PDF; 3]), "email: has 3 attachments; the limit is 2"),
+        ],
+    );
+}
+
+#[test]
+fn the_size_is_that_of_the_decoded_parts() {
+    let settings = config::Policy { max_message_bytes: 2_000, ..Default::default() };
+    for (bytes, is_too_large) in [(1_000, false), (1_001, true)] {
+        let parts = [("text/html", 1_000), ("text/csv", bytes)]
+            .map(|(essence, bytes)| encoded(&format!("Content-Type: {essence}"), "a".repeat(bytes)));
+        let answer = checked(&settings, &request(&["ada@example.com"], multipart("mixed", &[&parts[0], &parts[1]])));
+        assert_eq!(answer.err().map(|violations| violations.is_too_large()), is_too_large.then_some(true));
+    }
+    let other = checked(&settings, &request(&["ada@example.com"], PROGRAM));
+    assert!(other.is_err_and(|violations| !violations.is_too_large()));
+}

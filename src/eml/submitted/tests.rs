@@ -1,0 +1,369 @@
+//! Tests of repairs, headers and recipients, with what real clients submit.
+
+use proptest::{collection::vec, prelude::*, sample::select};
+use time::macros::datetime;
+
+use super::*;
+use crate::{
+    config,
+    eml::{convert, preview},
+    generated,
+    policy::Policy,
+};
+
+const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
+
+/// The headers that make the repairs add only the ID.
+const COMPLETE: &str = "From: a@shop.example\r\nDate: Mon, 5 Jan 2026 10:00:00 +0100\r\nMessage-ID: <1@shop>\r\n";
+
+pub(in crate::eml) fn request(recipients: &[&str], data: impl AsRef<[u8]>) -> MimeRequest {
+    let recipients = recipients.iter().map(|text| EmailAddress::parse(text).expect("an address")).collect();
+    MimeRequest { mail_from: "bounce@shop.example".to_owned(), recipients, data: data.as_ref().to_vec() }
+}
+
+/// The draft if the policy accepts it, else the violations.
+pub(in crate::eml) fn checked(settings: &config::Policy, request: &MimeRequest) -> Result<MimeDraft, Violations> {
+    let draft = read_submitted(request, MessageId::new_at(NOW), NOW, settings.max_message_bytes)?;
+    Policy::new(settings).check_mime(&draft, NOW).map(|()| draft)
+}
+
+/// The violations on one line; empty if there are none.
+pub(in crate::eml) fn refusal(settings: &config::Policy, request: &MimeRequest) -> String {
+    let violations = checked(settings, request).err().unwrap_or_default();
+    violations.listed().iter().map(|it| format!("{}: {}", it.field, it.description)).collect::<Vec<_>>().join("; ")
+}
+
+fn to_ada(data: impl AsRef<[u8]>) -> MimeRequest {
+    request(&["ada@example.com"], data)
+}
+
+fn accepted(request: &MimeRequest) -> MimeDraft {
+    checked(&config::Policy::default(), request).expect("it is accepted")
+}
+
+fn original(email: &Email) -> &Original {
+    let Origin::Submitted(original) = &email.origin else { panic!("it has no original") };
+    original
+}
+
+/// The original after its first line, with `ID` for the id in that line.
+fn repaired_text(data: &str) -> String {
+    let mime = String::from_utf8(original(&accepted(&to_ada(data)).email).mime.to_vec()).expect("UTF-8");
+    let (id, rest) = mime.strip_prefix("X-Postrider-Id: ").and_then(|it| it.split_once("\r\n")).expect("the ID");
+    rest.replace(id, "ID")
+}
+
+fn listed(mailboxes: &[Mailbox]) -> String {
+    mailboxes.iter().map(written).collect::<Vec<_>>().join(", ")
+}
+
+#[test]
+fn line_ends_and_the_end_of_the_headers_are_repaired() {
+    for (submitted, expected) in [
+        ("A:  b \r\n\tc\r\n\r\n.d \r\n\r\n", "A:  b \r\n\tc\r\n\r\n.d \r\n\r\n"),
+        ("A: b\n c\n\nd\re\n\r\r\nf", "A: b\r\n c\r\n\r\nd\r\ne\r\n\r\n\r\nf\r\n"),
+        ("A : b\r\nHello Ada: hi\r\nBcc: c\r\n", "A : b\r\n\r\nHello Ada: hi\r\nBcc: c\r\n"),
+        ("A: b\r\n \r\nB: c", "A: b\r\n \r\nB: c\r\n\r\n"),
+        ("", "\r\n"),
+    ] {
+        assert_eq!(repaired_text(&format!("{COMPLETE}{submitted}")), format!("{COMPLETE}{expected}"), "{submitted:?}");
+    }
+}
+
+#[test]
+fn headers_that_could_add_or_show_recipients_are_removed() {
+    for header in [
+        "Bcc: b@example.com,\r\n c@example.com",
+        "BCC : b@example.com",
+        "Resent-Bcc: b@example.com",
+        "Return-Path: <b@example.com>",
+        "x-postrider-id: 1",
+        "X-Postrider-Tags: a",
+        "X-SMTPAPI: {\"to\": [\"b@example.com\"]}",
+        "X-SES-CONFIGURATION-SET: a",
+        "X-Mailgun-Recipient-Variables: {}",
+        "X-PM-Message-Stream: a",
+        "A: b\rBcc: b@example.com",
+    ] {
+        let kept = if header.starts_with("A:") { "A: b\r\n" } else { "" };
+        let repaired = repaired_text(&format!("{COMPLETE}{header}\r\nSubject: a\r\n\r\nBcc: text\r\n"));
+        assert_eq!(repaired, format!("{COMPLETE}{kept}Subject: a\r\n\r\nBcc: text\r\n"), "{header}");
+    }
+}
+
+#[test]
+fn missing_headers_are_added_on_top() {
+    let added = "Date: Tue, 01 Dec 2026 12:00:00 +0000\r\nMessage-ID: <ID@shop.example>\r\n";
+    for (submitted, expected) in [
+        ("Disk full", "From: bounce@shop.example\r\n\r\nDisk full\r\n"),
+        (" Disk: full\r\n", "From: bounce@shop.example\r\n\r\n Disk: full\r\n"),
+        ("\r\nDisk: full\r\n", "From: bounce@shop.example\r\n\r\nDisk: full\r\n"),
+        ("from: a@shop.example\r\n\r\na\r\n", "from: a@shop.example\r\n\r\na\r\n"),
+        ("From: <root@host>\r\n\r\na\r\n", "From: bounce@shop.example\r\n\r\na\r\n"),
+        (
+            "From: root (Cron Daemon)\nTo: root\n\na\n",
+            "From: \"Cron Daemon\" <bounce@shop.example>\r\nTo: root\r\n\r\na\r\n",
+        ),
+        ("From: Jörg <root>\n\na\n", "From: =?utf-8?b?SsO2cmc=?= <bounce@shop.example>\r\n\r\na\r\n"),
+    ] {
+        assert_eq!(repaired_text(submitted), format!("{added}{expected}"), "{submitted:?}");
+    }
+}
+
+#[test]
+fn an_email_has_one_sender_of_an_allowed_domain() {
+    let settings = config::Policy { sender_domains: vec!["shop.example".to_owned()], ..Default::default() };
+    let (several, none) = ("From: names more than one sender", "From: is missing or has no valid address");
+    for (mail_from, headers, expected) in [
+        ("", "From: a@shop.example", ""),
+        ("a@other.example", "From: Shop, Inc. <a@shop.example>", ""),
+        ("", "From: A@shop.example <a@shop.example>", ""),
+        ("", "From: \"b@other.example\" <a@shop.example>\nSender: b@shop.example", ""),
+        ("", "Subject: a", none),
+        ("root@host", "From: root (Cron Daemon)", none),
+        ("", "From: <a@shop><.example>", none),
+        ("", "From: a@shop.example, b@shop.example", several),
+        ("", "From: a@shop.example, b@other.example c", several),
+        ("", "From: b@other.example <a@shop.example>", several),
+        ("", "From: a@shop.example\nFROM : b@other.example", several),
+        ("", "From: Bank\nFrom: a@shop.example", several),
+        ("a@shop.example", "From: b@other.example", "From: has a domain that"),
+        ("b@other.example", "From: root", "From: has a domain that"),
+        ("", "From: a@shop.example\nSender: a@shop.example\nSender: b@other.example", "Sender: has a domain that"),
+        ("", "From: a@shop.example\nSender: <b@other.example> c", "Sender: has a domain that"),
+        ("", "From: a@shop.example\nResent-From: b@other.example", "Resent-From: has a domain that"),
+        ("", "From: a@shop.example\nResent-Sender: b@other.example", "Resent-Sender: has a domain that"),
+    ] {
+        let request = MimeRequest { mail_from: mail_from.to_owned(), ..to_ada(format!("{headers}\n\na")) };
+        let found = refusal(&settings, &request);
+        assert!(found.starts_with(expected) && found.is_empty() == expected.is_empty(), "{headers}: {found}");
+    }
+    accepted(&to_ada("Sender: root@host\n\nWithout a list of domains, it is not checked."));
+}
+
+#[test]
+fn the_requirement_follows_from_the_bytes() {
+    let line = |length: usize| format!("Subject: a\r\n\r\n{}{}\r\nb", "a\r\n".repeat(500), "a".repeat(length));
+    for (data, expected) in [
+        (&b"To: undisclosed-recipients:;\r\nSubject: =?utf-8?Q?K=C3=B6ln?=\r\n\r\na"[..], Requirement::SevenBit),
+        (line(998).as_bytes(), Requirement::SevenBit),
+        (b"Bcc: K\xf6ln\r\n\r\na", Requirement::SevenBit),
+        (b"Subject: a\r\n\r\nK\xf6ln", Requirement::EightBitBody),
+        ("Subject: Köln\r\n\r\na".as_bytes(), Requirement::Utf8Headers),
+        (b"Subject: K\xf6ln\r\n\r\na", Requirement::Conversion),
+        (line(999).as_bytes(), Requirement::Conversion),
+        (format!("Subject: {}", "a".repeat(990)).as_bytes(), Requirement::Conversion),
+        (b"Subject: a\r\n\r\na\0", Requirement::Conversion),
+        (b"To: root\r\n\r\na", Requirement::Conversion),
+        (b"Cc: a@example.com, L., Ada <ada@example.com>\r\n\r\na", Requirement::Conversion),
+    ] {
+        assert_eq!(original(&accepted(&to_ada(data)).email).requirement, expected, "{}", data.escape_ascii());
+    }
+}
+
+#[test]
+fn a_subject_is_read_in_any_charset() {
+    for (headers, expected) in [
+        ("Subject: Grüße".as_bytes(), "Grüße"),
+        (b"Subject: Gr\xfc\xdfe \x80\r\nContent-Type: text/plain; charset=utf-8", "Grüße €"),
+        (b"Subject: \xcf\xf0\xe8\r\nContent-Type: text/plain; charset=windows-1251", "При"),
+        (b"Subject:\r\n =?utf-8?Q?Gr=C3?=\r\n =?utf-8?Q?=BC=C3=9Fe?=\r\n\taus", "Grüße aus"),
+        (b"Subject: =?x-klingon?Q?K=F6ln=0Aa?=", "Köln a"),
+        (b"To: ada@example.com", ""),
+    ] {
+        assert_eq!(accepted(&to_ada(headers)).email.subject, expected, "{}", headers.escape_ascii());
+    }
+}
+
+#[test]
+fn only_the_envelope_decides_who_gets_the_email() {
+    let (ada, bob, cy) = ("ada@example.com", "bob@example.com", "cy@example.com");
+    for (envelope, headers, expected, others) in [
+        (&[ada][..], "Subject: a", [ada, "", ""], ""),
+        (&[ada, "ADA@example.com"], "To: root", [ada, "", ""], ""),
+        (&[ada], "To: bob@example.com\nBcc: ada@example.com, cy@example.com", [ada, "", ""], bob),
+        (&[ada], "To: bob@example.com\nCc: Ada <ADA@example.com>", ["", "\"Ada\" <ada@example.com>", ""], bob),
+        (&[ada, bob], "Subject: a", ["", "", "ada@example.com, bob@example.com"], ""),
+        (&[cy, bob, ada], "To: ada@example.com\nCc: ada@example.com, bob@example.com", [ada, bob, cy], ""),
+        (&[bob, ada], "To: A: ada@example.com;\nTo: bob@example.com", ["ada@example.com, bob@example.com", "", ""], ""),
+        (
+            &[ada],
+            "Resent-To: bob@example.com\nReply-To: cy@example.com\nIn-Reply-To: <1@a.example>",
+            [ada, "", ""],
+            bob,
+        ),
+        (&[ada], "Sender: bob@example.com\nDisposition-Notification-To: Bob <BOB@example.com>", [ada, "", ""], bob),
+    ] {
+        let email = accepted(&request(envelope, format!("{headers}\n\na"))).email;
+        assert_eq!([&email.to, &email.cc, &email.bcc].map(|list| listed(list)), expected, "{headers}");
+        let found: Vec<_> = original(&email).other_addresses.iter().map(EmailAddress::as_str).collect();
+        assert_eq!(found.join(", "), others, "{headers}");
+    }
+}
+
+#[test]
+fn lists_past_their_limit_refuse_the_whole_email() {
+    let settings =
+        config::Policy { max_recipients: 2, recipients: vec!["example.com".to_owned()], ..Default::default() };
+    let many = |name: &str, count: usize| {
+        let addresses: Vec<String> = (0..count).map(|nth| format!("{nth}@other.example")).collect();
+        to_ada(format!("{name}: {}\n\na", addresses.join(",\n ")))
+    };
+    let [a, b, c] = ["a@example.com", "b@example.com", "c@example.com"];
+    for (request, expected) in [
+        (request(&[a, b, a], "a"), ""),
+        (request(&[a, b, c], "a"), "RCPT TO: names 3 recipients; the limit is 2"),
+        (request(&[], "a"), "RCPT TO: is missing; at least one recipient is required"),
+        (request(&["a@b.example"], "a"), "RCPT TO: is not a recipient that the settings allow (policy.recipients)"),
+        (many("To", 1_000), ""),
+        (many("Cc", 1_001), "email: names more than 1000 addresses in headers besides recipients"),
+        (many("Reply-To", 25), ""),
+        (many("Reply-To", 26), "Reply-To: names more than 25 mailboxes"),
+        (to_ada("A: b\n".repeat(1_001)), format!("email: {}", fields::TOO_MANY).as_str()),
+        (to_ada(format!("A: {}\n", "b".repeat(1 << 20))), format!("email: {}", fields::TOO_MANY).as_str()),
+    ] {
+        assert_eq!(refusal(&settings, &request), expected);
+    }
+}
+
+#[test]
+fn own_headers_stand_for_the_fields_of_a_request() {
+    // Python writes a long value as encoded words.
+    let draft = accepted(&to_ada(
+        "X-Postrider-Idempotency-Key:\n =?utf-8?q?order-4711-?=\n =?utf-8?q?a=5Fb?=\nx-postrider-priority: bulk \n\
+         X-Postrider-Tags: a, b c,\nX-POSTRIDER-TAGS: Köln,\n d\nX-Postrider-Correlation-Id: c 1\n\
+         X-Postrider-Document-Type: INVOICE\nX-Postrider-Document-Type: INVOICE\nX-Postrider-Id: 7\n\na",
+    ));
+    let EmailRequest { idempotency_key, priority, correlation_id, .. } = draft.request;
+    assert_eq!((&*idempotency_key, priority, &*correlation_id), ("order-4711-a_b", Priority::Bulk, "c 1"));
+    assert_eq!(draft.email.tags, ["a", "b c", "Köln", "d"]);
+    assert_eq!(draft.email.document_type.as_deref(), Some("INVOICE"));
+}
+
+#[test]
+fn a_wrong_own_header_is_named() {
+    for (name, value, expected) in [
+        ("Send-At", "tomorrow", "is not a header that Postrider knows"),
+        ("Priority", "urgent", "must be HIGH, NORMAL or BULK"),
+        ("Priority", "HIGH\nX-Postrider-Priority: BULK", "is given twice, with different values"),
+        ("Idempotency-Key", &"k".repeat(256), "has 256 bytes; the limit is 255"),
+        ("Idempotency-Key", "=?utf-8?q?a=0Ab?=", "has a control character, such as a line end or a tab"),
+        ("Correlation-Id", "é", "must be at most 128 printable ASCII characters"),
+        ("Tags", &"a,".repeat(11), "has 11 tags; the limit is 10"),
+        ("Tags", &"a".repeat(65), "has 65 characters; the limit is 64"),
+        ("Tags", &",".repeat(9_000), "has more than 8192 bytes"),
+        ("Document-Type", "invoice", "must be at most 64 of A-Z, 0-9 and \"_\""),
+    ] {
+        let found = refusal(&config::Policy::default(), &to_ada(format!("X-Postrider-{name}: {value}\n\na")));
+        assert_eq!(found, format!("X-Postrider-{name}: {expected}"));
+    }
+}
+
+/// Headers, each with whether the repairs keep it.
+const HEADERS: [(&str, bool); 10] = [
+    ("Subject:  Grüße ", true),
+    ("To: ada@example.com,\n\tb@example.com", true),
+    ("DKIM-Signature: v=1;\n \n b=a", true),
+    ("X-Bcc : a", true),
+    ("Resent-To: c@example.com", true),
+    ("Cc:", true),
+    ("bcc: d@example.com,\n e@example.com", false),
+    ("Return-Path : <>", false),
+    ("X-Postrider-Id: 1", false),
+    ("X-SES-A:\n b", false),
+];
+
+#[test]
+fn repairs_change_nothing_else_in_emails_made_by_machine() {
+    let line = vec(any::<u8>().prop_filter("not a line end", |byte| !b"\r\n".contains(byte)), 0..20);
+    let values = (vec(select(&HEADERS[..]), 0..8), vec(line, 0..6), select(&["\r\n", "\n", "\r"][..]));
+    generated::check(500, values, |(headers, lines, line_end)| {
+        let write = |headers: &[(&str, bool)], line_end: &str| {
+            let own: String = headers.iter().map(|(header, _)| format!("{header}\n")).collect();
+            let head = format!("{}{own}\n", COMPLETE.replace('\r', "")).replace('\n', line_end);
+            let body = lines.iter().flat_map(|line| [line, line_end.as_bytes()].concat());
+            head.bytes().chain(body).collect::<Vec<u8>>()
+        };
+        let email = accepted(&to_ada(write(&headers, line_end))).email;
+        let kept: Vec<_> = headers.iter().copied().filter(|(_, is_kept)| *is_kept).collect();
+        let mime = &original(&email).mime;
+        let after_id = mime.iter().position(|byte| *byte == b'\n').expect("a line") + 1;
+        prop_assert_eq!(mime[after_id..].escape_ascii().to_string(), write(&kept, "\r\n").escape_ascii().to_string());
+        Ok(())
+    });
+}
+
+/// An email with every kind of part that can be converted.
+const MIXED: &str = "From: =?utf-8?q?Ad=C3=A1?= <a@shop.example>\r\nTo: ada@example.com, \"B\" <bob@example.com>\r\n\
+    Cc: cy@example.com (Cy)\r\nSubject: a\r\nReferences: <1@a>\r\nContent-Type: multipart/mixed; boundary=\"x\"\r\n\r\n\
+    --x\r\nContent-Type: multipart/alternative; boundary=y\r\n\r\n\
+    --y\r\nContent-Type: text/plain; charset=iso-8859-1\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\nGr=FC=\r\n\
+    --y\r\nContent-Type: text/html\r\n\r\n<img src=\"cid:i\">\r\n--y--\r\n\
+    --x\r\nContent-Type: image/gif\r\nContent-ID: <i>\r\nContent-Transfer-Encoding: base64\r\n\r\nR0lGODlhAQABAAAAAA==\r\n\
+    --x\r\nContent-Type: message/rfc822\r\n\r\nSubject: a\r\nContent-Type: multipart/mixed; boundary=z\r\n\r\n\
+    --z\r\n\r\nb\r\n--z--\r\n\
+    --x\r\nContent-Type: application/pdf; name*0=a; name*1=\"b.pdf\"\r\n\r\n%PDF-1.4\r\n--x--\r\n";
+
+/// What is inserted into it.
+const PIECES: [&[u8]; 24] = [
+    b"\r\n",
+    b"\n",
+    b"\r",
+    b"\n\n",
+    b"\n ",
+    b"=\r\n",
+    b"--x",
+    b"\n--x--\n",
+    b"--y",
+    b"\"",
+    b"=?",
+    b"?=",
+    b"*0*=",
+    b";",
+    b",",
+    b"<",
+    b"(",
+    b"\0",
+    b"\xf6",
+    b"\x1b$B",
+    b"\nTo: eve@example.com\n",
+    b"\nBcc: eve@example.com\n",
+    b"--x\nContent-Type: application/x-bat; name=a.bat\n\n@echo off\n",
+    b"; name=a.exe",
+];
+
+#[test]
+fn an_email_damaged_by_machine_is_refused_or_converted_within_the_policy() {
+    let edits = vec((0..MIXED.len(), select(&[0, 0, 0, 1, 7, 60][..]), select(&PIECES[..])), 0..4);
+    let (settings, converted) = (config::Policy::default(), std::cell::Cell::new(0));
+    generated::check(1_000, edits, |edits| {
+        let mut data = MIXED.as_bytes().to_vec();
+        for (at, removed, piece) in edits {
+            data.splice(at.min(data.len())..(at + removed).min(data.len()), piece.iter().copied());
+        }
+        let request = request(&["dan@example.com", "cy@example.com", "ada@example.com"], &data);
+        // `read` does not hide a panic.
+        let Ok(draft) = read(&request, MessageId::new_at(NOW), NOW, usize::MAX) else { return Ok(()) };
+        if Policy::new(&settings).check_mime(&draft, NOW).is_err() {
+            return Ok(());
+        }
+        let recipients = |email: &Email| [&email.to, &email.cc, &email.bcc].map(|list| listed(list));
+        prop_assert_eq!(draft.email.recipient_count(), 3);
+        prop_assert!(matches!(preview(&draft.email).origin, Origin::Converted(_)), "nothing can be read");
+        let Ok(email) = convert(&draft.email) else { return Ok(()) };
+        converted.set(converted.get() + 1);
+        prop_assert_eq!(recipients(&email), recipients(&draft.email));
+        for file in &email.attachments {
+            prop_assert!(draft.parts.iter().any(|part| part.content == file.content), "a file was not checked");
+            prop_assert!(!file.filename.ends_with(".exe") && !file.filename.ends_with(".bat"), "{}", file.filename);
+        }
+        let message = crate::message::Message::new(crate::message::ClientId::new("shop"), NOW, email);
+        let rendered = mime::render(&message).expect("it can be rendered");
+        let head = Head::read(&rendered, OtherLine::BeginsBody).expect("headers");
+        let named = ["To", "Cc", "Bcc"].into_iter().flat_map(|name| head.all(name)).flat_map(entries);
+        let mut named = named.filter_map(|entry| entry.address());
+        prop_assert!(named.all(|address| request.recipients.contains(&address)), "it names somebody else");
+        Ok(())
+    });
+    assert!(converted.get() > 300, "only {} were converted: the test covers too little", converted.get());
+}

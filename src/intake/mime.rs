@@ -1,0 +1,147 @@
+//! Accepts an email that was submitted as MIME, and recognizes its repeats.
+
+use std::iter;
+
+use super::{
+    Answer, Caller, Error, IdOrigin, Intake, ParsedRequest, RequestParser,
+    fingerprint::{of_bytes, of_parts},
+    parse_requests,
+};
+use crate::{
+    eml,
+    message::MessageId,
+    policy::{MimeDraft, MimeRequest, request::is_idempotency_key},
+    store::IdempotencyKey,
+};
+
+/// A submitted email after its checks.
+struct ParsedMime {
+    request: ParsedRequest,
+    /// Whether Postrider made its idempotency key, not the client.
+    is_key_derived: bool,
+}
+
+impl Intake {
+    /// Accepts an email that was submitted as MIME. Its violations name headers and parts, not fields of the API.
+    ///
+    /// A commit that has begun is finished even if the future is dropped.
+    pub async fn submit_mime(&self, caller: Caller, request: MimeRequest) -> Answer {
+        let (client, size_bytes) = (caller.client.clone(), request.data.len());
+        let parser = self.parser_of_known(caller)?;
+        let parsed = parse_requests(iter::once_with(move || parser.parse_mime(request)), size_bytes).await?;
+        let ParsedMime { request, is_key_derived } = parsed.into_iter().next().ok_or(Error::Panicked)?;
+        let without_key = request.message.as_ref().ok().filter(|_| is_key_derived).cloned();
+        let answer = self.answer_all(&client, vec![request], IdOrigin::Generated).await.pop();
+        match (answer.ok_or(Error::Panicked)?, without_key) {
+            // The client has chosen the same text as the key of another request.
+            (Err(Error::KeyReused(_)), Some(message)) => {
+                Box::pin(self.accept(message, IdOrigin::Generated, &tracing::Span::current())).await
+            }
+            (answer, _) => answer,
+        }
+    }
+}
+
+impl RequestParser {
+    fn parse_mime(&self, request: MimeRequest) -> ParsedMime {
+        let id = MessageId::new_at(self.now);
+        let draft = eml::read_submitted(&request, id, self.now, self.policy.max_message_bytes());
+        let key = draft.as_ref().ok().and_then(|draft| key(draft, &request.data));
+        drop(request);
+        let is_key_derived = key.is_some() && draft.as_ref().is_ok_and(|it| it.request.idempotency_key.is_empty());
+        let message = draft.and_then(|draft| {
+            self.policy.check_mime(&draft, self.now)?;
+            // Choosing the chain may convert the email, which decodes the parts again.
+            drop(draft.parts);
+            self.route(draft.request, draft.email, id)
+        });
+        let request = ParsedRequest { key, message: message.map_err(Error::Invalid), validate_only: false };
+        ParsedMime { request, is_key_derived }
+    }
+}
+
+/// The client's key, else one that is derived from the data. Without Message-ID and Date, equal data may be a second
+/// email, such as the same warning an hour later.
+fn key(draft: &MimeDraft, data: &[u8]) -> Option<IdempotencyKey> {
+    match draft.request.idempotency_key.as_str() {
+        _ if !draft.request.unreadable.is_empty() => None,
+        "" => draft.has_id_and_date.then(|| {
+            let fingerprint = of_bytes(&draft.email, data);
+            IdempotencyKey { key: format!("smtp:{}", hex::encode(&fingerprint[1..])), fingerprint }
+        }),
+        key => is_idempotency_key(key).then(|| IdempotencyKey { key: key.to_owned(), fingerprint: of_parts(draft) }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use time::OffsetDateTime;
+
+    use super::*;
+    use crate::message::EmailAddress;
+
+    const EMAIL: &str = "From: a@shop.example\nSubject: Invoice\nMessage-ID: <1@a>\nDate: 5 Jan 2026 10:00:00 GMT\n\
+        Content-Type: multipart/signed; boundary=one\n\n--one\nContent-Type: multipart/mixed; boundary=two\n\n\
+        --two\nContent-Transfer-Encoding: quoted-printable\n\nHel=6Co\n\
+        --two\nContent-Type: text/csv; name=a.csv\n\na;b\n--two--\n\
+        --one\nContent-Type: application/pgp-signature\n\nsigned at 10\n--one--\n";
+
+    const RECIPIENTS: &str = "ada@example.com bob@example.com";
+
+    fn key_of(recipients: &str, data: &str) -> Option<(String, Vec<u8>)> {
+        let recipients = recipients.split(' ').map(|text| EmailAddress::parse(text).expect("an address")).collect();
+        let request = MimeRequest { mail_from: "a@shop.example".to_owned(), recipients, data: data.into() };
+        let now = OffsetDateTime::now_utc();
+        let draft = eml::read_submitted(&request, MessageId::new_at(now), now, usize::MAX).expect("it can be read");
+        key(&draft, &request.data).map(|key| (key.key, key.fingerprint))
+    }
+
+    #[test]
+    fn with_a_key_only_addresses_subject_and_decoded_parts_count() {
+        let email = format!("X-Postrider-Idempotency-Key: order-1\n{EMAIL}");
+        let first = key_of(RECIPIENTS, &email).expect("a key");
+        assert_eq!(first.0, "order-1");
+        for (old, new, is_same) in [
+            ("two", "other", true),
+            ("<1@a>", "<2@a>", true),
+            ("10:00:00", "10:00:05", true),
+            ("signed at 10", "signed at 11", true),
+            ("quoted-printable\n\nHel=6Co", "base64\n\nSGVsbG8=", true),
+            ("Invoice", "=?utf-8?Q?Invoice?=", true),
+            ("\n", "\r\n", true),
+            ("a@shop", "b@shop", false),
+            ("Invoice", "Reminder", false),
+            ("Hel=6Co", "Hel=6Co!", false),
+            ("a;b", "a;c", false),
+            ("a.csv", "b.csv", false),
+        ] {
+            assert_eq!(key_of(RECIPIENTS, &email.replace(old, new)).expect("a key") == first, is_same, "{new}");
+        }
+        assert_eq!(key_of("BOB@example.com ada@example.com", &email).as_ref(), Some(&first));
+        assert_ne!(key_of("ada@example.com", &email), Some(first));
+    }
+
+    #[test]
+    fn without_a_key_only_equal_bytes_with_an_id_and_a_date_are_a_repeat() {
+        let first = key_of(RECIPIENTS, EMAIL).expect("a key");
+        assert_eq!((&first.0[..5], first.0.len()), ("smtp:", 69));
+        assert_eq!(key_of("bob@example.com ada@example.com bob@example.com", EMAIL).as_ref(), Some(&first));
+        // Some clients send one Message-ID in a transaction for each recipient.
+        assert_ne!(key_of("ada@example.com", EMAIL).expect("a key").0, first.0);
+        assert_ne!(key_of(RECIPIENTS, &EMAIL.replace("two", "other")).expect("a key").0, first.0);
+        for (old, new) in [("Message-ID:", "X-Id:"), ("Date:", "X-Date:"), ("<1@a>", "")] {
+            assert_eq!(key_of(RECIPIENTS, &EMAIL.replace(old, new)), None, "{old}");
+        }
+    }
+
+    #[test]
+    fn the_format_is_that_of_stored_keys() {
+        let with_key = key_of(RECIPIENTS, &format!("X-Postrider-Idempotency-Key: a\n{EMAIL}")).expect("a key");
+        // If this fails, a repeat across an upgrade is refused or sent again.
+        assert_eq!(hex::encode(with_key.1), "011252a2f887dfb08b850f408803389df9312a1fc19ca0d2c82df006623beec31b");
+        assert_eq!(
+            key_of(RECIPIENTS, EMAIL).expect("a key").0,
+            "smtp:9a0ee13d792df29a3d9123d74ae4a4b7ced0df55c12a379373eda799b0e1ca66"
+        );
+    }
+}

@@ -1,0 +1,157 @@
+//! Checks an email that was submitted as MIME. Its violations name the header or the part at fault.
+
+use bytes::Bytes;
+use time::OffsetDateTime;
+
+use super::{
+    EmailRequest, Policy, Violations, attachments, content,
+    mailboxes::{MAX_REPLY_TO, RECIPIENT_NOT_ALLOWED, SENDER_NOT_ALLOWED},
+};
+use crate::message::{Email, EmailAddress, Origin};
+
+/// The most addresses that only the headers of a submitted email name. They are stored, so that erasure finds them.
+pub const MAX_OTHER_ADDRESSES: usize = 1_000;
+
+/// The names of the headers that stand for fields of a request.
+pub(crate) mod own_headers {
+    pub(crate) const PREFIX: &str = "X-Postrider-";
+    /// Postrider writes it, and drops that of a client.
+    pub(crate) const ID: &str = "X-Postrider-Id";
+    pub(crate) const IDEMPOTENCY_KEY: &str = "X-Postrider-Idempotency-Key";
+    pub(crate) const PRIORITY: &str = "X-Postrider-Priority";
+    pub(crate) const TAGS: &str = "X-Postrider-Tags";
+    pub(crate) const CORRELATION_ID: &str = "X-Postrider-Correlation-Id";
+    pub(crate) const DOCUMENT_TYPE: &str = "X-Postrider-Document-Type";
+    /// Those that a client may set.
+    pub(crate) const ALL: [&str; 5] = [IDEMPOTENCY_KEY, PRIORITY, TAGS, CORRELATION_ID, DOCUMENT_TYPE];
+}
+
+/// An email as a client has submitted it by SMTP.
+pub struct MimeRequest {
+    /// The path of `MAIL FROM` without its brackets. It may be empty, or no valid address.
+    pub mail_from: String,
+    /// The recipients of the envelope, in their order. One may be named twice.
+    pub recipients: Vec<EmailAddress>,
+    /// The data without the dots of SMTP, and otherwise unchanged.
+    pub data: Vec<u8>,
+}
+
+/// A submitted email that is repaired and read, but not checked.
+pub struct MimeDraft {
+    /// The email to store, with its original.
+    pub email: Email,
+    /// What its `X-Postrider-` headers ask for. It has no email.
+    pub request: EmailRequest,
+    /// The headers besides From that name a sender, each with its domain; `None` if the address is invalid.
+    pub senders: Vec<(&'static str, Option<String>)>,
+    /// Its parts, without the multiparts.
+    pub parts: Vec<DraftPart>,
+    /// Whether the client wrote both Message-ID and Date.
+    pub has_id_and_date: bool,
+}
+
+/// A part of a submitted email.
+pub struct DraftPart {
+    /// What a violation calls it: `part 2.1`.
+    pub label: String,
+    /// What it is for.
+    pub role: PartRole,
+    /// Whether it is inside a forwarded email, which is a part too.
+    pub is_forwarded: bool,
+    /// Type and subtype in lower case; empty if it declares no valid ones.
+    pub content_type: String,
+    /// Every name that a mail client may give it, the usual one first.
+    pub filenames: Vec<String>,
+    /// Its decoded content. That of a body may be still encoded, if the email is within the limit of size anyway and has
+    /// no idempotency key.
+    pub content: Bytes,
+}
+
+/// What a part is for, which decides whether `policy.attachment_types` applies to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PartRole {
+    /// The text, the HTML, or another form of them. It has no file name.
+    Body,
+    /// An attachment or an inline image.
+    File,
+    /// An S/MIME or PGP signature beside its text.
+    Signature,
+    /// The status in a report, or the email that it is about.
+    Report,
+    /// Content that cannot be checked. The settings must name this type.
+    Encrypted(&'static str),
+}
+
+impl Policy {
+    /// Checks a submitted email, and returns all problems; `now` is the database's time.
+    pub fn check_mime(&self, draft: &MimeDraft, now: OffsetDateTime) -> Result<(), Violations> {
+        let mut violations = draft.request.unreadable.clone();
+        self.check_addresses(draft, &mut violations);
+        self.check_parts(&draft.parts, &mut violations);
+
+        let mut of_fields = Violations::default();
+        draft.request.check(now, &mut of_fields);
+        content::check_tags(&draft.email.tags, &mut of_fields);
+        let document_type = draft.email.document_type.as_deref().unwrap_or_default();
+        content::check_document_type(document_type, &self.document_types, &mut of_fields);
+        for violation in of_fields.listed() {
+            violations.add(header_of(&violation.field), &violation.description);
+        }
+        if violations.is_empty() { Ok(()) } else { Err(violations) }
+    }
+
+    fn check_addresses(&self, MimeDraft { email, senders, .. }: &MimeDraft, violations: &mut Violations) {
+        if !self.senders.matches(email.from.address.domain()) {
+            violations.add("From", SENDER_NOT_ALLOWED);
+        }
+        // Only an empty list of domains matches an invalid address.
+        let refused = senders.iter().find(|(_, domain)| !self.senders.matches(domain.as_deref().unwrap_or_default()));
+        if let Some((header, _)) = refused {
+            violations.add(*header, SENDER_NOT_ALLOWED);
+        }
+        match (email.recipient_count(), self.max_recipients) {
+            (0, _) => violations.add("RCPT TO", "is missing; at least one recipient is required"),
+            (count, max) if count > max => {
+                violations.add("RCPT TO", format!("names {count} recipients; the limit is {max}"));
+            }
+            _ if email.recipients().all(|(_, mailbox)| self.allows_recipient(&mailbox.address)) => {}
+            _ => violations.add("RCPT TO", RECIPIENT_NOT_ALLOWED),
+        }
+        if email.reply_to.len() > MAX_REPLY_TO {
+            violations.add("Reply-To", format!("names more than {MAX_REPLY_TO} mailboxes"));
+        }
+        if matches!(&email.origin, Origin::Submitted(it) if it.other_addresses.len() > MAX_OTHER_ADDRESSES) {
+            let description = format!("names more than {MAX_OTHER_ADDRESSES} addresses in headers besides recipients");
+            violations.add("email", description);
+        }
+    }
+
+    fn check_parts(&self, parts: &[DraftPart], violations: &mut Violations) {
+        let own = || parts.iter().filter(|part| !part.is_forwarded);
+        if !self.check_size(own().map(|part| part.content.len()).sum(), violations) {
+            return;
+        }
+        let (count, max) = (own().filter(|part| part.role == PartRole::File).count(), self.max_attachments);
+        if count > max {
+            return violations.add("email", format!("has {count} attachments; the limit is {max}"));
+        }
+        // One problem is enough for a part and for those inside it, and a reply has room for few.
+        let before = violations.count();
+        for part in parts {
+            attachments::check_part(part, &self.attachment_types, violations);
+            if violations.count() > before {
+                return;
+            }
+        }
+    }
+}
+
+/// The header that stands for a field of the API.
+fn header_of(field: &str) -> &'static str {
+    match field {
+        "idempotency_key" => own_headers::IDEMPOTENCY_KEY,
+        "correlation_id" => own_headers::CORRELATION_ID,
+        "email.document_type" => own_headers::DOCUMENT_TYPE,
+        _ => own_headers::TAGS,
+    }
+}
