@@ -42,15 +42,16 @@
 //! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule | checks, status, intake, provider, suppression_csv, store, policy, delivery, message, provider_health |
 //! | [`contract`] | conversion between protobuf and domain types; requests as JSON | status, intake, store, policy, delivery, message, provider_health |
 //! | [`readiness`] | what the readiness of a process depends on, and its problems in words | |
-//! | [`net`] | parts of servers: TLS certificates that are reloaded, the closing of unauthenticated connections, the memory of all requests | |
+//! | [`net`] | parts of servers: TLS certificates that are reloaded, the closing of unauthenticated connections, the memory of all requests, the wire format of SMTP | |
 //! | [`refusal`] | why a request to send is refused: the reasons and messages that all ways in share | operator, net, intake, clients, policy, message |
 //! | [`api`] | the gRPC server: connections, authentication, services, status codes | refusal, operator, status, contract, readiness, net, intake, clients, provider, suppression_csv, store, policy, delivery, message, provider_health |
+//! | [`submission`] | the SMTP server: sessions, logins, limits, replies | refusal, net, intake, clients, policy, message |
 //! | [`sql_intake`] | accepts emails that callers send by a SQL function in their own databases | contract, intake, store, message |
 //! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | operator, status, clients, policy, readiness, store, provider_health, delivery, message |
 //! | [`web`] | the HTTP port for metrics, health checks and the console | readiness, console |
 //! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery |
-//! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | |
-//! | [`app`] | assembles the service; startup and shutdown order | net, checks, operator, clients, status, readiness, message, delivery, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, sql_intake, console, web, event_receiver |
+//! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net |
+//! | [`app`] | assembles the service; startup and shutdown order | net, checks, operator, clients, status, readiness, message, delivery, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver |
 //! | [`bench`] | load tests, baselines with SQL of their own, the table of results | app, sql_intake, sandbox, message, delivery, store, provider, provider_health |
 //! | [`cli`] | the commands and their output | contract, app, sql_intake, web, sandbox, bench, suppression_csv, provider, eml, policy, delivery, message |
 //!
@@ -90,6 +91,7 @@ pub mod sandbox;
 pub mod sql_intake;
 pub mod status;
 pub mod store;
+pub mod submission;
 pub mod suppression_csv;
 pub mod telemetry;
 pub mod web;

@@ -1,9 +1,9 @@
 //! Starts and stops the parts of a process in order.
 //!
-//! Start: database, providers and their shared state, partitions, dispatcher, maintenance, and the API last, so that
+//! Start: database, providers and their shared state, partitions, dispatcher, maintenance, and the API and SMTP last, so that
 //! nothing is accepted before it can be sent. A process starts only the parts that its roles need.
 //!
-//! Stop: report not serving, claim nothing more, finish sends and calls under way, write the outcomes.
+//! Stop: report not serving, claim nothing more, finish sends, calls and emails under way, write the outcomes.
 
 mod cell;
 mod cluster;
@@ -19,13 +19,14 @@ mod statistics;
 
 use std::{collections::BTreeSet, net::SocketAddr, path::PathBuf, time::Duration};
 
+use futures_util::{FutureExt as _, future::BoxFuture};
 use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::{
-    api::Api,
+    api::{Api, ApiContext},
     chain::UnknownProvider,
-    config::{Settings, SettingsSource},
+    config::{CertificateError, Settings, SettingsSource},
     console::Console,
     delivery::ProviderName,
     dispatcher::LAST_WRITES,
@@ -34,6 +35,7 @@ use crate::{
     provider_health::registry::ProviderRegistry,
     sql_intake::SetupError,
     store::{Outbox, Store, StoreError},
+    submission::{ListenError, SubmissionAddresses, SubmissionPorts, SubmissionServer},
     web::{LifecycleHandle, WebServer},
     webhooks::WebhookSettingsError,
 };
@@ -79,6 +81,12 @@ pub enum StartError {
     /// The address for delivery events cannot be listened on.
     #[error("cannot listen on {0} for delivery events: {1} (events.listen)")]
     Events(SocketAddr, std::io::Error),
+    /// An address for SMTP cannot be listened on.
+    #[error("{0}")]
+    Submission(#[from] ListenError),
+    /// The certificates cannot be used for SMTP.
+    #[error("the certificates of server.tls cannot be used: {0}")]
+    Certificates(#[from] CertificateError),
 }
 
 impl StartError {
@@ -92,6 +100,7 @@ impl StartError {
 pub struct App {
     address: SocketAddr,
     events_address: Option<SocketAddr>,
+    submission_addresses: SubmissionAddresses,
     /// Closed last.
     web: Option<WebServer>,
     lifecycle: LifecycleHandle,
@@ -107,6 +116,7 @@ pub struct App {
     membership: JoinHandle<()>,
     statistics: JoinHandle<()>,
     api: JoinHandle<()>,
+    submission: JoinHandle<()>,
     events: JoinHandle<()>,
     sql_intake: JoinHandle<()>,
     failed: CancellationToken,
@@ -139,6 +149,8 @@ impl App {
         let cannot_listen = |error| StartError::Listen(settings.server.listen, error);
         let listener = TcpListener::bind(settings.server.listen).await.map_err(cannot_listen)?;
         let address = listener.local_addr().map_err(cannot_listen)?;
+        let ports = SubmissionPorts::open(settings).await?;
+        let submission_addresses = ports.addresses();
         let lifecycle = LifecycleHandle::default();
         let web = match settings.web.listen {
             Some(web) => Some(WebServer::open(web, &lifecycle).await.map_err(|error| StartError::Web(web, error))?),
@@ -163,6 +175,7 @@ impl App {
         if let Some(context) = context.clone().filter(|_| web.is_some() && settings.has_console()) {
             lifecycle.set_console(Console::new(&cell.parts.settings, context.operator));
         }
+        let submission = serve_submission(ports, context.as_ref(), &cell, stop.clone())?;
         let api = context.map_or_else(Api::of_health, Api::new);
         lifecycle.set_running(inputs.current());
         let readiness = readiness::report(inputs, api.readiness(), lifecycle.clone());
@@ -172,11 +185,13 @@ impl App {
         Ok(Self {
             address,
             events_address,
+            submission_addresses,
             web,
             sending: spawn(while_it_runs(sending, cell.checks(&stop)), &failed),
             webhooks: spawn(cell.parts.webhooks.clone().run(stop.clone()), &failed),
             maintenance: spawn(stop.clone().run_until_cancelled_owned(maintenance.run()), &failed),
             api: spawn(while_it_runs(api, watching), &failed),
+            submission: spawn(submission, &failed),
             events: spawn(events, &failed),
             sql_intake: spawn(sql_intake, &failed),
             membership: spawn(membership.run(joined, leave.clone()), &failed),
@@ -213,6 +228,11 @@ impl App {
         self.events_address
     }
 
+    /// The addresses at which this process accepts emails by SMTP.
+    pub fn submission_addresses(&self) -> SubmissionAddresses {
+        self.submission_addresses
+    }
+
     /// The state of the providers.
     pub fn providers(&self) -> &ProviderRegistry {
         &self.providers
@@ -238,8 +258,8 @@ impl App {
     pub async fn stop(self) {
         self.lifecycle.set_stopping();
         self.stop.cancel();
-        let (sending, maintenance, api, events, webhooks) =
-            tokio::join!(self.sending, self.maintenance, self.api, self.events, self.webhooks);
+        let (sending, maintenance, api, submission, events, webhooks) =
+            tokio::join!(self.sending, self.maintenance, self.api, self.submission, self.events, self.webhooks);
         let sql_intake = self.sql_intake.await;
         self.leave.cancel();
         let (membership, statistics) = tokio::join!(self.membership, self.statistics);
@@ -247,6 +267,7 @@ impl App {
             ("dispatcher", sending),
             ("maintenance", maintenance),
             ("api", api),
+            ("submission", submission),
             ("events", events),
             ("webhooks", webhooks),
             ("sql_intake", sql_intake),
@@ -269,6 +290,18 @@ async fn serve_api(api: Api, listener: TcpListener, parts: ReloadableParts, stop
     if let Err(error) = api.serve(listener, &parts.settings.get(), parts.clients, stop.cancelled_owned()).await {
         tracing::error!(%error, "the API server failed");
     }
+}
+
+/// The part that serves SMTP until `stop`. It shares the intake, the clients and the memory with the API.
+fn serve_submission(
+    ports: SubmissionPorts,
+    api: Option<&ApiContext>,
+    cell: &Cell<'_>,
+    stop: CancellationToken,
+) -> Result<BoxFuture<'static, ()>, StartError> {
+    let Some(api) = api.filter(|_| !ports.is_empty()) else { return Ok(stop.cancelled_owned().boxed()) };
+    let (intake, clients, memory) = (api.intake.clone(), cell.parts.clients.clone(), api.memory.clone());
+    Ok(SubmissionServer::new(&cell.parts.settings.get(), intake, clients, memory)?.serve(ports, stop).boxed())
 }
 
 /// Runs a part in a task, and cancels `failed` when it ends, even by a panic.

@@ -12,7 +12,7 @@ use url::Url;
 
 use super::{CommandError, ExitStatus, output, serve::StopSignals};
 use crate::{
-    app::{self, App},
+    app::{self, App, StartError},
     config::{
         self, Breaker, DEFAULT_CHAIN, HttpProvider, IntakeSource, KeyHash, Provider, ProviderEvents, ProviderKind,
         Settings, SmtpProvider, SmtpTls,
@@ -38,6 +38,9 @@ pub(super) struct Dev {
     /// Address of the gRPC API.
     #[arg(long, default_value = "127.0.0.1:50051", value_name = "ADDRESS")]
     listen: SocketAddr,
+    /// Address for emails by SMTP [default: 127.0.0.1:2525, or a free port if that is taken].
+    #[arg(long, value_name = "ADDRESS")]
+    submission: Option<SocketAddr>,
     /// Address of the test providers' inbox.
     ///
     /// For the operator's console, see --web.
@@ -60,8 +63,8 @@ impl Dev {
         // Check the ports first, since the start takes some seconds. All are held until the last one is checked, so that
         // one that is given twice is found.
         let ports = [("--listen", self.listen), ("--inbox", self.inbox), ("--web", self.web)];
-        let ports = ports.map(|(option, address)| take_port(option, address));
-        drop(ports.into_iter().collect::<Result<Vec<_>, _>>()?);
+        let ports = ports.into_iter().chain(self.submission.map(|address| ("--submission", address)));
+        drop(ports.map(|(option, address)| take_port(option, address)).collect::<Result<Vec<_>, _>>()?);
         output::print_result(STARTING)?;
         let system = LocalSystem::start(Some(self)).await?;
         let switches = vec![system.primary.switch(), system.backup.switch()];
@@ -72,6 +75,21 @@ impl Dev {
         system.stop().await?;
         telemetry.shutdown().await;
         Ok(ExitStatus::Done)
+    }
+
+    /// Starts the service with SMTP. Only an address that was asked for has to be free.
+    async fn start_app(&self, mut settings: Settings) -> Result<App, StartError> {
+        let is_given_away = [self.listen, self.inbox, self.web].iter().any(|other| other.port() == SUBMISSION_PORT);
+        let port = if is_given_away { 0 } else { SUBMISSION_PORT };
+        settings.submission.listen = Some(self.submission.unwrap_or(([127, 0, 0, 1], port).into()));
+        loop {
+            match App::start(&settings).await {
+                Err(StartError::Submission(error)) if self.submission.is_none() && error.address.port() != 0 => {
+                    settings.submission.listen = Some(([127, 0, 0, 1], 0).into());
+                }
+                started => return started,
+            }
+        }
     }
 }
 
@@ -91,6 +109,7 @@ fn welcome(system: &LocalSystem, inbox: &InboxServer) -> String {
 Postrider is running. Press Ctrl-C to stop it.
 
   gRPC        {service}   (no TLS; reflection is on)
+  SMTP        {submission}   (no TLS; any login or none)
   console     {console}   this link signs you in
   inbox       {inbox}   emails that the test providers received, and faults to switch on
   metrics     {metrics}   for Prometheus; /readyz is the health check
@@ -125,6 +144,7 @@ Let the first provider fail, send again, and let it recover:
   curl -X POST {inbox}faults/{PRIMARY}/none
 
 "#,
+        submission = system.app.submission_addresses().plain.map(|smtp| smtp.to_string()).unwrap_or_default(),
         console = system.sign_in_link(),
         metrics = system.app.web_address().map(|web| format!("http://{web}/metrics")).unwrap_or_default(),
         primary = system.primary.url(),
@@ -150,6 +170,9 @@ const DATABASE: &str = "postrider";
 
 /// The port of Postgres in the README.
 const POSTGRES_PORT: u16 = 25432;
+
+/// The default port for SMTP.
+const SUBMISSION_PORT: u16 = 2525;
 
 /// The name of the database as a source of requests.
 const SOURCE: &str = "sandbox";
@@ -178,8 +201,8 @@ pub(super) struct LocalSystem {
 }
 
 impl LocalSystem {
-    /// Without options, it has a temporary database, a free port, no console, no metrics and no SQL function, and
-    /// a third provider that does not work.
+    /// Without options, it has a temporary database, a free port, no SMTP, no console, no metrics and no SQL
+    /// function, and a third provider that does not work.
     pub(super) async fn start(options: Option<&Dev>) -> Result<Self, CommandError> {
         let dir = options.and_then(|options| options.data.clone());
         let preferred_port = options.map(|_| POSTGRES_PORT);
@@ -217,7 +240,10 @@ impl LocalSystem {
         if options.is_some() {
             install_function(&mut settings, &postgres).await?;
         }
-        let app = App::start(&settings).await?;
+        let app = match options {
+            Some(options) => Box::pin(options.start_app(settings)).await?,
+            None => App::start(&settings).await?,
+        };
         if let Some(listener) = app.events_address() {
             primary.report_to(EventEndpoint::new(listener, PRIMARY, &secret)?);
             backup.report_to(EventEndpoint::new(listener, BACKUP, &secret)?);

@@ -118,10 +118,13 @@ impl From<StartError> for CommandError {
             | StartError::Webhook(_)
             | StartError::SqlIntake(_)
             | StartError::Chain(_)
+            | StartError::Certificates(_)
             | StartError::NotMigrated(_) => Self::Usage(error.to_string()),
-            StartError::Database(_) | StartError::Listen(..) | StartError::Web(..) | StartError::Events(..) => {
-                Self::Other(error.to_string())
-            }
+            StartError::Database(_)
+            | StartError::Listen(..)
+            | StartError::Web(..)
+            | StartError::Events(..)
+            | StartError::Submission(_) => Self::Other(error.to_string()),
         }
     }
 }

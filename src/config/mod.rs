@@ -28,6 +28,7 @@ mod reload;
 mod server;
 mod server_verifier;
 mod sql_intake;
+mod submission;
 #[cfg(test)]
 mod tests;
 mod text_file;
@@ -63,6 +64,7 @@ pub use reload::{AccountFingerprint, Changes, Fingerprint, Reloadable, Reloaded,
 pub use server::{PlainText, Server, ServerTls};
 pub use server_verifier::{ServerVerifier, explain_certificate, is_for_another_name, is_of_an_authority};
 pub use sql_intake::{IntakeReader, IntakeSource};
+pub use submission::Submission;
 pub use text_file::{EncodingError, decode_text, find_typographic, read_text};
 pub use webhook::Webhook;
 pub use webhook_secret::WebhookSecret;
@@ -80,6 +82,8 @@ section! {
         process: Process => section,
         /// The gRPC server.
         server: Server => section,
+        /// The SMTP server.
+        submission: Submission => section,
         /// The clients that may call, by name. Without any, calls are not authenticated, and callers name their client
         /// themselves.
         clients: BTreeMap<String, Client> => sections(Client::default),
@@ -144,6 +148,7 @@ impl Settings {
     /// Checks what the type of a value does not cover, and compares settings with each other.
     fn check(&self, problems: &mut Problems) {
         server::check(self, problems);
+        submission::check(self, problems);
         clients::check(self, problems);
         console::check(self, problems);
         webhook::check(self, problems);

@@ -79,7 +79,7 @@ fn check_ports(settings: &Settings, problems: &mut Problems) {
 }
 
 /// Whether only one of them can be listened on. `0.0.0.0` stands for every IPv4 address, and `[::]` for every address.
-fn is_shared(one: SocketAddr, other: SocketAddr) -> bool {
+pub(super) fn is_shared(one: SocketAddr, other: SocketAddr) -> bool {
     let ips = [one, other].map(|address| address.ip().to_canonical());
     let covers = |all: IpAddr, ip: IpAddr| all.is_unspecified() && (all.is_ipv6() || ip.is_ipv4());
     let is_one_port = one.port() == other.port() && one.port() != 0;

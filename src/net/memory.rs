@@ -53,9 +53,14 @@ impl ReservedMemory {
         &self.budget
     }
 
+    /// How many bytes are reserved.
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes.load(Ordering::Relaxed)
+    }
+
     /// Reserves that many bytes more.
     pub(crate) fn take(&self, bytes: usize) -> Result<(), MemoryFull> {
-        let is_small = self.bytes.load(Ordering::Relaxed) + bytes <= SMALL_BYTES;
+        let is_small = self.bytes() + bytes <= SMALL_BYTES;
         let limit = if is_small { self.budget.limit } else { self.budget.most_for_one() };
         let with_these = |taken: usize| taken.checked_add(bytes).filter(|sum| *sum <= limit);
         self.budget.taken.fetch_update(Ordering::Relaxed, Ordering::Relaxed, with_these).map_err(|_| MemoryFull)?;
@@ -65,7 +70,7 @@ impl ReservedMemory {
 
     /// Reserves what is missing to that many bytes in all.
     pub(crate) fn grow_to(&self, bytes: usize) -> Result<(), MemoryFull> {
-        self.take(bytes.saturating_sub(self.bytes.load(Ordering::Relaxed)))
+        self.take(bytes.saturating_sub(self.bytes()))
     }
 }
 

@@ -1,7 +1,8 @@
 //! Parts of a server that do not depend on what it serves: TLS certificates that are reloaded, the closing of
-//! unauthenticated connections, and the memory of all requests.
+//! unauthenticated connections, the memory of all requests, and the wire format of SMTP.
 
 mod memory;
+pub(crate) mod smtp;
 mod tls;
 mod unauthenticated;
 

@@ -61,11 +61,12 @@ pub use metrics::{
 };
 pub use metrics::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
 pub use metrics::{count_reload, note_provider_added, note_provider_removed, observe_reloads, start_circuit_changes};
+pub use metrics::{count_submission_reply, observe_submission_sessions};
 pub use metrics::{count_suppressed_message, count_suppressed_recipient, observe_suppression};
 pub use printable::printable;
 pub use traces::{
     accept_context, attempt_span, dispatch_span, end_attempt, end_dispatch, note_skipped, note_stage, server_span,
-    trace_id, traceparent,
+    submission_span, trace_id, traceparent,
 };
 
 /// Logs each panic as one line with its location, and with a backtrace if `RUST_BACKTRACE` asks for it. The text of the

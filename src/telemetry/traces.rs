@@ -17,7 +17,7 @@ use tracing_opentelemetry::OpenTelemetrySpanExt;
 
 use crate::{
     delivery::{Outcome, OutcomeClass, ProviderName, Round, Skip},
-    message::{Message, TraceContext},
+    message::{ClientId, Message, TraceContext},
 };
 
 /// The longest `tracestate` that is accepted: the standard asks everybody to pass on at least this much.
@@ -151,6 +151,25 @@ pub fn server_span(system: &'static str, method: &str, headers: &HeaderMap) -> S
         set_remote_parent(&span, caller);
     }
     span
+}
+
+/// The span of an email that is submitted by SMTP, from its final dot to the reply. It begins a trace.
+///
+/// Recorded later: the same as in a [`server_span`], with `code` for the reply's code.
+pub fn submission_span(client: &ClientId) -> Span {
+    tracing::info_span!(
+        parent: None,
+        "submission",
+        otel.kind = "server",
+        otel.status_code = field::Empty,
+        error.type = field::Empty,
+        network.protocol.name = "smtp",
+        messaging.message.id = field::Empty,
+        postrider.correlation_id = field::Empty,
+        postrider.client = client.as_str(),
+        code = field::Empty,
+        trace_id = field::Empty,
+    )
 }
 
 /// The span of one round, in which a message is offered to the providers of this chain. It is linked to the span that

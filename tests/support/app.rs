@@ -33,6 +33,16 @@ impl TestApp {
         self.app.as_ref().and_then(App::events_address).expect("it runs with events.listen")
     }
 
+    /// The address for SMTP.
+    pub fn submission_address(&self) -> std::net::SocketAddr {
+        self.app.as_ref().and_then(|app| app.submission_addresses().plain).expect("it runs with submission.listen")
+    }
+
+    /// The address for SMTP with TLS from the first byte.
+    pub fn submission_tls_address(&self) -> std::net::SocketAddr {
+        self.app.as_ref().and_then(|app| app.submission_addresses().tls).expect("it runs with submission.listen_tls")
+    }
+
     /// The address of the console, metrics and health checks.
     pub fn web_address(&self) -> std::net::SocketAddr {
         self.app.as_ref().and_then(App::web_address).expect("it runs with web.listen")

@@ -32,6 +32,7 @@ pub mod slow_provider;
 pub mod slow_relay;
 pub mod small_disk;
 pub mod small_relay;
+pub mod smtp_client;
 pub mod smtp_peer;
 pub mod smtp_sink;
 pub mod specimen;

@@ -117,7 +117,16 @@ impl Process {
 
     /// The address to which providers post delivery events.
     pub async fn events_address(&self) -> std::net::SocketAddr {
-        let line = self.wrote("delivery events are received").await;
+        self.address_in("delivery events are received").await
+    }
+
+    /// The address of `submission.listen`.
+    pub async fn submission_address(&self) -> std::net::SocketAddr {
+        self.address_in("emails are accepted by SMTP\"").await
+    }
+
+    async fn address_in(&self, message: &str) -> std::net::SocketAddr {
+        let line = self.wrote(message).await;
         let line: serde_json::Value = serde_json::from_str(&line).expect("a line of JSON");
         line["address"].as_str().and_then(|address| address.parse().ok()).expect("an address")
     }

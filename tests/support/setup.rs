@@ -46,6 +46,11 @@ impl Setup {
         self
     }
 
+    /// Accepts emails by SMTP on a free port.
+    pub fn submission(self) -> Self {
+        self.set("submission.listen", "127.0.0.1:0")
+    }
+
     /// Removes a setting.
     pub fn unset(mut self, path: &str) -> Self {
         self.settings.remove(path);

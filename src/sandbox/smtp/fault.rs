@@ -2,7 +2,10 @@
 
 use std::{fmt, str::FromStr, time::Duration};
 
-use crate::sandbox::{AddressPattern, ProviderFault, SandboxError};
+use crate::{
+    net::smtp::Verb,
+    sandbox::{AddressPattern, ProviderFault, SandboxError},
+};
 
 /// A point of the session at which the server replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,13 +40,15 @@ impl Stage {
         (Stage::Dot, "dot"),
     ];
 
-    /// The stage that a command begins. Its verb is in upper case.
-    pub(super) fn of_command(verb: &str) -> Option<Self> {
+    /// The stage that a command begins.
+    pub(super) fn of_command(verb: Verb) -> Option<Self> {
         match verb {
-            "EHLO" | "HELO" => Some(Self::Hello),
-            "STARTTLS" | "AUTH" | "MAIL" | "RCPT" | "DATA" => {
-                Self::ALL.into_iter().find_map(|(stage, name)| name.eq_ignore_ascii_case(verb).then_some(stage))
-            }
+            Verb::Ehlo | Verb::Helo => Some(Self::Hello),
+            Verb::StartTls => Some(Self::StartTls),
+            Verb::Auth => Some(Self::Auth),
+            Verb::Mail => Some(Self::Mail),
+            Verb::Rcpt => Some(Self::Rcpt),
+            Verb::Data => Some(Self::Data),
             _ => None,
         }
     }

@@ -1,10 +1,8 @@
 //! An SMTP provider: a strict server (RFC 5321) that keeps what it receives, delivers nothing, and has faults to switch
 //! on.
 
-mod commands;
 mod fault;
 mod session;
-mod stream;
 
 use std::{error::Error, sync::Arc};
 

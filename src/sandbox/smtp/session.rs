@@ -2,17 +2,20 @@
 
 use std::{io, sync::Arc, time::Duration};
 
+use bytes::Bytes;
 use tokio::time::{sleep, timeout};
 
 use super::{
     Envelope, Shared,
-    commands::{self, MailCommand},
     fault::{Fault, Reply, Stage},
-    stream::{CommandLine, Data, SmtpStream, Stream},
 };
+use crate::net::smtp::{Command, LineError, Login, Path, SmtpStream, Syntax, Transport, Verb};
 
 /// How long to wait for a silent client (RFC 5321, section 4.5.3.2.7).
 const TIMEOUT: Duration = Duration::from_secs(5 * 60);
+
+/// The longest line of data, without its CRLF and a stuffed dot (RFC 5321, section 4.5.3.1.6).
+const LONGEST_DATA_LINE: usize = 998;
 
 struct Session {
     shared: Arc<Shared>,
@@ -31,7 +34,7 @@ enum Next {
 }
 
 /// Serves a connection to its end. An error concerns only this connection.
-pub(super) async fn serve(shared: Arc<Shared>, mut stream: Box<dyn Stream>) -> io::Result<()> {
+pub(super) async fn serve(shared: Arc<Shared>, mut stream: Box<dyn Transport>) -> io::Result<()> {
     let secure = shared.options.is_implicit_tls();
     if secure {
         stream = begin_tls(&shared, stream).await?;
@@ -40,21 +43,21 @@ pub(super) async fn serve(shared: Arc<Shared>, mut stream: Box<dyn Stream>) -> i
     let greeted = session.greet().await?;
     while greeted && session.run().await? {
         // STARTTLS restarts the session, without a second greeting (RFC 3207, section 4.2).
-        let Session { shared, stream, .. } = session;
-        let stream = begin_tls(&shared, stream.into_inner()).await?;
+        let Session { shared, mut stream, .. } = session;
+        let stream = begin_tls(&shared, stream.take_transport()).await?;
         session = Session::new(shared, stream, true);
     }
     session.stream.close().await
 }
 
-async fn begin_tls(shared: &Shared, stream: Box<dyn Stream>) -> io::Result<Box<dyn Stream>> {
+async fn begin_tls(shared: &Shared, stream: Box<dyn Transport>) -> io::Result<Box<dyn Transport>> {
     let acceptor = shared.tls.as_ref().ok_or(io::ErrorKind::Unsupported)?;
     Ok(Box::new(timeout(TIMEOUT, acceptor.accept(stream)).await??))
 }
 
 impl Session {
-    fn new(shared: Arc<Shared>, stream: Box<dyn Stream>, secure: bool) -> Self {
-        let stream = SmtpStream::new(stream);
+    fn new(shared: Arc<Shared>, stream: Box<dyn Transport>, secure: bool) -> Self {
+        let stream = SmtpStream::new(stream, Syntax::Strict);
         Self { shared, stream, secure, greeted: false, authenticated: false, envelope: None }
     }
 
@@ -70,17 +73,15 @@ impl Session {
     /// Handles commands until the session ends. Returns whether it continues under TLS.
     async fn run(&mut self) -> io::Result<bool> {
         loop {
-            let line = match timeout(TIMEOUT, self.stream.command()).await?? {
-                CommandLine::Line(line) => line,
-                CommandLine::Malformed => {
-                    self.stream.reply("500 5.5.2 a command is one line that ends in CRLF");
-                    continue;
+            let line = match timeout(TIMEOUT, self.stream.line()).await?? {
+                Ok(line) => line,
+                Err(error) => {
+                    self.stream.reply(format_args!("500 5.5.2 {error}"));
+                    match error {
+                        LineError::Malformed => continue,
+                        LineError::TooLong => return Ok(false),
+                    }
                 }
-                CommandLine::Endless => {
-                    self.stream.reply("500 5.5.2 line too long");
-                    return Ok(false);
-                }
-                CommandLine::Closed => return Ok(false),
             };
             match self.execute(&line).await? {
                 Next::Command => {}
@@ -91,32 +92,31 @@ impl Session {
     }
 
     async fn execute(&mut self, line: &str) -> io::Result<Next> {
-        let (verb, arguments) = line.split_once(' ').unwrap_or((line, ""));
-        let verb = verb.to_ascii_uppercase();
-        if let Some(stage) = Stage::of_command(&verb)
+        let Command { verb, arguments } = Command::parse(line);
+        if let Some(stage) = Stage::of_command(verb)
             && let Some(next) = self.apply_fault(stage).await?
         {
             return Ok(next);
         }
-        match verb.as_str() {
-            "EHLO" => self.hello(arguments, true),
-            "HELO" => self.hello(arguments, false),
-            "STARTTLS" => self.start_tls().await,
-            "AUTH" => self.authenticate(arguments).await,
-            "MAIL" => self.mail(arguments),
-            "RCPT" => self.rcpt(arguments),
-            "DATA" => self.data(arguments).await,
-            "RSET" => {
+        match verb {
+            Verb::Ehlo => self.hello(arguments, true),
+            Verb::Helo => self.hello(arguments, false),
+            Verb::StartTls => self.start_tls().await,
+            Verb::Auth => self.authenticate(arguments).await,
+            Verb::Mail => self.mail(arguments),
+            Verb::Rcpt => self.rcpt(arguments),
+            Verb::Data => self.data(arguments).await,
+            Verb::Rset => {
                 self.envelope = None;
                 self.reply("250 2.0.0 forgotten")
             }
-            "NOOP" => self.reply("250 2.0.0 nothing done"),
-            "VRFY" => self.reply("252 2.0.0 not verified, but messages are accepted"),
-            "QUIT" => {
+            Verb::Noop => self.reply("250 2.0.0 nothing done"),
+            Verb::Vrfy => self.reply("252 2.0.0 not verified, but messages are accepted"),
+            Verb::Quit => {
                 self.stream.reply("221 2.0.0 bye");
                 Ok(Next::End)
             }
-            _ => self.reply("500 5.5.1 no such command"),
+            Verb::Http | Verb::Unknown => self.reply("500 5.5.1 no such command"),
         }
     }
 
@@ -129,18 +129,13 @@ impl Session {
         if !extended {
             return self.reply(format!("250 {}", self.shared.server.name));
         }
-        let mut lines = vec![self.shared.server.name.to_string(), format!("SIZE {}", self.shared.options.max_bytes)];
-        lines.extend(["8BITMIME", "PIPELINING", "ENHANCEDSTATUSCODES", "SMTPUTF8"].map(str::to_owned));
-        if self.shared.tls.is_some() && !self.secure {
-            lines.push("STARTTLS".to_owned());
-        } else if self.shared.options.credentials.is_some() {
-            lines.push("AUTH PLAIN LOGIN".to_owned());
-        }
-        let last = lines.pop().unwrap_or_default();
-        for line in lines {
-            self.stream.reply(format_args!("250-{line}"));
-        }
-        self.reply(format!("250 {last}"))
+        let more: &[&str] = match (self.shared.tls.is_some() && !self.secure, &self.shared.options.credentials) {
+            (true, _) => &["STARTTLS"],
+            (false, Some(_)) => &[Login::EXTENSION],
+            (false, None) => &[],
+        };
+        self.stream.reply_to_ehlo(&self.shared.server.name, self.shared.options.max_bytes, more);
+        Ok(Next::Command)
     }
 
     async fn start_tls(&mut self) -> io::Result<Next> {
@@ -162,9 +157,13 @@ impl Session {
         if self.authenticated || self.envelope.is_some() {
             return self.reply("503 5.5.1 AUTH is not allowed now");
         }
-        let result = commands::authenticate(&mut self.stream, arguments, &credentials).await?;
-        self.authenticated = result.is_ok();
-        self.reply(result.err().unwrap_or("235 2.7.0 welcome"))
+        let login = match Login::read(&mut self.stream, arguments).await? {
+            Ok(login) => login,
+            Err(error) => return self.reply(format!("{} {error}", error.codes())),
+        };
+        self.authenticated =
+            login == Login { username: credentials.username.into(), password: credentials.password.into() };
+        self.reply(if self.authenticated { "235 2.7.0 welcome" } else { "535 5.7.8 wrong user name or password" })
     }
 
     /// Applies the active fault. Returns how to continue if the server is not to reply as usual.
@@ -173,7 +172,7 @@ impl Session {
         match &*fault {
             Fault::Silent { stage } if *stage == at => {
                 self.stream.flush().await?;
-                self.stream.discard_input().await?;
+                self.stream.discard_input().await;
                 Ok(Some(Next::End))
             }
             Fault::Drop { stage } if *stage == at => Ok(Some(Next::End)),
@@ -215,11 +214,11 @@ impl Session {
         if self.shared.options.credentials.is_some() && !self.authenticated {
             return self.reply("530 5.7.0 authentication required");
         }
-        let Some(path) = MailCommand::parse(arguments, "FROM") else {
+        let Some(path) = Path::parse(arguments, "FROM", Syntax::Strict) else {
             return self.reply("501 5.1.7 MAIL FROM:<address>");
         };
         let mut envelope = Envelope { sender: path.address.to_owned(), ..Envelope::default() };
-        for (name, value) in path.parameters {
+        for (name, value) in path.parameters() {
             match (name.to_ascii_uppercase().as_str(), value) {
                 ("SIZE", Some(size)) => match size.parse::<usize>() {
                     Ok(size) if size <= self.shared.options.max_bytes => {}
@@ -242,11 +241,11 @@ impl Session {
     fn rcpt(&mut self, arguments: &str) -> io::Result<Next> {
         let fault = self.shared.server.fault();
         let Some(envelope) = &mut self.envelope else { return self.reply("503 5.5.1 MAIL first") };
-        let path = match MailCommand::parse(arguments, "TO") {
+        let path = match Path::parse(arguments, "TO", Syntax::Strict) {
             Some(path) if !path.address.is_empty() => path,
             _ => return self.reply("501 5.1.3 RCPT TO:<address>"),
         };
-        if !path.parameters.is_empty() {
+        if path.parameters().next().is_some() {
             return self.reply("555 5.5.4 no such parameter");
         }
         if !envelope.smtputf8 && !path.address.is_ascii() {
@@ -279,18 +278,25 @@ impl Session {
             }
         };
         self.stream.reply("354 end with a dot on a line of its own");
-        let data = timeout(TIMEOUT, self.stream.data(self.shared.options.max_bytes)).await??;
-        self.dot(envelope, data).await
+        let (mut data, mut room) = (Vec::new(), Some(self.shared.options.max_bytes));
+        let keep = |piece: &[u8]| {
+            room = room.and_then(|room| room.checked_sub(piece.len()));
+            if room.is_some() {
+                data.extend_from_slice(piece);
+            }
+        };
+        timeout(TIMEOUT, self.stream.data(keep)).await??;
+        if room.is_none() {
+            return self.reply("552 5.3.4 too large");
+        }
+        if has_long_line(&data) {
+            return self.reply("554 5.6.0 a line is longer than 998 octets");
+        }
+        self.dot(envelope, data.into()).await
     }
 
     /// Replies to the final dot.
-    async fn dot(&mut self, envelope: Envelope, data: Data) -> io::Result<Next> {
-        let data = match data {
-            Data::Whole(data) => data,
-            Data::TooLarge => return self.reply("552 5.3.4 too large"),
-            Data::LineTooLong => return self.reply("554 5.6.0 a line is longer than 998 octets"),
-            Data::Closed => return Ok(Next::End),
-        };
+    async fn dot(&mut self, envelope: Envelope, data: Bytes) -> io::Result<Next> {
         let fault = self.shared.server.fault();
         let late = match &*fault {
             Fault::DropAfterDot { stored } => {
@@ -310,5 +316,24 @@ impl Session {
             sleep(late).await;
         }
         self.reply(format!("250 2.0.0 kept as {}-{number}", self.shared.server.name))
+    }
+}
+
+/// Only CRLF ends a line.
+fn has_long_line(data: &[u8]) -> bool {
+    let mut start = 0;
+    memchr::memmem::find_iter(data, b"\r\n").any(|end| end - std::mem::replace(&mut start, end + 2) > LONGEST_DATA_LINE)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_may_have_998_octets() {
+        let data = |line: String| format!("first\r\n{line}\r\nlast\r\n").into_bytes();
+        assert!(!has_long_line(&data("x".repeat(998))));
+        assert!(has_long_line(&data("x".repeat(999))));
+        assert!(has_long_line(&data("x\n".repeat(500))));
     }
 }

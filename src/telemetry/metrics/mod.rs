@@ -15,6 +15,7 @@ mod events;
 mod outbox;
 mod settings;
 mod sources;
+mod submission;
 mod suppression;
 mod webhooks;
 
@@ -45,6 +46,7 @@ pub use settings::{count_reload, note_provider_added, note_provider_removed, obs
 pub use sources::{
     SourceGauges, count_intake_refusal, count_unsigned_requests, observe_intake_refusals, observe_sources,
 };
+pub use submission::{count_submission_reply, observe_submission_sessions};
 pub use suppression::{count_suppressed_message, count_suppressed_recipient, observe_suppression};
 pub use webhooks::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
 

@@ -1,0 +1,88 @@
+//! Settings of the SMTP server.
+
+use std::{net::SocketAddr, time::Duration};
+
+use super::{
+    PlainText, Role, Settings,
+    reader::{DAY, MINUTE, Problems, Value, is_domain, millis, section},
+    server::is_shared,
+};
+
+section! {
+    /// Where and how emails are accepted by SMTP, in a process with the role `api`.
+    #[derive(Clone, Debug)]
+    pub struct Submission {
+        /// The address for SMTP, with STARTTLS if `server.tls` has a certificate; port 0 takes any free port.
+        listen: Option<SocketAddr> => optional,
+        /// The address for SMTP with TLS from the first byte.
+        listen_tls: Option<SocketAddr> => optional,
+        /// Where a session may do without TLS. With `Loopback` and a certificate, it may nowhere.
+        plain_text: PlainText = PlainText::Loopback => any,
+        /// The name in the greeting; by default the host name of the machine.
+        hostname: Option<String> => optional,
+        /// The most sessions at once. A further one replaces one that has not logged in.
+        max_connections: usize = 1_000 => within(1..=1_000_000),
+        /// The longest wait for a command after the login, and for the data of one email.
+        idle_timeout: Duration = 5 * MINUTE => within(millis(100)..=DAY),
+    }
+}
+
+impl Submission {
+    /// The name in the greeting.
+    pub fn greeting_name(&self) -> String {
+        let of_machine = || hostname::get().ok()?.into_string().ok().filter(|name| is_domain(name));
+        self.hostname.clone().or_else(of_machine).unwrap_or_else(|| "localhost".to_owned())
+    }
+}
+
+/// Checks that clients from other machines log in, and that no key is sent unencrypted by mistake.
+pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+    let submission = &settings.submission;
+    if let Some(name) = &submission.hostname {
+        let what = "expected a host name such as \"mail.example.com\"";
+        problems.require(is_domain(name), &["submission.hostname"], name, what);
+    }
+    // Other processes may have the same settings, and open no port for SMTP.
+    if !settings.process.roles.has(Role::Api) {
+        return;
+    }
+    let mut taken = vec![
+        ("server.listen", Some(settings.server.listen)),
+        ("web.listen", settings.web.listen),
+        ("events.listen", settings.events.listen),
+    ];
+    for (path, address) in [("submission.listen", submission.listen), ("submission.listen_tls", submission.listen_tls)]
+    {
+        let Some(address) = address else { continue };
+        for (other_path, other) in taken.iter().filter_map(|(path, other)| Some((*path, (*other)?))) {
+            let what = format!("expected another port than that of {other_path} ({})", other.show());
+            problems.require(!is_shared(address, other), &[path, other_path], &address, &what);
+        }
+        taken.push((path, Some(address)));
+        let what = "expected a loopback address, since there are no [clients] and so anyone could send";
+        problems.require(
+            address.ip().is_loopback() || !settings.clients.is_empty(),
+            &[path, "clients"],
+            &address,
+            what,
+        );
+    }
+    check_tls(settings, problems);
+}
+
+fn check_tls(settings: &Settings, problems: &mut Problems) {
+    let (submission, tls) = (&settings.submission, &settings.server.tls);
+    if submission.listen_tls.is_some() && tls.certificate_file.is_none() {
+        problems.add_missing("server.tls.certificate_file", "submission.listen_tls");
+    }
+    let Some(listen) = submission.listen else { return };
+    let is_anywhere = submission.plain_text == PlainText::Anywhere;
+    let what = "expected a loopback address, or a certificate in [server.tls], or plain_text = \"anywhere\" where the \
+                network is trusted or a proxy speaks TLS";
+    let is_guarded = listen.ip().is_loopback() || tls.certificate_file.is_some() || is_anywhere;
+    problems.require(is_guarded, &["submission.listen", "submission.plain_text", "server.tls"], &listen, what);
+    let what =
+        "expected \"loopback\", since server.tls.require_client_certificate is set and only TLS has certificates";
+    let paths = ["submission.plain_text", "server.tls"];
+    problems.require(!(is_anywhere && tls.require_client_certificate), &paths, &submission.plain_text, what);
+}

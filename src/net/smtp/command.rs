@@ -1,0 +1,215 @@
+//! Parses commands, and the arguments of MAIL and RCPT (RFC 5321, section 4.1).
+
+use super::Syntax;
+
+/// What a command asks for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verb {
+    Ehlo,
+    Helo,
+    StartTls,
+    Auth,
+    Mail,
+    Rcpt,
+    Data,
+    Rset,
+    Noop,
+    Vrfy,
+    Quit,
+    /// The line is the first of an HTTP request.
+    Http,
+    Unknown,
+}
+
+const VERBS: [(&str, Verb); 11] = [
+    ("MAIL", Verb::Mail),
+    ("RCPT", Verb::Rcpt),
+    ("DATA", Verb::Data),
+    ("RSET", Verb::Rset),
+    ("NOOP", Verb::Noop),
+    ("EHLO", Verb::Ehlo),
+    ("HELO", Verb::Helo),
+    ("STARTTLS", Verb::StartTls),
+    ("AUTH", Verb::Auth),
+    ("VRFY", Verb::Vrfy),
+    ("QUIT", Verb::Quit),
+];
+
+/// A command line. It has no `Debug`, since it may hold an address or a password.
+pub(crate) struct Command<'a> {
+    pub(crate) verb: Verb,
+    /// What follows the first space.
+    pub(crate) arguments: &'a str,
+}
+
+impl<'a> Command<'a> {
+    pub(crate) fn parse(line: &'a str) -> Self {
+        let (word, arguments) = line.split_once(' ').unwrap_or((line, ""));
+        // Before the verbs, since a web page chooses the method of its request.
+        let is_http = matches!(arguments.rsplit_once(' '), Some((_, "HTTP/1.0" | "HTTP/1.1" | "HTTP/2.0")));
+        let verb = match is_http {
+            true => Verb::Http,
+            false => VERBS.iter().find(|(name, _)| name.eq_ignore_ascii_case(word)).map_or(Verb::Unknown, |row| row.1),
+        };
+        Self { verb, arguments }
+    }
+}
+
+/// The path and the parameters of MAIL or RCPT (RFC 5321, section 4.1.2).
+pub(crate) struct Path<'a> {
+    /// Without brackets and source route; empty for the null path. In lenient syntax it may be any text.
+    pub(crate) address: &'a str,
+    parameters: &'a str,
+}
+
+impl<'a> Path<'a> {
+    /// Reads what follows the verb; `word` is expected before the colon (`FROM` or `TO`).
+    pub(crate) fn parse(arguments: &'a str, word: &str, syntax: Syntax) -> Option<Self> {
+        let (found, rest) = arguments.split_once(':')?;
+        match syntax {
+            Syntax::Strict if found.eq_ignore_ascii_case(word) => Self::strict(rest),
+            Syntax::Lenient if found.trim_ascii().eq_ignore_ascii_case(word) => Some(Self::lenient(rest.trim_ascii())),
+            _ => None,
+        }
+    }
+
+    /// The parameters, each as `NAME` or `NAME=value`.
+    pub(crate) fn parameters(&self) -> impl Iterator<Item = (&'a str, Option<&'a str>)> + use<'a> {
+        let split = |text: &'a str| text.split_once('=').map_or((text, None), |(name, value)| (name, Some(value)));
+        self.parameters.split_ascii_whitespace().map(split)
+    }
+
+    fn strict(text: &'a str) -> Option<Self> {
+        let (path, parameters) = split_unquoted(text.strip_prefix('<')?, '>')?;
+        let address = without_route(path).filter(|address| address.is_empty() || is_mailbox(address))?;
+        (parameters.is_empty() || parameters.starts_with(' ')).then_some(Self { address, parameters })
+    }
+
+    fn lenient(text: &'a str) -> Self {
+        let (path, parameters) = match text.strip_prefix('<') {
+            Some(rest) => split_unquoted(rest, '>').unwrap_or((text, "")),
+            // Only parameters may follow. Otherwise the first of several addresses would be taken for all of them.
+            None => split_unquoted(text, ' ').filter(|(_, rest)| are_parameters(rest)).unwrap_or((text, "")),
+        };
+        match are_parameters(parameters) {
+            true => Self { address: without_route(path).unwrap_or(path), parameters },
+            false => Self { address: text, parameters: "" },
+        }
+    }
+}
+
+/// Whether each word begins with a keyword (RFC 5321, section 4.1.2).
+fn are_parameters(text: &str) -> bool {
+    let is_of_keyword = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
+    text.split_ascii_whitespace().all(|word| word.bytes().take_while(|byte| *byte != b'=').all(is_of_keyword))
+}
+
+/// The texts before and after the first separator that is not in quotes.
+fn split_unquoted(text: &str, separator: char) -> Option<(&str, &str)> {
+    let (mut quoted, mut escaped) = (false, false);
+    for (at, c) in text.char_indices() {
+        match c {
+            _ if escaped => escaped = false,
+            '\\' if quoted => escaped = true,
+            '"' => quoted = !quoted,
+            _ if c == separator && !quoted => return Some((&text[..at], &text[at + 1..])),
+            _ => {}
+        }
+    }
+    None
+}
+
+/// A source route is ignored (RFC 5321, appendix C).
+fn without_route(path: &str) -> Option<&str> {
+    match path.strip_prefix('@') {
+        Some(route) => route.split_once(':').map(|(_, address)| address),
+        None => Some(path),
+    }
+}
+
+fn is_mailbox(address: &str) -> bool {
+    let Some((local, domain)) = address.rsplit_once('@') else { return false };
+    let plain = |text: &str| !text.is_empty() && !text.contains(|c: char| c.is_control() || "<>".contains(c));
+    let quoted = local.len() > 2 && local.starts_with('"') && local.ends_with('"');
+    let local_is_fine = quoted || (plain(local) && !local.contains([' ', '"', '@', ',', ';', ':']));
+    let domain_is_fine = plain(domain) && !domain.contains([' ', '"', ',', ';']);
+    // 64 and 255 octets: RFC 5321, section 4.5.3.1.
+    local_is_fine && domain_is_fine && local.len() <= 64 && domain.len() <= 255
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_are_read_by_the_grammar() {
+        let table = [
+            ("FROM:<a@example.org>", Some("a@example.org")),
+            ("from:<a@example.org> SIZE=10 BODY=8BITMIME", Some("a@example.org")),
+            ("FROM:<>", Some("")),
+            ("FROM:<@relay.example:a@example.org>", Some("a@example.org")),
+            ("FROM:<\"a > b\"@example.org>", Some("\"a > b\"@example.org")),
+            ("FROM:<a@[127.0.0.1]>", Some("a@[127.0.0.1]")),
+            ("FROM: <a@example.org>", None),
+            ("FROM:a@example.org", None),
+            ("FROM:<a@example.org", None),
+            ("FROM:<a@example.org>SIZE=1", None),
+            ("FROM:<a b@example.org>", None),
+            ("FROM:<a,b@example.org>", None),
+            ("FROM:<a@b@example.org>", None),
+            ("FROM:<postmaster>", None),
+            ("FROM:<@example.org>", None),
+            ("TO:<a@example.org>", None),
+            ("FROM", None),
+        ];
+        for (arguments, address) in table {
+            let found = Path::parse(arguments, "FROM", Syntax::Strict).map(|path| path.address);
+            assert_eq!(found, address, "{arguments}");
+        }
+    }
+
+    #[test]
+    fn parameters_are_names_with_or_without_a_value() {
+        for syntax in [Syntax::Strict, Syntax::Lenient] {
+            let path = Path::parse("FROM:<a@example.org>  SIZE=10 SMTPUTF8", "FROM", syntax).expect("well formed");
+            assert_eq!(path.parameters().collect::<Vec<_>>(), [("SIZE", Some("10")), ("SMTPUTF8", None)]);
+        }
+    }
+
+    #[test]
+    fn lenient_syntax_takes_any_path_and_never_a_part_of_one() {
+        let table = [
+            ("FROM: <a@example.org>", Some("a@example.org")),
+            (" from : a@example.org SIZE=1 AUTH=<> ", Some("a@example.org")),
+            ("FROM:<a@example.org>SIZE=1", Some("a@example.org")),
+            ("FROM:\"a b\"@example.org", Some("\"a b\"@example.org")),
+            ("FROM:<@relay.example:a@example.org>", Some("a@example.org")),
+            ("FROM:<root>", Some("root")),
+            ("FROM:", Some("")),
+            ("FROM:<a@example.org", Some("<a@example.org")),
+            ("FROM:a@example.org b@example.org", Some("a@example.org b@example.org")),
+            ("FROM:<a@example.org>,<b@example.org>", Some("<a@example.org>,<b@example.org>")),
+            ("TO:<a@example.org>", None),
+            ("FROM", None),
+        ];
+        for (arguments, address) in table {
+            let found = Path::parse(arguments, "FROM", Syntax::Lenient).map(|path| path.address);
+            assert_eq!(found, address, "{arguments}");
+        }
+    }
+
+    #[test]
+    fn verbs_are_read_in_any_case_and_an_http_request_is_none() {
+        for (line, verb) in [
+            ("ehlo my laptop", Verb::Ehlo),
+            ("StartTLS", Verb::StartTls),
+            ("MAILFROM:<>", Verb::Unknown),
+            ("", Verb::Unknown),
+            ("POST /x HTTP/1.1", Verb::Http),
+            ("EHLO / HTTP/1.1", Verb::Http),
+            ("PRI * HTTP/2.0", Verb::Http),
+        ] {
+            assert_eq!(Command::parse(line).verb, verb, "{line}");
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! Finds the end of an email's data, and removes the dots that the client has added (RFC 5321, section 4.5.2).
+//!
+//! Only CRLF.CRLF ends the data. A dot beside a bare CR or LF is content; otherwise one email could carry another.
+
+use std::sync::LazyLock;
+
+use memchr::memmem::Finder;
+
+use super::Syntax;
+
+static DOT_AFTER_LF: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(b"\n."));
+
+/// Decodes the data of one email, however it is split into pieces.
+pub(super) struct DataDecoder {
+    syntax: Syntax,
+    state: State,
+    /// The two bytes before the next one, as far as they matter for a line end.
+    last: [u8; 2],
+}
+
+#[derive(Clone, Copy)]
+enum State {
+    Text,
+    /// After a dot at the beginning of a line.
+    Dot,
+    /// After such a dot and a CR, which has not been passed on yet.
+    DotCr,
+    /// After a bare LF and a dot, which has been passed on. Some clients double a dot there and others do not, so a
+    /// second one is removed.
+    DotAfterBareLf,
+}
+
+impl DataDecoder {
+    pub(super) fn new(syntax: Syntax) -> Self {
+        Self { syntax, state: State::Text, last: *b"\r\n" }
+    }
+
+    /// Passes the content of `input` to `keep`. If the data ends in it, returns the bytes after the end.
+    pub(super) fn decode<'a>(&mut self, mut input: &'a [u8], keep: &mut impl FnMut(&[u8])) -> Option<&'a [u8]> {
+        while let Some((&next, rest)) = input.split_first() {
+            (self.state, input) = match (self.state, next) {
+                (State::Text, _) => self.text(input, keep),
+                (State::Dot, b'\r') => (State::DotCr, rest),
+                (State::DotCr, b'\n') => return Some(rest),
+                (State::DotCr, _) => {
+                    keep(b"\r");
+                    (State::Text, input)
+                }
+                (State::DotAfterBareLf, b'.') => (State::Text, rest),
+                (State::Dot | State::DotAfterBareLf, _) => (State::Text, input),
+            };
+        }
+        None
+    }
+
+    /// Reads up to and including the next dot that follows a LF.
+    fn text<'a>(&mut self, input: &'a [u8], keep: &mut impl FnMut(&[u8])) -> (State, &'a [u8]) {
+        let dot = match self.last[1] == b'\n' && input.starts_with(b".") {
+            true => 0,
+            false => DOT_AFTER_LF.find(input).map_or(input.len(), |lf| lf + 1),
+        };
+        let (text, rest) = input.split_at(dot);
+        keep(text);
+        self.last = match *text {
+            [] => self.last,
+            [only] => [self.last[1], only],
+            [.., before, last] => [before, last],
+        };
+        let Some(rest) = rest.strip_prefix(b".") else { return (State::Text, rest) };
+        if std::mem::replace(&mut self.last, *b"..") == *b"\r\n" {
+            return (State::Dot, rest);
+        }
+        keep(b".");
+        (if self.syntax == Syntax::Lenient { State::DotAfterBareLf } else { State::Text }, rest)
+    }
+}

@@ -1,0 +1,80 @@
+//! Reads a login with the mechanisms PLAIN (RFC 4616) and LOGIN, as RFC 4954 carries them.
+
+use std::io;
+
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+
+use super::{LineError, SmtpStream};
+
+/// What a client has logged in with. It has no `Debug`, so that it cannot be logged.
+#[derive(PartialEq, Eq)]
+pub(crate) struct Login {
+    pub(crate) username: Vec<u8>,
+    pub(crate) password: Vec<u8>,
+}
+
+/// Why AUTH has not led to a login.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum LoginError {
+    #[error("the mechanisms are PLAIN and LOGIN")]
+    Mechanism,
+    /// Also `*`, with which a client gives up.
+    #[error("the response is not a login in base64")]
+    Response,
+}
+
+impl Login {
+    /// The line in the reply to EHLO.
+    pub(crate) const EXTENSION: &'static str = "AUTH PLAIN LOGIN";
+
+    /// Runs the exchange that the arguments of AUTH begin.
+    pub(crate) async fn read(stream: &mut SmtpStream, arguments: &str) -> io::Result<Result<Self, LoginError>> {
+        let mut words = arguments.split_ascii_whitespace();
+        let mechanism = words.next().unwrap_or_default().to_ascii_uppercase();
+        let initial = words.next();
+        let login = match mechanism.as_str() {
+            "PLAIN" => ask(stream, "", initial).await?.and_then(|response| Self::of_plain(&response)),
+            // The challenges are "Username:" and "Password:".
+            "LOGIN" => match ask(stream, "VXNlcm5hbWU6", initial).await? {
+                Some(username) => ask(stream, "UGFzc3dvcmQ6", None).await?.map(|password| Self { username, password }),
+                None => None,
+            },
+            _ => return Ok(Err(LoginError::Mechanism)),
+        };
+        Ok(login.ok_or(LoginError::Response))
+    }
+
+    /// From `authorization NUL user NUL password`.
+    fn of_plain(response: &[u8]) -> Option<Self> {
+        let mut fields = response.splitn(3, |byte| *byte == 0).skip(1);
+        Some(Self { username: fields.next()?.to_vec(), password: fields.next()?.to_vec() })
+    }
+}
+
+impl LoginError {
+    /// The reply code and the enhanced status code.
+    pub(crate) fn codes(self) -> &'static str {
+        match self {
+            Self::Mechanism => "504 5.5.4",
+            Self::Response => "501 5.5.2",
+        }
+    }
+}
+
+/// The client's decoded response. Asks for it unless it came with the command.
+async fn ask(stream: &mut SmtpStream, challenge: &str, initial: Option<&str>) -> io::Result<Option<Vec<u8>>> {
+    let encoded = match initial {
+        // An empty initial response (RFC 4954, section 4).
+        Some("=") => String::new(),
+        Some(initial) => initial.to_owned(),
+        None => {
+            stream.reply(format_args!("334 {challenge}"));
+            match stream.line().await? {
+                Ok(line) => line,
+                // A line that is too long stays in the stream, and ends the session at the next command.
+                Err(LineError::Malformed | LineError::TooLong) => return Ok(None),
+            }
+        }
+    };
+    Ok(BASE64_STANDARD.decode(encoded.trim_ascii()).ok())
+}

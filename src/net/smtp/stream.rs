@@ -1,0 +1,183 @@
+//! Reads command lines and the data of emails from an SMTP connection, and writes replies.
+//!
+//! Bytes are read into the stack, so a connection that waits holds almost no memory. Time limits are left to the caller.
+
+use std::{
+    fmt::Display,
+    future::poll_fn,
+    io::{self, Write as _},
+    mem::{self, MaybeUninit},
+    pin::Pin,
+    task::{Poll, ready},
+};
+
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, ReadBuf};
+
+use super::{Syntax, data::DataDecoder};
+
+/// The longest command line with its end, in octets. RFC 5321, section 4.5.3.1.4, requires 512 plus what extensions
+/// add; AUTH (RFC 4954, section 4) requires 12,288.
+pub(super) const LONGEST_COMMAND: usize = 12_288 + 2;
+
+/// How many bytes of commands are read at a time, how many of replies wait for further ones, and how large the buffers
+/// of an idle connection may be.
+const COMMAND_CHUNK: usize = 1024;
+
+/// How many bytes of data are read at a time.
+const DATA_CHUNK: usize = 32 * 1024;
+
+/// A TCP stream, with or without TLS.
+pub(crate) trait Transport: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Transport for T {}
+
+/// A connection of an SMTP server. Reading fails with `UnexpectedEof` once the client has closed it.
+pub(crate) struct SmtpStream {
+    transport: Box<dyn Transport>,
+    syntax: Syntax,
+    /// What has arrived. The bytes before `start` have been used.
+    input: Vec<u8>,
+    start: usize,
+    output: Vec<u8>,
+}
+
+/// Why a line is no command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum LineError {
+    /// It has a bare CR or LF or a zero byte, or strict syntax is required and it is not UTF-8.
+    #[error("a command is one line that ends in CRLF")]
+    Malformed,
+    /// Its end was not awaited, so the session cannot go on.
+    #[error("the line is too long")]
+    TooLong,
+}
+
+impl SmtpStream {
+    pub(crate) fn new(transport: Box<dyn Transport>, syntax: Syntax) -> Self {
+        Self { transport, syntax, input: Vec::new(), start: 0, output: Vec::new() }
+    }
+
+    /// Takes the connection out for a TLS handshake, and leaves a closed one. Flush the replies before. What the client
+    /// has sent after its command is discarded, so that it is never taken for something sent under TLS.
+    pub(crate) fn take_transport(&mut self) -> Box<dyn Transport> {
+        let closed = Self::new(Box::new(tokio::io::empty()), self.syntax);
+        mem::replace(self, closed).transport
+    }
+
+    /// Adds a reply. It is sent once no further command is waiting (RFC 2920, section 3.2).
+    pub(crate) fn reply(&mut self, reply: impl Display) {
+        // Writing to memory does not fail.
+        write!(self.output, "{reply}\r\n").unwrap_or_default();
+    }
+
+    /// Adds the reply to EHLO: the server's name, the extensions of all our servers, and those in `more`.
+    pub(crate) fn reply_to_ehlo(&mut self, name: &str, max_bytes: usize, more: &[&str]) {
+        self.reply(format_args!("250-{name}\r\n250-SIZE {max_bytes}"));
+        let all = ["8BITMIME", "PIPELINING", "ENHANCEDSTATUSCODES", "SMTPUTF8"];
+        let mut extensions = all.iter().chain(more).peekable();
+        while let Some(extension) = extensions.next() {
+            let separator = if extensions.peek().is_some() { '-' } else { ' ' };
+            self.reply(format_args!("250{separator}{extension}"));
+        }
+    }
+
+    /// Sends the replies. If the future is dropped, the next call goes on where it has stopped.
+    pub(crate) async fn flush(&mut self) -> io::Result<()> {
+        if self.output.is_empty() {
+            return Ok(());
+        }
+        while !self.output.is_empty() {
+            match self.transport.write(&self.output).await? {
+                0 => return Err(io::ErrorKind::WriteZero.into()),
+                written => drop(self.output.drain(..written)),
+            }
+        }
+        self.output.shrink_to(COMMAND_CHUNK);
+        self.transport.flush().await
+    }
+
+    /// Sends the replies and closes the connection for writing.
+    pub(crate) async fn close(&mut self) -> io::Result<()> {
+        self.flush().await?;
+        self.transport.shutdown().await
+    }
+
+    /// The next command line, without its end. In lenient syntax a bare LF ends it too, and bytes that are not UTF-8
+    /// become U+FFFD.
+    pub(crate) async fn line(&mut self) -> io::Result<Result<String, LineError>> {
+        // A client that only writes must not make the replies pile up.
+        if self.output.len() > COMMAND_CHUNK {
+            self.flush().await?;
+        }
+        let mut searched = 0;
+        loop {
+            let waiting = &self.input[self.start..];
+            let waiting = &waiting[..waiting.len().min(LONGEST_COMMAND)];
+            let is_end = |lf: &usize| self.syntax == Syntax::Lenient || waiting[..*lf].ends_with(b"\r");
+            if let Some(lf) = memchr::memchr_iter(b'\n', &waiting[searched..]).map(|at| searched + at).find(is_end) {
+                self.start += lf + 1;
+                return Ok(read_line(&waiting[..lf], self.syntax));
+            }
+            if waiting.len() == LONGEST_COMMAND {
+                return Ok(Err(LineError::TooLong));
+            }
+            searched = waiting.len();
+            self.flush().await?;
+            self.drop_used_input();
+            read::<COMMAND_CHUNK, _>(&mut self.transport, |bytes| self.input.extend_from_slice(bytes)).await?;
+        }
+    }
+
+    /// Reads the data of an email up to its final dot, and passes it to `keep` in pieces, without the dots of SMTP.
+    pub(crate) async fn data(&mut self, mut keep: impl FnMut(&[u8])) -> io::Result<()> {
+        let mut decoder = DataDecoder::new(self.syntax);
+        if let Some(rest) = decoder.decode(&self.input[self.start..], &mut keep) {
+            self.start = self.input.len() - rest.len();
+            return Ok(());
+        }
+        self.start = self.input.len();
+        self.drop_used_input();
+        self.flush().await?;
+        let mut decode = |bytes: &[u8]| decoder.decode(bytes, &mut keep).map(|rest| self.input.extend_from_slice(rest));
+        while read::<DATA_CHUNK, _>(&mut self.transport, &mut decode).await?.is_none() {}
+        Ok(())
+    }
+
+    /// Reads and discards everything until the connection ends.
+    pub(crate) async fn discard_input(&mut self) {
+        while read::<DATA_CHUNK, _>(&mut self.transport, |_| ()).await.is_ok() {}
+    }
+
+    fn drop_used_input(&mut self) {
+        self.input.drain(..mem::take(&mut self.start));
+        if self.input.is_empty() {
+            self.input.shrink_to(COMMAND_CHUNK);
+        }
+    }
+}
+
+/// Waits for up to `N` bytes, and passes them to `take`.
+async fn read<const N: usize, T>(
+    transport: &mut Box<dyn Transport>,
+    mut take: impl FnMut(&[u8]) -> T,
+) -> io::Result<T> {
+    poll_fn(|context| {
+        let mut space = [MaybeUninit::uninit(); N];
+        let mut buffer = ReadBuf::uninit(&mut space);
+        ready!(Pin::new(&mut *transport).poll_read(context, &mut buffer))?;
+        Poll::Ready(match buffer.filled() {
+            [] => Err(io::ErrorKind::UnexpectedEof.into()),
+            bytes => Ok(take(bytes)),
+        })
+    })
+    .await
+}
+
+fn read_line(line: &[u8], syntax: Syntax) -> Result<String, LineError> {
+    let line = line.strip_suffix(b"\r").unwrap_or(line);
+    let is_text = syntax == Syntax::Lenient || str::from_utf8(line).is_ok();
+    match is_text && memchr::memchr3(b'\r', b'\n', b'\0', line).is_none() {
+        true => Ok(String::from_utf8_lossy(line).into_owned()),
+        false => Err(LineError::Malformed),
+    }
+}

@@ -1,0 +1,74 @@
+//! Who the client of a session is. The credential is looked up again for each email, so that a reload of the clients
+//! applies to open sessions.
+
+use super::reply::Refused;
+use crate::{
+    clients::{ClientDirectory, Credential, DEFAULT_CLIENT, KnownClient},
+    config::{ClientScope, KeyHash},
+    message::ClientId,
+    refusal::Refusal,
+};
+
+/// What the client of a session has presented.
+pub(super) struct Identity(Credential);
+
+impl Identity {
+    /// With the names in the client's certificate, if it has presented one. It then needs no login.
+    pub(super) fn new(certificate_names: Option<Vec<String>>) -> Self {
+        Self(certificate_names.map_or(Credential::Missing, |names| Credential::Certificate(names.into())))
+    }
+
+    /// Whether AUTH has succeeded.
+    pub(super) fn has_key(&self) -> bool {
+        matches!(self.0, Credential::Key(_))
+    }
+
+    /// Whether it has a key or a certificate of a client that may send.
+    pub(super) fn is_known(&self, clients: &ClientDirectory) -> bool {
+        clients.identify(&self.0).is_some_and(|client| client.has(ClientScope::Send))
+    }
+
+    /// Takes the password as a key. It replaces a certificate even if it is unknown: otherwise emails would belong to
+    /// another client than the sender thinks.
+    pub(super) fn log_in(&mut self, password: &[u8], clients: &ClientDirectory) -> Result<(), Refused> {
+        self.0 = Credential::Key(KeyHash::of(password.trim_ascii()));
+        self.sender(clients).map(drop)
+    }
+
+    /// The client of a new email, which counts as one of its calls.
+    pub(super) fn begin_email(&mut self, clients: &ClientDirectory) -> Result<ClientId, Refused> {
+        let client = self.sender(clients)?;
+        if let Some(client) = client {
+            client.count_call().map_err(Refusal::from)?;
+        }
+        Ok(ClientId::new(name(client)))
+    }
+
+    /// Checks that the client who began an email may still send it. A session can take any time for one.
+    pub(super) fn confirm(&mut self, client: &ClientId, clients: &ClientDirectory) -> Result<(), Refused> {
+        match name(self.sender(clients)?) == client.as_str() {
+            true => Ok(()),
+            false => Err(Refusal::CredentialsUnknown.into()),
+        }
+    }
+
+    /// The client, or `None` if the settings have no clients. A refused credential is forgotten, so that the session
+    /// can log in again.
+    fn sender<'a>(&mut self, clients: &'a ClientDirectory) -> Result<Option<&'a KnownClient>, Refused> {
+        if clients.is_empty() {
+            return Ok(None);
+        }
+        let refusal = match clients.identify(&self.0) {
+            Some(client) if client.has(ClientScope::Send) => return Ok(Some(client)),
+            Some(_) => Refusal::ScopeMissing(ClientScope::Send),
+            None if matches!(self.0, Credential::Missing) => return Err(Refused::login_missing()),
+            None => Refusal::CredentialsUnknown,
+        };
+        self.0 = Credential::Missing;
+        Err(refusal.into())
+    }
+}
+
+fn name(client: Option<&KnownClient>) -> &str {
+    client.map_or(DEFAULT_CLIENT, |client| client.name.as_str())
+}

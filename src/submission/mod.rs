@@ -1,0 +1,71 @@
+//! The SMTP server, to which applications submit emails. [`crate::intake`] accepts them.
+//!
+//! It shares the clients, the memory budget, the certificates and the wording of refusals with the gRPC server.
+//! `listener.rs` accepts connections, `session.rs` answers commands, `login.rs` knows who the client is,
+//! `transaction.rs` collects one email, and `reply.rs` has the codes of refusals.
+
+mod listener;
+mod login;
+mod reply;
+mod session;
+mod transaction;
+mod wait;
+
+use std::{num::NonZeroU32, time::Duration};
+
+use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
+
+use crate::{
+    clients::ClientDirectory,
+    config::{CertificateError, PlainText, Reloadable, Settings},
+    intake::Intake,
+    net::{MemoryBudget, Tls},
+};
+pub use listener::{ListenError, SubmissionAddresses, SubmissionPorts};
+
+/// The SMTP server of a process: what its sessions share.
+pub struct SubmissionServer {
+    intake: Intake,
+    clients: Reloadable<ClientDirectory>,
+    memory: MemoryBudget,
+    tls: Option<Tls>,
+    /// Whether AUTH and MAIL need TLS.
+    requires_tls: bool,
+    hostname: String,
+    /// The most bytes of data in one email.
+    max_bytes: usize,
+    max_connections: usize,
+    idle_timeout: Duration,
+    call_timeout: Duration,
+    handshake_timeout: Duration,
+    /// Limits log lines about refused logins, so that guessing keys cannot fill the log.
+    log_lines: DefaultDirectRateLimiter,
+}
+
+impl SubmissionServer {
+    /// Creates the server. Fails if the certificates of `server.tls` cannot be used.
+    pub fn new(
+        settings: &Settings,
+        intake: Intake,
+        clients: Reloadable<ClientDirectory>,
+        memory: MemoryBudget,
+    ) -> Result<Self, CertificateError> {
+        let (server, submission) = (&settings.server, &settings.submission);
+        let tls = Tls::new(&server.tls, &[])?;
+        Ok(Self {
+            requires_tls: tls.is_some() && submission.plain_text == PlainText::Loopback,
+            hostname: submission.greeting_name(),
+            // An email that never fits into the budget must not be refused as if a retry could help.
+            max_bytes: server.max_request_bytes.min(transaction::largest_in(&memory)),
+            max_connections: submission.max_connections,
+            idle_timeout: submission.idle_timeout,
+            call_timeout: server.call_timeout,
+            handshake_timeout: server.handshake_timeout,
+            log_lines: RateLimiter::direct(Quota::per_second(NonZeroU32::MIN)),
+            intake,
+            clients,
+            memory,
+            tls,
+        })
+    }
+}

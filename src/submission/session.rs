@@ -1,0 +1,350 @@
+//! One SMTP session (RFC 5321): the order of commands, and their replies. A refusal does not end it.
+
+use std::{io, net::SocketAddr, sync::Arc, time::Duration};
+
+use http::HeaderMap;
+use tokio::net::TcpStream;
+use tokio_util::sync::CancellationToken;
+use tracing::{Instrument as _, Span};
+
+use super::{
+    SubmissionServer,
+    login::Identity,
+    reply::{self, Refused},
+    transaction::{Collected, Transaction},
+    wait::{End, Timer},
+};
+use crate::{
+    intake::{self, Caller, Submitted},
+    message::MessageId,
+    net::{
+        UnauthenticatedConnection,
+        smtp::{Command, LineError, Login, SmtpStream, Syntax, Verb},
+    },
+    refusal::Refusal,
+    telemetry,
+};
+
+/// A session is closed after this many refused logins.
+const FAILED_LOGINS: u8 = 5;
+
+/// How long a client has to take the last replies.
+const LAST_REPLIES: Duration = Duration::from_secs(1);
+
+/// Whether a connection has TLS.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Encryption {
+    None,
+    Tls,
+}
+
+/// An accepted connection, and what may end it.
+pub(super) struct Connection {
+    /// Only for the log. No decision depends on it, so a proxy in front need not pass it on.
+    pub(super) address: SocketAddr,
+    pub(super) encryption: Encryption,
+    pub(super) unauthenticated: Arc<UnauthenticatedConnection>,
+    /// Canceled when the process stops.
+    pub(super) stop: CancellationToken,
+    /// Canceled when an email under way may not delay the stop any longer.
+    pub(super) overdue: CancellationToken,
+}
+
+pub(super) struct Session {
+    server: Arc<SubmissionServer>,
+    connection: Connection,
+    stream: SmtpStream,
+    timer: Timer,
+    /// The longest wait for a command.
+    command_timeout: Duration,
+    identity: Identity,
+    failed_logins: u8,
+    transaction: Option<Transaction>,
+}
+
+/// Why a command has not succeeded.
+enum Failure {
+    Refused(Refused),
+    End(End),
+}
+
+impl From<Refused> for Failure {
+    fn from(refused: Refused) -> Self {
+        Self::Refused(refused)
+    }
+}
+
+impl From<End> for Failure {
+    fn from(end: End) -> Self {
+        Self::End(end)
+    }
+}
+
+impl Session {
+    pub(super) fn new(server: Arc<SubmissionServer>, stream: TcpStream, connection: Connection) -> Self {
+        // It fails only for a connection that has ended, which the first read finds.
+        stream.set_nodelay(true).unwrap_or_default();
+        Self {
+            stream: SmtpStream::new(Box::new(stream), Syntax::Lenient),
+            timer: Timer::new(),
+            command_timeout: server.call_timeout.min(server.idle_timeout),
+            identity: Identity::new(None),
+            failed_logins: 0,
+            transaction: None,
+            server,
+            connection,
+        }
+    }
+
+    /// Serves the connection to its end.
+    pub(super) async fn serve(mut self) {
+        let (evicted, overdue) = (self.connection.unauthenticated.given_up.clone(), self.connection.overdue.clone());
+        let end = tokio::select! {
+            biased;
+            end = self.run() => end,
+            () = evicted.cancelled() => End::Full,
+            () = overdue.cancelled() => End::Stopping,
+        };
+        self.close(end).await;
+    }
+
+    /// Greets with the reply that the server is full.
+    pub(super) async fn refuse(mut self) {
+        let end = self.open().await.err().unwrap_or(End::Full);
+        self.close(end).await;
+    }
+
+    async fn open(&mut self) -> Result<(), End> {
+        match self.connection.encryption {
+            Encryption::None => Ok(()),
+            Encryption::Tls => self.handshake().await,
+        }
+    }
+
+    async fn run(&mut self) -> End {
+        if let Err(end) = self.open().await {
+            return end;
+        }
+        self.stream.reply(format_args!("220 {} ESMTP Postrider", self.server.hostname));
+        loop {
+            match self.next_command().await {
+                Ok(()) => {}
+                Err(Failure::Refused(refused)) => self.reply_refused(&refused),
+                Err(Failure::End(end)) => return end,
+            }
+            if self.failed_logins == FAILED_LOGINS {
+                return End::Replied;
+            }
+        }
+    }
+
+    async fn close(mut self, end: End) {
+        self.transaction = None;
+        match end {
+            End::Replied => {}
+            // Probes of load balancers end this way every few seconds.
+            End::Broken(error) => {
+                tracing::debug!(from = %self.connection.address, %error, "an SMTP session ended without QUIT");
+            }
+            End::TimedOut(limit) => self.reply_refused(&Refused::timed_out(limit)),
+            End::Stopping => self.reply_refused(&Refused::stopping()),
+            End::Full => self.reply_refused(&Refused::full()),
+        }
+        // The listener waits for an evicted session, so that one gets only what can be written at once.
+        tokio::select! {
+            biased;
+            _ = self.timer.within(LAST_REPLIES, self.stream.close()) => {}
+            () = self.connection.unauthenticated.given_up.cancelled() => {}
+        }
+    }
+
+    fn reply_refused(&mut self, refused: &Refused) {
+        let from = self.connection.address;
+        self.failed_logins += u8::from(refused.is_failed_login());
+        if refused.is_failed_login() && self.server.log_lines.check().is_ok() {
+            tracing::warn!(%from, reason = refused.message, "an SMTP login was refused");
+        } else {
+            tracing::debug!(%from, code = refused.code(), reason = refused.reason, "an SMTP client was refused");
+        }
+        telemetry::count_submission_reply(refused.code(), refused.reason, 1);
+        self.stream.reply(refused);
+    }
+
+    async fn next_command(&mut self) -> Result<(), Failure> {
+        let line = self.timer.for_client(self.command_timeout, self.stream.line());
+        let line = match until_stop(&self.connection.stop, line).await? {
+            Ok(line) => line,
+            Err(error @ LineError::Malformed) => return Err(Refused::invalid("500 5.5.2", error).into()),
+            Err(error @ LineError::TooLong) => return self.end_with(&Refused::invalid("500 5.5.2", error)),
+        };
+        let Command { verb, arguments } = Command::parse(&line);
+        match verb {
+            Verb::Ehlo | Verb::Helo => self.hello(verb),
+            Verb::StartTls => self.start_tls().await?,
+            Verb::Auth => self.log_in(arguments).await?,
+            Verb::Mail => self.mail(arguments)?,
+            Verb::Rcpt => self.rcpt(arguments)?,
+            Verb::Data => self.data().await?,
+            Verb::Rset => {
+                self.transaction = None;
+                self.stream.reply("250 2.0.0 Ok");
+            }
+            Verb::Noop => self.stream.reply("250 2.0.0 Ok"),
+            Verb::Vrfy => self.stream.reply("252 2.0.0 Addresses are not verified"),
+            Verb::Quit => {
+                self.stream.reply("221 2.0.0 Bye");
+                return Err(End::Replied.into());
+            }
+            // A web page can make a browser post commands to this port.
+            Verb::Http => return self.end_with(&Refused::invalid("500 5.5.1", "this port speaks SMTP, not HTTP")),
+            Verb::Unknown => return Err(Refused::invalid("500 5.5.1", "unknown command").into()),
+        }
+        Ok(())
+    }
+
+    fn end_with(&mut self, refused: &Refused) -> Result<(), Failure> {
+        self.reply_refused(refused);
+        Err(End::Replied.into())
+    }
+}
+
+// Greeting, TLS and login.
+impl Session {
+    fn hello(&mut self, verb: Verb) {
+        self.transaction = None;
+        // No login is to come, and a pool may keep the session for its first email.
+        if self.server.clients.get().is_empty() {
+            self.command_timeout = self.server.idle_timeout;
+        }
+        if verb == Verb::Helo {
+            return self.stream.reply(format_args!("250 {}", self.server.hostname));
+        }
+        let more: &[&str] = match (self.offers_tls(), self.server.requires_tls) {
+            (true, true) => &["STARTTLS"],
+            (true, false) => &["STARTTLS", Login::EXTENSION],
+            (false, _) => &[Login::EXTENSION],
+        };
+        self.stream.reply_to_ehlo(&self.server.hostname, self.server.max_bytes, more);
+    }
+
+    fn offers_tls(&self) -> bool {
+        self.server.tls.is_some() && self.connection.encryption == Encryption::None
+    }
+
+    fn check_tls(&self) -> Result<(), Refused> {
+        if self.server.requires_tls && self.offers_tls() { Err(Refused::tls_missing()) } else { Ok(()) }
+    }
+
+    async fn start_tls(&mut self) -> Result<(), Failure> {
+        match (&self.server.tls, self.connection.encryption) {
+            (None, _) => return Err(Refused::invalid("502 5.5.1", "this server has no certificate").into()),
+            (_, Encryption::Tls) => return Err(Refused::out_of_order("TLS is active already").into()),
+            (Some(_), Encryption::None) => self.stream.reply("220 2.0.0 Ready to start TLS"),
+        }
+        self.timer.for_client(self.command_timeout, self.stream.flush()).await?;
+        Ok(self.handshake().await?)
+    }
+
+    /// Begins TLS, and forgets all that the client has said before (RFC 3207, section 4.2).
+    async fn handshake(&mut self) -> Result<(), End> {
+        let tls = self.server.tls.as_ref().ok_or_else(|| End::Broken(io::ErrorKind::Unsupported.into()))?;
+        self.transaction = None;
+        let accepted = Box::pin(tls.accept(self.stream.take_transport()));
+        let accepted = self.timer.for_client(self.server.handshake_timeout, accepted);
+        let (transport, names) = until_stop(&self.connection.stop, accepted).await?;
+        self.stream = SmtpStream::new(Box::new(transport), Syntax::Lenient);
+        self.connection.encryption = Encryption::Tls;
+        self.identity = Identity::new(names);
+        if self.identity.is_known(&self.server.clients.get()) {
+            self.mark_logged_in();
+        }
+        Ok(())
+    }
+
+    async fn log_in(&mut self, arguments: &str) -> Result<(), Failure> {
+        self.check_tls()?;
+        if self.identity.has_key() || self.transaction.is_some() {
+            return Err(Refused::out_of_order("AUTH is not allowed after a login, or within an email").into());
+        }
+        let login = self.timer.for_client(self.command_timeout, Login::read(&mut self.stream, arguments));
+        let login = until_stop(&self.connection.stop, login).await?;
+        let login = login.map_err(|error| Refused::invalid(error.codes(), error))?;
+        self.identity.log_in(&login.password, &self.server.clients.get())?;
+        self.mark_logged_in();
+        self.stream.reply("235 2.7.0 Authentication successful");
+        Ok(())
+    }
+
+    fn mark_logged_in(&mut self) {
+        self.connection.unauthenticated.mark_authenticated();
+        self.command_timeout = self.server.idle_timeout;
+    }
+}
+
+// The mail transaction: MAIL, RCPT, DATA (RFC 5321, section 3.3).
+impl Session {
+    fn mail(&mut self, arguments: &str) -> Result<(), Refused> {
+        self.check_tls()?;
+        if self.transaction.is_some() {
+            return Err(Refused::out_of_order("an email has begun already; send RSET first"));
+        }
+        let client = self.identity.begin_email(&self.server.clients.get())?;
+        self.mark_logged_in();
+        self.transaction = Some(Transaction::begin(&self.server, client, arguments)?);
+        self.stream.reply("250 2.1.0 Ok");
+        Ok(())
+    }
+
+    fn rcpt(&mut self, arguments: &str) -> Result<(), Refused> {
+        let transaction = self.transaction.as_mut().ok_or_else(|| Refused::out_of_order("send MAIL first"))?;
+        transaction.add_recipient(arguments)?;
+        self.stream.reply("250 2.1.5 Ok");
+        Ok(())
+    }
+
+    /// Reads and stores an email. A stop of the process does not interrupt it.
+    async fn data(&mut self) -> Result<(), Failure> {
+        let Some(mut transaction) = self.transaction.take_if(|transaction| transaction.has_recipients()) else {
+            return Err(Refused::out_of_order("no recipient has been accepted").into());
+        };
+        self.stream.reply("354 End data with <CR><LF>.<CR><LF>");
+        let data = self.stream.data(|piece| transaction.add_data(piece));
+        self.timer.for_client(self.server.idle_timeout, data).await?;
+        let span = telemetry::submission_span(&transaction.client);
+        // Boxed, so that an idle session does not hold the memory of this future.
+        let answer = Box::pin(self.submit(transaction)).instrument(span.clone()).await;
+        record_answer(&span, &answer);
+        let id = answer?;
+        reply::count_accepted();
+        self.stream.reply(format_args!("250 2.0.0 Ok: queued as {id}"));
+        Ok(())
+    }
+
+    async fn submit(&mut self, transaction: Transaction) -> Result<MessageId, Refused> {
+        let client = transaction.client.clone();
+        self.identity.confirm(&client, &self.server.clients.get())?;
+        let Collected { request, memory } = transaction.finish()?;
+        let trace = telemetry::accept_context(&HeaderMap::new());
+        let caller = Caller { client, correlation_id: telemetry::trace_id(&trace).map(str::to_owned), trace };
+        let answer = self.timer.within(self.server.call_timeout, self.server.intake.submit_mime(caller, request)).await;
+        drop(memory);
+        match answer.ok_or(Refusal::DeadlinePassed)?.map_err(Refusal::from)? {
+            Submitted::New(id) | Submitted::Duplicate { id, .. } => Ok(id),
+            // SMTP cannot ask for a check alone.
+            Submitted::Valid => Err(Refusal::from(intake::Error::Panicked).into()),
+        }
+    }
+}
+
+/// Waits for a step, unless the process stops. A step that is ready is not taken either, so that a busy client ends too.
+async fn until_stop<T>(stop: &CancellationToken, step: impl Future<Output = Result<T, End>>) -> Result<T, End> {
+    stop.run_until_cancelled(step).await.unwrap_or(Err(End::Stopping))
+}
+
+fn record_answer(span: &Span, answer: &Result<MessageId, Refused>) {
+    span.record("code", answer.as_ref().map_or_else(Refused::code, |_| "250"));
+    if let Some(refused) = answer.as_ref().err().filter(|refused| refused.is_servers_error()) {
+        span.record("otel.status_code", "ERROR");
+        span.record("error.type", refused.reason);
+    }
+}

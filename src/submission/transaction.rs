@@ -1,0 +1,150 @@
+//! Collects one email, from MAIL to the final dot, within the limits on recipients, size and memory.
+//!
+//! An email beyond a limit is refused as a whole, after its final dot. Some clients ignore a refused RCPT, and none reads
+//! a reply while it sends data. Its memory is released at once.
+
+use std::sync::Arc;
+
+use super::{SubmissionServer, reply::Refused};
+use crate::{
+    intake::MimeRequest,
+    message::{ClientId, EmailAddress},
+    net::{
+        MemoryBudget, ReservedMemory,
+        smtp::{Path, Syntax},
+    },
+    policy::{Policy, Violations},
+    refusal::Refusal,
+};
+
+/// How often an email is in memory until it is stored: as it came, repaired, as decoded parts, and as it is stored.
+const COPIES: usize = 4;
+
+/// The memory of a recipient besides its text.
+const RECIPIENT_BYTES: usize = 64;
+
+/// The most bytes of data that fit into the budget.
+pub(super) fn largest_in(memory: &MemoryBudget) -> usize {
+    memory.most_for_one() / COPIES
+}
+
+/// An email that has begun.
+pub(super) struct Transaction {
+    pub(super) client: ClientId,
+    policy: Arc<Policy>,
+    max_bytes: usize,
+    /// How many bytes of data have arrived, kept or not.
+    bytes: usize,
+    has_recipients: bool,
+    email: Result<Collected, Refusal>,
+}
+
+/// An email, with the memory that is reserved for it.
+pub(super) struct Collected {
+    pub(super) request: MimeRequest,
+    pub(super) memory: ReservedMemory,
+}
+
+impl Transaction {
+    /// Begins with the arguments of MAIL. Any sender is accepted, since the header From may have a better one. So are
+    /// all parameters: what an email needs is judged by its bytes.
+    pub(super) fn begin(server: &SubmissionServer, client: ClientId, arguments: &str) -> Result<Self, Refused> {
+        let path = Path::parse(arguments, "FROM", Syntax::Lenient);
+        let path = path.ok_or_else(|| Refused::invalid("501 5.5.4", "expected MAIL FROM:<address>"))?;
+        let max_bytes = server.max_bytes;
+        let size = path.parameters().find(|(name, _)| name.eq_ignore_ascii_case("SIZE")).and_then(|(_, size)| size);
+        if size.and_then(|size| size.parse::<u128>().ok()).is_some_and(|size| size > max_bytes as u128) {
+            return Err(Refusal::TooLarge { limit_bytes: max_bytes }.into());
+        }
+        let mail_from = if is_utf8(path.address) { path.address.to_owned() } else { String::new() };
+        let request = MimeRequest { mail_from, recipients: Vec::new(), data: Vec::new() };
+        Ok(Self {
+            policy: server.intake.rules().get().policies.of(&client).clone(),
+            client,
+            max_bytes,
+            bytes: 0,
+            has_recipients: false,
+            email: Ok(Collected { request, memory: server.memory.reserve() }),
+        })
+    }
+
+    /// Adds the recipient in the arguments of RCPT.
+    pub(super) fn add_recipient(&mut self, arguments: &str) -> Result<(), Refused> {
+        let path = Path::parse(arguments, "TO", Syntax::Lenient);
+        let path = path.ok_or_else(|| Refused::invalid("501 5.5.4", "expected RCPT TO:<address>"))?;
+        if !is_utf8(path.address) {
+            return Err(Refused::invalid("553 5.1.3", "the recipient is not UTF-8"));
+        }
+        let address = EmailAddress::parse(path.address)
+            .map_err(|error| Refused::invalid("553 5.1.3", format!("the recipient {error}")))?;
+        if !self.policy.allows_recipient(&address) {
+            return Err(Refused::invalid("550 5.7.1", "the recipient is not in policy.recipients"));
+        }
+        self.has_recipients = true;
+        let most = self.policy.list_limits().recipients;
+        self.change(|email| email.add_recipient(address, most));
+        Ok(())
+    }
+
+    /// Whether a RCPT has been accepted.
+    pub(super) fn has_recipients(&self) -> bool {
+        self.has_recipients
+    }
+
+    /// Adds a piece of the data.
+    pub(super) fn add_data(&mut self, piece: &[u8]) {
+        self.bytes = self.bytes.saturating_add(piece.len());
+        match self.bytes > self.max_bytes {
+            // Replaces a temporary refusal too.
+            true => self.email = Err(Refusal::TooLarge { limit_bytes: self.max_bytes }),
+            false => self.change(|email| email.add_data(piece)),
+        }
+    }
+
+    /// The email after its final dot.
+    pub(super) fn finish(self) -> Result<Collected, Refusal> {
+        self.email
+    }
+
+    fn change(&mut self, change: impl FnOnce(&mut Collected) -> Result<(), Refusal>) {
+        if let Ok(email) = &mut self.email
+            && let Err(refusal) = change(email)
+        {
+            self.email = Err(refusal);
+        }
+    }
+}
+
+impl Collected {
+    fn add_recipient(&mut self, address: EmailAddress, most: usize) -> Result<(), Refusal> {
+        let recipients = &mut self.request.recipients;
+        if recipients.contains(&address) {
+            return Ok(());
+        }
+        if recipients.len() == most {
+            let description = format!("names more recipients than the limit of {most} (policy.max_recipients)");
+            return Err(Refusal::Invalid(Violations::one("RCPT TO", description)));
+        }
+        self.reserve(address.as_str().len() + RECIPIENT_BYTES)?;
+        self.request.recipients.push(address);
+        Ok(())
+    }
+
+    fn add_data(&mut self, piece: &[u8]) -> Result<(), Refusal> {
+        self.reserve(piece.len())?;
+        self.request.data.extend_from_slice(piece);
+        Ok(())
+    }
+
+    /// Reserves memory for these bytes and their copies. An email needs no more than the whole budget, so that the
+    /// largest one fits with its recipients too.
+    fn reserve(&self, bytes: usize) -> Result<(), Refusal> {
+        let wanted = self.memory.bytes() + bytes * COPIES;
+        Ok(self.memory.grow_to(wanted.min(self.memory.budget().most_for_one()))?)
+    }
+}
+
+/// Whether the bytes of this part of a command were UTF-8.
+fn is_utf8(text: &str) -> bool {
+    !text.contains(char::REPLACEMENT_CHARACTER)
+}
