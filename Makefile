@@ -5,7 +5,7 @@
 # make check       formatting, lints, documentation, SQL, the contract
 # make sqlx        the offline data of the SQL macros, after a statement or a migration changed
 # make endurance   processes killed, the database crashed, silent and replaced, under load; prints what was counted
-# make fuzz        generated requests, bounce emails, events, CSV files and replication messages, for half an hour
+# make fuzz        generated requests, SMTP sessions, bounce emails, events, CSV files and replication messages, for half an hour
 # make model       every state of a message, in larger worlds than the other tests explore
 # make newest      a build with the newest dependencies that Cargo.toml allows, and its demo
 # make bench       the speed of this build on this machine

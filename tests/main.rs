@@ -32,6 +32,7 @@ mod routing;
 mod sandbox;
 mod smtp;
 mod sql_intake;
+mod submission;
 mod support;
 mod telemetry;
 mod web;

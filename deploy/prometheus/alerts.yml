@@ -91,6 +91,13 @@ groups:
           /
           sum by (job) (rate(rpc_server_call_duration_seconds_count{rpc_method=~"(.*/)?SendEmail(Batch)?"}[2m]))
           > 0.05
+          or
+          sum by (job) (
+            rate(postrider_submission_replies_total{code=~"451|452", reason!~"RATE_LIMITED|QUOTA_USED_UP"}[2m])
+          )
+          /
+          sum by (job) (rate(postrider_submission_replies_total{code=~"250|451|452|552|554"}[2m]))
+          > 0.05
         for: 5m
         labels:
           severity: critical

@@ -2,7 +2,10 @@
 
 use std::{io, pin::Pin, time::Duration};
 
-use tokio::time::{Instant, Sleep, sleep};
+use tokio::{
+    task::coop::unconstrained,
+    time::{Instant, Sleep, sleep},
+};
 
 /// Why a session ends.
 #[derive(Debug)]
@@ -33,7 +36,8 @@ impl Timer {
         tokio::select! {
             biased;
             result = work => Some(result),
-            () = &mut self.0 => None,
+            // Otherwise a client that never pauses would use up the task's budget before each look at the timer.
+            () = unconstrained(&mut self.0) => None,
         }
     }
 

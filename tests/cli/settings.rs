@@ -358,8 +358,10 @@ async fn an_invalid_log_level_is_reported_wherever_it_is_set() {
 async fn a_port_in_use_is_reported_with_its_option_before_startup() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = taken.local_addr().expect("an address").to_string();
-    for (option, advised) in [("--listen", "--listen"), ("--console", "--inbox"), ("--web", "--web")] {
-        let arguments = ["--listen", "--console", "--web"].map(|each| match each == option {
+    for (option, advised) in
+        [("--listen", "--listen"), ("--console", "--inbox"), ("--web", "--web"), ("--submission", "--submission")]
+    {
+        let arguments = ["--listen", "--console", "--web", "--submission"].map(|each| match each == option {
             true => [each, &address],
             false => [each, "127.0.0.1:0"],
         });

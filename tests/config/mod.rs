@@ -4,6 +4,7 @@
 
 mod clients;
 mod mistakes;
+mod submission;
 
 use std::{fs, path::Path, time::Duration};
 

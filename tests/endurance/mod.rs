@@ -14,6 +14,7 @@ mod outages;
 mod pauses;
 mod silences;
 mod sql_intake;
+mod submission;
 mod unsent;
 
 use std::env;

@@ -19,7 +19,7 @@ use tokio::{
 use super::{
     caller::{Caller, PATIENCE},
     postgres::Database,
-    program::{address, postrider},
+    program::{address, peak_memory, postrider},
     setup::Setup,
 };
 
@@ -103,6 +103,11 @@ impl Process {
     /// Its connections to a server on loopback.
     pub fn connections_to(&self, server: std::net::SocketAddr) -> BTreeSet<String> {
         self.tcp_sockets().into_iter().filter(|(_, port)| *port == server.port()).map(|(inode, _)| inode).collect()
+    }
+
+    /// Its peak memory, in bytes.
+    pub fn peak_memory(&self) -> usize {
+        peak_memory(&self.child)
     }
 
     /// What it wrote so far.

@@ -151,6 +151,14 @@ pub async fn terminate(process: &mut Child) -> ExitStatus {
     timeout(Duration::from_secs(60), process.wait()).await.expect("it stops in time").expect("its status")
 }
 
+/// The peak memory of a process, in bytes.
+pub fn peak_memory(process: &Child) -> usize {
+    let status = format!("/proc/{}/status", process.id().expect("it runs"));
+    let status = std::fs::read_to_string(status).expect("it runs");
+    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("Linux tells it");
+    peak.trim().trim_end_matches(" kB").parse::<usize>().expect("a number") * 1024
+}
+
 /// The URL of the service, from its log.
 pub fn address(log: &str) -> Option<String> {
     let lines = log.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
@@ -192,10 +200,7 @@ impl Program {
 
     /// Its peak memory, in bytes.
     pub fn peak_memory(&self) -> usize {
-        let status = format!("/proc/{}/status", self.process.id().expect("it runs"));
-        let status = std::fs::read_to_string(status).expect("it runs");
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("Linux tells it");
-        peak.trim().trim_end_matches(" kB").parse::<usize>().expect("a number") * 1024
+        peak_memory(&self.process)
     }
 
     /// The number of rows in each table that messages are stored in.

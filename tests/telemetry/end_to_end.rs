@@ -15,6 +15,7 @@ use super::{
 use crate::support::{
     caller::{email_to, emails, until},
     setup::Setup,
+    smtp_client::SmtpClient,
 };
 
 fn exported_to(endpoint: &str) -> impl FnOnce(Setup) -> Setup {
@@ -95,6 +96,23 @@ async fn a_real_collector_gets_the_trace_of_an_email_that_failed_over_and_metric
     let text = format!("{:?}", received.spans());
     assert!(!text.contains("example.net") && !text.contains("Enclosed") && !text.contains("Invoice"), "{text}");
     traffic.service.finish().await;
+}
+
+#[tokio::test]
+async fn an_email_by_smtp_begins_a_trace() {
+    let (address, received) = collector::start().await;
+    let traffic = Traffic::start(exported_to(&format!("http://{address}"))).await;
+    let mut client = SmtpClient::connect(traffic.service.submission_address().await).await;
+    let id = client.send("shop@example.com", &["ada@example.net"], "Subject: Hello\r\n\r\nHello.").await;
+    let has = |name: &str| received.spans().iter().any(|span| span.name == name);
+    until("the spans are exported", || async { has("submission") && has("dispatch") }).await;
+
+    let (submission, round) = (received.span("submission"), received.span("dispatch"));
+    assert_eq!((submission.kind(), &round.parent_span_id), (SpanKind::Server, &submission.span_id));
+    let values =
+        ["messaging.message.id", "code", "postrider.correlation_id"].map(|key| attribute(&submission.attributes, key));
+    assert_eq!(values, [id, "250".to_owned(), hex(&submission.trace_id)].map(Some));
+    traffic.service.kill().await;
 }
 
 #[tokio::test]

@@ -1,0 +1,3 @@
+//! Emails that are submitted by SMTP.
+
+mod server;
