@@ -30,16 +30,16 @@
 //! | [`eml`] | reads emails of RFC 5322: .eml files and submitted emails, with their repairs and their conversion to fields | policy, message |
 //! | [`provider_health`] | the health of providers, shared between processes, and the division of account limits | delivery |
 //! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | message, delivery, provider_health |
-//! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | message, delivery |
+//! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | eml, message, delivery |
 //! | [`suppression_csv`] | the suppression list as CSV | provider, delivery, message |
-//! | [`chain`] | failover between providers, circuit breakers, rate and concurrency limits | provider, delivery, message, provider_health |
+//! | [`chain`] | failover between providers, circuit breakers, rate and concurrency limits | provider, eml, delivery, message, provider_health |
 //! | [`checks`] | checks providers and sends test emails, regularly and on request; reports the results | store, chain, provider, policy, delivery, message, provider_health |
 //! | [`dispatcher`] | the claim loop, sending, settling, leases, draining | store, chain, provider, delivery, message |
 //! | [`webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, provider, delivery, message |
 //! | [`clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
 //! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message |
 //! | [`status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, delivery, message, provider_health |
-//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule | checks, status, intake, provider, suppression_csv, store, policy, delivery, message, provider_health |
+//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule | checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health |
 //! | [`contract`] | conversion between protobuf and domain types; requests as JSON | status, intake, store, policy, delivery, message, provider_health |
 //! | [`readiness`] | what the readiness of a process depends on, and its problems in words | |
 //! | [`net`] | parts of servers: TLS certificates that are reloaded, the closing of unauthenticated connections, the memory of all requests, the wire format of SMTP | |

@@ -26,6 +26,7 @@ mod retirement;
 mod settle;
 mod statistics;
 mod status_events;
+mod submitted;
 mod tally;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};

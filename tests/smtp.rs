@@ -14,6 +14,7 @@ mod refused_connections;
 mod reuse;
 mod signing;
 mod smuggling;
+mod submitted;
 mod tokens;
 mod verdicts;
 
@@ -93,6 +94,7 @@ fn message_from_to(from: &str, to: &[&str]) -> Submission {
     let message = Message::new(ClientId::new("default"), OffsetDateTime::now_utc(), email);
     Submission {
         message: Arc::new(message),
+        conversion: Default::default(),
         mime: Default::default(),
         recipients,
         deadline: Instant::now() + Duration::from_secs(30),

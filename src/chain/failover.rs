@@ -20,7 +20,7 @@ use crate::{
     config::WhenBusy,
     delivery::{Attempt, OutcomeClass, ProviderName, ProviderSignal, Round, Skip, SkipEnd},
     message::{RecipientIndex, mime::MimeCache},
-    provider::{OtherRecipients, Submission},
+    provider::{ConversionCache, MissingCapability, OtherRecipients, Submission},
     provider_health::UnavailableReason,
     telemetry,
 };
@@ -55,6 +55,7 @@ pub(super) struct FailoverRound {
     /// Providers that were skipped because of our own limits. They are asked if no other takes the message.
     busy: Vec<Arc<ManagedProvider>>,
     pub(super) round: Round,
+    conversion: ConversionCache,
     mime: MimeCache,
 }
 
@@ -70,7 +71,8 @@ impl FailoverRound {
     fn new(chain: Chain, offer: Offer) -> Self {
         let provider_order = provider_order(&chain, &offer);
         let (offered, busy, round) = (offer.open.clone(), Vec::new(), Round::default());
-        Self { chain, offer, provider_order, offered, busy, round, mime: MimeCache::default() }
+        let (conversion, mime) = (ConversionCache::default(), MimeCache::default());
+        Self { chain, offer, provider_order, offered, busy, round, conversion, mime }
     }
 
     async fn run(mut self) -> Round {
@@ -108,6 +110,7 @@ impl FailoverRound {
             self.skip(provider.name(), "no time left in this round", SkipEnd::Unknown);
             return NextStep::EndRound;
         }
+        self.conversion.prepare(&self.offer.message, provider.capabilities()).await;
         if !self.can_carry(provider) {
             return NextStep::NextProvider;
         }
@@ -139,9 +142,18 @@ impl FailoverRound {
 
     /// Whether a provider can carry the message to the remaining recipients. If not, it is skipped.
     fn can_carry(&mut self, provider: &ManagedProvider) -> bool {
-        let others = self.others(&self.offered);
-        let missing = provider.capabilities().missing(&self.offer.message.email, &self.offered, others);
+        let missing = self.missing(provider, &self.offered, self.others(&self.offered));
         missing.map(|missing| self.skip(provider.name(), missing, SkipEnd::Never)).is_none()
+    }
+
+    /// What a provider lacks to carry the message to these recipients.
+    pub(super) fn missing(
+        &self,
+        provider: &ManagedProvider,
+        offered: &[RecipientIndex],
+        others: OtherRecipients,
+    ) -> Option<MissingCapability> {
+        self.conversion.missing(&self.offer.message, provider.capabilities(), offered, others)
     }
 
     async fn ask(&mut self, provider: &Arc<ManagedProvider>, permits: Permits) -> NextStep {
@@ -156,6 +168,7 @@ impl FailoverRound {
         };
         let submission = Submission {
             message: self.offer.message.clone(),
+            conversion: self.conversion.clone(),
             mime: self.mime.clone(),
             recipients: self.offered.clone(),
             deadline: self.offer.deadline,
@@ -219,7 +232,7 @@ impl FailoverRound {
             self.round.attempts.iter().filter_map(|attempt| attempt.provider.as_ref()).collect();
         self.provider_order
             .iter()
-            .filter(|provider| provider.capabilities().missing(&self.offer.message.email, &open, others).is_none())
+            .filter(|provider| self.missing(provider, &open, others).is_none())
             .filter_map(|provider| match provider.health.admits(self.call_context(provider)) {
                 Ok(()) if asked.contains(provider.name()) => None,
                 Ok(()) => Some(provider.database_time(Instant::now())),

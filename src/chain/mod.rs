@@ -23,7 +23,7 @@ use crate::{
     config,
     delivery::{Attempt, ProviderName, Skip},
     message::{Email, Message, MessageId, RecipientIndex},
-    provider::{MissingCapability, OtherRecipients},
+    provider::{MissingCapability, missing_at_all},
 };
 pub use capacity::{ChainCapacity, ReadyChain};
 use managed_provider::ManagedProvider;
@@ -104,14 +104,12 @@ impl Chain {
 
     /// What each provider lacks to carry an email to all of its recipients. Empty if any of them can.
     pub fn missing_capabilities(&self, email: &Email) -> Vec<(ProviderName, MissingCapability)> {
-        let all: Vec<RecipientIndex> = email.recipients().map(|(recipient, _)| recipient).collect();
-        let missing = |provider: &Arc<ManagedProvider>| {
-            Some((provider.name().clone(), provider.capabilities().missing(email, &all, OtherRecipients::Refused)?))
-        };
-        self.providers().map(missing).collect::<Option<_>>().unwrap_or_default()
+        let missing = missing_at_all(email, self.providers().map(|provider| provider.capabilities()));
+        let named = missing.into_iter().flatten().zip(self.providers());
+        named.map(|(missing, provider)| (provider.name().clone(), missing)).collect()
     }
 
-    fn providers(&self) -> impl Iterator<Item = &Arc<ManagedProvider>> {
+    fn providers(&self) -> impl Iterator<Item = &Arc<ManagedProvider>> + Clone {
         self.positions.iter().flat_map(|position| &position.0).map(|(provider, _)| provider)
     }
 

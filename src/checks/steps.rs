@@ -13,7 +13,7 @@ use crate::{
     delivery::{Check, CheckStep, HealthCause, Outcome, OutcomeClass, ProviderSignal, StepResult, TestAddresses},
     message::{ClientId, Message, RecipientIndex, mime::MimeCache},
     policy::{Draft, DraftMailbox, Policy, Violations},
-    provider::{OtherRecipients, Provider, Submission},
+    provider::{ConversionCache, OtherRecipients, Provider, Submission},
     provider_health::FailureKind,
     store::{StoreError, TestEmailAnswer},
 };
@@ -135,6 +135,7 @@ pub(super) async fn send(
     }
     let submission = Submission {
         message: Arc::new(message),
+        conversion: ConversionCache::default(),
         mime: MimeCache::default(),
         recipients,
         deadline,

@@ -226,8 +226,7 @@ impl DemoReport {
             .all()
             .iter()
             .map(|mail| Arrival {
-                // SMTP delivers the header Message-ID, HTTP the ID itself.
-                message_id: mail.message_id.split('@').next().unwrap_or_default().to_owned(),
+                message_id: mail.id().to_owned(),
                 provider: mail.provider.to_string(),
                 at: (mail.received_at - started_at).try_into().unwrap_or_default(),
                 times: mail.repeats + 1,

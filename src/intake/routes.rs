@@ -46,15 +46,23 @@ impl Routes {
         email: &Email,
     ) -> Result<&str, Violations> {
         let name = self.chain(client, priority, email);
+        let unfit = self.chains.get(name).map(|chain| chain.missing_capabilities(email)).unwrap_or_default();
+        if unfit.is_empty() {
+            return Ok(name);
+        }
         let mut violations = Violations::default();
-        for (provider, missing) in
-            self.chains.get(name).map(|chain| chain.missing_capabilities(email)).unwrap_or_default()
-        {
+        if email.original().is_some() {
+            // It has no fields to point at, and an SMTP reply has one line for all providers.
+            let each: Vec<String> = unfit.iter().map(|(provider, missing)| format!("{provider} ({missing})")).collect();
+            violations.add("email", format!("cannot be carried by any provider of chain {name}: {}", each.join(", ")));
+            return Err(violations);
+        }
+        for (provider, missing) in unfit {
             let description =
                 format!("cannot be carried by provider {provider} ({missing}), nor by any other of chain {name}");
             violations.add(missing.field(email), description);
         }
-        if violations.is_empty() { Ok(name) } else { Err(violations) }
+        Err(violations)
     }
 
     /// The chain of the first matching route, else the default chain.

@@ -216,11 +216,12 @@ impl Email {
         self.to.len() + self.cc.len() + self.bcc.len()
     }
 
-    /// The size of the bodies and attachments in bytes, which is nearly all the memory that it takes.
+    /// The size of the bodies and attachments, or of the original, in bytes. That is nearly all the memory that it takes.
     pub fn content_bytes(&self) -> u64 {
         let texts = [&self.text, &self.html].into_iter().flatten().map(String::len);
         let attachments = self.attachments.iter().map(|attachment| attachment.content.len());
-        texts.chain(attachments).map(|bytes| u64::try_from(bytes).unwrap_or(u64::MAX)).fold(0, u64::saturating_add)
+        let sizes = texts.chain(attachments).chain(self.original().map(|original| original.mime.len()));
+        sizes.map(|bytes| u64::try_from(bytes).unwrap_or(u64::MAX)).fold(0, u64::saturating_add)
     }
 
     /// The recipient with that index.

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::EmailAddress;
+use super::{Email, EmailAddress};
 
 /// How an email came in, which decides where its content is.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -14,6 +14,39 @@ pub enum Origin {
     Submitted(Box<Original>),
     /// As MIME, from which the fields were read for a provider that cannot carry the original. It is never stored.
     Converted(Box<Converted>),
+}
+
+impl Email {
+    /// Its original, if it was submitted as MIME and is not converted.
+    pub fn original(&self) -> Option<&Original> {
+        match &self.origin {
+            Origin::Submitted(original) => Some(original),
+            Origin::Fields | Origin::Converted(_) => None,
+        }
+    }
+
+    /// What it keeps of its original, if it is converted.
+    pub fn converted(&self) -> Option<&Converted> {
+        match &self.origin {
+            Origin::Converted(converted) => Some(converted),
+            Origin::Fields | Origin::Submitted(_) => None,
+        }
+    }
+
+    /// The address for bounces: that of `MAIL FROM` if its domain is the sender's or below it, else the sender's. The
+    /// policy checks only the sender, and a client must not direct bounces to any other domain.
+    pub fn envelope_sender(&self) -> &EmailAddress {
+        let mail_from = match &self.origin {
+            Origin::Fields => None,
+            Origin::Submitted(original) => original.mail_from.as_ref(),
+            Origin::Converted(converted) => converted.mail_from.as_ref(),
+        };
+        let is_of_sender = |address: &&EmailAddress| {
+            let below = address.domain().strip_suffix(self.from.address.domain());
+            below.is_some_and(|labels| labels.is_empty() || labels.ends_with('.'))
+        };
+        mail_from.filter(is_of_sender).unwrap_or(&self.from.address)
+    }
 }
 
 /// An email as a client has submitted it, after the repairs.

@@ -6,8 +6,9 @@ use super::{Error, Operator, page_limit};
 use crate::{
     config::is_client_name,
     delivery::ProviderName,
+    eml,
     intake::LARGE_BYTES,
-    message::{ClientId, EmailAddress, Message, MessageId, mime},
+    message::{ClientId, EmailAddress, Message, MessageId, mime::MimeCache},
     policy::{Violations, filled},
     store::{Actor, Filter, LastProvider, MessageStatus, Page, PageCursor, StoreError},
 };
@@ -30,8 +31,9 @@ pub(crate) struct FilterText {
 
 /// The stored content of a message.
 pub(crate) struct Content {
+    /// A submitted email has the fields that can be read from its original.
     pub message: Message,
-    /// Empty if the message has no MIME form. Then none was ever sent.
+    /// The original of a submitted email. Empty if the message has no MIME form; then none was ever sent.
     pub mime: Bytes,
 }
 
@@ -101,9 +103,15 @@ impl FilterText {
     }
 }
 
-async fn render(message: Message) -> Result<Content, Error> {
+async fn render(mut message: Message) -> Result<Content, Error> {
     let is_large = message.email.content_bytes() > LARGE_BYTES as u64;
-    let render = move || Content { mime: mime::render(&message).map(Bytes::from).unwrap_or_default(), message };
+    let render = move || {
+        let mime = MimeCache::default().get_or_render(&message).unwrap_or_default();
+        if message.email.original().is_some() {
+            message.email = eml::preview(&message.email);
+        }
+        Content { message, mime }
+    };
     match is_large {
         true => tokio::task::spawn_blocking(render).await.map_err(|_| Error::panicked()),
         false => Ok(render()),

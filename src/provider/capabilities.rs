@@ -2,7 +2,7 @@
 
 use std::{collections::HashSet, time::Duration};
 
-use crate::message::{Email, Mailbox, RecipientIndex, mime};
+use crate::message::{ConversionError, Email, Mailbox, RecipientIndex, Requirement, mime};
 
 /// What a provider can carry. `None` means no limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,6 +35,9 @@ pub struct Capabilities {
     pub without_subject: bool,
     /// Whether it supports non-ASCII local parts (RFC 6531).
     pub smtputf8: bool,
+    /// The most that the original of a submitted email may require; `None` if it takes no originals. It gets the
+    /// converted form of the others. Originals need a separate envelope, since their headers may name anybody.
+    pub originals: Option<Requirement>,
     /// How long it remembers an idempotency key; `None` if it has none.
     pub idempotency: Option<Duration>,
 }
@@ -113,10 +116,19 @@ pub enum MissingCapability {
     /// There is no subject.
     #[error("does not carry a message without a subject")]
     NoSubject,
+    /// The provider needs the converted form of a submitted email, and there is none.
+    #[error("does not take the original, which cannot be converted: {0}")]
+    Conversion(ConversionError),
+}
+
+impl From<ConversionError> for MissingCapability {
+    fn from(error: ConversionError) -> Self {
+        Self::Conversion(error)
+    }
 }
 
 impl Capabilities {
-    /// No limits, but no idempotency key.
+    /// No limits, but no originals and no idempotency key.
     pub fn unlimited() -> Self {
         Self {
             max_bytes: None,
@@ -132,11 +144,13 @@ impl Capabilities {
             without_to: true,
             without_subject: true,
             smtputf8: true,
+            originals: None,
             idempotency: None,
         }
     }
 
-    /// The first capability that is missing to carry the email to the offered recipients.
+    /// The first capability that is missing to carry the email to the offered recipients. The email must be in the form
+    /// that the provider gets.
     pub fn missing(
         &self,
         email: &Email,
@@ -227,7 +241,9 @@ impl MissingCapability {
     /// The path in the API of the field that needs the capability.
     pub fn field(self, email: &Email) -> String {
         match self {
-            MissingCapability::Size(_) | MissingCapability::Remainder => "email".to_owned(),
+            MissingCapability::Size(_) | MissingCapability::Remainder | MissingCapability::Conversion(_) => {
+                "email".to_owned()
+            }
             MissingCapability::Recipients(_) | MissingCapability::NoTo => "email.to".to_owned(),
             MissingCapability::InlineImages => {
                 let nth = email.attachments.iter().position(|attachment| attachment.content_id.is_some());
@@ -316,6 +332,9 @@ fn mailbox_field(email: &Email, part: &str, is_at_fault: impl Fn(&Mailbox) -> bo
 /// close to the limit are left to the adapter, which knows its encoding to the byte: a stricter check here could fail a
 /// message that the provider would accept.
 fn least_size(email: &Email) -> u64 {
+    if email.original().is_some() {
+        return email.content_bytes();
+    }
     let texts = [Some(&email.subject), email.text.as_ref(), email.html.as_ref()];
     let texts = texts.into_iter().flatten().map(String::len).sum::<usize>();
     let attachments = email.attachments.iter().map(|a| a.content.len().div_ceil(3) * 4).sum::<usize>();

@@ -4,6 +4,7 @@ mod brevo;
 mod capabilities;
 mod check;
 pub mod events;
+mod form;
 pub mod gateway;
 mod graph;
 mod http_api;
@@ -20,6 +21,7 @@ mod temporary_credentials;
 mod tls;
 
 pub use capabilities::{AttachmentNames, Capabilities, MissingCapability, OtherRecipients, RepeatedHeaders};
+pub use form::{ConversionCache, missing_at_all};
 pub use http_api::{HttpApiProvider, Removal};
 pub(crate) use http_api::{
     client::{RequestFailure, http_client_builder},
@@ -81,8 +83,10 @@ impl SettingsError {
 /// What an adapter is given to send.
 #[derive(Clone)]
 pub struct Submission {
-    /// The message.
+    /// The message. A submitted email has no bodies or attachments until `choose_form` has converted it.
     pub message: Arc<Message>,
+    /// The converted form of a submitted email, which the attempts of a round share.
+    pub conversion: ConversionCache,
     /// Its MIME form, which the attempts of a round share.
     pub mime: MimeCache,
     /// The recipients that are still open, at least one. An adapter without a separate envelope names only these in the

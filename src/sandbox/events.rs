@@ -103,8 +103,7 @@ impl EventReporter {
 
     /// Reports on each recipient. The events of a repeated email have the same IDs as the first time.
     pub(super) fn report(&self, mail: &Mail) {
-        // Postrider's Message-ID is `ID@DOMAIN`.
-        let message_id = mail.message_id.split('@').next().unwrap_or_default();
+        let message_id = mail.id();
         for recipient in &mail.recipients {
             for (nth, mut event) in events_of(recipient).into_iter().enumerate() {
                 event["id"] = format!("{message_id}/{recipient}/{nth}").into();

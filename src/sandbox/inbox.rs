@@ -88,7 +88,7 @@ impl Inbox {
     }
 
     /// Takes an email and returns its number; for a repeat, the number of the first one. Repeats have the same
-    /// `identity`: the idempotency key, or else the Message-ID. It is empty if there is neither.
+    /// `identity`: the idempotency key, X-Postrider-Id, or else the Message-ID. It is empty if there is none.
     pub(super) fn receive(&self, mail: Mail, identity: &str) -> u64 {
         let number = self.shared.store.lock().receive(mail, identity, self.shared.keep);
         self.shared.arrived.notify_waiters();
@@ -114,6 +114,8 @@ pub struct Mail {
     pub recipients: Vec<String>,
     /// Its Message-ID without the angle brackets, or the id that a gateway gets in its place; empty if it had none.
     pub message_id: String,
+    /// Postrider's ID, if it came in the header X-Postrider-Id or in a gateway's `message_id`; else empty.
+    pub postrider_id: String,
     /// Its subject.
     pub subject: String,
     /// When it arrived, by this machine's clock.
@@ -135,11 +137,20 @@ impl Mail {
             sender: String::new(),
             recipients: Vec::new(),
             message_id: String::new(),
+            postrider_id: String::new(),
             subject: String::new(),
             received_at: OffsetDateTime::now_utc(),
             repeats: 0,
             properties: Vec::new(),
             content,
+        }
+    }
+
+    /// The ID of its message, if Postrider sent it. The Message-ID is `ID@DOMAIN`, unless a client has written it.
+    pub fn id(&self) -> &str {
+        match self.postrider_id.as_str() {
+            "" => self.message_id.split('@').next().unwrap_or_default(),
+            id => id,
         }
     }
 

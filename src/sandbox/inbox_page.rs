@@ -93,9 +93,9 @@ fn row(mail: &Mail, sign_in: &Url) -> Markup {
     }
 }
 
-/// The link to an email's message in the console. `None` if its Message-ID is not Postrider's `ID@DOMAIN`.
+/// The link to an email's message in the console. `None` if Postrider did not send it.
 fn message_link(mail: &Mail, sign_in: &Url) -> Option<Url> {
-    let id: Uuid = mail.message_id.split('@').next()?.parse().ok()?;
+    let id: Uuid = mail.id().parse().ok()?;
     let mut link = sign_in.clone();
     link.query_pairs_mut().append_pair("next", &format!("message?id={id}"));
     Some(link)

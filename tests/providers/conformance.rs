@@ -2,6 +2,7 @@
 
 mod checks;
 mod rows;
+mod submitted;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use postrider::{

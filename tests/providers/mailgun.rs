@@ -36,7 +36,7 @@ fn refusal(message: &str) -> String {
 }
 
 /// The fields of the form in order, read by a third-party parser.
-fn fields(request: &Received) -> Vec<(String, String)> {
+pub(super) fn fields(request: &Received) -> Vec<(String, String)> {
     let mut mail = format!("Content-Type: {}\r\n\r\n", request.header("content-type").unwrap()).into_bytes();
     mail.extend_from_slice(&request.body);
     let form = MessageParser::default().parse(&mail).unwrap();
@@ -49,7 +49,7 @@ fn fields(request: &Received) -> Vec<(String, String)> {
     form.parts.iter().filter_map(part).collect()
 }
 
-fn of<'a>(fields: &'a [(String, String)], name: &str) -> Vec<&'a str> {
+pub(super) fn of<'a>(fields: &'a [(String, String)], name: &str) -> Vec<&'a str> {
     fields.iter().filter(|(n, _)| n == name).map(|(_, value)| value.as_str()).collect()
 }
 

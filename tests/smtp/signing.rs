@@ -7,18 +7,20 @@ use bytes::Bytes;
 use postrider::{
     config::{Dkim, SmtpProvider as Settings, SmtpTls},
     delivery::{OutcomeClass, ProviderName},
-    message::{Attachment, EmailHeader, Mailbox},
+    message::{Attachment, EmailHeader, Mailbox, Requirement},
     provider::{Provider, Submission, smtp::SmtpProvider},
 };
 use serde_json::json;
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use super::{message_from_to, provider, settings, smtp_peer::SmtpPeer, verdict};
+use super::{message_from_to, provider, settings, smtp_peer::SmtpPeer, submitted::relay_with, verdict};
 use crate::support::{
     installed::{PYTHON, repository},
+    original,
     postfix::Postfix,
     program::run_with_input,
+    specimen::submission,
 };
 
 /// Keys of both kinds for `shop.example`, and the records that publish them.
@@ -98,7 +100,7 @@ fn messages() -> Vec<Submission> {
 }
 
 /// The content without dot-stuffing.
-fn unstuffed(stored: &[u8]) -> Vec<u8> {
+pub(super) fn unstuffed(stored: &[u8]) -> Vec<u8> {
     let mut content = Vec::new();
     for line in stored.split_inclusive(|byte| *byte == b'\n') {
         content.extend_from_slice(line.strip_prefix(b".").unwrap_or(line));
@@ -125,6 +127,30 @@ async fn both_kinds_of_signatures_are_valid_only_for_the_unchanged_message() {
             let found = keys.verify(&forged).await;
             assert!(found.iter().all(|(_, holds)| !holds), "{found:?}: {}", String::from_utf8_lossy(&forged));
         }
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs python"]
+async fn the_signature_covers_the_form_of_a_submitted_email_that_is_sent() {
+    let keys = Keys::new().await;
+    let head = "subject:one\r\nTo:\r\n\tanna@example.com ,\r\n \r\n  b@example.com\r\nSUBJECT: two \t words \r\nCc:\r\n\
+                References: <a@b>\r\nFrom: billing@shop.example\r\nReferences: <c@d>\r\n";
+    let odd = [
+        (head.as_bytes().to_vec(), Requirement::SevenBit),
+        (format!("{head}\r\n").into_bytes(), Requirement::SevenBit),
+        (format!("{head}\r\n\r\n.\r\n \ta\x0c \t\r\n \r\n\r\n\r\n").into_bytes(), Requirement::SevenBit),
+        ([head.as_bytes(), b"\r\nGr\xfc\xdfe \xa0\r\n\r\n"].concat(), Requirement::EightBitBody),
+    ];
+    let odd = odd.map(|(mime, requirement)| ("8BITMIME SMTPUTF8", original::message_of(&mime, requirement)));
+    let usual = original::REQUIREMENTS.map(|requirement| ("8BITMIME SMTPUTF8", original::message(requirement)));
+    let converted = ("", original::message(Requirement::EightBitBody));
+    for (extensions, message) in odd.into_iter().chain(usual).chain([converted]) {
+        let peer = relay_with(extensions).await;
+        let relay = provider(&Settings { dkim: keys.settings(), ..settings(peer.address) });
+        assert_eq!(verdict(&relay.send(submission(message, &[0])).await).0, OutcomeClass::Accepted);
+        let content = unstuffed(&peer.seen().stored[0]);
+        assert_eq!(keys.verify(&content).await, both_hold(), "{}", String::from_utf8_lossy(&content));
     }
 }
 

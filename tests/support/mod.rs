@@ -18,6 +18,7 @@ pub mod installed;
 pub mod intake_source;
 pub mod json_caller;
 pub mod nginx;
+pub mod original;
 pub mod own_server;
 pub mod pgbouncer;
 pub mod postfix;

@@ -73,6 +73,7 @@ pub fn attachment(filename: &str, content_type: &str, content_id: Option<&str>, 
 pub fn submission(message: Message, recipients: &[u16]) -> Submission {
     Submission {
         message: Arc::new(message),
+        conversion: Default::default(),
         mime: Default::default(),
         recipients: recipients.iter().copied().map(RecipientIndex).collect(),
         deadline: Instant::now() + Duration::from_secs(20),

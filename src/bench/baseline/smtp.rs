@@ -40,6 +40,7 @@ pub(in crate::bench) async fn send(
 async fn send_one(adapter: Arc<dyn Provider>, number: u64) -> Result<(), BenchError> {
     let submission = Submission {
         message: Arc::new(mail::message(number, OffsetDateTime::now_utc())),
+        conversion: Default::default(),
         mime: Default::default(),
         recipients: vec![RecipientIndex(0)],
         deadline: Instant::now() + Duration::from_secs(60),

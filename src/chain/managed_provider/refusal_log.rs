@@ -6,9 +6,11 @@
 use std::{collections::HashSet, num::NonZeroU32};
 
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
+use memchr::memmem;
 
 use crate::{
     delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
+    eml,
     message::{Email, Message},
 };
 
@@ -67,13 +69,20 @@ fn refuses_message(verdict: &Verdict) -> bool {
 }
 
 /// The provider's answer without content of the email. Hides addresses, each word of a single-line value such as the
-/// subject, and from the bodies three words in a row or a word that is not just lowercase letters.
+/// subject, and from the bodies three words in a row or a word that is not just lowercase letters. The headers
+/// of an original count as a body.
 fn without_content(said: &str, email: &Email) -> String {
+    let headers = email.original().map(|original| {
+        let end = memmem::find(&original.mime, b"\r\n\r\n").unwrap_or(original.mime.len());
+        String::from_utf8_lossy(&original.mime[..end]).into_owned()
+    });
+    let preview = email.original().map(|_| eml::preview(email));
+    let email = preview.as_ref().unwrap_or(email);
     let said: Vec<&str> = words(said).take(MOST_WORDS).collect();
     let mut content: HashSet<&str> = lines(email).flat_map(words).collect();
     let mut in_a_row = HashSet::new();
     let (asked, asked_in_a_row) = (said.iter().copied().collect::<HashSet<_>>(), rows(&said).collect::<HashSet<_>>());
-    for body in [&email.text, &email.html].into_iter().flatten() {
+    for body in [&email.text, &email.html, &headers].into_iter().flatten() {
         let mut row = [""; 3];
         for word in words(body) {
             row = [row[1], row[2], word];

@@ -40,6 +40,9 @@ pub enum MimeError {
     /// The time of acceptance does not fit into a Date header.
     #[error("the time of acceptance does not fit into a Date header")]
     Date,
+    /// A submitted email has no fields to render until it is converted.
+    #[error("the email is not converted")]
+    NotConverted,
 }
 
 /// The MIME form of one message, rendered when it is first needed. Clones share it.
@@ -47,8 +50,12 @@ pub enum MimeError {
 pub struct MimeCache(Arc<OnceLock<Result<Bytes, MimeError>>>);
 
 impl MimeCache {
-    /// The result of [`render`]. All calls must pass the same message.
+    /// The original of a submitted email, else the result of [`render`]. All calls must pass a form of the same
+    /// message.
     pub fn get_or_render(&self, message: &Message) -> Result<Bytes, MimeError> {
+        if let Some(original) = message.email.original() {
+            return Ok(original.mime.clone());
+        }
         self.0.get_or_init(|| render(message).map(Bytes::from)).clone()
     }
 }
@@ -56,7 +63,8 @@ impl MimeCache {
 /// Renders the message as MIME (RFC 5322, RFC 2045 to 2047, RFC 2231), with CRLF line ends.
 ///
 /// Every call gives the same bytes: Message-ID and boundaries are derived from the message's id, and Date is the time
-/// of acceptance. Bcc recipients, tags and metadata appear in no header.
+/// of acceptance. A converted email keeps the client's Message-ID and Date, and has its id in X-Postrider-Id. Bcc
+/// recipients, tags and metadata appear in no header.
 pub fn render(message: &Message) -> Result<Vec<u8>, MimeError> {
     render_naming(message, [&message.email.to, &message.email.cc, &[]])
 }
@@ -72,7 +80,13 @@ pub fn render_for(message: &Message, recipients: &[RecipientIndex]) -> Result<Ve
 
 fn render_naming(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> Result<Vec<u8>, MimeError> {
     let email = &message.email;
+    if email.original().is_some() {
+        return Err(MimeError::NotConverted);
+    }
     let mut out = String::with_capacity(usual_size(email));
+    if email.converted().is_some() {
+        out.push_str(&format!("X-Postrider-Id: {}\r\n", message.id));
+    }
     headers::write_mailboxes(&mut out, "From", std::slice::from_ref(&email.from))?;
     if to.is_empty() && cc.is_empty() && bcc.is_empty() {
         // RFC 5322, section 3.6.3 does not require it, but many mail clients and spam filters expect it.
@@ -85,7 +99,7 @@ fn render_naming(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> Result<Ve
     if !email.subject.is_empty() {
         headers::write_subject(&mut out, &email.subject)?;
     }
-    out.push_str(&format!("Date: {}\r\nMessage-ID: {}\r\n", date(message.accepted_at)?, message_id_header(message)));
+    out.push_str(&format!("Date: {}\r\nMessage-ID: {}\r\n", date_header(message)?, message_id_header(message)));
     for header in &email.headers {
         headers::write_custom(&mut out, &header.name, &header.value)?;
     }
@@ -98,10 +112,19 @@ fn render_naming(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> Result<Ve
     Ok(out.into_bytes())
 }
 
-/// The value of the header Message-ID: the message's id at the sender's domain. It is the same whichever provider sends
-/// the message, so that a recipient's server can recognize duplicates.
+/// The value of the header Message-ID: the client's for a converted email, else the message's id at the sender's domain.
+/// It is the same whichever provider sends the message, so that a recipient's server can recognize duplicates.
 pub fn message_id_header(message: &Message) -> String {
-    format!("<{}@{}>", message.id, message.email.from.address.domain())
+    let of_client = message.email.converted().and_then(|converted| converted.message_id.clone());
+    of_client.unwrap_or_else(|| format!("<{}@{}>", message.id, message.email.from.address.domain()))
+}
+
+/// The time in the header Date, for providers that write the header themselves.
+pub fn sent_at(message: &Message) -> OffsetDateTime {
+    let of_client = message.email.converted().and_then(|converted| converted.date.as_deref());
+    let parsed = of_client.and_then(mail_parser::DateTime::parse_rfc822).filter(mail_parser::DateTime::is_valid);
+    let time = parsed.and_then(|date| OffsetDateTime::from_unix_timestamp(date.to_timestamp()).ok());
+    time.unwrap_or(message.accepted_at)
 }
 
 /// Estimates the size of the rendered email in bytes, without encoding anything.
@@ -123,8 +146,11 @@ pub fn header_value(header: &EmailHeader) -> String {
     headers::unfolded(&header.name, &header.value)
 }
 
-fn date(time: OffsetDateTime) -> Result<String, MimeError> {
-    time.to_offset(UtcOffset::UTC).format(&Rfc2822).map_err(|_| MimeError::Date)
+fn date_header(message: &Message) -> Result<String, MimeError> {
+    match message.email.converted().and_then(|converted| converted.date.clone()) {
+        Some(of_client) => Ok(of_client),
+        None => message.accepted_at.to_offset(UtcOffset::UTC).format(&Rfc2822).map_err(|_| MimeError::Date),
+    }
 }
 
 /// A MIME part (RFC 2046): appends its headers, an empty line and its body, without a final line end.

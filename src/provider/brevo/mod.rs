@@ -62,6 +62,7 @@ impl Api for Brevo {
             without_to: false,
             without_subject: false,
             smtputf8: false,
+            originals: None,
             idempotency: Some(IDEMPOTENCY),
         }
     }

@@ -18,6 +18,7 @@ fn nothing() -> Capabilities {
         without_to: false,
         without_subject: false,
         smtputf8: false,
+        originals: None,
         idempotency: None,
     }
 }

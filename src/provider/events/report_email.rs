@@ -30,8 +30,15 @@ const MAX_FIELDS: usize = 500;
 const RECIPIENT_FIELDS: [&str; 5] = ["original-recipient", "final-recipient", "action", "status", "diagnostic-code"];
 
 /// The headers that the returned message may begin with, if it stands in the text.
-const FIRST_HEADERS: [&str; 6] =
-    ["received:", "return-path:", "dkim-signature:", "message-id:", "mime-version:", "content-type: message/"];
+const FIRST_HEADERS: [&str; 7] = [
+    "received:",
+    "return-path:",
+    "dkim-signature:",
+    "x-postrider-id:",
+    "message-id:",
+    "mime-version:",
+    "content-type: message/",
+];
 
 /// What the line before the returned message calls it.
 const COPY_NAMES: [&str; 12] = [

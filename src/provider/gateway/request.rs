@@ -6,7 +6,7 @@ use serde::{Serialize, ser::Error as _};
 use time::format_description::well_known::Rfc3339;
 
 use crate::{
-    message::{Attachment, EmailHeader, Mailbox, Message, RecipientIndex, mime::message_id_header},
+    message::{Attachment, EmailHeader, Mailbox, Message, RecipientIndex, mime},
     provider::http_api::{JsonAttachments, RequestBody},
 };
 
@@ -41,8 +41,8 @@ pub(super) fn render(message: &Message, recipients: &[(RecipientIndex, &str)]) -
     let email = &message.email;
     let request = Request {
         message_id: message.id.to_string(),
-        internet_message_id: message_id_header(message),
-        date: message.accepted_at.truncate_to_second().format(&Rfc3339).map_err(serde_json::Error::custom)?,
+        internet_message_id: mime::message_id_header(message),
+        date: mime::sent_at(message).truncate_to_second().format(&Rfc3339).map_err(serde_json::Error::custom)?,
         recipients: recipients.iter().map(|&(index, address)| Recipient { index: index.0, address }).collect(),
         from: Address::new(&email.from),
         to: addresses(&email.to),

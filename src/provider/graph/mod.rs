@@ -1,7 +1,8 @@
 //! The adapter of kind `graph`: `sendMail` of Microsoft Graph, with raw MIME
 //! (<https://learn.microsoft.com/graph/api/user-sendmail>).
 //!
-//! Exchange takes the recipients from the headers, so there is no separate envelope. The response has no ID.
+//! Exchange takes the recipients from the headers, so there is no separate envelope, and a submitted email is always
+//! converted. The response has no ID.
 
 mod refusal;
 

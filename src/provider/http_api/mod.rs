@@ -219,7 +219,10 @@ impl HttpApiProvider {
         Ok(Self { name, capabilities: api.capabilities(), api, client, check_client })
     }
 
-    async fn deliver(&self, submission: Submission) -> Outcome {
+    async fn deliver(&self, mut submission: Submission) -> Outcome {
+        if let Err(error) = submission.choose_form(self.capabilities.originals).await {
+            return Unsupported::from(MissingCapability::from(error)).outcome(&submission.recipients);
+        }
         let recipients = &submission.recipients;
         let end_of_to = self.capabilities.end_of_to(&submission.message.email, recipients);
         let context = RequestContext::new(&submission.message, recipients).with_end_of_to(end_of_to);

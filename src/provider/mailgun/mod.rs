@@ -25,7 +25,7 @@ use super::{
 use crate::{
     config::{ApiProvider, MailgunRegion},
     delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, StepResult},
-    message::EmailAddress,
+    message::{EmailAddress, Requirement},
 };
 
 /// The `url` of the settings has a wrong path.
@@ -71,6 +71,7 @@ impl Api for Mailgun {
             max_bytes: Some(25 * 1024 * 1024),
             max_recipients: Some(1000),
             smtputf8: false,
+            originals: Some(Requirement::EightBitBody),
             ..Capabilities::unlimited()
         }
     }

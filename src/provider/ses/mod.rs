@@ -37,7 +37,7 @@ use super::{
 use crate::{
     config::{ApiProvider, SesAccount},
     delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal},
-    message::{EmailAddress, RecipientIndex},
+    message::{EmailAddress, RecipientIndex, Requirement},
 };
 
 /// Error types for unknown or unauthorized credentials.
@@ -199,6 +199,7 @@ impl Api for Ses {
             attachments: AttachmentNames::AllBut(REFUSED_EXTENSIONS),
             repeated_headers: RepeatedHeaders::AllBut(SINGLE_HEADERS),
             smtputf8: false,
+            originals: Some(Requirement::SevenBit),
             ..Capabilities::unlimited()
         }
     }

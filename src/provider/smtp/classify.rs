@@ -146,6 +146,7 @@ fn lost(stage: Stage, loss: ConnectionLoss) -> Meaning {
 
 fn refused_locally(refusal: &LocalRefusal) -> ReplyMeaning {
     let neutral = |(class, scope, _): Meaning| (class, scope, ProviderSignal::Neutral);
+    let unconvertible;
     let (meaning, code, detail) = match refusal {
         LocalRefusal::NoStartTls => (ACCOUNT, "tls", "the server does not offer STARTTLS, which is required"),
         LocalRefusal::BadTls { why, .. } => (ACCOUNT, "tls", why.as_str()),
@@ -164,6 +165,10 @@ fn refused_locally(refusal: &LocalRefusal) -> ReplyMeaning {
         LocalRefusal::TooLarge => (UNFIT_HERE, "size", "the message is larger than the server accepts"),
         LocalRefusal::NeedsSmtpUtf8 => {
             (UNFIT_HERE, "smtputf8", "a non-ASCII address needs SMTPUTF8, which the server does not offer")
+        }
+        LocalRefusal::Conversion(error) => {
+            unconvertible = format!("the server does not take the original, which cannot be converted: {error}");
+            (neutral(UNFIT_HERE), "capability", unconvertible.as_str())
         }
         LocalRefusal::UnsafeAddress => (RECIPIENT_UNFIT, "address", "the address cannot be written in a command"),
         LocalRefusal::UnsafeContent => (neutral(UNFIT_HERE), "content", "the message cannot be encoded safely"),

@@ -68,10 +68,12 @@ fn return_path(email: &ReportEmail) -> Option<ReturnPath> {
     sent_to.into_iter().flatten().chain(quoted).find_map(ReturnPath::find)
 }
 
-/// Our ID in the Message-ID of the returned email.
+/// Our ID in the returned email. A submitted one has it in a header of its own, since its Message-ID is the client's.
 fn returned_id(email: &ReportEmail) -> Option<MessageId> {
+    // Lines of a notice that follow the header may have been read as a part of it.
+    let own = email.returned.get("x-postrider-id").and_then(|value| value.split_whitespace().next()?.parse().ok());
     // The references before the last one are those of the returned email.
     let reference = email.headers.get("references").and_then(|ids| ids.split_whitespace().next_back());
     let ids = email.returned.get("message-id").into_iter().chain(email.headers.all("in-reply-to"));
-    ids.chain(reference).find_map(our_id)
+    own.or_else(|| ids.chain(reference).find_map(our_id))
 }

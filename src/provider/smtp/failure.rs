@@ -6,6 +6,7 @@ use std::io;
 use super::reply::Reply;
 use crate::{
     delivery::HealthCause,
+    message::ConversionError,
     provider::{proxy::ProxyFailure, temporary_credentials::NotIssued},
 };
 
@@ -91,6 +92,8 @@ pub(super) enum LocalRefusal {
     Proxy(ProxyFailure),
     TooLarge,
     NeedsSmtpUtf8,
+    /// The server cannot carry the original of a submitted email, and there is no converted form.
+    Conversion(ConversionError),
     UnsafeAddress,
     /// The message cannot be rendered or signed, or has a line end other than CRLF.
     UnsafeContent,

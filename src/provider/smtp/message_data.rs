@@ -8,7 +8,7 @@ use memchr::memmem;
 
 use super::{dkim::Keys, failure::LocalRefusal};
 use crate::{
-    message::{EmailAddress, Message, RecipientIndex},
+    message::{EmailAddress, Message, RecipientIndex, Requirement},
     provider::{Submission, ses},
 };
 
@@ -29,7 +29,7 @@ pub(super) struct MessageData {
 }
 
 impl MessageData {
-    /// Renders the message, and signs it with the keys for its sender.
+    /// Renders the message or takes its original, and signs it with the keys for its sender.
     pub(super) fn new(submission: &Submission, keys: &Keys) -> Result<Self, LocalRefusal> {
         let message = &submission.message;
         let content = submission.mime.get_or_render(message).map_err(|_| LocalRefusal::UnsafeContent)?;
@@ -42,9 +42,11 @@ impl MessageData {
         if has_bare_line_end(signatures.as_bytes()) || has_bare_line_end(&content) {
             return Err(LocalRefusal::UnsafeContent);
         }
-        let from = &message.email.from.address;
+        let from = message.email.envelope_sender();
         let has_eight_bit = !signatures.is_ascii() || !content.is_ascii();
-        let needs_smtputf8 = !from.is_ascii() || has_eight_bit;
+        // Only an original has such bytes in its body: the bodies of other emails are encoded.
+        let is_body_only = message.email.original().is_some_and(|it| it.requirement == Requirement::EightBitBody);
+        let needs_smtputf8 = !from.is_ascii() || (has_eight_bit && !is_body_only);
         let from = path(from).ok_or(LocalRefusal::UnsafeContent)?;
         let size = signatures.len() + content.len();
         Ok(Self { from, size, has_eight_bit, signatures, content: double_dots(content), needs_smtputf8, message })

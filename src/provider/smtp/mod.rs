@@ -45,11 +45,11 @@ use self::{
     transaction::PipeliningMemory,
     verp::Verp,
 };
-use super::{Capabilities, Provider, SettingsError, Submission};
+use super::{Capabilities, Provider, SettingsError, Submission, form::needs_conversion};
 use crate::{
     config,
     delivery::{Check, Outcome, ProviderName, ProviderSignal},
-    message::RecipientIndex,
+    message::{RecipientIndex, Requirement},
 };
 
 /// An account at an SMTP server.
@@ -75,8 +75,8 @@ impl SmtpProvider {
     /// Creates the adapter. Reads the files that the settings name; opens no connection.
     pub fn new(name: ProviderName, settings: &config::SmtpProvider) -> Result<Self, SettingsError> {
         Ok(Self {
-            // The server's SIZE is known only once connected, and long envelopes are split.
-            capabilities: Capabilities::unlimited(),
+            // The server's SIZE and extensions are known only once connected, and long envelopes are split.
+            capabilities: Capabilities { originals: Some(Requirement::Utf8Headers), ..Capabilities::unlimited() },
             server: SmtpServer::new(&name, settings)?,
             keys: Keys::read(&settings.dkim)?,
             verp: None,
@@ -120,30 +120,41 @@ impl Provider for SmtpProvider {
 }
 
 impl SmtpProvider {
-    async fn prepare_and_deliver(&self, submission: Submission) -> Outcome {
-        let Submission { recipients, deadline, .. } = &submission;
-        let refused = |refusal| outcome_of(recipients, &classify(&SmtpFailure::local(Stage::Connect, refusal)));
-        if *deadline <= Instant::now() {
-            return refused(LocalRefusal::TooLate);
-        }
-        let mut message = match MessageData::new(&submission, &self.keys) {
+    async fn prepare_and_deliver(&self, mut submission: Submission) -> Outcome {
+        let message = match self.prepare(&mut submission, self.capabilities.originals).await {
             Ok(message) => message,
-            Err(refusal) => return refused(refusal),
+            Err(meaning) => return outcome_of(&submission.recipients, &meaning),
         };
+        let SmtpTimeouts { connect, command, data } = self.timeouts;
+        let limits = StageTimeouts { connect, command, data, deadline: submission.deadline };
+        self.deliver(&mut submission, message, &limits).await
+    }
+
+    /// The message in the form for a server that takes these originals.
+    async fn prepare(
+        &self,
+        submission: &mut Submission,
+        originals: Option<Requirement>,
+    ) -> Result<MessageData, ReplyMeaning> {
+        let refused = |refusal| classify(&SmtpFailure::local(Stage::Connect, refusal));
+        if submission.deadline <= Instant::now() {
+            return Err(refused(LocalRefusal::TooLate));
+        }
+        submission.choose_form(originals).await.map_err(|error| refused(LocalRefusal::Conversion(error)))?;
+        let mut message = MessageData::new(submission, &self.keys).map_err(refused)?;
         if let Some(sender) = self.verp.as_ref().and_then(|verp| verp.sender(&submission.message)) {
             message.from = sender;
         }
-        let SmtpTimeouts { connect, command, data } = self.timeouts;
-        self.deliver(&message, recipients, &StageTimeouts { connect, command, data, deadline: *deadline }).await
+        Ok(message)
     }
 
     /// Sends the message in as many envelopes as needed.
-    async fn deliver(&self, message: &MessageData, recipients: &[RecipientIndex], limits: &StageTimeouts) -> Outcome {
+    async fn deliver(&self, submission: &mut Submission, mut message: MessageData, limits: &StageTimeouts) -> Outcome {
         let mut outcome =
             Outcome { verdicts: Vec::new(), provider_message_id: None, signal: ProviderSignal::Neutral, cause: None };
-        let mut left = recipients.to_vec();
+        let mut left = submission.recipients.clone();
         while !left.is_empty() {
-            let part = match self.deliver_part(message, &left, limits).await {
+            let part = match self.deliver_part(submission, &mut message, &left, limits).await {
                 Ok(transaction) => {
                     left = transaction.left;
                     transaction.outcome
@@ -160,10 +171,11 @@ impl SmtpProvider {
     }
 
     /// Sends one envelope. If a connection from the pool turns out to be closed, nothing was sent, and another one is
-    /// used.
+    /// used. If the server cannot carry the original of a submitted email, `message` becomes the converted form.
     async fn deliver_part(
         &self,
-        message: &MessageData,
+        submission: &mut Submission,
+        message: &mut MessageData,
         left: &[RecipientIndex],
         limits: &StageTimeouts,
     ) -> Result<Transaction, ReplyMeaning> {
@@ -174,6 +186,16 @@ impl SmtpProvider {
                 Some(session) => session,
                 None => self.open(limits).await?,
             };
+            let originals = Some(session.offers.originals());
+            if needs_conversion(&submission.message.email, originals) {
+                match self.prepare(submission, originals).await {
+                    Ok(converted) => *message = converted,
+                    Err(meaning) => {
+                        self.pool.give_back(session);
+                        return Err(meaning);
+                    }
+                }
+            }
             self.pipelining.prepare(&mut session);
             let ended = session.deliver(message, left, limits).await;
             self.pipelining.learn(&session);

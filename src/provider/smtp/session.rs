@@ -17,7 +17,7 @@ use super::{
     reply::Reply,
     stream::{SmtpStream, StageTimeouts},
 };
-use crate::{config::SmtpAuth, telemetry};
+use crate::{config::SmtpAuth, message::Requirement, telemetry};
 
 /// How long to wait for the reply to QUIT.
 pub(super) const QUIT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -243,6 +243,16 @@ impl Extensions {
             }
         }
         offers
+    }
+
+    /// The most that the original of a submitted email may require.
+    pub(super) fn originals(&self) -> Requirement {
+        match (self.eight_bit, self.smtputf8) {
+            (true, true) => Requirement::Utf8Headers,
+            (true, false) => Requirement::EightBitBody,
+            // SMTPUTF8 is valid only together with 8BITMIME (RFC 6531, section 3.1).
+            (false, _) => Requirement::SevenBit,
+        }
     }
 
     /// The `configured` mechanism, or else the first of the `usual` ones; `None` if it is not offered.

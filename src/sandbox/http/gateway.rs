@@ -116,6 +116,7 @@ impl Gateway {
             sender: email.from.address.clone(),
             recipients: accepted.map(|(recipient, _)| recipient.address.clone()).collect(),
             message_id: message_id.to_owned(),
+            postrider_id: email.message_id.clone(),
             subject: email.subject.clone(),
             properties: properties(headers),
             ..Mail::new(self.server.name.clone(), Content::Json(body))

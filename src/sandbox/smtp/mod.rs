@@ -84,6 +84,7 @@ impl SmtpServer {
         let headers = MessageParser::new()
             .header_id(HeaderName::MessageId)
             .header_text(HeaderName::Subject)
+            .header_raw(POSTRIDER_ID)
             .default_header_ignore();
         let shared = Arc::new(Shared { server: server.clone(), options, tls, headers });
         let accepting =
@@ -92,12 +93,15 @@ impl SmtpServer {
     }
 }
 
+/// The header with the ID of a submitted email.
+const POSTRIDER_ID: &str = "X-Postrider-Id";
+
 /// What the sessions share.
 struct Shared {
     server: Arc<ServerState<Fault>>,
     options: SmtpOptions,
     tls: Option<TlsAcceptor>,
-    /// Reads only the two headers that the inbox shows.
+    /// Reads only the headers that the inbox needs.
     headers: MessageParser,
 }
 
@@ -121,14 +125,19 @@ impl Shared {
         let headers = self.headers.parse_headers(&data);
         let message_id = headers.as_ref().and_then(|headers| headers.message_id()).unwrap_or_default().to_owned();
         let subject = headers.as_ref().and_then(|headers| headers.subject()).unwrap_or_default().to_owned();
+        let postrider_id =
+            headers.as_ref().and_then(|headers| headers.header_raw(POSTRIDER_ID)).unwrap_or_default().trim();
+        // Clients may give several emails the same Message-ID.
+        let identity = if postrider_id.is_empty() { &message_id } else { postrider_id };
         let mail = Mail {
             sender: envelope.sender,
             recipients: envelope.recipients,
             message_id: message_id.clone(),
+            postrider_id: postrider_id.to_owned(),
             subject,
             ..Mail::new(self.server.name.clone(), Content::Mime(data.clone()))
         };
-        self.server.receive(mail, &message_id)
+        self.server.receive(mail, identity)
     }
 }
 

@@ -199,7 +199,7 @@ impl Outbox {
             &columns.send_at,
             &columns.expire_at as _,
             &columns.give_up_at,
-            content::VERSION,
+            &columns.content_version,
             &columns.token as _,
             &columns.provider as _,
             interval(terms.lease),
@@ -297,6 +297,7 @@ struct MessageColumns<'a> {
     key: Vec<Option<&'a str>>,
     fingerprint: Vec<Option<&'a [u8]>>,
     content: Vec<&'a [u8]>,
+    content_version: Vec<i16>,
     lane: Vec<i32>,
     send_at: Vec<OffsetDateTime>,
     expire_at: Vec<Option<OffsetDateTime>>,
@@ -325,6 +326,7 @@ impl<'a> MessageColumns<'a> {
         self.key.push(new.idempotency.as_ref().map(|key| key.key.as_str()));
         self.fingerprint.push(new.idempotency.as_ref().map(|key| key.fingerprint.as_slice()));
         self.content.push(row.content);
+        self.content_version.push(content::version(message));
         self.lane.push(row.lane.as_i32());
         self.send_at.push(new.send_at);
         self.expire_at.push(new.expire_at);
@@ -368,7 +370,7 @@ impl Outbox {
             row.lane.as_i32(),
             new.send_at,
             new.expire_at,
-            content::VERSION,
+            content::version(message),
             token,
             provider,
             interval(terms.lease),

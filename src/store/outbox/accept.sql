@@ -8,8 +8,7 @@
 -- A message with a token is stored already claimed, by the process that accepts it. A message whose `accepted_at` is too far
 -- from now is not stored: a wrong clock made it, and it would belong to a wrong day.
 --
---  $1 … $20   the messages
---  $21        the version of the contents
+--  $1 … $21   the messages
 --  $22, $23   for claimed messages, the token and the provider to try first
 --  $24        the length of their leases
 --  $25        how far `accepted_at` may be from now
@@ -22,15 +21,15 @@ with input as materialized (
         string_to_array(recipients, E'\n') as recipients,
         string_to_array(tags, E'\n') as tags,
         document_type, correlation_id, traceparent, tracestate, key, fingerprint, lane, send_at, expire_at, give_up_at,
-        token, provider
+        content_version, token, provider
     from unnest(
         $1::uuid[], $2::text[], $3::timestamptz[], $4::text[], $5::text[], $6::text[], $7::text[], $8::text[],
         $9::text[], $10::text[], $11::text[], $12::text[], $13::text[], $14::text[], $15::bytea[], $17::integer[],
-        $18::timestamptz[], $19::timestamptz[], $20::timestamptz[], $22::bigint[], $23::text[]
+        $18::timestamptz[], $19::timestamptz[], $20::timestamptz[], $21::smallint[], $22::bigint[], $23::text[]
     ) with ordinality as input (
         id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type,
-        correlation_id, traceparent, tracestate, key, fingerprint, lane, send_at, expire_at, give_up_at, token,
-        provider, nth
+        correlation_id, traceparent, tracestate, key, fingerprint, lane, send_at, expire_at, give_up_at,
+        content_version, token, provider, nth
     )
     where accepted_at between now() - $25::interval and now() + $25::interval
 ),
@@ -61,7 +60,7 @@ stored as (
         input.recipients, input.tags, input.document_type, input.correlation_id, input.traceparent, input.tracestate,
         input.key,
         length(body.content),
-        $21::smallint, body.content
+        input.content_version, body.content
     from input
     join to_store on to_store.id = input.id
     -- Taken from the array at the end, so that no content is copied between the steps.

@@ -11,8 +11,8 @@ use super::Outbox;
 use crate::{
     delivery::SuppressedRecipients,
     message::{
-        Attachment, ClientId, EMAIL_TYPE, Email, EmailAddress, EmailHeader, Mailbox, Message, MessageId, TraceContext,
-        UnknownOutcome,
+        Attachment, ClientId, EMAIL_TYPE, Email, EmailAddress, EmailHeader, Mailbox, Message, MessageId, Origin,
+        Original, Requirement, TraceContext, UnknownOutcome,
     },
     proto::stored,
     store::{
@@ -23,9 +23,12 @@ use crate::{
     },
 };
 
-/// The version of the encoding that is written, and the newest that can be read. Fields may be added within a version;
-/// the version changes when an older reader would send something else than what was accepted.
-pub(super) const VERSION: i16 = 1;
+/// The version of the encoding of an email that came as fields. Fields may be added within a version; a row has a later
+/// version only if an older reader would send something else than what was accepted.
+pub(super) const FIELDS_VERSION: i16 = 1;
+
+/// The version for a submitted email, and the newest that can be read.
+const ORIGINAL_VERSION: i16 = 2;
 
 /// The most bytes of an encoded mailbox: an address of 254 bytes, a name of 256 characters, and their tags.
 pub(super) const MAILBOX_AT_MOST: i32 = 1_500;
@@ -36,6 +39,9 @@ pub(super) const OTHER_MAILBOXES_AT_MOST: i32 = 30;
 /// The first byte of the fields `text` and `html` of [`stored::Content`]: the field number, and the wire type of strings.
 const TEXT_KEY: u8 = 7 << 3 | 2;
 const HTML_KEY: u8 = 8 << 3 | 2;
+
+/// The field `head_length`: its key, its length, and four bytes for its value. `erase_candidates.sql` reads these.
+const HEAD_LENGTH_FIELD: [u8; 6] = [14 << 3 | 2, 4, 0, 0, 0, 0];
 
 struct ContentRow {
     id: Uuid,
@@ -119,10 +125,13 @@ impl ContentRow {
         if self.content.is_empty() {
             return Err(StoreError::Erased);
         }
-        if self.content_version > VERSION {
-            return Err(StoreError::NewerVersion { stored: self.content_version, reads: VERSION });
+        if self.content_version > ORIGINAL_VERSION {
+            return Err(StoreError::NewerVersion { stored: self.content_version, reads: ORIGINAL_VERSION });
         }
         let content = parse(Bytes::from(self.content))?;
+        if self.content_version == ORIGINAL_VERSION && content.original.is_empty() {
+            return Err(unreadable("it has no original"));
+        }
         let message = Message {
             id,
             client: ClientId::new(&self.client),
@@ -154,7 +163,12 @@ fn parse_unknown_outcome(word: &str) -> Result<UnknownOutcome, StoreError> {
     }
 }
 
-/// Encodes the content of a message in [`VERSION`].
+/// The version of the content that [`encode_message`] returns.
+pub(super) fn version(message: &Message) -> i16 {
+    if message.email.original().is_some() { ORIGINAL_VERSION } else { FIELDS_VERSION }
+}
+
+/// Encodes the content of a message.
 pub(crate) fn encode_message(message: &Message) -> Vec<u8> {
     let mut encoded = encode(&message.email);
     if message.ignores_suppression {
@@ -173,14 +187,15 @@ fn encode(email: &Email) -> Vec<u8> {
         bcc: mailboxes(&email.bcc),
         reply_to: mailboxes(&email.reply_to),
         subject: email.subject.clone(),
-        text: None,
-        html: None,
         attachments: email.attachments.iter().map(from_attachment).collect(),
         headers: email.headers.iter().map(from_header).collect(),
         tags: email.tags.clone(),
         metadata: email.metadata.clone().into_iter().collect(),
-        ignores_suppression: false,
+        ..Default::default()
     };
+    if let Some(original) = email.original() {
+        return encode_submitted(without_bodies, original);
+    }
     // The generated type would need copies of the bodies. Protobuf allows fields in any order, so they are appended.
     let bodies = [(TEXT_KEY, &email.text), (HTML_KEY, &email.html)];
     let bodies = bodies.into_iter().filter_map(|(key, body)| Some((key, body.as_ref()?)));
@@ -195,17 +210,36 @@ fn encode(email: &Email) -> Vec<u8> {
     encoded
 }
 
+/// Encodes the length of the head, then the head with all addresses, then the original.
+fn encode_submitted(fields: stored::Content, original: &Original) -> Vec<u8> {
+    let head = stored::Content {
+        other_addresses: original.other_addresses.iter().map(from_address).collect(),
+        mail_from: original.mail_from.as_ref().map(from_address),
+        requirement: from_requirement(original.requirement).into(),
+        ..fields
+    };
+    let rest = stored::Content { original: original.mime.clone(), ..Default::default() };
+    let head_length = HEAD_LENGTH_FIELD.len() + head.encoded_len();
+    let mut encoded = Vec::with_capacity(head_length + rest.encoded_len());
+    encoded.extend(HEAD_LENGTH_FIELD);
+    encoded[2..].copy_from_slice(&i32::try_from(head_length).unwrap_or(i32::MAX).to_be_bytes());
+    head.encode(&mut encoded).expect("a vector grows as needed");
+    rest.encode(&mut encoded).expect("a vector grows as needed");
+    encoded
+}
+
 /// The bytes of an address in encoded content: a tag, which is a line feed, the length, and the address. In plain text
 /// they would be a line that begins with a stray character and that address.
 pub(super) fn address_field(address: &EmailAddress) -> Vec<u8> {
-    stored::Mailbox { address: address.as_str().to_owned(), name: None }.encode_to_vec()
+    from_address(address).encode_to_vec()
 }
 
 fn parse(bytes: Bytes) -> Result<stored::Content, StoreError> {
     stored::Content::decode(bytes).map_err(unreadable)
 }
 
-fn into_email(content: stored::Content, document_type: Option<String>) -> Result<Email, StoreError> {
+fn into_email(mut content: stored::Content, document_type: Option<String>) -> Result<Email, StoreError> {
+    let origin = take_origin(&mut content)?;
     let from = content.from.ok_or_else(|| unreadable("it has no sender"))?;
     Ok(Email {
         from: into_mailbox(from)?,
@@ -221,8 +255,44 @@ fn into_email(content: stored::Content, document_type: Option<String>) -> Result
         tags: content.tags,
         metadata: content.metadata.into_iter().collect(),
         document_type,
-        origin: crate::message::Origin::Fields,
+        origin,
     })
+}
+
+fn take_origin(content: &mut stored::Content) -> Result<Origin, StoreError> {
+    if content.original.is_empty() {
+        return Ok(Origin::Fields);
+    }
+    let into_address = |mailbox| into_mailbox(mailbox).map(|mailbox| mailbox.address);
+    Ok(Origin::Submitted(Box::new(Original {
+        requirement: into_requirement(content.requirement())?,
+        mime: std::mem::take(&mut content.original),
+        mail_from: content.mail_from.take().map(into_address).transpose()?,
+        other_addresses: content.other_addresses.drain(..).map(into_address).collect::<Result<_, _>>()?,
+    })))
+}
+
+fn from_requirement(requirement: Requirement) -> stored::Requirement {
+    match requirement {
+        Requirement::SevenBit => stored::Requirement::SevenBit,
+        Requirement::EightBitBody => stored::Requirement::EightBitBody,
+        Requirement::Utf8Headers => stored::Requirement::Utf8Headers,
+        Requirement::Conversion => stored::Requirement::Conversion,
+    }
+}
+
+fn into_requirement(requirement: stored::Requirement) -> Result<Requirement, StoreError> {
+    match requirement {
+        stored::Requirement::Unspecified => Err(unreadable("the requirement of its original is unknown")),
+        stored::Requirement::SevenBit => Ok(Requirement::SevenBit),
+        stored::Requirement::EightBitBody => Ok(Requirement::EightBitBody),
+        stored::Requirement::Utf8Headers => Ok(Requirement::Utf8Headers),
+        stored::Requirement::Conversion => Ok(Requirement::Conversion),
+    }
+}
+
+fn from_address(address: &EmailAddress) -> stored::Mailbox {
+    stored::Mailbox { address: address.as_str().to_owned(), name: None }
 }
 
 fn from_mailbox(mailbox: &Mailbox) -> stored::Mailbox {
@@ -307,6 +377,27 @@ mod tests {
     fn an_email_is_read_back_as_it_was_written() {
         let bytes = Bytes::from(encode(&email()));
         assert!(decode(bytes, Some("INVOICE".into())).unwrap() == email());
+    }
+
+    #[test]
+    fn a_submitted_email_is_read_back_and_says_where_its_original_begins() {
+        use Requirement::{Conversion, EightBitBody, SevenBit, Utf8Headers};
+        for requirement in [SevenBit, EightBitBody, Utf8Headers, Conversion] {
+            let original = Original {
+                mime: Bytes::from_static(b"Subject: a\r\n\r\n\xff\r\n"),
+                requirement,
+                mail_from: Some(mailbox(None, "bounces@example.com").address),
+                other_addresses: vec![mailbox(None, "other@example.org").address; 20],
+            };
+            let (origin, attachments, headers) = (Origin::Submitted(original.clone().into()), Vec::new(), Vec::new());
+            let submitted = Email { text: None, attachments, headers, origin, ..email() };
+            let bytes = Bytes::from(encode(&submitted));
+            assert!(decode(bytes.clone(), Some("INVOICE".into())).unwrap() == submitted);
+
+            assert_eq!(parse(bytes.clone()).unwrap().head_length, bytes[2..6]);
+            let rest = bytes.slice(u32::from_be_bytes(bytes[2..6].try_into().unwrap()) as usize..);
+            assert_eq!(parse(rest).unwrap(), stored::Content { original: original.mime, ..Default::default() });
+        }
     }
 
     #[test]

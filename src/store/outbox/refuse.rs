@@ -62,7 +62,7 @@ impl Outbox {
                 fields.correlation_id.clone().unwrap_or_else(|| id.to_string()),
                 key.map(|key| key.key.as_str()),
                 key.map(|key| key.fingerprint.as_slice()),
-                content::VERSION,
+                retryable.map_or(content::FIELDS_VERSION, |new| content::version(&new.message)),
                 &content,
                 lanes[0].as_i32(),
                 retryable.and_then(|new| new.expire_at),

@@ -62,8 +62,9 @@ struct ErasureCandidates {
 }
 
 impl Outbox {
-    /// Erases the messages that contain an address as sender, recipient or Reply-To, in upper or lower case. It handles
-    /// a limited part of the outbox, from the newest message or from the cursor on.
+    /// Erases the messages that contain an address as sender, recipient or Reply-To, in upper or lower case; submitted
+    /// ones also if it is their envelope sender or in another header. It handles a limited part of the outbox, from the
+    /// newest message or from the cursor on.
     ///
     /// An erased message remains as a record: the address, the content and the answers of providers are removed. The
     /// addresses of other people in it stay. Repeating the call finds nothing more.

@@ -1,0 +1,142 @@
+//! The form in which each adapter sends an email that was submitted as MIME.
+
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+use postrider::{
+    delivery::OutcomeClass,
+    message::{Message, Requirement},
+};
+use serde_json::Value;
+
+use crate::{
+    providers::{
+        Way, build, gateway, mailgun, sent,
+        subject::{SUBJECTS, Subject},
+    },
+    support::{
+        http_peer::{Behaviour, HttpPeer, Received},
+        original::{self, ENVELOPE, MESSAGE_ID, PDF, REQUIREMENTS, STRANGER},
+        specimen::submission,
+    },
+};
+
+fn gets_original(subject: &Subject, requirement: Requirement) -> bool {
+    match subject.kind {
+        "mailgun" => requirement <= Requirement::EightBitBody,
+        "ses" => requirement == Requirement::SevenBit,
+        _ => false,
+    }
+}
+
+/// The MIME in a request, for the providers that take it.
+fn mime(subject: &Subject, request: &Received) -> Option<Vec<u8>> {
+    match subject.kind {
+        "mailgun" => {
+            let form = std::str::from_utf8(&request.body).unwrap();
+            let (_, file) = form.split_once("Content-Type: message/rfc822\r\n\r\n").unwrap();
+            Some(file.rsplit_once("\r\n--postrider-").unwrap().0.into())
+        }
+        "ses" => Some(BASE64_STANDARD.decode(request.json()["Content"]["Raw"]["Data"].as_str().unwrap()).unwrap()),
+        "graph" => Some(BASE64_STANDARD.decode(&request.body).unwrap()),
+        _ => None,
+    }
+}
+
+/// The part of a request from which the provider takes the recipients.
+fn addressing(subject: &Subject, request: &Received) -> String {
+    match subject.kind {
+        "mailgun" => mailgun::of(&mailgun::fields(request), "to").join(" "),
+        "ses" => request.json()["Destination"].to_string(),
+        "http" => request.json()["recipients"].to_string(),
+        _ => String::from_utf8(mime(subject, request).unwrap_or_else(|| request.body.clone())).unwrap(),
+    }
+}
+
+/// All texts in the JSON, with LF as line end and none at the end.
+fn texts(json: &Value) -> Vec<String> {
+    match json {
+        Value::String(text) => vec![text.replace("\r\n", "\n").trim_end().to_owned()],
+        Value::Array(items) => items.iter().flat_map(texts).collect(),
+        Value::Object(fields) => fields.values().flat_map(texts).collect(),
+        _ => Vec::new(),
+    }
+}
+
+fn assert_fields(subject: &Subject, request: &Received, requirement: Requirement) {
+    let found = texts(&request.json());
+    let (text, pdf) = (original::text(requirement).replace("\r\n", "\n"), BASE64_STANDARD.encode(PDF));
+    for part in [original::subject(requirement), &text, &original::html(requirement), "invoice.pdf", &pdf, "order-4711"]
+    {
+        assert!(found.iter().any(|text| text == part), "{} lacks {part:?}: {found:?}", subject.kind);
+    }
+    let keeps_message_id = !matches!(subject.kind, "resend" | "brevo");
+    assert_eq!(found.iter().any(|text| text == MESSAGE_ID), keeps_message_id, "{}", subject.kind);
+}
+
+#[tokio::test]
+async fn a_provider_gets_the_original_if_it_can_carry_it_and_else_every_part() {
+    for subject in SUBJECTS {
+        for requirement in REQUIREMENTS {
+            let message = original::message(requirement);
+            let (request, _) = sent(subject, message.clone()).await;
+            match mime(subject, &request) {
+                mime if gets_original(subject, requirement) => {
+                    assert_eq!(mime.unwrap(), message.email.original().unwrap().mime, "{}", subject.kind);
+                }
+                Some(mime) => original::assert_converted(&mime, &message.id.to_string(), requirement),
+                None => assert_fields(subject, &request, requirement),
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn only_the_offered_recipients_of_the_envelope_get_it_and_events_can_name_its_message() {
+    for subject in SUBJECTS {
+        let mut peer = HttpPeer::start(&[Behaviour::Answer((subject.accept)())]).await;
+        let account = build(&(subject.settings)(&Way::to(&peer.base())));
+        let message = original::message(Requirement::SevenBit);
+        account.send(submission(message.clone(), &[0, 2])).await;
+        let request = peer.request().await;
+        let addressing = addressing(subject, &request);
+        let named = [ENVELOPE[0], ENVELOPE[1], ENVELOPE[2], STRANGER].map(|address| addressing.contains(address));
+        assert_eq!(named, [true, false, true, false], "{}: {addressing}", subject.kind);
+
+        let id = message.id.to_string();
+        let has_id = match subject.kind {
+            "mailgun" => mailgun::of(&mailgun::fields(&request), "v:postrider_id") == [id.as_str()],
+            "graph" => addressing.starts_with(&format!("X-Postrider-Id: {id}\r\n")),
+            _ => texts(&request.json()).iter().any(|text| text.ends_with(&id)),
+        };
+        assert!(has_id, "{}", subject.kind);
+    }
+}
+
+#[tokio::test]
+async fn a_signed_email_is_sent_as_it_is_or_not_at_all() {
+    for subject in SUBJECTS {
+        let mut peer = HttpPeer::start(&[Behaviour::Answer((subject.accept)())]).await;
+        let account = build(&(subject.settings)(&Way::to(&peer.base())));
+        for requirement in REQUIREMENTS {
+            let message = original::message_of(original::signed(requirement).as_bytes(), requirement);
+            let (_, verdict) = account.send(submission(message.clone(), &[0])).await.verdicts.remove(0);
+            if gets_original(subject, requirement) {
+                assert_eq!(verdict.class, OutcomeClass::Accepted, "{}", subject.kind);
+                assert_eq!(mime(subject, &peer.request().await).unwrap(), message.email.original().unwrap().mime);
+            } else {
+                assert_eq!(verdict.class, OutcomeClass::UnfitHere, "{}", subject.kind);
+                assert!(verdict.detail.ends_with("cannot be converted: a part is signed"), "{}", verdict.detail);
+                assert!(peer.is_quiet(), "{}", subject.kind);
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_gateway_gets_the_date_of_the_client_and_all_of_a_large_email() {
+    let text = "A line of text.\r\n".repeat(20_000);
+    let mime = format!("From: billing@shop.example\r\nDate: {}\r\n\r\n{text}", original::DATE);
+    let message: Message = original::message_of(mime.as_bytes(), Requirement::SevenBit);
+    let json = sent(&gateway::SUBJECT, message).await.0.json();
+    assert_eq!(json["date"], "2026-12-01T11:38:29Z");
+    assert!(json["text"].as_str().unwrap().lines().eq(text.lines()));
+}
