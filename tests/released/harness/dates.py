@@ -1,7 +1,11 @@
-"""Dates of the recorded data, moved to today."""
+"""Dates of the recorded data, and how they move to today."""
 
 import re
 from datetime import datetime, timedelta, timezone
+
+
+def time_in(**delay: float) -> str:
+    return (datetime.now(timezone.utc) + timedelta(**delay)).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 class DateShift:

@@ -145,6 +145,9 @@ class Postgres:
         """Creates the database as the released version left it."""
         self.sql("postgres", "create database outbox")
         self.sql("outbox", dates.to_today((folder / "data.sql").read_text()))
+        if self.sql("outbox", "select to_regclass('postrider.status_subscription')").strip():
+            # This time identifies a subscription in stored cursors, so it must not move.
+            self.sql("outbox", f"update postrider.status_subscription set since = since - interval '{dates.days} days'")
         tables = "select tablename from pg_tables where schemaname = 'postrider' and tablename like 'statistics%'"
         minutes = dates.statistics_minutes()
         for table in self.sql("outbox", tables).split():
