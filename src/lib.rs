@@ -44,7 +44,7 @@
 //! | [`readiness`] | what the readiness of a process depends on, and its problems in words | |
 //! | [`net`] | parts of servers: TLS certificates that are reloaded, the closing of unauthenticated connections, the memory of all requests, the wire format of SMTP | |
 //! | [`refusal`] | why a request to send is refused: the reasons and messages that all ways in share | operator, net, intake, clients, policy, message |
-//! | [`api`] | the gRPC server: connections, authentication, services, status codes | refusal, operator, status, contract, readiness, net, intake, clients, provider, suppression_csv, store, policy, delivery, message, provider_health |
+//! | [`api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | refusal, operator, status, contract, readiness, net, intake, clients, provider, suppression_csv, store, policy, delivery, message, provider_health |
 //! | [`submission`] | the SMTP server: sessions, logins, limits, replies | refusal, net, intake, clients, policy, message |
 //! | [`sql_intake`] | accepts emails that callers send by a SQL function in their own databases | contract, intake, store, message |
 //! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | operator, status, clients, policy, readiness, store, provider_health, delivery, message |

@@ -35,7 +35,7 @@ Examples:
   postrider dev
   postrider dev --data ~/postrider-data --listen 127.0.0.1:50052")]
 pub(super) struct Dev {
-    /// Address of the gRPC API.
+    /// Address of the API: gRPC, and JSON over HTTP.
     #[arg(long, default_value = "127.0.0.1:50051", value_name = "ADDRESS")]
     listen: SocketAddr,
     /// Address for emails by SMTP [default: 127.0.0.1:2525, or a free port if that is taken].
@@ -108,7 +108,7 @@ fn welcome(system: &LocalSystem, inbox: &InboxServer) -> String {
         r#"
 Postrider is running. Press Ctrl-C to stop it.
 
-  gRPC        {service}   (no TLS; reflection is on)
+  gRPC        {service}   (no TLS; reflection is on; also JSON over HTTP)
   SMTP        {submission}   (no TLS; any login or none)
   console     {console}   this link signs you in
   inbox       {inbox}   emails that the test providers received, and faults to switch on
@@ -122,7 +122,12 @@ Send an email:
   {program} send{address} --from shop@example.com --to ada@example.org \
     --subject 'Hello' --text 'Sent by Postrider.' --wait
 
-The same from any gRPC client, for example grpcurl:
+The same by HTTP:
+
+  curl -H 'content-type: application/json' -d '{REQUEST}' \
+    http://{service}/postrider.v1.EmailService/SendEmail
+
+Or from any gRPC client, for example grpcurl:
 
   grpcurl -plaintext -d '{REQUEST}' \
     {service} postrider.v1.EmailService/SendEmail

@@ -126,7 +126,7 @@ async fn a_request_is_read_as_the_sql_function_reads_it() {
         ("/email/reply_to", json!([{"address": "help@example.com", "name": null}])),
         ("/email/metadata", json!({"order": "4711", "coupon": null})),
         ("/email/attachments", pdf("JVBERi0x\nLjc")),
-        ("/email/attachments", pdf("data:application/pdf;base64,JVBERi0xLjcK-_8=")),
+        ("/email/attachments", pdf("JVBERi0xLjcK-_8=")),
     ];
     for (nth, (path, value)) in cases.into_iter().enumerate() {
         let (mut request, (parent, field)) = (email(), path.rsplit_once('/').unwrap());

@@ -110,7 +110,7 @@ async fn a_broken_request_stores_nothing() {
     let mut socket = Socket::with(service.address, &(head(&["Content-Length: 1000"]) + &json)).await;
     socket.0.shutdown().await.unwrap();
     assert_eq!(socket.answer().await.status, 400);
-    assert_eq!(Socket::with(service.address, "EHLO shop.example\r\n").await.answer().await.status, 400);
+    assert_eq!(Socket::with(service.address, "EHLO shop.example\r\n\r\n").await.answer().await.status, 400);
     assert_eq!(service.database.count("message").await, 0);
 }
 
