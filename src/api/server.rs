@@ -84,11 +84,8 @@ impl Api {
         let server = &settings.server;
         let stopping = CancellationToken::new();
         let listener = Listener::new(listener, server, stopping.clone())?;
-        let translator = Arc::new(Translator {
-            clients: clients.clone(),
-            max_request_bytes: server.max_request_bytes,
-            memory: email.as_ref().map(|email| email.context.memory.clone()),
-        });
+        let memory = email.as_ref().map(|email| email.context.memory.clone());
+        let translator = Arc::new(Translator::new(clients.clone(), server.max_request_bytes, memory));
         let service = ServiceBuilder::new()
             // Outermost, so that all other layers see only gRPC.
             .layer_fn(|inner| Connect { inner, translator: translator.clone() })

@@ -1,7 +1,10 @@
 //! The limits on the size and the memory of requests.
 
+use std::future::poll_fn;
+
 use postrider::proto::v1::email_service_client::EmailServiceClient;
 use serde_json::{Value, json};
+use tokio::{net::TcpStream, time::timeout};
 use tonic::Code;
 
 use super::{SEND, Socket, head, request};
@@ -42,6 +45,29 @@ async fn the_limit_of_a_request_applies_to_its_json() {
     }
     let endless = head(&["Transfer-Encoding: chunked"]) + &format!("400\r\n{}\r\n", " ".repeat(1024)).repeat(257);
     assert_eq!(Socket::with(service.address, &endless).await.answer().await.error().2, "REQUEST_TOO_LARGE");
+}
+
+/// curl loses the response if the stream is reset. The body is larger than the windows of HTTP/2.
+#[tokio::test]
+async fn a_refused_request_of_http2_can_be_sent_to_its_end() {
+    let service = small_service().await;
+    let (client, connection) = h2::client::handshake(TcpStream::connect(service.address).await.unwrap()).await.unwrap();
+    tokio::spawn(connection);
+    for (content_type, status) in [("text/plain", 415), ("application/json", 400)] {
+        let request = http::Request::post(format!("http://localhost/postrider.v1.{SEND}"));
+        let request = request.header("content-type", content_type).header("content-length", 3_000_000);
+        let mut client = client.clone().ready().await.unwrap();
+        let (answer, mut body) = client.send_request(request.body(()).unwrap(), false).unwrap();
+        assert_eq!(timeout(PATIENCE, answer).await.expect("in time").unwrap().status(), status);
+        let mut left = 3_000_000;
+        while left > 0 {
+            body.reserve_capacity(left);
+            let room = timeout(PATIENCE, poll_fn(|context| body.poll_capacity(context))).await.expect("in time");
+            let room = room.expect("the stream is open").expect("the stream is not reset").min(left);
+            left -= room;
+            body.send_data(vec![b' '; room].into(), left == 0).expect("the stream is not reset");
+        }
+    }
 }
 
 #[tokio::test]

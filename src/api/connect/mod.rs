@@ -7,6 +7,7 @@
 mod body;
 mod descriptors;
 mod json;
+mod linger;
 mod response;
 
 use std::{
@@ -25,7 +26,10 @@ use prost_reflect::MethodDescriptor;
 use tonic::{Status, body::Body};
 use tower::Service;
 
-use self::body::{Limits, Upload};
+use self::{
+    body::{Limits, Upload},
+    linger::Linger,
+};
 use super::{errors, layers::auth::RequiredAccess, server::OPEN_REQUEST_BYTES};
 use crate::{clients::ClientDirectory, config::Reloadable, net::MemoryBudget};
 
@@ -50,10 +54,10 @@ pub(super) struct Connect<S> {
 
 /// What the translation needs.
 pub(super) struct Translator {
-    pub(super) clients: Reloadable<ClientDirectory>,
-    pub(super) max_request_bytes: usize,
-    /// `None` in a process without the API.
-    pub(super) memory: Option<MemoryBudget>,
+    clients: Reloadable<ClientDirectory>,
+    max_request_bytes: usize,
+    memory: Option<MemoryBudget>,
+    linger: Linger,
 }
 
 /// Marks a call that was translated from Connect.
@@ -98,6 +102,7 @@ where
         if is_grpc(&request) {
             return Either::Left(self.inner.call(request));
         }
+        let request = self.translator.linger.around(request);
         let call = match self.translator.check(&request) {
             Ok(call) => call,
             Err(rejection) => return Either::Right(Box::pin(ready(Ok(response::rejected(rejection))))),
@@ -109,6 +114,15 @@ where
 }
 
 impl Translator {
+    /// A process without the API has no `memory` for requests.
+    pub(super) fn new(
+        clients: Reloadable<ClientDirectory>,
+        max_request_bytes: usize,
+        memory: Option<MemoryBudget>,
+    ) -> Self {
+        Self { clients, max_request_bytes, memory, linger: Linger::new() }
+    }
+
     /// Checks what makes a request a call. Who may make it is checked later, as for gRPC.
     fn check<B>(&self, request: &Request<B>) -> Result<Call, Rejection> {
         let headers = request.headers();

@@ -39,6 +39,9 @@ const LAST_ANSWERS: Duration = Duration::from_secs(5);
 /// How long a client has to finish sending a request when the server stops.
 pub(super) const LAST_REQUESTS: Duration = Duration::from_secs(2);
 
+/// How long a client may go on sending an HTTP request that was refused.
+pub(in crate::api) const LINGER: Duration = Duration::from_secs(30);
+
 /// The client side of a connection. Each call gets it as an extension.
 #[derive(Clone, Debug)]
 pub(in crate::api) struct Peer {

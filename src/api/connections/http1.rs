@@ -28,14 +28,11 @@ use tokio_util::sync::CancellationToken;
 use tonic::body::Body;
 use tower::Service;
 
-use super::connection::{Connection, LAST_REQUESTS, READ_METADATA_BYTES};
+use super::connection::{Connection, LAST_REQUESTS, LINGER, READ_METADATA_BYTES};
 
 /// A connection without a call is closed after one to two times this. Load balancers keep theirs for up to 10 minutes,
 /// and a request fails if the server closes first. HTTP/1.1 has no pings, so this also detects a client that is gone.
 const IDLE: Duration = Duration::from_secs(11 * 60);
-
-/// How long a client may go on sending a request that was refused.
-const LINGER: Duration = Duration::from_secs(30);
 
 /// The most bytes that hyper buffers for each direction.
 const BUFFER_BYTES: usize = 128 * 1024;

@@ -1,0 +1,73 @@
+//! Discards the rest of an HTTP/2 request that was answered before its end.
+//!
+//! Otherwise h2 resets the stream after the response. RFC 9113 allows that (section 8.1), but curl 7.88 then reports
+//! an error of the stream instead of the refusal. An HTTP/1.1 connection discards such a rest by itself.
+
+use std::{
+    future::poll_fn,
+    pin::Pin,
+    sync::Arc,
+    task::{Context, Poll, ready},
+};
+
+use bytes::Bytes;
+use http::{Request, Version};
+use http_body::{Body as _, Frame};
+use tokio::{runtime::Handle, sync::Semaphore, time::timeout};
+use tonic::{Status, body::Body};
+
+use crate::api::connections::connection::LINGER;
+
+/// The most requests that are discarded at once. Anybody can send them, so further ones are reset.
+const MAX_REQUESTS: usize = 1_000;
+
+/// Has a permit for each request that may be discarded.
+pub(super) struct Linger(Arc<Semaphore>);
+
+impl Linger {
+    pub(super) fn new() -> Self {
+        Self(Arc::new(Semaphore::new(MAX_REQUESTS)))
+    }
+
+    /// The request with a body whose rest is discarded when it is dropped.
+    pub(super) fn around(&self, request: Request<Body>) -> Request<Body> {
+        if request.version() != Version::HTTP_2 {
+            return request;
+        }
+        request.map(|body| Body::new(LingeringBody { rest: Some(body), permits: self.0.clone() }))
+    }
+}
+
+struct LingeringBody {
+    /// `None` after the end, or an error.
+    rest: Option<Body>,
+    permits: Arc<Semaphore>,
+}
+
+impl http_body::Body for LingeringBody {
+    type Data = Bytes;
+    type Error = Status;
+
+    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+        let Some(rest) = &mut self.rest else { return Poll::Ready(None) };
+        let frame = ready!(Pin::new(rest).poll_frame(context));
+        if !matches!(frame, Some(Ok(_))) {
+            self.rest = None;
+        }
+        Poll::Ready(frame)
+    }
+}
+
+impl Drop for LingeringBody {
+    fn drop(&mut self) {
+        if let Some(mut rest) = self.rest.take()
+            && let Ok(permit) = self.permits.clone().try_acquire_owned()
+            && let Ok(runtime) = Handle::try_current()
+        {
+            runtime.spawn(timeout(LINGER, async move {
+                while let Some(Ok(_)) = poll_fn(|context| Pin::new(&mut rest).poll_frame(context)).await {}
+                drop(permit);
+            }));
+        }
+    }
+}
