@@ -8,6 +8,7 @@ mod gateway;
 mod grpcurl;
 mod k6;
 mod postfix;
+mod submission;
 
 use std::{ffi::OsStr, path::PathBuf, process::Stdio};
 

@@ -1,8 +1,7 @@
 //! DKIM signatures, verified with Debian's python3-dkim.
 
-use std::{collections::BTreeMap, path::Path, process::Stdio, sync::Arc};
+use std::{collections::BTreeMap, path::Path, sync::Arc};
 
-use base64::{Engine, prelude::BASE64_STANDARD};
 use bytes::Bytes;
 use postrider::{
     config::{Dkim, SmtpProvider as Settings, SmtpTls},
@@ -10,69 +9,9 @@ use postrider::{
     message::{Attachment, EmailHeader, Mailbox, Requirement},
     provider::{Provider, Submission, smtp::SmtpProvider},
 };
-use serde_json::json;
-use tempfile::TempDir;
-use tokio::process::Command;
 
 use super::{message_from_to, provider, settings, smtp_peer::SmtpPeer, submitted::relay_with, verdict};
-use crate::support::{
-    installed::{PYTHON, repository},
-    original,
-    postfix::Postfix,
-    program::run_with_input,
-    specimen::submission,
-};
-
-/// Keys of both kinds for `shop.example`, and the records that publish them.
-struct Keys {
-    folder: TempDir,
-    records: BTreeMap<String, String>,
-}
-
-impl Keys {
-    async fn new() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let mut keys = Self { folder, records: BTreeMap::new() };
-        keys.make("rsa", "rsa", &["-algorithm", "RSA", "-pkeyopt", "rsa_keygen_bits:2048"], 0).await;
-        // The raw key is what follows the 12 bytes that name the algorithm (RFC 8410, section 4).
-        keys.make("ed", "ed25519", &["-algorithm", "ED25519"], 12).await;
-        keys
-    }
-
-    async fn make(&mut self, selector: &str, kind: &str, options: &[&str], skipped: usize) {
-        let file = self.file(selector);
-        openssl(&[&["genpkey", "-out", file.to_str().unwrap()], options].concat()).await;
-        let public = openssl(&["pkey", "-in", file.to_str().unwrap(), "-pubout", "-outform", "DER"]).await;
-        let public = BASE64_STANDARD.encode(&public[skipped..]);
-        let name = format!("{selector}._domainkey.shop.example.");
-        self.records.insert(name, format!("v=DKIM1; k={kind}; p={public}"));
-    }
-
-    fn file(&self, selector: &str) -> std::path::PathBuf {
-        self.folder.path().join(format!("{selector}.pem"))
-    }
-
-    fn settings(&self) -> BTreeMap<String, Dkim> {
-        let dkim = |selector: &str| Dkim { key_file: self.file(selector), ..Dkim::new("shop.example", selector) };
-        ["rsa", "ed"].into_iter().map(|selector| (selector.to_owned(), dkim(selector))).collect()
-    }
-
-    /// The selector of each signature of a message, and whether it is valid.
-    async fn verify(&self, content: &[u8]) -> Vec<(String, bool)> {
-        let mut python = Command::new(PYTHON);
-        python.arg(repository("tests/smtp/verify_dkim.py")).env("PYTHONDONTWRITEBYTECODE", "1").kill_on_drop(true);
-        python.stdout(Stdio::piped()).stderr(Stdio::piped());
-        let input = json!({ "message": BASE64_STANDARD.encode(content), "records": self.records }).to_string();
-        let said = run_with_input(python, input.as_bytes()).await;
-        serde_json::from_str(said.well()).unwrap()
-    }
-}
-
-async fn openssl(arguments: &[&str]) -> Vec<u8> {
-    let ended = Command::new("openssl").args(arguments).stdin(Stdio::null()).output().await.expect("openssl runs");
-    assert!(ended.status.success(), "openssl {arguments:?}: {}", String::from_utf8_lossy(&ended.stderr));
-    ended.stdout
-}
+use crate::support::{dkim::Keys, original, postfix::Postfix, specimen::submission};
 
 fn both_hold() -> Vec<(String, bool)> {
     vec![("ed".to_owned(), true), ("rsa".to_owned(), true)]

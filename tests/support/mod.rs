@@ -10,6 +10,7 @@ pub mod checks;
 pub mod chromium;
 pub mod database_relay;
 pub mod dev;
+pub mod dkim;
 pub mod documents;
 pub mod forward_proxy;
 pub mod generated;

@@ -86,6 +86,7 @@ impl Postfix {
              bounce unix - - n - 0 bounce\n\
              defer unix - - n - 0 bounce\n\
              virtual unix - n n - - virtual\n\
+             retry unix - - n - - error\n\
              error unix - - n - - error\n\
              smtp unix - - n - - smtp\n\
              anvil unix - - n - 1 anvil\n\

@@ -198,6 +198,17 @@ impl Program {
         run(self.postrider(arguments)).await
     }
 
+    /// Waits until it has logged that message, and returns the address that the line names.
+    pub async fn logged_address(&self, message: &str) -> std::net::SocketAddr {
+        let find = |log: &str| -> Option<std::net::SocketAddr> {
+            let mut lines = log.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
+            lines.find(|line| line["message"] == message)?["address"].as_str()?.parse().ok()
+        };
+        let mut log = self.log.clone();
+        let logged = timeout(Duration::from_secs(30), log.wait_for(|log| find(log).is_some())).await;
+        find(&logged.expect("it logs that in time").expect("it runs")).expect("an address")
+    }
+
     /// Its peak memory, in bytes.
     pub fn peak_memory(&self) -> usize {
         peak_memory(&self.process)
