@@ -119,7 +119,8 @@ def use_status_events_and_tests(stored: StoredMessages, cursor: str) -> dict:
     for provider, to in (("leaving", "ops@example.com"), ("relay", "ops@example.com"), ("relay", "gone@example.com")):
         arguments = ("providers", "test", provider, "--from", "shop@example.com", "--to", to, "--output", "json")
         code, output, _ = stored.program.run_as("operations", *arguments)
-        tests[f"{provider} to {to}"] = {"exit": code, "output": json.loads(output or "null", object_hook=without_detail)}
+        printed = json.loads(output or "null", object_hook=without_detail)
+        tests[f"{provider} to {to}"] = {"exit": code, "output": printed}
     return {"ended": ended, "tests": tests}
 
 
