@@ -93,10 +93,14 @@ groups:
           > 0.05
           or
           sum by (job) (
-            rate(postrider_submission_replies_total{code=~"451|452", reason!~"RATE_LIMITED|QUOTA_USED_UP"}[2m])
+            rate(postrider_submission_replies_total{code="451", reason!~"RATE_LIMITED|QUOTA_USED_UP"}[2m])
+            or rate(postrider_submission_replies_total{reason="OVERLOADED"}[2m])
           )
           /
-          sum by (job) (rate(postrider_submission_replies_total{code=~"250|451|452|552|554"}[2m]))
+          sum by (job) (
+            rate(postrider_submission_replies_total{code=~"250|451|552|554"}[2m])
+            or rate(postrider_submission_replies_total{reason="OVERLOADED"}[2m])
+          )
           > 0.05
         for: 5m
         labels:

@@ -1,4 +1,4 @@
-//! The gRPC server: the services, the layers around them, and the graceful stop.
+//! The API server: the services, the layers around them, and the graceful stop.
 
 use std::sync::Arc;
 
@@ -43,7 +43,7 @@ pub enum ServeError {
     Certificates(#[from] config::CertificateError),
 }
 
-/// The gRPC server of a process.
+/// The API server of a process.
 pub struct Api {
     /// `None` in a process without the API.
     email: Option<EmailApi>,

@@ -80,7 +80,7 @@ section! {
     pub struct Settings {
         /// The roles of this process.
         process: Process => section,
-        /// The gRPC server.
+        /// The API server.
         server: Server => section,
         /// The SMTP server.
         submission: Submission => section,

@@ -1,4 +1,4 @@
-//! Settings of the gRPC server: its address, limits and TLS.
+//! Settings of the API server: its address, limits and TLS.
 
 use std::{
     net::{IpAddr, SocketAddr},
@@ -14,7 +14,7 @@ use super::{
 };
 
 section! {
-    /// Where and how the gRPC server listens.
+    /// Where and how the API server listens.
     #[derive(Clone, Debug)]
     pub struct Server {
         /// The address it listens on; port 0 takes any free port.
@@ -71,7 +71,7 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
     problems.require(inflight / 2 >= request, &paths, &inflight, &what);
 }
 
-/// Checks that the gRPC server does not take the port of metrics and probes.
+/// Checks that the API server does not take the port of metrics and probes.
 fn check_ports(settings: &Settings, problems: &mut Problems) {
     let (server, Some(web)) = (settings.server.listen, settings.web.listen) else { return };
     let what = format!("expected another port than that of server.listen ({})", server.show());
@@ -130,7 +130,7 @@ pub(super) fn warnings(settings: &Settings) -> Vec<String> {
 }
 
 section! {
-    /// TLS of the gRPC server. Without a certificate, it accepts unencrypted calls. The files are read again when they
+    /// TLS of the API server. Without a certificate, it accepts unencrypted calls. The files are read again when they
     /// change.
     #[derive(Clone, Debug)]
     pub struct ServerTls {

@@ -64,10 +64,7 @@ async fn accept_all(
                 continue;
             }
         };
-        if permits.available_permits() == 0 && !unauthenticated.evict_oldest() {
-            continue;
-        }
-        let permit = permits.clone().acquire_owned().await;
+        let Some(permit) = unauthenticated.make_room(&permits).await else { continue };
         let (endpoints, peer, stop) = (endpoints.clone(), unauthenticated.register(), stop.clone());
         tasks.spawn(async move {
             peer.given_up.run_until_cancelled(serve_connection(stream, &endpoints, &peer, &stop)).await;

@@ -75,7 +75,7 @@ impl UnauthenticatedConnections {
     }
 
     /// Closes the oldest connection. Returns whether there was one.
-    pub(crate) fn evict_oldest(&self) -> bool {
+    fn evict_oldest(&self) -> bool {
         let mut waiting = self.0.lock();
         let first = waiting.ends.keys().next().copied();
         first.inspect(|nth| waiting.give_up(*nth)).is_some()

@@ -90,8 +90,8 @@ impl Port {
 }
 
 impl SubmissionServer {
-    /// Serves until `stop` is canceled. Then it closes the ports and ends all sessions with 421. An email whose data has
-    /// begun is finished first, within `server.call_timeout`.
+    /// Serves until `stop` is canceled. Then it closes the ports and ends all sessions with 421. An email whose data
+    /// has begun is finished first, within `server.call_timeout`.
     pub async fn serve(self, ports: SubmissionPorts, stop: CancellationToken) {
         let sessions = Sessions {
             permits: Arc::new(Semaphore::new(self.max_connections)),
@@ -174,7 +174,7 @@ impl Sessions {
 
     /// Tells a client that the server is full. Without TLS, that does not wait for the client.
     fn refuse(&self, stream: TcpStream, connection: Connection) {
-        // It has no permit that another connection could get.
+        // It must not be evicted: it has no permit that another connection could get.
         connection.unauthenticated.mark_authenticated();
         let permit = match connection.encryption {
             Encryption::None => None,

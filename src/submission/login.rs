@@ -1,7 +1,7 @@
-//! Who the client of a session is. The credential is looked up again for each email, so that a reload of the clients
-//! applies to open sessions.
+//! Who the client of a session is. The credential is looked up again for each command, so that a reload of the
+//! clients applies to open sessions.
 
-use super::reply::Refused;
+use super::reply::ErrorReply;
 use crate::{
     clients::{ClientDirectory, Credential, DEFAULT_CLIENT, KnownClient},
     config::{ClientScope, KeyHash},
@@ -28,15 +28,20 @@ impl Identity {
         clients.identify(&self.0).is_some_and(|client| client.has(ClientScope::Send))
     }
 
+    /// Whether it [is known](Self::is_known), or no login is needed.
+    pub(super) fn may_send(&self, clients: &ClientDirectory) -> bool {
+        clients.is_empty() || self.is_known(clients)
+    }
+
     /// Takes the password as a key. It replaces a certificate even if it is unknown: otherwise emails would belong to
     /// another client than the sender thinks.
-    pub(super) fn log_in(&mut self, password: &[u8], clients: &ClientDirectory) -> Result<(), Refused> {
+    pub(super) fn log_in(&mut self, password: &[u8], clients: &ClientDirectory) -> Result<(), ErrorReply> {
         self.0 = Credential::Key(KeyHash::of(password.trim_ascii()));
         self.sender(clients).map(drop)
     }
 
     /// The client of a new email, which counts as one of its calls.
-    pub(super) fn begin_email(&mut self, clients: &ClientDirectory) -> Result<ClientId, Refused> {
+    pub(super) fn begin_email(&mut self, clients: &ClientDirectory) -> Result<ClientId, ErrorReply> {
         let client = self.sender(clients)?;
         if let Some(client) = client {
             client.count_call().map_err(Refusal::from)?;
@@ -45,7 +50,7 @@ impl Identity {
     }
 
     /// Checks that the client who began an email may still send it. A session can take any time for one.
-    pub(super) fn confirm(&mut self, client: &ClientId, clients: &ClientDirectory) -> Result<(), Refused> {
+    pub(super) fn confirm(&mut self, client: &ClientId, clients: &ClientDirectory) -> Result<(), ErrorReply> {
         match name(self.sender(clients)?) == client.as_str() {
             true => Ok(()),
             false => Err(Refusal::CredentialsUnknown.into()),
@@ -54,14 +59,14 @@ impl Identity {
 
     /// The client, or `None` if the settings have no clients. A refused credential is forgotten, so that the session
     /// can log in again.
-    fn sender<'a>(&mut self, clients: &'a ClientDirectory) -> Result<Option<&'a KnownClient>, Refused> {
+    fn sender<'a>(&mut self, clients: &'a ClientDirectory) -> Result<Option<&'a KnownClient>, ErrorReply> {
         if clients.is_empty() {
             return Ok(None);
         }
         let refusal = match clients.identify(&self.0) {
             Some(client) if client.has(ClientScope::Send) => return Ok(Some(client)),
             Some(_) => Refusal::ScopeMissing(ClientScope::Send),
-            None if matches!(self.0, Credential::Missing) => return Err(Refused::login_missing()),
+            None if matches!(self.0, Credential::Missing) => return Err(ErrorReply::login_missing()),
             None => Refusal::CredentialsUnknown,
         };
         self.0 = Credential::Missing;

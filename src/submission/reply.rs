@@ -18,14 +18,14 @@ const CUT: &str = "...";
 
 /// A reply that refuses a command or an email.
 #[derive(Debug)]
-pub(super) struct Refused {
+pub(super) struct ErrorReply {
     /// The reply code and the enhanced status code (RFC 3463).
     codes: &'static str,
     pub(super) reason: &'static str,
     pub(super) message: String,
 }
 
-impl Refused {
+impl ErrorReply {
     fn new(codes: &'static str, reason: &'static str, message: impl ToString) -> Self {
         Self { codes, reason, message: message.to_string() }
     }
@@ -41,6 +41,10 @@ impl Refused {
 
     pub(super) fn login_missing() -> Self {
         Self::new("530 5.7.0", reason::CREDENTIALS_MISSING, "log in first, with an API key as the password")
+    }
+
+    pub(super) fn login_revoked() -> Self {
+        Self::new("421 4.7.0", reason::CREDENTIALS_UNKNOWN, "the login of this session is not valid; connect again")
     }
 
     pub(super) fn tls_missing() -> Self {
@@ -76,7 +80,7 @@ impl Refused {
     }
 }
 
-impl From<Refusal> for Refused {
+impl From<Refusal> for ErrorReply {
     fn from(refusal: Refusal) -> Self {
         let codes = match &refusal {
             Refusal::DatabaseUnavailable | Refusal::DeadlinePassed | Refusal::Internal(_) => "451 4.3.0",
@@ -92,7 +96,7 @@ impl From<Refusal> for Refused {
 }
 
 /// The message may quote the client, so nothing in it may end the line.
-impl fmt::Display for Refused {
+impl fmt::Display for ErrorReply {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut line = format!("{} {}: ", self.codes, self.reason);
         for c in self.message.chars() {
@@ -137,7 +141,7 @@ mod tests {
             (intake::Error::Panicked, "451 4.3.0 INTERNAL_ERROR: "),
             (intake::Error::Overloaded { retry_after: Duration::ZERO }, "452 4.3.1 OVERLOADED: too many messages"),
         ] {
-            let refused = Refused::from(Refusal::from(error));
+            let refused = ErrorReply::from(Refusal::from(error));
             assert!(refused.to_string().starts_with(expected) && refused.is_servers_error(), "{refused}");
         }
     }
@@ -145,7 +149,7 @@ mod tests {
     #[test]
     fn any_message_by_machine_gives_one_line_of_ascii_within_512_bytes() {
         generated::check(200, "(\\PC|[\r\n\0…]){0,700}", |message| {
-            let line = Refused::invalid("554 5.6.0", message).to_string();
+            let line = ErrorReply::invalid("554 5.6.0", message).to_string();
             prop_assert!(line.starts_with("554 5.6.0 INVALID_REQUEST: ") && line.len() + 2 <= 512);
             prop_assert!(line.bytes().all(|byte| (b' '..=b'~').contains(&byte)));
             Ok(())

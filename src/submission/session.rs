@@ -10,12 +10,12 @@ use tracing::{Instrument as _, Span};
 use super::{
     SubmissionServer,
     login::Identity,
-    reply::{self, Refused},
+    reply::{self, ErrorReply},
     transaction::{Collected, Transaction},
     wait::{End, Timer},
 };
 use crate::{
-    intake::{self, Caller, Submitted},
+    intake::{Caller, Submitted},
     message::MessageId,
     net::{
         UnauthenticatedConnection,
@@ -58,18 +58,19 @@ pub(super) struct Session {
     /// The longest wait for a command.
     command_timeout: Duration,
     identity: Identity,
+    is_logged_in: bool,
     failed_logins: u8,
     transaction: Option<Transaction>,
 }
 
 /// Why a command has not succeeded.
 enum Failure {
-    Refused(Refused),
+    Refused(ErrorReply),
     End(End),
 }
 
-impl From<Refused> for Failure {
-    fn from(refused: Refused) -> Self {
+impl From<ErrorReply> for Failure {
+    fn from(refused: ErrorReply) -> Self {
         Self::Refused(refused)
     }
 }
@@ -89,6 +90,7 @@ impl Session {
             timer: Timer::new(),
             command_timeout: server.call_timeout.min(server.idle_timeout),
             identity: Identity::new(None),
+            is_logged_in: false,
             failed_logins: 0,
             transaction: None,
             server,
@@ -140,25 +142,32 @@ impl Session {
 
     async fn close(mut self, end: End) {
         self.transaction = None;
+        // Closing with unread input resets the connection, and the client may lose the 250 of its last email.
+        let may_have_input = matches!(end, End::Stopping);
         match end {
             End::Replied => {}
             // Probes of load balancers end this way every few seconds.
             End::Broken(error) => {
                 tracing::debug!(from = %self.connection.address, %error, "an SMTP session ended without QUIT");
             }
-            End::TimedOut(limit) => self.reply_refused(&Refused::timed_out(limit)),
-            End::Stopping => self.reply_refused(&Refused::stopping()),
-            End::Full => self.reply_refused(&Refused::full()),
+            End::TimedOut(limit) => self.reply_refused(&ErrorReply::timed_out(limit)),
+            End::Stopping => self.reply_refused(&ErrorReply::stopping()),
+            End::Full => self.reply_refused(&ErrorReply::full()),
         }
+        let closing = async {
+            if self.stream.close().await.is_ok() && may_have_input {
+                self.stream.discard_input().await;
+            }
+        };
         // The listener waits for an evicted session, so that one gets only what can be written at once.
         tokio::select! {
             biased;
-            _ = self.timer.within(LAST_REPLIES, self.stream.close()) => {}
+            _ = self.timer.within(LAST_REPLIES, closing) => {}
             () = self.connection.unauthenticated.given_up.cancelled() => {}
         }
     }
 
-    fn reply_refused(&mut self, refused: &Refused) {
+    fn reply_refused(&mut self, refused: &ErrorReply) {
         let from = self.connection.address;
         self.failed_logins += u8::from(refused.is_failed_login());
         if refused.is_failed_login() && self.server.log_lines.check().is_ok() {
@@ -174,9 +183,13 @@ impl Session {
         let line = self.timer.for_client(self.command_timeout, self.stream.line());
         let line = match until_stop(&self.connection.stop, line).await? {
             Ok(line) => line,
-            Err(error @ LineError::Malformed) => return Err(Refused::invalid("500 5.5.2", error).into()),
-            Err(error @ LineError::TooLong) => return self.end_with(&Refused::invalid("500 5.5.2", error)),
+            Err(error @ LineError::Malformed) => return Err(ErrorReply::invalid("500 5.5.2", error).into()),
+            Err(error @ LineError::TooLong) => return self.end_with(&ErrorReply::invalid("500 5.5.2", error)),
         };
+        // A temporary reply, so that a pool connects again, with the key that it has by then.
+        if self.is_logged_in && !self.identity.may_send(&self.server.clients.get()) {
+            return self.end_with(&ErrorReply::login_revoked());
+        }
         let Command { verb, arguments } = Command::parse(&line);
         match verb {
             Verb::Ehlo | Verb::Helo => self.hello(verb),
@@ -196,13 +209,13 @@ impl Session {
                 return Err(End::Replied.into());
             }
             // A web page can make a browser post commands to this port.
-            Verb::Http => return self.end_with(&Refused::invalid("500 5.5.1", "this port speaks SMTP, not HTTP")),
-            Verb::Unknown => return Err(Refused::invalid("500 5.5.1", "unknown command").into()),
+            Verb::Http => return self.end_with(&ErrorReply::invalid("500 5.5.1", "this port speaks SMTP, not HTTP")),
+            Verb::Unknown => return Err(ErrorReply::invalid("500 5.5.1", "unknown command").into()),
         }
         Ok(())
     }
 
-    fn end_with(&mut self, refused: &Refused) -> Result<(), Failure> {
+    fn end_with(&mut self, refused: &ErrorReply) -> Result<(), Failure> {
         self.reply_refused(refused);
         Err(End::Replied.into())
     }
@@ -231,14 +244,14 @@ impl Session {
         self.server.tls.is_some() && self.connection.encryption == Encryption::None
     }
 
-    fn check_tls(&self) -> Result<(), Refused> {
-        if self.server.requires_tls && self.offers_tls() { Err(Refused::tls_missing()) } else { Ok(()) }
+    fn check_tls(&self) -> Result<(), ErrorReply> {
+        if self.server.requires_tls && self.offers_tls() { Err(ErrorReply::tls_missing()) } else { Ok(()) }
     }
 
     async fn start_tls(&mut self) -> Result<(), Failure> {
         match (&self.server.tls, self.connection.encryption) {
-            (None, _) => return Err(Refused::invalid("502 5.5.1", "this server has no certificate").into()),
-            (_, Encryption::Tls) => return Err(Refused::out_of_order("TLS is active already").into()),
+            (None, _) => return Err(ErrorReply::invalid("502 5.5.1", "this server has no certificate").into()),
+            (_, Encryption::Tls) => return Err(ErrorReply::out_of_order("TLS is active already").into()),
             (Some(_), Encryption::None) => self.stream.reply("220 2.0.0 Ready to start TLS"),
         }
         self.timer.for_client(self.command_timeout, self.stream.flush()).await?;
@@ -254,7 +267,7 @@ impl Session {
         let (transport, names) = until_stop(&self.connection.stop, accepted).await?;
         self.stream = SmtpStream::new(Box::new(transport), Syntax::Lenient);
         self.connection.encryption = Encryption::Tls;
-        self.identity = Identity::new(names);
+        (self.identity, self.is_logged_in) = (Identity::new(names), false);
         if self.identity.is_known(&self.server.clients.get()) {
             self.mark_logged_in();
         }
@@ -264,11 +277,12 @@ impl Session {
     async fn log_in(&mut self, arguments: &str) -> Result<(), Failure> {
         self.check_tls()?;
         if self.identity.has_key() || self.transaction.is_some() {
-            return Err(Refused::out_of_order("AUTH is not allowed after a login, or within an email").into());
+            return Err(ErrorReply::out_of_order("AUTH is not allowed after a login, or within an email").into());
         }
         let login = self.timer.for_client(self.command_timeout, Login::read(&mut self.stream, arguments));
         let login = until_stop(&self.connection.stop, login).await?;
-        let login = login.map_err(|error| Refused::invalid(error.codes(), error))?;
+        let login = login.map_err(|error| ErrorReply::invalid(error.codes(), error))?;
+        self.is_logged_in = false;
         self.identity.log_in(&login.password, &self.server.clients.get())?;
         self.mark_logged_in();
         self.stream.reply("235 2.7.0 Authentication successful");
@@ -276,6 +290,7 @@ impl Session {
     }
 
     fn mark_logged_in(&mut self) {
+        self.is_logged_in = true;
         self.connection.unauthenticated.mark_authenticated();
         self.command_timeout = self.server.idle_timeout;
     }
@@ -283,10 +298,10 @@ impl Session {
 
 // The mail transaction: MAIL, RCPT, DATA (RFC 5321, section 3.3).
 impl Session {
-    fn mail(&mut self, arguments: &str) -> Result<(), Refused> {
+    fn mail(&mut self, arguments: &str) -> Result<(), ErrorReply> {
         self.check_tls()?;
         if self.transaction.is_some() {
-            return Err(Refused::out_of_order("an email has begun already; send RSET first"));
+            return Err(ErrorReply::out_of_order("an email has begun already; send RSET first"));
         }
         let client = self.identity.begin_email(&self.server.clients.get())?;
         self.mark_logged_in();
@@ -295,8 +310,8 @@ impl Session {
         Ok(())
     }
 
-    fn rcpt(&mut self, arguments: &str) -> Result<(), Refused> {
-        let transaction = self.transaction.as_mut().ok_or_else(|| Refused::out_of_order("send MAIL first"))?;
+    fn rcpt(&mut self, arguments: &str) -> Result<(), ErrorReply> {
+        let transaction = self.transaction.as_mut().ok_or_else(|| ErrorReply::out_of_order("send MAIL first"))?;
         transaction.add_recipient(arguments)?;
         self.stream.reply("250 2.1.5 Ok");
         Ok(())
@@ -305,7 +320,7 @@ impl Session {
     /// Reads and stores an email. A stop of the process does not interrupt it.
     async fn data(&mut self) -> Result<(), Failure> {
         let Some(mut transaction) = self.transaction.take_if(|transaction| transaction.has_recipients()) else {
-            return Err(Refused::out_of_order("no recipient has been accepted").into());
+            return Err(ErrorReply::out_of_order("no recipient has been accepted").into());
         };
         self.stream.reply("354 End data with <CR><LF>.<CR><LF>");
         let data = self.stream.data(|piece| transaction.add_data(piece));
@@ -320,7 +335,7 @@ impl Session {
         Ok(())
     }
 
-    async fn submit(&mut self, transaction: Transaction) -> Result<MessageId, Refused> {
+    async fn submit(&mut self, transaction: Transaction) -> Result<MessageId, ErrorReply> {
         let client = transaction.client.clone();
         self.identity.confirm(&client, &self.server.clients.get())?;
         let Collected { request, memory } = transaction.finish()?;
@@ -331,18 +346,18 @@ impl Session {
         match answer.ok_or(Refusal::DeadlinePassed)?.map_err(Refusal::from)? {
             Submitted::New(id) | Submitted::Duplicate { id, .. } => Ok(id),
             // SMTP cannot ask for a check alone.
-            Submitted::Valid => Err(Refusal::from(intake::Error::Panicked).into()),
+            Submitted::Valid => Err(Refusal::Internal("the email was only checked".to_owned()).into()),
         }
     }
 }
 
-/// Waits for a step, unless the process stops. A step that is ready is not taken either, so that a busy client ends too.
+/// Waits for a step, unless the process stops. Then even a step that is ready is not taken, so a busy client ends too.
 async fn until_stop<T>(stop: &CancellationToken, step: impl Future<Output = Result<T, End>>) -> Result<T, End> {
     stop.run_until_cancelled(step).await.unwrap_or(Err(End::Stopping))
 }
 
-fn record_answer(span: &Span, answer: &Result<MessageId, Refused>) {
-    span.record("code", answer.as_ref().map_or_else(Refused::code, |_| "250"));
+fn record_answer(span: &Span, answer: &Result<MessageId, ErrorReply>) {
+    span.record("code", answer.as_ref().map_or_else(ErrorReply::code, |_| "250"));
     if let Some(refused) = answer.as_ref().err().filter(|refused| refused.is_servers_error()) {
         span.record("otel.status_code", "ERROR");
         span.record("error.type", refused.reason);

@@ -1,11 +1,11 @@
 //! Collects one email, from MAIL to the final dot, within the limits on recipients, size and memory.
 //!
-//! An email beyond a limit is refused as a whole, after its final dot. Some clients ignore a refused RCPT, and none reads
-//! a reply while it sends data. Its memory is released at once.
+//! An email beyond a limit is refused as a whole, after its final dot. Some clients ignore a refused RCPT, and none
+//! reads a reply while it sends data. Its memory is released at once.
 
 use std::sync::Arc;
 
-use super::{SubmissionServer, reply::Refused};
+use super::{SubmissionServer, reply::ErrorReply};
 use crate::{
     intake::MimeRequest,
     message::{ClientId, EmailAddress},
@@ -48,9 +48,9 @@ pub(super) struct Collected {
 impl Transaction {
     /// Begins with the arguments of MAIL. Any sender is accepted, since the header From may have a better one. So are
     /// all parameters: what an email needs is judged by its bytes.
-    pub(super) fn begin(server: &SubmissionServer, client: ClientId, arguments: &str) -> Result<Self, Refused> {
+    pub(super) fn begin(server: &SubmissionServer, client: ClientId, arguments: &str) -> Result<Self, ErrorReply> {
         let path = Path::parse(arguments, "FROM", Syntax::Lenient);
-        let path = path.ok_or_else(|| Refused::invalid("501 5.5.4", "expected MAIL FROM:<address>"))?;
+        let path = path.ok_or_else(|| ErrorReply::invalid("501 5.5.4", "expected MAIL FROM:<address>"))?;
         let max_bytes = server.max_bytes;
         let size = path.parameters().find(|(name, _)| name.eq_ignore_ascii_case("SIZE")).and_then(|(_, size)| size);
         if size.and_then(|size| size.parse::<u128>().ok()).is_some_and(|size| size > max_bytes as u128) {
@@ -69,16 +69,16 @@ impl Transaction {
     }
 
     /// Adds the recipient in the arguments of RCPT.
-    pub(super) fn add_recipient(&mut self, arguments: &str) -> Result<(), Refused> {
+    pub(super) fn add_recipient(&mut self, arguments: &str) -> Result<(), ErrorReply> {
         let path = Path::parse(arguments, "TO", Syntax::Lenient);
-        let path = path.ok_or_else(|| Refused::invalid("501 5.5.4", "expected RCPT TO:<address>"))?;
+        let path = path.ok_or_else(|| ErrorReply::invalid("501 5.5.4", "expected RCPT TO:<address>"))?;
         if !is_utf8(path.address) {
-            return Err(Refused::invalid("553 5.1.3", "the recipient is not UTF-8"));
+            return Err(ErrorReply::invalid("553 5.1.3", "the recipient is not UTF-8"));
         }
         let address = EmailAddress::parse(path.address)
-            .map_err(|error| Refused::invalid("553 5.1.3", format!("the recipient {error}")))?;
+            .map_err(|error| ErrorReply::invalid("553 5.1.3", format!("the recipient {error}")))?;
         if !self.policy.allows_recipient(&address) {
-            return Err(Refused::invalid("550 5.7.1", "the recipient is not in policy.recipients"));
+            return Err(ErrorReply::invalid("550 5.7.1", "the recipient is not in policy.recipients"));
         }
         self.has_recipients = true;
         let most = self.policy.list_limits().recipients;
@@ -101,9 +101,12 @@ impl Transaction {
         }
     }
 
-    /// The email after its final dot.
+    /// The email after its final dot. Its copies are reserved only here, so that a stalled client holds little memory.
     pub(super) fn finish(self) -> Result<Collected, Refusal> {
-        self.email
+        let email = self.email?;
+        // No more than one request may have, so that the largest email fits with its recipients too.
+        email.memory.grow_to((email.memory.bytes() * COPIES).min(email.memory.budget().most_for_one()))?;
+        Ok(email)
     }
 
     fn change(&mut self, change: impl FnOnce(&mut Collected) -> Result<(), Refusal>) {
@@ -125,22 +128,15 @@ impl Collected {
             let description = format!("names more recipients than the limit of {most} (policy.max_recipients)");
             return Err(Refusal::Invalid(Violations::one("RCPT TO", description)));
         }
-        self.reserve(address.as_str().len() + RECIPIENT_BYTES)?;
+        self.memory.take(address.as_str().len() + RECIPIENT_BYTES)?;
         self.request.recipients.push(address);
         Ok(())
     }
 
     fn add_data(&mut self, piece: &[u8]) -> Result<(), Refusal> {
-        self.reserve(piece.len())?;
+        self.memory.take(piece.len())?;
         self.request.data.extend_from_slice(piece);
         Ok(())
-    }
-
-    /// Reserves memory for these bytes and their copies. An email needs no more than the whole budget, so that the
-    /// largest one fits with its recipients too.
-    fn reserve(&self, bytes: usize) -> Result<(), Refusal> {
-        let wanted = self.memory.bytes() + bytes * COPIES;
-        Ok(self.memory.grow_to(wanted.min(self.memory.budget().most_for_one()))?)
     }
 }
 

@@ -63,9 +63,7 @@ impl Upload {
     /// Appends the body to the buffer.
     async fn read(&mut self, mut buffer: Vec<u8>) -> Result<Vec<u8>, Status> {
         // Before the first read, at which a client that expects `100 Continue` is told to send.
-        let expected = self.length.unwrap_or(0);
-        self.limits.check_size(expected)?;
-        buffer.reserve_exact(expected);
+        self.limits.check_size(self.length.unwrap_or(0))?;
         let mut received = 0;
         while let Some(frame) = poll_fn(|context| Pin::new(&mut self.body).poll_frame(context)).await {
             let Ok(data) = frame.map_err(explain)?.into_data() else { continue };

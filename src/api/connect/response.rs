@@ -90,7 +90,7 @@ fn with_content(content: Bytes, codec: Codec) -> Response<Body> {
 
 /// An error as Connect writes it, whatever the codec of the call.
 #[derive(Serialize)]
-struct JsonError<'a> {
+struct ErrorBody<'a> {
     code: &'static str,
     message: &'a str,
     details: Vec<Detail>,
@@ -116,7 +116,7 @@ impl From<prost_types::Any> for Detail {
 fn failed(status: &Status) -> Response<Body> {
     let (code, http_status) = code_and_status(status.code());
     let details = tonic_types::Status::decode(status.details()).unwrap_or_default().details;
-    let error = JsonError { code, message: status.message(), details: details.into_iter().map(Detail::from).collect() };
+    let error = ErrorBody { code, message: status.message(), details: details.into_iter().map(Detail::from).collect() };
     let mut json = serde_json::to_vec(&error).expect("details have only strings and valid durations");
     json.push(b'\n');
     let mut response = with_content(json.into(), Codec::Json);

@@ -96,9 +96,7 @@ impl<S> Auth<S> {
         check_name(request.headers(), client)?;
         check_scope(client, needs)?;
         client.count_call()?;
-        if needs == RequiredAccess::Scope(ClientScope::Monitor)
-            && !client.scopes.iter().any(|scope| scope.includes(ClientScope::Inspect))
-        {
+        if needs == RequiredAccess::Scope(ClientScope::Monitor) && !client.has(ClientScope::Inspect) {
             request.extensions_mut().insert(SeesNoAddresses);
         }
         let name =

@@ -62,8 +62,8 @@ async fn too_many_recipients_get_no_452_but_554_for_the_whole_email() {
 async fn data_counts_against_the_memory_of_grpc_as_it_arrives() {
     let setup = accepting().set("server.max_inflight_bytes", 2 * MIB).set("server.max_request_bytes", MIB);
     let app = TestApp::start(&setup.set("policy.max_message_bytes", MIB)).await;
-    let (mut holder, mut other) =
-        (SmtpClient::connect(app.submission_address()).await, SmtpClient::greeted(app.submission_address()).await);
+    let mut holders = join_all((0..4).map(|_| SmtpClient::connect(app.submission_address()))).await;
+    let mut other = SmtpClient::greeted(app.submission_address()).await;
     // Four times this is the memory that one request may have.
     assert!(other.command("EHLO client.example").await.contains("250-SIZE 458752\r\n"));
     let mut large = email_to("ada@example.org");
@@ -74,18 +74,23 @@ async fn data_counts_against_the_memory_of_grpc_as_it_arrives() {
         refusal.is_some_and(|status| status.get_details_error_info().unwrap().reason == "OVERLOADED")
     };
     assert!(!is_full().await);
-    holder.begin(FROM, TO).await;
     // No call is made until the server has all of it, since a call could take its memory.
-    holder.write(email_of(400 * KIB)).await;
+    for holder in &mut holders {
+        holder.begin(FROM, TO).await;
+        holder.write(email_of(400 * KIB)).await;
+    }
     until("the server has read the data", || async { all_is_read(app.submission_address().port()) }).await;
     until("gRPC has no memory left", is_full).await;
 
     let reply = other.try_send(FROM, TO, email_of(100 * KIB)).await;
     assert!(reply.starts_with("452 4.3.1 OVERLOADED: "), "{reply}");
     other.send(FROM, TO, EMAIL).await;
-    drop(holder);
-    until("the memory is released", || async { !is_full().await }).await;
-    other.send(FROM, TO, email_of(447 * KIB)).await;
+    drop(holders);
+    until("the largest email fits again", || async {
+        let mut client = SmtpClient::connect(app.submission_address()).await;
+        client.try_send(FROM, TO, email_of(447 * KIB)).await.starts_with(QUEUED)
+    })
+    .await;
     app.finish().await;
 }
 
@@ -176,7 +181,7 @@ async fn a_client_cannot_extend_its_time_by_dripping_or_by_not_reading() {
 #[tokio::test]
 #[ignore = "slow"]
 async fn memory_stays_within_the_limit_at_over_ten_times_the_load_that_fits() {
-    // Fourteen emails of a megabyte fit.
+    // Fourteen emails of a megabyte fit, with their copies.
     let (limit, sessions) = (64 * MIB, 300);
     let setup = accepting()
         .set("server.max_inflight_bytes", limit)

@@ -101,11 +101,12 @@ async fn a_reload_that_revokes_a_key_or_a_scope_stops_open_sessions() {
     service.reload(&key_hash("billing-key"), &key_hash("new-key"));
     service.wrote("settings reloaded").await;
 
-    revoked.say(MAIL, "535 5.7.8 CREDENTIALS_UNKNOWN: ").await;
-    reduced.say(MAIL, "535 5.7.8 SCOPE_MISSING: ").await;
+    for (client, command) in [(&mut revoked, MAIL), (&mut reduced, "NOOP")] {
+        client.say(command, "421 4.7.0 CREDENTIALS_UNKNOWN: ").await;
+        client.expect_close().await;
+    }
     assert!(begun.finish(EMAIL).await.starts_with("535 5.7.8 CREDENTIALS_UNKNOWN: "));
     assert_eq!(database.count("message").await, 3);
-    revoked.log_in("new-key").await;
-    revoked.send(FROM, TO, EMAIL).await;
+    session("new-key").await;
     service.finish().await;
 }
