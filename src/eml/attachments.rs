@@ -74,7 +74,7 @@ fn remove_copies(attachments: &mut Vec<DraftAttachment>) {
     attachments.retain(|file| {
         let is_invitation = file.content.trim_ascii_start().starts_with(b"BEGIN:VCALENDAR");
         // The copies may differ in their line ends.
-        let lines = || file.content.split(|byte| b"\r\n".contains(byte)).collect::<Vec<_>>().concat();
+        let lines = || file.content.iter().copied().filter(|byte| !b"\r\n".contains(byte)).collect::<Vec<_>>();
         !is_invitation || invitations.insert(lines())
     });
 }

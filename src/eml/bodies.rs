@@ -60,30 +60,51 @@ const BLOCKS: [&str; 12] = ["blockquote", "div", "h1", "h2", "h3", "h4", "li", "
 /// The text that HTML shows, with the URL of each link after it.
 fn to_text(html: &str) -> String {
     let (mut text, mut link, mut rest) = (String::new(), String::new(), html);
+    // What was not found up to the end is not searched for again, which would take quadratic time.
+    let (mut has_open_quote, mut hidden) = (false, vec!["head", "style", "script"]);
     while !rest.is_empty() {
         let (shown, tag) = rest.split_at(tag_start(rest));
-        let (tag, after) = tag.split_at(tag_end(tag));
+        let end = (!has_open_quote || tag.starts_with("<!--")).then(|| tag_end(tag)).flatten();
+        has_open_quote |= end.is_none();
+        let (tag, after) = tag.split_at(end.or_else(|| tag.find('>').map(|at| at + 1)).unwrap_or(tag.len()));
         let name = tag.trim_matches(['<', '>']).split_whitespace().next().unwrap_or_default();
         let name = name.trim_end_matches('/').to_ascii_lowercase();
         text.push_str(&unescaped(shown));
-        rest = if ["head", "style", "script"].contains(&&*name) { behind_content(after, &name) } else { after };
+        let behind = hidden.contains(&&*name).then(|| behind_content(after, &name)).flatten();
+        hidden.retain(|element| behind.is_some() || *element != name);
+        rest = behind.unwrap_or(after);
         let is_block = BLOCKS.contains(&name.trim_start_matches('/'));
         match &*name {
             "a" => {
                 let url = images::urls(tag, &["href"]).into_iter().next();
                 link = url.map(|url| unescaped(&tag[url])).filter(|url| url.contains(':')).unwrap_or_default();
             }
-            "/a" if !text.ends_with(link.trim_start_matches("mailto:")) => text.push_str(&format!(" <{link}>")),
+            "/a" => {
+                let link = std::mem::take(&mut link);
+                text.extend((!text.ends_with(link.trim_start_matches("mailto:"))).then(|| format!(" <{link}>")));
+            }
             "td" | "th" => text.push(' '),
             "br" | "p" => text.push('\n'),
-            _ if is_block && !text.trim_end_matches(' ').ends_with('\n') => text.push('\n'),
+            _ if is_block => {
+                text.truncate(text.trim_end_matches(' ').len());
+                text.extend((!text.ends_with('\n')).then_some('\n'));
+            }
             _ => {}
         }
     }
-    let lines = text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "));
-    let mut lines: Vec<String> = lines.collect();
-    lines.dedup_by(|line, before| line.is_empty() && before.is_empty());
-    lines.join("\n").trim().to_owned()
+    tidied(&text)
+}
+
+/// The text with single spaces between its words, and at most one empty line in a row.
+fn tidied(text: &str) -> String {
+    let mut tidied = String::with_capacity(text.len());
+    for line in text.lines() {
+        for (nth, word) in line.split_whitespace().enumerate() {
+            tidied.extend([if nth == 0 { "" } else { " " }, word]);
+        }
+        tidied.extend((!tidied.ends_with("\n\n")).then_some('\n'));
+    }
+    tidied.trim().to_owned()
 }
 
 /// Where the next tag or comment begins: `<` before anything else is text.
@@ -94,36 +115,41 @@ fn tag_start(html: &str) -> usize {
     html.match_indices('<').find(begins).map_or(html.len(), |(at, _)| at)
 }
 
-/// Where the tag or comment at the beginning ends. A `>` in a quoted value does not end it.
-fn tag_end(html: &str) -> usize {
+/// Where the tag or comment at the beginning ends. A `>` in a quoted value does not end it. `None` if a quote or
+/// the tag is never closed.
+fn tag_end(html: &str) -> Option<usize> {
     if html.starts_with("<!--") {
-        return html.find("-->").map_or(html.len(), |at| at + 3);
+        return Some(html.find("-->").map_or(html.len(), |at| at + 3));
     }
     let (mut quote, mut before) = (None, '<');
     for (at, c) in html.char_indices() {
         match quote {
             Some(end) if c == end => quote = None,
             Some(_) => {}
-            None if c == '>' => return at + 1,
+            None if c == '>' => return Some(at + 1),
             None if before == '=' && matches!(c, '"' | '\'') => quote = Some(c),
             None => {}
         }
         before = if c.is_whitespace() { before } else { c };
     }
-    // The quote was never closed.
-    html.find('>').map_or(html.len(), |at| at + 1)
+    None
 }
 
-/// The HTML from the end tag of this element on.
-fn behind_content<'a>(html: &'a str, name: &str) -> &'a str {
+/// The HTML from the end tag of this element on, if it has one.
+fn behind_content<'a>(html: &'a str, name: &str) -> Option<&'a str> {
     let tag = format!("</{name}");
     let found = html.as_bytes().windows(tag.len()).position(|word| word.eq_ignore_ascii_case(tag.as_bytes()));
-    found.map_or(html, |at| &html[at..])
+    found.map(|at| &html[at..])
 }
 
 /// Replaces character references. The parser's function also changes white space, so it gets single words.
 fn unescaped(text: &str) -> String {
-    text.replace('<', "&lt;").split(char::is_whitespace).map(html_to_text).collect::<Vec<_>>().join(" ")
+    let mut words = String::with_capacity(text.len());
+    for word in text.replace('<', "&lt;").split(char::is_whitespace) {
+        words.extend([html_to_text(word).as_str(), " "]);
+    }
+    words.pop();
+    words
 }
 
 #[cfg(test)]

@@ -39,7 +39,7 @@ pub(super) fn named(text: &[u8]) -> impl Iterator<Item = String> {
     let marks = text.windows(MARK.len()).enumerate().filter(|(_, word)| word.eq_ignore_ascii_case(MARK));
     let names = marks.map(move |(at, _)| {
         let name = text[at + MARK.len()..].iter().map(|byte| char::from(*byte)).skip_while(|c| "\"' ".contains(*c));
-        name.take_while(|c| c.is_ascii_alphanumeric() || "-_:.".contains(*c)).collect::<String>()
+        name.take_while(|c| c.is_ascii_alphanumeric() || "-_:.".contains(*c)).take(64).collect::<String>()
     });
     names.filter(|name| !name.is_empty() && !name.to_ascii_lowercase().starts_with("utf-16"))
 }

@@ -9,6 +9,13 @@ use url::Url;
 
 use crate::message::is_content_id;
 
+/// How many references to images are read. Each is compared with all parts; an image that only a later one shows becomes
+/// an ordinary attachment.
+const MOST_REFERENCES: usize = 10_000;
+
+/// The most bytes of a `cid:` URL that are read: more than the longest Content-ID has with every byte percent-encoded.
+const LONGEST_REFERENCE: usize = 512;
+
 /// Replaces each URL of an image that is the Content-Location of a part, as in saved web pages, by a `cid:` URL, and
 /// each Content-ID that the service refuses by another one. Returns the Content-IDs of these parts.
 pub(super) fn refer_by_id(html: &mut String, message: &Message<'_>) -> HashMap<MessagePartId, String> {
@@ -22,14 +29,19 @@ pub(super) fn refer_by_id(html: &mut String, message: &Message<'_>) -> HashMap<M
         located.extend(urls.filter_map(|url| Some((resolved(&url)?, id))));
     }
     let mut ids = HashMap::new();
-    // From the end, so that the places before it stay valid.
-    for place in urls(html, &["src", "background", "url("]).into_iter().rev() {
+    if located.is_empty() {
+        return ids;
+    }
+    let (mut referring, mut copied) = (String::with_capacity(html.len()), 0);
+    for place in urls(html, &["src", "background", "url("]).into_iter().take(MOST_REFERENCES) {
         let Some(url) = resolved(&unescaped(&html[place.clone()])) else { continue };
         let Some((_, part)) = located.iter().find(|(location, _)| *location == url) else { continue };
         let own_id = || message.part(*part)?.content_id().filter(|id| is_content_id(id)).map(str::to_owned);
         let id = ids.entry(*part).or_insert_with(|| own_id().unwrap_or_else(|| format!("part{part}@postrider")));
-        html.replace_range(place, &format!("cid:{id}"));
+        referring.extend([&html[copied..place.start], "cid:", id.as_str()]);
+        copied = place.end;
     }
+    *html = referring + &html[copied..];
     ids
 }
 
@@ -40,35 +52,37 @@ fn base(message: &Message<'_>) -> Url {
     locations.next().unwrap_or_else(|| Url::parse("thismessage:/").expect("it is a URL"))
 }
 
-/// Where URLs stand in HTML: in the attributes of these names, and in CSS after `url(`.
+/// Where URLs stand in HTML: in the attributes of these names, and in CSS after `url(`. They do not overlap.
 pub(super) fn urls(html: &str, marks: &[&str]) -> Vec<Range<usize>> {
     // All positions stay the same.
     let lower = html.to_ascii_lowercase();
+    let mut marks: Vec<(usize, &str)> = marks.iter().flat_map(|mark| lower.match_indices(*mark)).collect();
+    marks.sort_unstable();
+    let mut read = 0;
     let place = |(at, mark): (usize, &str)| {
-        let rest = &html[at + mark.len()..];
+        let rest = (at >= read).then(|| &html[at + mark.len()..])?;
         let is_css = mark == "url(";
         let rest = if is_css { rest } else { rest.trim_start().strip_prefix('=')? }.trim_start();
         let quote = ["\"", "'", "&quot;", "&#34;", "&apos;", "&#39;"].into_iter().find(|quote| rest.starts_with(quote));
         let url = &rest[quote.map_or(0, str::len)..];
         let end = match quote {
             Some(quote) => url.find(quote)?,
-            None => url.find(|c: char| c.is_whitespace() || c == '>' || (is_css && c == ')'))?,
+            None => url.find(|c: char| c.is_whitespace() || c == '>' || (is_css && c == ')')).unwrap_or(url.len()),
         };
         let start = html.len() - url.len();
-        Some(start..start + end)
+        read = start + end;
+        Some(start..read)
     };
-    let marks = marks.iter().flat_map(|mark| lower.match_indices(*mark));
-    let mut places: Vec<Range<usize>> = marks.filter_map(place).collect();
-    places.sort_by_key(|place| place.start);
-    places
+    marks.into_iter().filter_map(place).collect()
 }
 
 /// The Content-IDs that HTML refers to by `cid:` URLs, as written and percent-decoded.
 pub(super) fn shown_ids(html: &str) -> Vec<String> {
     let html = unescaped(html);
     let starts = html.as_bytes().windows(4).enumerate().filter(|(_, word)| word.eq_ignore_ascii_case(b"cid:"));
-    let ids = starts.filter_map(|(at, _)| {
+    let ids = starts.take(MOST_REFERENCES).filter_map(|(at, _)| {
         let rest = html.get(at + 4..)?;
+        let rest = &rest[..rest.floor_char_boundary(LONGEST_REFERENCE)];
         let id = &rest[..rest.find(|c: char| c.is_whitespace() || "\"'<>".contains(c)).unwrap_or(rest.len())];
         Some([percent_decode_str(id).decode_utf8_lossy().into_owned(), id.to_owned()])
     });

@@ -135,7 +135,7 @@ impl Policy {
         if count > max {
             return violations.add("email", format!("has {count} attachments; the limit is {max}"));
         }
-        // One problem is enough for a part and for those inside it, and a reply has room for few.
+        // A reply has one line, so the first part at fault is enough.
         let before = violations.count();
         for part in parts {
             attachments::check_part(part, &self.attachment_types, violations);

@@ -175,3 +175,25 @@ fn what_cannot_be_converted_has_a_reason_and_a_preview() {
         assert_eq!(shown.text.unwrap_or_default(), text, "{data}");
     }
 }
+
+/// If the work were quadratic, each of these would take minutes, or all memory.
+#[test]
+fn html_that_repeats_a_pattern_is_converted_in_linear_time() {
+    let image = encoded("Content-Type: image/gif\nContent-Location: a.gif", b"GIF89a\x01\0\x01\0\0\0\0");
+    let link = format!("<a href=\"a:{}\">", "a".repeat(100_000));
+    let spaces = format!("<p>{}", " ".repeat(100_000));
+    for (start, pattern) in [
+        ("", "cid:"),
+        ("", "src="),
+        ("", "url("),
+        ("", "src=a.gif "),
+        ("", "<style>"),
+        ("<a='", ">'<a='"),
+        (&link, "a</a>"),
+        (&spaces, "<div>"),
+    ] {
+        let html = format!("Content-Type: text/html\n\n{start}{}", pattern.repeat(50_000));
+        let email = converted(multipart("mixed", &[TEXT, &html, &image]));
+        assert!(email.content_bytes() < 4 * html.len() as u64, "{pattern}");
+    }
+}
