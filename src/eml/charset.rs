@@ -14,7 +14,11 @@ pub(super) fn decode(bytes: &[u8], charset: Option<&str>) -> Result<String, Stri
         nothing.iter().any(|known| name.eq_ignore_ascii_case(known))
     };
     let is_japanese = || bytes.windows(2).any(|pair| matches!(pair, b"\x1b$" | b"\x1b("));
-    let charset = named.filter(|name| !is_unknown(name)).or_else(|| is_japanese().then_some("iso-2022-jp"));
+    let charset = named.filter(|name| !is_unknown(name));
+    // The coloured output of a program has one of these sequences too.
+    if let Some(text) = (charset.is_none() && is_japanese()).then(|| read(bytes, "iso-2022-jp")).flatten() {
+        return Ok(text);
+    }
     let (text, name) = match charset.filter(|name| !is_utf8(name)) {
         Some(name) => (read(bytes, name), Some(name)),
         // Programs that name no charset, or ASCII, mostly write UTF-8. Any other charset would be a guess.

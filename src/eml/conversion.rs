@@ -34,14 +34,14 @@ const MAX_HEADER_BYTES: usize = 40 * 1024;
 ///
 /// Any other email is returned as it is.
 pub fn convert(email: &Email) -> Result<Email, ConversionError> {
-    let Origin::Submitted(original) = &email.origin else { return Ok(email.clone()) };
+    let Some(original) = email.original() else { return Ok(email.clone()) };
     catch_unwind(AssertUnwindSafe(|| convert_original(email, original))).unwrap_or(Err(UNREADABLE))
 }
 
 /// What can be read of a submitted email as fields, for people to look at. It also reads one that cannot be converted:
 /// signatures and the parts of reports are attachments, and a text that is not in its charset is read as windows-1252.
 pub fn preview(email: &Email) -> Email {
-    let Origin::Submitted(original) = &email.origin else { return email.clone() };
+    let Some(original) = email.original() else { return email.clone() };
     let partly = || catch_unwind(AssertUnwindSafe(|| preview_original(email, original))).ok().flatten();
     convert(email).ok().or_else(partly).unwrap_or_else(|| email.clone())
 }
@@ -53,7 +53,7 @@ fn convert_original(email: &Email, original: &Original) -> Result<Email, Convers
     if let Some(obstacle) = parts.iter().find_map(obstacle) {
         return Err(obstacle);
     }
-    let mut draft = read_content(&parts, Part::content)?;
+    let mut draft = read_content(&parts, None)?;
     if draft.text.is_empty() && draft.html.is_empty() {
         if parts.iter().any(is_other_form) {
             return Err(ConversionError::Invalid("its text is neither plain text nor HTML"));
@@ -76,16 +76,8 @@ fn convert_original(email: &Email, original: &Original) -> Result<Email, Convers
 fn preview_original(email: &Email, original: &Original) -> Option<Email> {
     let decoder = Decoder::new(&original.mime);
     let head = Head::read(&original.mime, OtherLine::BeginsBody)?;
-    let mut parts = Reader::new(&decoder).read(&original.mime).ok()?;
-    let draft = read_content(&parts, Part::content).or_else(|_| {
-        let bodies = parts.iter_mut().filter(|part| part.role == Some(PartRole::Body));
-        bodies.for_each(|part| part.description.headers.clear());
-        read_content(&parts, |part| match part.role {
-            Some(PartRole::Body) => part.content().map(|text| decoder.utf8(&text).into_owned().into()),
-            _ => part.content(),
-        })
-    });
-    let draft = draft.ok()?;
+    let parts = Reader::new(&decoder).read(&original.mime).ok()?;
+    let draft = read_content(&parts, None).or_else(|_| read_content(&parts, Some(&decoder))).ok()?;
     let attachments = draft.attachments.into_iter().map(|file| Attachment {
         filename: file.filename,
         content_type: filled(file.content_type).unwrap_or_else(|| "application/octet-stream".to_owned()),
@@ -123,18 +115,21 @@ fn is_other_form(part: &Part) -> bool {
     part.role == Some(PartRole::Body) && attachments::OTHER_FORMS.contains(&part.description.essence.as_str())
 }
 
-/// The text, the HTML and the attachments, made as from an .eml file.
-fn read_content(
-    parts: &[Part],
-    content: impl Fn(&Part) -> Result<Bytes, policy::Violation>,
-) -> Result<Draft, ConversionError> {
-    let contents = parts.iter().map(|part| if part.role.is_some() { content(part) } else { Ok(Bytes::new()) });
+/// The text, the HTML and the attachments, made as from an .eml file. With `guess`, the bodies are read like headers, in
+/// whichever charset fits.
+fn read_content(parts: &[Part], guess: Option<&Decoder<'_>>) -> Result<Draft, ConversionError> {
+    let contents = parts.iter().map(|part| match (part.role, guess) {
+        (None, _) => Ok(Bytes::new()),
+        (Some(PartRole::Body), Some(decoder)) => part.content().map(|text| decoder.utf8(&text).into_owned().into()),
+        (Some(_), _) => part.content(),
+    });
     let contents: Vec<Bytes> = contents.collect::<Result<_, _>>().map_err(|_| UNREADABLE)?;
     let message = as_parsed(parts, &contents).ok_or(UNREADABLE)?;
-    let source = Source { bytes: Vec::new(), is_utf8_throughout: false };
-    let mut html = bodies::html(&source, &message).map_err(|_| ConversionError::Charset)?;
-    let text = bodies::text(&source, &message).map_err(|_| ConversionError::Charset)?;
-    let attachments = attachments::read(&source, &message, &mut html);
+    let [of_bodies, of_files] =
+        [guess.is_some(), false].map(|is_utf8_throughout| Source { bytes: Vec::new(), is_utf8_throughout });
+    let mut html = bodies::html(&of_bodies, &message).map_err(|_| ConversionError::Charset)?;
+    let text = bodies::text(&of_bodies, &message).map_err(|_| ConversionError::Charset)?;
+    let attachments = attachments::read(&of_files, &message, &mut html);
     Ok(Draft { text, html, attachments, ..Default::default() })
 }
 

@@ -7,7 +7,7 @@ use super::{
     EmailRequest, Policy, Violations, attachments, content,
     mailboxes::{MAX_REPLY_TO, RECIPIENT_NOT_ALLOWED, SENDER_NOT_ALLOWED},
 };
-use crate::message::{Email, EmailAddress, Origin};
+use crate::message::{Email, EmailAddress};
 
 /// The most addresses that only the headers of a submitted email name. They are stored, so that erasure finds them.
 pub const MAX_OTHER_ADDRESSES: usize = 1_000;
@@ -120,7 +120,7 @@ impl Policy {
         if email.reply_to.len() > MAX_REPLY_TO {
             violations.add("Reply-To", format!("names more than {MAX_REPLY_TO} mailboxes"));
         }
-        if matches!(&email.origin, Origin::Submitted(it) if it.other_addresses.len() > MAX_OTHER_ADDRESSES) {
+        if email.original().is_some_and(|original| original.other_addresses.len() > MAX_OTHER_ADDRESSES) {
             let description = format!("names more than {MAX_OTHER_ADDRESSES} addresses in headers besides recipients");
             violations.add("email", description);
         }

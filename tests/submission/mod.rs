@@ -1,3 +1,4 @@
 //! Emails that are submitted by SMTP.
 
+mod intake;
 mod server;

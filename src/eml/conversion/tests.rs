@@ -54,6 +54,7 @@ fn every_part_arrives() {
     let one_line = format!("<p>{}</p>", "a".repeat(5_000));
     for (data, expected) in [
         ("Disk full".to_owned(), ["Disk full\n", "", ""]),
+        ("\x1b[31mfull\x1b(B\x1b[m".to_owned(), ["\x1b[31mfull\x1b(B\x1b[m\n", "", ""]),
         ("Subject: a".to_owned(), ["\n", "", ""]),
         (format!("Content-Type: text/html\n\n{one_line}"), ["", &format!("{one_line}\n"), ""]),
         (encoded("Content-Type: text/plain; charset=iso-8859-1", b"K\xf6ln"), ["Köln", "", ""]),

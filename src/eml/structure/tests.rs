@@ -99,7 +99,7 @@ fn every_part_that_can_leave_is_checked() {
     let [first, second, inner, deep] = ["1", "2", "2.1", "2.2"].map(|number| format!("part {number}: {IS_PROGRAM}"));
     let as_type = |essence: &str| PROGRAM.replace("application/pdf", essence);
     let inside = "part 2: is an email that contains application/vnd.microsoft.portable-executable";
-    let named_page = "Content-Type: text/html; name=a.html\n\n<b>Hello</b>";
+    let named_page = "Content-Type: text/html; name=a.html\n\nHello";
     let file = |headers: &str, content: &str| after_text(&format!("Content-Type: {headers}\n\n{content}"));
     assert_answers(
         &config::Policy::default(),
