@@ -59,6 +59,7 @@ pub struct Original {
     /// The address of `MAIL FROM`, if it is a valid one.
     pub mail_from: Option<EmailAddress>,
     /// The addresses in its headers that are in no mailbox of the email. Erasure searches them too.
+    /// The policy refuses an email with more than [`MAX_OTHER_ADDRESSES`](crate::policy::MAX_OTHER_ADDRESSES).
     pub other_addresses: Vec<EmailAddress>,
 }
 
