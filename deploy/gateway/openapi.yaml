@@ -396,7 +396,9 @@ components:
         date:
           type: string
           format: date-time
-          description: For the header Date. When Postrider accepted the message, in UTC and whole seconds.
+          description: >-
+            For the header Date, in UTC and whole seconds. It is when Postrider accepted the message, or the Date of an
+            email that was submitted by SMTP.
         recipients:
           type: array
           description: The envelope. Deliver to these and to nobody else. Empty only in a check.

@@ -26,7 +26,10 @@ use crate::{
         Attempt, Check, CheckStep, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Skip,
         StepResult, Verdict,
     },
-    message::{Attachment, ClientId, Clock, Email, EmailAddress, Mailbox, Message, RecipientIndex},
+    message::{
+        Attachment, ClientId, Clock, Email, EmailAddress, Mailbox, Message, Origin, Original, RecipientIndex,
+        Requirement,
+    },
     provider::{Capabilities, Provider, Submission},
     provider_health::{
         CircuitState, ProviderHealth, ProviderMode, ProviderStatus, registry::ProviderRegistry, with_cause,
@@ -120,6 +123,10 @@ impl MockProvider {
 
     pub(super) fn offered(&self) -> Vec<Vec<u16>> {
         self.calls.lock().iter().map(|call| call.recipients.iter().map(|r| r.0).collect()).collect()
+    }
+
+    pub(super) fn last_call(&self) -> Option<Submission> {
+        self.calls.lock().last().cloned()
     }
 
     pub(super) fn traceparents(&self) -> Vec<String> {
@@ -344,6 +351,15 @@ pub(super) fn message(recipients: u16) -> Message {
     };
     let message = Message::new(ClientId::new("shop"), OffsetDateTime::now_utc(), email);
     Message { correlation_id: "order-1".into(), ..message }
+}
+
+/// A submitted email to one recipient, with an original in ASCII.
+pub(super) fn submitted(mime: &'static [u8]) -> Message {
+    let (mime, requirement) = (Bytes::from_static(mime), Requirement::SevenBit);
+    let original = Original { mime, requirement, mail_from: None, other_addresses: Vec::new() };
+    let mut message = message(1);
+    (message.email.text, message.email.origin) = (None, Origin::Submitted(Box::new(original)));
+    message
 }
 
 pub(super) fn mailbox(address: &str) -> Mailbox {

@@ -1,4 +1,5 @@
 //! Emails that are submitted by SMTP.
 
 mod intake;
+mod outbox;
 mod server;

@@ -10,13 +10,13 @@ use crate::{
         ChainCapacity, ObstacleState, ReadyChain,
         test_support::{
             MockAnswer, MockAttemptLog, MockProvider, TestChain, accept, answer, attachment, down, first_ready,
-            message, offer, offer_of, settings, summary, verdict,
+            message, offer, offer_of, settings, submitted, summary, verdict,
         },
     },
     config,
     delivery::{HealthCause, Outcome, OutcomeScope, ProviderSignal, Verdict},
-    message::EmailAddress,
-    provider::MissingCapability,
+    message::{EmailAddress, Requirement},
+    provider::{Capabilities, MissingCapability},
     provider_health::CircuitState,
 };
 
@@ -82,6 +82,28 @@ async fn missing_capabilities_are_listed_unless_one_provider_can_carry_the_messa
         (ProviderName::new("b"), MissingCapability::InlineImages),
     ];
     assert_eq!(test.chain.missing_capabilities(&email), missing);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_submitted_email_is_converted_only_when_a_provider_needs_it_and_must_then_fit() {
+    let relay = MockProvider::new("relay").with(|can| can.originals = Some(Requirement::SevenBit));
+    let small = MockProvider::new("small").with(|can| can.max_bytes = Some(15));
+    let test = TestChain::new([relay, small, MockProvider::new("large")]);
+    let offer = || offer_of(submitted(b"Subject: Your order\r\n\r\nIt is on its way.\r\n"));
+    let was_converted = |provider: &str| {
+        let (call, tiny) = (
+            test.mock(provider).last_call().unwrap(),
+            Capabilities { max_bytes: Some(1), ..Capabilities::unlimited() },
+        );
+        call.conversion.missing(&call.message, &tiny, &call.recipients, OtherRecipients::Refused).is_some()
+    };
+    assert_eq!(summary(&test.send(offer()).await), "relay:ACCEPTED");
+    assert!(!was_converted("relay"));
+
+    test.mock("relay").will([down()]);
+    let expected = "relay:UNAVAILABLE large:ACCEPTED small(message is larger than the 15 bytes that it takes)";
+    assert_eq!(summary(&test.send(offer()).await), expected);
+    assert!(was_converted("relay"), "the attempts of a round share the conversion");
 }
 
 #[tokio::test(start_paused = true)]

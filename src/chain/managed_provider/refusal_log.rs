@@ -145,6 +145,13 @@ mod tests {
     }
 
     #[test]
+    fn content_of_an_original_is_hidden() {
+        let mime = b"Received: by Host-7\r\nContent-Transfer-Encoding: base64\r\n\r\nVGhlIGNvZGUgaXMgNDcxMS4=\r\n";
+        let email = test_support::submitted(mime).email;
+        assert_eq!(without_content("bad hop Host-7 or number 4711 here", &email), "bad hop … or number … here");
+    }
+
+    #[test]
     fn each_code_is_logged_once_and_the_number_of_codes_is_limited() {
         let refusals = RefusalLog::new();
         assert_eq!(["400", "400", "422 too_long"].map(|code| refusals.is_due(code)), [true, false, true]);

@@ -115,8 +115,10 @@ fn render_naming(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> Result<Ve
 /// The value of the header Message-ID: the client's for a converted email, else the message's id at the sender's domain.
 /// It is the same whichever provider sends the message, so that a recipient's server can recognize duplicates.
 pub fn message_id_header(message: &Message) -> String {
-    let of_client = message.email.converted().and_then(|converted| converted.message_id.clone());
-    of_client.unwrap_or_else(|| format!("<{}@{}>", message.id, message.email.from.address.domain()))
+    // Gateways are promised the form `<left@right>`.
+    let is_whole = |id: &&String| id.matches('@').count() == 1 && !id.starts_with("<@") && !id.ends_with("@>");
+    let of_client = message.email.converted().and_then(|converted| converted.message_id.as_ref()).filter(is_whole);
+    of_client.cloned().unwrap_or_else(|| format!("<{}@{}>", message.id, message.email.from.address.domain()))
 }
 
 /// The time in the header Date, for providers that write the header themselves.

@@ -1,10 +1,7 @@
 //! The form in which each adapter sends an email that was submitted as MIME.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use postrider::{
-    delivery::OutcomeClass,
-    message::{Message, Requirement},
-};
+use postrider::{delivery::OutcomeClass, message::Requirement};
 use serde_json::Value;
 
 use crate::{
@@ -132,11 +129,12 @@ async fn a_signed_email_is_sent_as_it_is_or_not_at_all() {
 }
 
 #[tokio::test]
-async fn a_gateway_gets_the_date_of_the_client_and_all_of_a_large_email() {
+async fn a_gateway_gets_the_date_of_the_client_a_valid_message_id_and_all_of_a_large_email() {
     let text = "A line of text.\r\n".repeat(20_000);
-    let mime = format!("From: billing@shop.example\r\nDate: {}\r\n\r\n{text}", original::DATE);
-    let message: Message = original::message_of(mime.as_bytes(), Requirement::SevenBit);
-    let json = sent(&gateway::SUBJECT, message).await.0.json();
+    let mime = format!("From: billing@shop.example\r\nMessage-ID: <1>\r\nDate: {}\r\n\r\n{text}", original::DATE);
+    let message = original::message_of(mime.as_bytes(), Requirement::SevenBit);
+    let json = sent(&gateway::SUBJECT, message.clone()).await.0.json();
+    assert_eq!(json["internet_message_id"], format!("<{}@shop.example>", message.id));
     assert_eq!(json["date"], "2026-12-01T11:38:29Z");
     assert!(json["text"].as_str().unwrap().lines().eq(text.lines()));
 }
