@@ -64,6 +64,9 @@ fn convert_original(email: &Email, original: &Original) -> Result<Email, Convers
     if head.first("Subject").is_some_and(|value| value.len() > MAX_SUBJECT_BYTES) {
         return Err(ConversionError::Invalid(LONG_SUBJECT));
     }
+    if draft.attachments.iter().any(|file| file.content.is_empty()) {
+        return Err(ConversionError::Invalid("a file is empty"));
+    }
     // The mailboxes were checked when the email was accepted. The sender stands in for them here.
     let sender = DraftMailbox { address: email.from.address.as_str().to_owned(), name: String::new() };
     (draft.from, draft.to) = (Some(sender.clone()), vec![sender]);
@@ -193,12 +196,10 @@ const LONG_SUBJECT: &str = "the subject is too long";
 
 /// The reason for which `SendEmail` would refuse the converted form.
 fn refusal(violations: &Violations) -> ConversionError {
-    let first = violations.listed().first();
-    let (field, description) = first.map(|it| (it.field.as_str(), it.description.as_str())).unwrap_or_default();
+    let field = violations.listed().first().map_or("", |violation| violation.field.as_str());
     ConversionError::Invalid(match field.rsplit('.').next().unwrap_or_default() {
         "subject" => LONG_SUBJECT,
         "headers" => "it has too many headers",
-        "content" if description == "is empty" => "a file is empty",
         "filename" => "the name of a file is too long or invalid",
         "content_id" => "a Content-ID is invalid, or two files have the same",
         _ => "a part cannot be attached as a file",

@@ -44,7 +44,13 @@ impl Description {
             return Err("has a Content-Transfer-Encoding that cannot be decoded".to_owned());
         }
         let (mut of_type, of_disposition) = (parse(declared, decoder), parse(disposition, decoder));
-        let parsed = [of_disposition.attribute("filename"), of_type.attribute("name")];
+        let parsed = [
+            of_disposition.attribute("filename"),
+            of_type.attribute("name"),
+            // Some mail clients also take each parameter from the other header.
+            of_type.attribute("filename"),
+            of_disposition.attribute("name"),
+        ];
         let mut filenames: Vec<String> = parsed.into_iter().flatten().map(str::to_owned).collect();
         filenames.extend([possible_names(disposition, decoder)?, possible_names(declared, decoder)?].concat());
         filenames.retain(|name| !name.is_empty());

@@ -202,7 +202,9 @@ fn next_word(text: &str) -> Option<(&str, Word<'_>, &str)> {
             "q" | "Q" => |encoded| quoted_printable_decode(encoded.replace(['_', ' '], "=20").as_bytes()),
             _ => return None,
         };
-        let (encoded, after) = rest.split_once("?=")?;
+        // The text should have no "?" at all. Without a limit, words that never end would take quadratic time.
+        let (end, _) = rest.match_indices('?').take(16).find(|(at, _)| rest[*at..].starts_with("?="))?;
+        let (encoded, after) = (&rest[..end], &rest[end + "?=".len()..]);
         let charset = charset.split('*').next().filter(|charset| !charset.contains(char::is_whitespace))?;
         Some((&text[..start], Word { charset, bytes: decode(encoded)? }, after))
     })

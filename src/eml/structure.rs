@@ -297,7 +297,9 @@ fn split<'t>(body: &'t [u8], delimiter: &str) -> Result<(Vec<&'t [u8]>, bool), &
         }
     }
     if pieces.is_empty() {
-        return Err("is a multipart in which its boundary does not occur");
+        // A report may return only the headers of an email.
+        let is_blank = body.trim_ascii().is_empty();
+        return if is_blank { Ok((pieces, false)) } else { Err("is a multipart in which its boundary does not occur") };
     }
     let preamble = pieces.remove(0);
     if has_headers(preamble) || (is_closed && has_headers(&body[start..])) {

@@ -80,8 +80,7 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, max_bytes: us
     let requirement = if has_only_addresses { requirement(&mime, head_bytes) } else { Requirement::Conversion };
     let other_addresses = other_addresses(&head, &email);
     email.origin = Origin::Submitted(Box::new(Original { mime, requirement, mail_from, other_addresses }));
-    let is_written = |name| head.first(name).is_some_and(|value| !value.trim_ascii().is_empty());
-    let has_id_and_date = is_written("Message-ID") && is_written("Date");
+    let has_id_and_date = is_written(&head, "Message-ID") && is_written(&head, "Date");
     Ok(MimeDraft { email, request: own, senders: further_senders(&head), parts, has_id_and_date })
 }
 
@@ -197,9 +196,21 @@ fn other_addresses(head: &Head<'_>, email: &Email) -> Vec<EmailAddress> {
     };
     let mailboxes = email.recipients().map(|(_, mailbox)| mailbox).chain(&email.reply_to).chain([&email.from]);
     let mut seen: HashSet<String> = mailboxes.map(|mailbox| key(&mailbox.address)).collect();
-    let named = head.fields.iter().filter(has_addresses).flat_map(|field| entries(field.value));
-    let others = named.filter_map(|entry| entry.address()).filter(|address| seen.insert(key(address)));
-    others.take(MAX_OTHER_ADDRESSES + 1).collect()
+    let named = head.fields.iter().filter(has_addresses).flat_map(|field| {
+        entries(field.value).filter_map(|entry| entry.address()).chain(words_that_are_addresses(field.value))
+    });
+    named.filter(|address| seen.insert(key(address))).take(MAX_OTHER_ADDRESSES + 1).collect()
+}
+
+/// Finds the addresses of a malformed list too, and those in display names.
+fn words_that_are_addresses(value: &[u8]) -> impl Iterator<Item = EmailAddress> {
+    let words = value.split(|byte| byte.is_ascii_whitespace() || b"<>,;:\"()".contains(byte));
+    words.filter(|word| word.contains(&b'@')).filter_map(|word| EmailAddress::parse(str::from_utf8(word).ok()?).ok())
+}
+
+/// Whether the email has this header with a value.
+fn is_written(head: &Head<'_>, name: &str) -> bool {
+    head.all(name).any(|value| !value.trim_ascii().is_empty())
 }
 
 /// Whether a header would show hidden recipients, add recipients, or change the provider's account.
@@ -212,17 +223,21 @@ fn is_removed(field: &Field<'_>) -> bool {
 /// The original, and the length of its headers.
 fn repaired(head: &Head<'_>, from: &Mailbox, is_from_kept: bool, id: MessageId, now: OffsetDateTime) -> (Bytes, usize) {
     let mut added = format!("{}: {id}\r\n", own_headers::ID);
-    if head.first("Date").is_none() {
+    if !is_written(head, "Date") {
         let date = now.to_offset(UtcOffset::UTC).format(&Rfc2822).expect("the present time has a year of four digits");
         added += &format!("Date: {date}\r\n");
     }
-    if head.first("Message-ID").is_none() {
+    if !is_written(head, "Message-ID") {
         added += &format!("Message-ID: <{id}@{}>\r\n", from.address.domain());
     }
     if !is_from_kept {
         added += &format!("From: {}\r\n", written(from));
     }
-    let kept = head.fields.iter().filter(|field| !is_removed(field) && (is_from_kept || !field.is("From")));
+    let is_replaced = |field: &Field<'_>| {
+        (field.is("From") && !is_from_kept)
+            || ((field.is("Date") || field.is("Message-ID")) && field.value.trim_ascii().is_empty())
+    };
+    let kept = head.fields.iter().filter(|field| !is_removed(field) && !is_replaced(field));
     let header_bytes: usize = head.fields.iter().map(|field| field.bytes.len()).sum();
     let mut mime = Vec::with_capacity(added.len() + header_bytes + head.rest.len() + 4);
     mime.extend_from_slice(added.as_bytes());

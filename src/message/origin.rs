@@ -45,7 +45,8 @@ impl Email {
             let below = address.domain().strip_suffix(self.from.address.domain());
             below.is_some_and(|labels| labels.is_empty() || labels.ends_with('.'))
         };
-        mail_from.filter(is_of_sender).unwrap_or(&self.from.address)
+        // Otherwise the email would need SMTPUTF8 in either form.
+        mail_from.filter(|address| address.is_ascii()).filter(is_of_sender).unwrap_or(&self.from.address)
     }
 }
 

@@ -95,7 +95,7 @@ async fn convert(message: Arc<Message>) -> Result<Arc<Message>, ConversionError>
     let is_large = message.email.content_bytes() > LARGE_BYTES;
     let convert = move || Ok(Arc::new(Message { email: eml::convert(&message.email)?, ..Message::clone(&message) }));
     match is_large {
-        true => spawn_blocking(convert).await.unwrap_or(Err(ConversionError::Invalid("it cannot be parsed"))),
+        true => spawn_blocking(convert).await.unwrap_or(Err(ConversionError::Invalid("its parts cannot be read"))),
         false => convert(),
     }
 }

@@ -99,6 +99,7 @@ fn missing_headers_are_added_on_top() {
         (" Disk: full\r\n", "From: bounce@shop.example\r\n\r\n Disk: full\r\n"),
         ("\r\nDisk: full\r\n", "From: bounce@shop.example\r\n\r\nDisk: full\r\n"),
         ("from: a@shop.example\r\n\r\na\r\n", "from: a@shop.example\r\n\r\na\r\n"),
+        ("Date:\r\nMessage-ID: \r\n\r\na\r\n", "From: bounce@shop.example\r\n\r\na\r\n"),
         ("From: <root@host>\r\n\r\na\r\n", "From: bounce@shop.example\r\n\r\na\r\n"),
         (
             "From: root (Cron Daemon)\nTo: root\n\na\n",
@@ -192,6 +193,8 @@ fn only_the_envelope_decides_who_gets_the_email() {
             [ada, "", ""],
             bob,
         ),
+        (&[ada], "To: bob@example.com cy@example.com", [ada, "", ""], "bob@example.com, cy@example.com"),
+        (&[ada], "Cc: Bob <bob@example.com", [ada, "", ""], bob),
         (&[ada], "Sender: bob@example.com\nDisposition-Notification-To: Bob <BOB@example.com>", [ada, "", ""], bob),
     ] {
         let email = accepted(&request(envelope, format!("{headers}\n\na"))).email;
