@@ -1,7 +1,8 @@
 //! Reads the lists of addresses in the headers of a submitted email (RFC 5322, section 3.4).
 //!
-//! The parser of .eml files makes the best of a malformed list: it joins `<a@b><.c>` to one address, and takes an encoded
-//! word for one. An original is sent as it is, so here an address counts only if every program would read it the same way.
+//! The parser of .eml files makes the best of a malformed list: it joins `<a@b><.c>` to one address, and takes an
+//! encoded word for one. An original is sent as it is, so here an address counts only if every program would read it
+//! the same way.
 
 use std::iter;
 
@@ -30,11 +31,16 @@ pub(super) struct Entry {
 
 /// The entries of a list. The names of groups and empty entries are left out.
 pub(super) fn entries(mut list: &[u8]) -> impl Iterator<Item = Entry> {
-    let all = iter::from_fn(move || (!list.is_empty()).then(|| Entry::read(&mut list)));
+    let all = iter::from_fn(move || (!list.is_empty()).then(|| Entry::read(&mut list, b"")));
     all.filter(|entry| entry.is_malformed || entry.bracketed.is_some() || !entry.outside.trim_ascii().is_empty())
 }
 
 impl Entry {
+    /// Reads a header that names one mailbox, whose name may lack its quotation marks: `Shop, Inc. <a@b>`.
+    pub(super) fn single(mut value: &[u8]) -> Self {
+        Self::read(&mut value, b",;:")
+    }
+
     /// Its address, if it has a valid one.
     pub(super) fn address(&self) -> Option<EmailAddress> {
         let written = self.bracketed.as_ref().unwrap_or(&self.outside);
@@ -60,8 +66,8 @@ impl Entry {
         Some(name.trim().chars().take(MAX_DISPLAY_NAME).collect::<String>()).filter(|name| !name.is_empty())
     }
 
-    /// Takes the first entry from a list.
-    fn read(list: &mut &[u8]) -> Self {
+    /// Takes the first entry from a list. The bytes of `in_name` do not end a display name.
+    fn read(list: &mut &[u8], in_name: &[u8]) -> Self {
         let (mut entry, mut is_in_brackets) = (Self::default(), false);
         while let Some((&byte, after)) = list.split_first() {
             let is_closed = entry.bracketed.is_some() && !is_in_brackets;
@@ -75,6 +81,7 @@ impl Entry {
                 _ if length.is_none() => entry.add_malformed(token),
                 b'\r' | b'\n' => {}
                 b'(' => entry.comment.extend(unescaped(token)),
+                _ if entry.bracketed.is_none() && in_name.contains(&byte) => entry.add(token),
                 b',' | b';' if !is_in_brackets => break,
                 b':' if entry.bracketed.is_none() && !entry.has_at => entry = Self::default(),
                 b'>' if is_in_brackets => is_in_brackets = false,

@@ -55,7 +55,7 @@ fn convert_original(email: &Email, original: &Original) -> Result<Email, Convers
     }
     let mut draft = read_content(&parts, None)?;
     if draft.text.is_empty() && draft.html.is_empty() {
-        if parts.iter().any(is_other_form) {
+        if parts.iter().any(Part::is_other_form) {
             return Err(ConversionError::Invalid("its text is neither plain text nor HTML"));
         }
         // Emails from scanners contain only attachments, but most providers require a text.
@@ -114,10 +114,6 @@ fn obstacle(part: &Part) -> Option<ConversionError> {
     }
 }
 
-fn is_other_form(part: &Part) -> bool {
-    part.role == Some(PartRole::Body) && attachments::OTHER_FORMS.contains(&part.description.essence.as_str())
-}
-
 /// The text, the HTML and the attachments, made as from an .eml file. With `guess`, the bodies are read like headers, in
 /// whichever charset fits.
 fn read_content(parts: &[Part], guess: Option<&Decoder<'_>>) -> Result<Draft, ConversionError> {
@@ -138,7 +134,7 @@ fn read_content(parts: &[Part], guess: Option<&Decoder<'_>>) -> Result<Draft, Co
 
 /// The parts in the form of the parser's result. Each is a body, an attachment, a multipart or another form of the text.
 fn as_parsed<'a>(parts: &[Part], contents: &'a [Bytes]) -> Option<Message<'a>> {
-    let is_body = |part: &Part| part.role == Some(PartRole::Body) && !is_other_form(part);
+    let is_body = |part: &Part| part.role == Some(PartRole::Body) && !part.is_other_form();
     let is_html = |part: &Part| part.description.essence == "text/html";
     let forms: HashSet<(usize, bool)> =
         parts.iter().filter(|part| is_body(part)).filter_map(|part| Some((part.alternative?, is_html(part)))).collect();

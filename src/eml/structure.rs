@@ -111,6 +111,7 @@ impl<'a> Reader<'a> {
                 (PartRole::Body, Bodies::Encoded) => part.checked_body()?,
                 _ => part.content()?,
             };
+            // The policy reads such an email too, with the parser of .eml files. This finds what that one overlooks.
             if part.is_email() {
                 let inside = self.read_forwarded(&part, &content, budget)?;
                 left.extend(inside.into_iter().rev().map(|part| (part, true)));
@@ -150,7 +151,8 @@ impl<'a> Reader<'a> {
                 return Err(refused("contains the boundary of a multipart around it, followed by headers"));
             }
             let number = if place.parent.is_empty() { child_number(&number, 0) } else { number };
-            parts.push(Part { number, role: Some(role(&description, place)), description, alternative, body, depth });
+            let part = Part { number, role: Some(role(&description, place)), description, alternative, body, depth };
+            parts.push(part.into_file_if_binary()?);
             return Ok(());
         };
         if description.encoding != Encoding::None {
@@ -241,13 +243,27 @@ impl Part {
 
     /// Its encoded content, if it can be decoded. Quoted-printable always can: a wrong `=` stands for itself.
     fn checked_body(&self) -> Result<Bytes, Violation> {
-        let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() | b"+/= \t\r\n".iter().any(|other| *other == byte);
+        let is_allowed =
+            |byte: u8| byte.is_ascii_alphanumeric() | matches!(byte, b'+' | b'/' | b'=' | b' ' | b'\t' | b'\r' | b'\n');
         // Without an early exit, the compiler checks many bytes at once.
         let is_base64 = || self.body.iter().fold(true, |all, byte| all & is_allowed(*byte));
         match self.description.encoding != Encoding::Base64 || is_base64() {
             true => Ok(self.body.clone()),
             false => Err(self.undecodable()),
         }
+    }
+
+    /// Another form of the text is a file if it has a NUL, as archives and programs do.
+    fn into_file_if_binary(mut self) -> Result<Self, Violation> {
+        if self.is_other_form() && self.content()?.contains(&0) {
+            self.role = Some(PartRole::File);
+        }
+        Ok(self)
+    }
+
+    /// Whether it is a form of the text that is neither plain text nor HTML.
+    pub(super) fn is_other_form(&self) -> bool {
+        self.role == Some(PartRole::Body) && OTHER_FORMS.contains(&self.description.essence.as_str())
     }
 
     fn undecodable(&self) -> Violation {
@@ -306,6 +322,9 @@ fn split<'t>(body: &'t [u8], delimiter: &str) -> Result<(Vec<&'t [u8]>, bool), &
         return Err("has the headers of a part before its first boundary or after its last one");
     }
     pieces.extend((!is_closed).then_some(&body[start..]));
+    if pieces.is_empty() && !preamble.trim_ascii().is_empty() {
+        return Err("is a multipart whose text is in no part");
+    }
     Ok((pieces, is_repeated))
 }
 

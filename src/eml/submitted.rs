@@ -58,7 +58,7 @@ pub fn read_submitted(
 
 fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, max_bytes: usize) -> Result<MimeDraft, Violation> {
     let data = with_crlf(&request.data);
-    let head = Head::read(&data, OtherLine::BeginsBody).ok_or_else(|| violation("email", fields::TOO_MANY))?;
+    let head = read_head(&data)?;
     let decoder = Decoder::new(&data);
     let mail_from = EmailAddress::parse(&request.mail_from).ok();
     let (from, is_from_kept) = sender(&head, mail_from.as_ref(), &decoder)?;
@@ -84,6 +84,27 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, max_bytes: us
     Ok(MimeDraft { email, request: own, senders: further_senders(&head), parts, has_id_and_date })
 }
 
+/// The headers of an email. One that was saved as a file may begin with a byte-order mark, or with the separator line
+/// of a mailbox (RFC 4155). These are dropped, since all headers would be sent as text otherwise.
+fn read_head(data: &[u8]) -> Result<Head<'_>, Violation> {
+    let read = |text| Head::read(text, OtherLine::BeginsBody).ok_or_else(|| violation("email", fields::TOO_MANY));
+    let data = data.strip_prefix("\u{feff}".as_bytes()).unwrap_or(data);
+    let mut head = read(data)?;
+    if head.fields.is_empty()
+        && data.starts_with(b"From ")
+        && let Some(end) = memchr::memchr(b'\n', data)
+    {
+        head = Some(read(&data[end + 1..])?).filter(|after| after.first("From").is_some()).unwrap_or(head);
+    }
+    let has_ended_early = head.fields.is_empty() || !head.rest.starts_with(b"\r\n");
+    let mut paragraph = head.body().split(|byte| *byte == b'\n').take_while(|line| *line != b"\r");
+    let is_bcc = |line: &[u8]| line.get(..4).is_some_and(|start| start.eq_ignore_ascii_case(b"Bcc:"));
+    if has_ended_early && paragraph.any(is_bcc) {
+        return Err(violation("Bcc", "follows a line that is not a header, so recipients would see it as text"));
+    }
+    Ok(head)
+}
+
 /// The sender, and whether the header From names it. Otherwise it has the address of `MAIL FROM`.
 fn sender(
     head: &Head<'_>,
@@ -100,7 +121,10 @@ fn sender(
         && all().filter(Entry::has_at).count() == 1
         && entry.addresses_in_name().all(|other| key(&other) == key(&address));
     match is_alone {
-        true => Ok((Mailbox { name: entry.name(decoder), address }, true)),
+        true => {
+            let whole = head.first("From").map(Entry::single).filter(|it| it.address().as_ref() == Some(&address));
+            Ok((Mailbox { name: whole.unwrap_or(entry).name(decoder), address }, true))
+        }
         false => Err(violation("From", "names more than one sender")),
     }
 }

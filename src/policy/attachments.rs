@@ -56,7 +56,9 @@ pub(super) fn parse(
 /// Checks a part of a submitted email.
 pub(super) fn check_part(part: &DraftPart, allowed: &AllowedTypes, violations: &mut Violations) {
     let DraftPart { label, role, content, .. } = part;
-    if *role == PartRole::Body || (content.is_empty() && !part.is_forwarded) {
+    // An external body is empty, but a mail client fetches the file that it names.
+    let is_empty = content.is_empty() && !part.is_forwarded && part.content_type != "message/external-body";
+    if *role == PartRole::Body || is_empty {
         return;
     }
     if let PartRole::Encrypted(essence) = role

@@ -131,6 +131,23 @@ fn every_part_that_can_leave_is_checked() {
 }
 
 #[test]
+fn an_archive_does_not_pass_as_a_text_and_a_reference_to_a_file_is_not_empty() {
+    let zip = b"PK\x03\x04\x14\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\x01\0\0\0a";
+    let is_zip = "part 2: is detected as application/zip";
+    assert_answers(
+        &config::Policy::default(),
+        [
+            (multipart("alternative", &[TEXT, &encoded("Content-Type: text/x-amp-html", zip)]), is_zip),
+            (after_text(&encoded("Content-Type: text/plain; name=a.txt", zip)), is_zip),
+            (after_text(&encoded("Content-Type: text/csv; name=a.zip", zip)), is_zip),
+            (after_text("Content-Type: message/external-body; access-type=URL\n"), "the Content-Type of part 2: "),
+            (after_text(&PDF.replace("application/pdf", "application/octate-stream")), ""),
+            ("Content-Type: multipart/mixed; boundary=b\n\nHello\n--b--\n".to_owned(), "email: is a multipart whose"),
+        ],
+    );
+}
+
+#[test]
 fn every_name_of_a_file_is_checked() {
     let program = "the file name of part 1: ends in \".bat\"";
     let unclear = "email: has a file name that can be read in several ways";

@@ -62,7 +62,7 @@ fn line_ends_and_the_end_of_the_headers_are_repaired() {
     for (submitted, expected) in [
         ("A:  b \r\n\tc\r\n\r\n.d \r\n\r\n", "A:  b \r\n\tc\r\n\r\n.d \r\n\r\n"),
         ("A: b\n c\n\nd\re\n\r\r\nf", "A: b\r\n c\r\n\r\nd\r\ne\r\n\r\n\r\nf\r\n"),
-        ("A : b\r\nHello Ada: hi\r\nBcc: c\r\n", "A : b\r\n\r\nHello Ada: hi\r\nBcc: c\r\n"),
+        ("A : b\r\nHello Ada: hi\r\nCc: c\r\n", "A : b\r\n\r\nHello Ada: hi\r\nCc: c\r\n"),
         ("A: b\r\n \r\nB: c", "A: b\r\n \r\nB: c\r\n\r\n"),
         ("", "\r\n"),
     ] {
@@ -88,6 +88,30 @@ fn headers_that_could_add_or_show_recipients_are_removed() {
         let kept = if header.starts_with("A:") { "A: b\r\n" } else { "" };
         let repaired = repaired_text(&format!("{COMPLETE}{header}\r\nSubject: a\r\n\r\nBcc: text\r\n"));
         assert_eq!(repaired, format!("{COMPLETE}{kept}Subject: a\r\n\r\nBcc: text\r\n"), "{header}");
+    }
+}
+
+#[test]
+fn bcc_never_becomes_text() {
+    let email = format!("{COMPLETE}Bcc: bob@example.com\r\n\r\na\r\n");
+    for start in ["\u{feff}", "From a@shop.example Mon Jan  5 10:00:00 2026\n"] {
+        assert_eq!(repaired_text(&format!("{start}{email}")), format!("{COMPLETE}\r\na\r\n"));
+    }
+    for start in ["\n", "Subject: a\nfolded wrongly\n"] {
+        let found = refusal(&config::Policy::default(), &to_ada(format!("{start}{email}")));
+        assert!(found.starts_with("Bcc: follows a line that is not a header"), "{found}");
+    }
+    assert!(repaired_text("From today\nPrice: 5\n").ends_with("\r\n\r\nFrom today\r\nPrice: 5\r\n"));
+    assert!(repaired_text("Subject: a\n\nBcc: quoted\n").ends_with("\r\n\r\nBcc: quoted\r\n"));
+}
+
+#[test]
+fn a_senders_name_needs_no_quotation_marks() {
+    for (written, expected) in
+        [("Shop, Inc.", "Shop, Inc."), ("Shop: Billing", "Shop: Billing"), ("=?utf-8?q?M=C3=BCller,_H?=", "Müller, H")]
+    {
+        let email = accepted(&to_ada(format!("From: {written} <a@shop.example>\n\na"))).email;
+        assert_eq!(email.from.name.as_deref(), Some(expected));
     }
 }
 

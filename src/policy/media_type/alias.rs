@@ -52,11 +52,12 @@ const ALIASES: [(&str, &str); 31] = [
 ];
 
 /// Generic names that do not say which type a file has, besides wildcards.
-const GENERIC: [&str; 14] = [
+const GENERIC: [&str; 15] = [
     "application/binary",
     "application/download",
     "application/encrypted",
     "application/force-download",
+    "application/octate-stream",
     "application/octet-stream",
     "application/octetstream",
     "application/unknown",

@@ -374,7 +374,8 @@ fn found<'a>(content: &[u8], filename: &str, declared: Option<&'a str>, allowed:
     let is_named = |essence: &&str| allowed.names(essence);
     let vouched = || declared.or_else(|| of_extension(&DATA, filename)).filter(is_named);
     match detect(content) {
-        Detected::Known(archive::ZIP) => vouched().unwrap_or(archive::ZIP),
+        // Many formats are ZIP archives, but no text is.
+        Detected::Known(archive::ZIP) => vouched().filter(|it| !it.starts_with("text/")).unwrap_or(archive::ZIP),
         Detected::Known(OLE_STORAGE) => {
             of_ole.or_else(|| of_extension(&OLE_FILES, filename)).filter(is_named).unwrap_or(OLE_STORAGE)
         }

@@ -93,15 +93,15 @@ async fn a_reload_that_revokes_a_key_or_a_scope_stops_open_sessions() {
         client.send(FROM, TO, EMAIL).await;
         client
     };
-    let (mut revoked, mut begun) = (session("billing-key").await, session("billing-key").await);
-    let mut reduced = session("orders-key").await;
+    let (revoked, mut begun) = (session("billing-key").await, session("billing-key").await);
+    let reduced = session("orders-key").await;
     begun.begin(FROM, TO).await;
     let settings = std::fs::read_to_string(service.settings_file()).unwrap();
     std::fs::write(service.settings_file(), settings.replace(r#"["send"]"#, r#"["read"]"#)).unwrap();
     service.reload(&key_hash("billing-key"), &key_hash("new-key"));
     service.wrote("settings reloaded").await;
 
-    for (client, command) in [(&mut revoked, MAIL), (&mut reduced, "NOOP")] {
+    for (mut client, command) in [(revoked, MAIL), (reduced, "NOOP")] {
         client.say(command, "421 4.7.0 CREDENTIALS_UNKNOWN: ").await;
         client.expect_close().await;
     }
