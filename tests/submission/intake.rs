@@ -132,6 +132,6 @@ async fn a_provider_of_fields_gets_the_email_of_cron_for_its_envelope_only() {
     ]);
     assert_eq!(Value::from(fields.to_vec()), expected);
     assert_eq!(sent["text"].as_str().map(str::trim_end), Some("Disk full"));
-    app.wait_for(&id, Status::Success).await;
+    app.wait_for(&id, Status::SuccessSent).await;
     app.finish().await;
 }

@@ -72,7 +72,7 @@ async fn the_console_shows_previews_downloads_retries_and_cancels() {
 
     for provider in ["relay", "gateway"] {
         until("it is turned off", || async { app.set_provider_mode(provider, ProviderMode::Off).await.is_ok() }).await;
-        until("the dispatcher knows it", || async { app.mode_is(provider, "OFF") }).await;
+        until("the dispatcher knows it", || async { app.mode_is(provider, "off") }).await;
     }
     let id = system.submit(&email(1), Status::NotYetSent).await.message_id;
     confirm("cancel", &id).await;

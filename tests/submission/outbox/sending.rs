@@ -56,7 +56,7 @@ async fn a_signed_email_skips_a_provider_that_takes_fields_and_waits_for_the_rel
     let (app, signed) = (&system.app, original::signed(SevenBit));
     let knows_relay = || async { app.set_provider_mode("relay", ProviderMode::Off).await.is_ok() };
     until("the relay is turned off", knows_relay).await;
-    until("the dispatcher knows it", || async { app.mode_is("relay", "OFF") }).await;
+    until("the dispatcher knows it", || async { app.mode_is("relay", "off") }).await;
     let id = system.client().await.send(MAIL_FROM, &ENVELOPE, &signed).await;
     let waiting = app.wait(&id, |status| status.skipped.iter().any(|skip| skip.provider == "gateway")).await;
     assert_eq!(history(&waiting), [""; 0]);
