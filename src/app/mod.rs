@@ -1,7 +1,7 @@
 //! Starts and stops the parts of a process in order.
 //!
-//! Start: database, providers and their shared state, partitions, dispatcher, maintenance, and the API and SMTP last, so that
-//! nothing is accepted before it can be sent. A process starts only the parts that its roles need.
+//! Start: database, providers and their shared state, partitions, dispatcher, maintenance, and the API and SMTP last,
+//! so that nothing is accepted before it can be sent. A process starts only the parts that its roles need.
 //!
 //! Stop: report not serving, claim nothing more, finish sends, calls and emails under way, write the outcomes.
 

@@ -38,7 +38,7 @@ pub(super) struct Dev {
     /// Address of the API: gRPC, and JSON over HTTP.
     #[arg(long, default_value = "127.0.0.1:50051", value_name = "ADDRESS")]
     listen: SocketAddr,
-    /// Address for emails by SMTP [default: 127.0.0.1:2525, or a free port if that is taken].
+    /// Address for SMTP [default: 127.0.0.1:2525, else a free port].
     #[arg(long, value_name = "ADDRESS")]
     submission: Option<SocketAddr>,
     /// Address of the test providers' inbox.

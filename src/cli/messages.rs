@@ -119,7 +119,7 @@ pub(super) struct Show {
     message_id: String,
     /// Write the email as the bytes that were, or would be, sent.
     ///
-    /// For an email that was submitted by SMTP, these are the bytes of its original. On a terminal, it is shown as text.
+    /// Of an email that came by SMTP, this is the original. On a terminal, it is shown as text.
     #[arg(long, conflicts_with_all = ["json", "output"])]
     eml: bool,
     #[command(flatten)]

@@ -114,8 +114,8 @@ fn obstacle(part: &Part) -> Option<ConversionError> {
     }
 }
 
-/// The text, the HTML and the attachments, made as from an .eml file. With `guess`, the bodies are read like headers, in
-/// whichever charset fits.
+/// The text, the HTML and the attachments, made as from an .eml file. With `guess`, the bodies are read like headers,
+/// in whichever charset fits.
 fn read_content(parts: &[Part], guess: Option<&Decoder<'_>>) -> Result<Draft, ConversionError> {
     let contents = parts.iter().map(|part| match (part.role, guess) {
         (None, _) => Ok(Bytes::new()),
@@ -132,7 +132,8 @@ fn read_content(parts: &[Part], guess: Option<&Decoder<'_>>) -> Result<Draft, Co
     Ok(Draft { text, html, attachments, ..Default::default() })
 }
 
-/// The parts in the form of the parser's result. Each is a body, an attachment, a multipart or another form of the text.
+/// The parts in the form of the parser's result. Each is a body, an attachment, a multipart or another form of the
+/// text.
 fn as_parsed<'a>(parts: &[Part], contents: &'a [Bytes]) -> Option<Message<'a>> {
     let is_body = |part: &Part| part.role == Some(PartRole::Body) && !part.is_other_form();
     let is_html = |part: &Part| part.description.essence == "text/html";

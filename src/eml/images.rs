@@ -9,8 +9,8 @@ use url::Url;
 
 use crate::message::is_content_id;
 
-/// How many references to images are read. Each is compared with all parts; an image that only a later one shows becomes
-/// an ordinary attachment.
+/// How many references to images are read. Each is compared with all parts; an image that only a later one shows
+/// becomes an ordinary attachment.
 const MOST_REFERENCES: usize = 10_000;
 
 /// The most bytes of a `cid:` URL that are read: more than the longest Content-ID has with every byte percent-encoded.

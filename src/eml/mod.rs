@@ -104,8 +104,8 @@ fn check_encodings(message: &Message<'_>) -> Result<(), String> {
     Ok(())
 }
 
-/// Whether a transfer encoding, in lower case, needs a decoder that is missing. The parser knows an encoding only by its
-/// bare name, without a comment or a semicolon.
+/// Whether a transfer encoding, in lower case, needs a decoder that is missing. The parser knows an encoding only by
+/// its bare name, without a comment or a semicolon.
 fn is_unsupported(encoding: &str) -> bool {
     !matches!(encoding, "base64" | "quoted-printable")
         && ["uu", "binhex", "yenc", "base64", "quoted"].iter().any(|other| encoding.contains(other))

@@ -59,8 +59,8 @@ pub(super) fn fingerprint(request: &EmailRequest) -> Vec<u8> {
     form.finish()
 }
 
-/// The fingerprint of a submitted email with a key. Libraries write other boundaries, dates, IDs and signatures for each
-/// try, so it covers only sender, recipients, subject and the decoded parts.
+/// The fingerprint of a submitted email with a key. Libraries write other boundaries, dates, IDs and signatures for
+/// each try, so it covers only sender, recipients, subject and the decoded parts.
 pub(super) fn of_parts(draft: &MimeDraft) -> Vec<u8> {
     let mut form = with_addresses(&draft.email);
     form.bytes(102, draft.email.subject.as_bytes());
@@ -74,8 +74,8 @@ pub(super) fn of_parts(draft: &MimeDraft) -> Vec<u8> {
     form.finish()
 }
 
-/// The fingerprint of a submitted email without a key: its data as it came, its recipients, and its sender, which may be
-/// that of `MAIL FROM`.
+/// The fingerprint of a submitted email without a key: its data as it came, its recipients, and its sender, which may
+/// be that of `MAIL FROM`.
 pub(super) fn of_bytes(email: &Email, data: &[u8]) -> Vec<u8> {
     let mut form = with_addresses(email);
     form.bytes(104, data);

@@ -216,7 +216,8 @@ impl Email {
         self.to.len() + self.cc.len() + self.bcc.len()
     }
 
-    /// The size of the bodies and attachments, or of the original, in bytes. That is nearly all the memory that it takes.
+    /// The size of the bodies and attachments, or of the original, in bytes. That is nearly all the memory that it
+    /// takes.
     pub fn content_bytes(&self) -> u64 {
         let texts = [&self.text, &self.html].into_iter().flatten().map(String::len);
         let attachments = self.attachments.iter().map(|attachment| attachment.content.len());

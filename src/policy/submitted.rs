@@ -62,8 +62,8 @@ pub struct DraftPart {
     pub content_type: String,
     /// Every name that a mail client may give it, the usual one first.
     pub filenames: Vec<String>,
-    /// Its decoded content. That of a body may be still encoded, if the email is within the limit of size anyway and has
-    /// no idempotency key.
+    /// Its decoded content. That of a body may be still encoded, if the email is within the limit of size anyway and
+    /// has no idempotency key.
     pub content: Bytes,
 }
 

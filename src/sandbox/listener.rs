@@ -204,7 +204,8 @@ fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
     Ok(socket)
 }
 
-/// Closes the port at once. Dropping the listener is not enough: a child process that is being started has a copy of it.
+/// Closes the port at once. Dropping the listener is not enough: a child process that is being started has a copy of
+/// it.
 fn stop_listening(listener: TcpListener) {
     // Only Linux can shut a listener down. Elsewhere the port closes with the last copy.
     let _unsupported = listener

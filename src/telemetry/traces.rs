@@ -127,8 +127,8 @@ fn fresh() -> TraceContext {
     TraceContext { traceparent: format!("00-{trace:032x}-{span:016x}-01"), tracestate: String::new() }
 }
 
-/// The span of a call to the server, a child of the caller's span. `system` is the protocol, and `method` the full name,
-/// `package.Service/Method`.
+/// The span of a call to the server, a child of the caller's span. `system` is the protocol, and `method` the full
+/// name, `package.Service/Method`.
 ///
 /// Recorded during the call: `messaging.message.id` and `postrider.correlation_id`. Recorded at its end:
 /// `rpc.response.status_code`, and only for errors of the server `otel.status_code` and `error.type`.

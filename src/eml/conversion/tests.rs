@@ -135,7 +135,7 @@ fn a_valid_message_id_and_date_are_kept() {
     for (id, written, expected) in [
         ("<1@host>", date, [Some("<1@host>"), Some(date)]),
         ("\n <1@host> (a)", "5 Jan 2026\n 10:00:00 GMT", [Some("<1@host>"), Some("5 Jan 2026 10:00:00 GMT")]),
-        ("1@host", "", [Some("<1@host>"), None]),
+        ("1@host", "soon", [Some("<1@host>"), None]),
         ("<1 2@host>", "yesterday", [None, None]),
         ("<ö@host>", "=?utf-8?Q?5_Jan_2026_10:00:00_GMT=0D=0ABcc:_a?=", [None, None]),
     ] {

@@ -123,7 +123,10 @@ fn every_part_that_can_leave_is_checked() {
             (after_text(&encoded("Content-Type: application/zip", b"PK\x05\x06\0\0")), "part 2: is detected as"),
             (file("application/xml", "<?xml version=\"1.0\"?><a/>"), "part 2: is detected as application/xml"),
             (file("application/json; name=a.json", "{}"), "part 2: is detected as application/json"),
-            (file("text/html\nContent-Disposition: other", "<html>"), "part 2: is detected as text/html"),
+            (
+                file("text/html\nContent-Disposition: other", "<!doctype html><html>"),
+                "part 2: is detected as text/html",
+            ),
             (file("message/partial; id=a; number=1", "a"), "the Content-Type of part 2: is message/partial"),
             (file("message/external-body", "a"), "the Content-Type of part 2: is message/external-body"),
         ],

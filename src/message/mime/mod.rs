@@ -112,8 +112,8 @@ fn render_naming(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> Result<Ve
     Ok(out.into_bytes())
 }
 
-/// The value of the header Message-ID: the client's for a converted email, else the message's id at the sender's domain.
-/// It is the same whichever provider sends the message, so that a recipient's server can recognize duplicates.
+/// The value of the header Message-ID: the client's for a converted email, else the message's id at the sender's
+/// domain. It is the same whichever provider sends the message, so that a recipient's server can recognize duplicates.
 pub fn message_id_header(message: &Message) -> String {
     // Gateways are promised the form `<left@right>`.
     let is_whole = |id: &&String| id.matches('@').count() == 1 && !id.starts_with("<@") && !id.ends_with("@>");

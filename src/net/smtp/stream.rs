@@ -1,6 +1,7 @@
 //! Reads command lines and the data of emails from an SMTP connection, and writes replies.
 //!
-//! Bytes are read into the stack, so a connection that waits holds almost no memory. Time limits are left to the caller.
+//! Bytes are read into the stack, so a connection that waits holds almost no memory. Time limits are left to the
+//! caller.
 
 use std::{
     fmt::Display,
