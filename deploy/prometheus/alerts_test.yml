@@ -294,6 +294,30 @@ tests:
               description: 50% of the calls that send emails fail, and callers have to repeat them.
               runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercallsfail
 
+  # The SMTP server has too many sessions. Before that, idle sessions time out, which triggers no alert.
+  - name: PostriderCallsFail, SMTP is full
+    interval: 1m
+    input_series:
+      - series: 'postrider_submission_replies_total{job="postrider", code="250", reason="OK"}'
+        values: 0+50x40
+      - series: 'postrider_submission_replies_total{job="postrider", code="421", reason="DEADLINE_PASSED"}'
+        values: 0+50x20 1000x20
+      - series: 'postrider_submission_replies_total{job="postrider", code="421", reason="OVERLOADED"}'
+        values: 0x20 0+50x20
+    alert_rule_test:
+      - alertname: PostriderCallsFail
+        eval_time: 20m
+      - alertname: PostriderCallsFail
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels:
+              job: postrider
+              severity: critical
+            exp_annotations:
+              summary: Emails are not accepted
+              description: 50% of the calls that send emails fail, and callers have to repeat them.
+              runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercallsfail
+
   # The database fails, and each caller cancels its call at the deadline.
   - name: PostriderCallsFail, callers cancel
     interval: 1m
