@@ -26,7 +26,7 @@ use crate::{
 
 const UNREADABLE: ConversionError = ConversionError::Invalid("its parts cannot be read");
 
-/// The most bytes of a header that is decoded. `SendEmail` accepts no longer one, however it was encoded.
+/// The most bytes of a header that is decoded. `SendEmail` refuses a larger one, however it was encoded.
 const MAX_HEADER_BYTES: usize = 40 * 1024;
 
 /// The converted form of a submitted email, with [`Origin::Converted`]. It has the same mailboxes in the same order. It

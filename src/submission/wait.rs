@@ -10,7 +10,7 @@ use tokio::{
 /// Why a session ends.
 #[derive(Debug)]
 pub(super) enum End {
-    /// Its last reply has been added.
+    /// Its last reply is in the output buffer.
     Replied,
     /// The client has left, or the connection has failed.
     Broken(io::Error),

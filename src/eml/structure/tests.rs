@@ -83,6 +83,22 @@ fn some_parts_need_no_setting() {
 }
 
 #[test]
+fn the_types_that_the_default_refuses_can_be_allowed() {
+    let files: [(&str, &str, &[u8]); 4] = [
+        ("application/zip", "a.zip", b"PK\x05\x06\0\0"),
+        ("application/xml", "a.xml", b"<?xml version=\"1.0\"?><a/>"),
+        ("application/json", "a.json", b"{}"),
+        ("text/html", "a.html", b"<!doctype html><html>"),
+    ];
+    let extra_attachment_types = files.iter().map(|(essence, ..)| (*essence).to_owned()).collect();
+    let emails = files.map(|(essence, name, content)| {
+        after_text(&encoded(&format!("Content-Type: {essence}; name={name}"), content))
+    });
+    assert_answers(&config::Policy::default(), emails.clone().map(|email| (email, "part 2: is detected as")));
+    assert_answers(&config::Policy { extra_attachment_types, ..Default::default() }, emails.map(|email| (email, "")));
+}
+
+#[test]
 fn encrypted_content_needs_its_type() {
     let refused = "part 1: cannot be checked; to allow it, add application/";
     let table = |expected| [pgp_encrypted(), smime("enveloped-data"), smime("signed-data")].map(|it| (it, expected));

@@ -106,6 +106,22 @@ fn bcc_never_becomes_text() {
 }
 
 #[test]
+fn an_encoded_word_ends_within_a_few_question_marks() {
+    let subject = |word: &str| accepted(&to_ada(format!("Subject: {word}\n\na"))).email.subject;
+    assert_eq!(subject("=?utf-8?q?Why?_Who??="), "Why? Who?");
+    let endless = format!("=?utf-8?q?{}?=", "a?".repeat(20));
+    assert_eq!(subject(&endless), endless);
+}
+
+#[test]
+fn an_envelope_sender_that_would_need_smtputf8_is_not_used() {
+    for (mail_from, expected) in [("jo@shop.example", "jo@shop.example"), ("jö@shop.example", "a@shop.example")] {
+        let request = MimeRequest { mail_from: mail_from.to_owned(), ..to_ada(format!("{COMPLETE}\r\na")) };
+        assert_eq!(accepted(&request).email.envelope_sender().as_str(), expected);
+    }
+}
+
+#[test]
 fn a_senders_name_needs_no_quotation_marks() {
     for (written, expected) in
         [("Shop, Inc.", "Shop, Inc."), ("Shop: Billing", "Shop: Billing"), ("=?utf-8?q?M=C3=BCller,_H?=", "Müller, H")]
