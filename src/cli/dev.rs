@@ -42,10 +42,7 @@ pub(super) struct Dev {
     #[arg(long, value_name = "ADDRESS")]
     submission: Option<SocketAddr>,
     /// Address of the test providers' inbox.
-    ///
-    /// For the operator's console, see --web.
-    // The help has to list the option under its released name.
-    #[arg(long = "console", visible_alias = "inbox", default_value = "127.0.0.1:8025", value_name = "ADDRESS")]
+    #[arg(long, visible_alias = "console", default_value = "127.0.0.1:8025", value_name = "ADDRESS")]
     inbox: SocketAddr,
     /// Address of the operator's console, metrics and health checks.
     #[arg(long, default_value = "127.0.0.1:9464", value_name = "ADDRESS")]

@@ -53,6 +53,7 @@ pub async fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 /// Sends transactional email for other services: a Postgres outbox, a chain of providers, failover.
 #[derive(Debug, Parser)]
 #[command(version = version::text(), propagate_version = true, max_term_width = 100, after_help = output::HELP)]
+#[command(help_template = help_template())]
 pub struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -104,6 +105,30 @@ Examples:
     Demo(demo::Demo),
     Completions(Completions),
     Bench(bench::Bench),
+}
+
+/// The commands as `--help` lists them.
+const GROUPS: [(&str, &[&str]); 5] = [
+    ("Service commands", &["serve", "migrate", "check-config", "ready", "key", "intake", "bounce"]),
+    ("Client commands", &["send", "status", "watch", "events"]),
+    ("Message commands", &["list", "show", "resend", "retry", "cancel", "erase"]),
+    ("Operator commands", &["overview", "providers", "lanes", "suppressions", "webhooks"]),
+    ("Other commands", &["dev", "demo", "bench", "completions"]),
+];
+
+/// The layout of the program's help. clap itself has only one heading for all commands.
+fn help_template() -> String {
+    let commands = Command::augment_subcommands(clap::Command::new("commands"));
+    let (heading, literal) = (commands.get_styles().get_header(), commands.get_styles().get_literal());
+    let line = |name: &&str| {
+        let about = commands.find_subcommand(name)?.get_about()?;
+        Some(format!("  {literal}{name:<12}{literal:#}  {about}\n"))
+    };
+    let groups = GROUPS.map(|(title, names)| {
+        format!("{heading}{title}:{heading:#}\n{}\n", names.iter().filter_map(line).collect::<String>())
+    });
+    let (head, options) = ("{about-with-newline}\n{usage-heading} {usage}", "{options}{after-help}");
+    format!("{head}\n\n{}{heading}Options:{heading:#}\n{options}", groups.concat())
 }
 
 /// The option for the settings file.
@@ -259,8 +284,9 @@ mod tests {
                 assert!(help.lines().all(|line| line.chars().count() <= 100), "{help}");
                 assert_eq!(help.contains("\nExamples:\n  postrider "), depth == 1, "{help}");
             }
-            for about in command.get_subcommands().map(|command| command.get_about().map(ToString::to_string)) {
-                assert!(about.is_some_and(|about| short.contains(&about)), "a command takes more than a line: {short}");
+            for listed in command.get_subcommands().filter(|command| command.get_name() != "help") {
+                let about = listed.get_about().map(ToString::to_string);
+                assert!(about.is_some_and(|about| short.contains(&about)), "{listed} has no line of its own: {short}");
             }
             command.get_subcommands_mut().filter(|command| command.get_name() != "help").for_each(|command| {
                 check(command, depth + 1);

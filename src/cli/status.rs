@@ -141,24 +141,11 @@ pub(super) fn for_people(response: &GetStatusResponse) -> String {
     fact("waiting for", response.waiting_for.clone());
     fact("correlation", response.correlation_id.clone());
     fact("document type", response.document_type.clone());
-    if !response.recipients.is_empty() {
-        lines.push("  recipients".to_owned());
-    }
-    for recipient in &response.recipients {
-        let state = strip(recipient.state().as_str_name(), "RECIPIENT_STATE_");
-        let outcome = strip(recipient.outcome().as_str_name(), "OUTCOME_CLASS_");
-        let v1::RecipientStatus { address, provider, code, detail, .. } = recipient;
-        let line = format!("    {address}  {state}  {outcome}  {provider}  {code}  {detail}");
-        lines.push(line.trim_end().to_owned());
-        lines.extend(recipient.delivery.as_ref().map(delivery_line));
-    }
-    if !response.events.is_empty() {
-        lines.push("  history".to_owned());
-    }
-    for event in &response.events {
-        lines.push(event_line(event));
-        lines.extend(event.skipped.iter().map(skipped_line));
-    }
+    let recipients =
+        response.recipients.iter().map(|one| (recipient_cells(one), one.delivery.iter().map(delivery_line)));
+    lines.extend(section("recipients", ["ADDRESS", "STATE", "OUTCOME", "PROVIDER", "CODE", "REPLY"], recipients));
+    let history = response.events.iter().map(|event| (event_cells(event), event.skipped.iter().map(skipped_line)));
+    lines.extend(section("history", ["TIME", "EVENT", "PROVIDER", "OUTCOME", "CODE", "TOOK", "REPLY"], history));
     if !response.skipped.is_empty() {
         lines.push("  skipped since".to_owned());
     }
@@ -166,15 +153,49 @@ pub(super) fn for_people(response: &GetStatusResponse) -> String {
     lines.join("\n") + "\n"
 }
 
-pub(super) fn event_line(event: &v1::Event) -> String {
-    let kind = strip(event.kind().as_str_name(), "EVENT_KIND_");
+/// A table with a title, and with further lines below each row. Nothing if it has no rows.
+fn section<const N: usize>(
+    title: &str,
+    heads: [&str; N],
+    rows: impl Iterator<Item = ([String; N], impl Iterator<Item = String>)>,
+) -> Vec<String> {
+    let (cells, below): (Vec<_>, Vec<_>) = rows.unzip();
+    if cells.is_empty() {
+        return Vec::new();
+    }
+    let table = output::table(heads, cells.into_iter().map(|row| row.map(|cell| cell.replace('\n', " "))));
+    let mut table = table.lines().map(|line| format!("    {line}"));
+    let mut lines: Vec<String> = [format!("  {title}")].into_iter().chain(table.next()).collect();
+    lines.extend(table.zip(below).flat_map(|(row, below)| [row].into_iter().chain(below)));
+    lines
+}
+
+fn recipient_cells(recipient: &v1::RecipientStatus) -> [String; 6] {
+    let state = strip(recipient.state().as_str_name(), "RECIPIENT_STATE_");
+    let outcome = strip(recipient.outcome().as_str_name(), "OUTCOME_CLASS_");
+    let v1::RecipientStatus { address, provider, code, detail, .. } = recipient;
+    [address.as_str(), state, outcome, provider.as_str(), code.as_str(), detail.as_str()].map(str::to_owned)
+}
+
+fn event_cells(event: &v1::Event) -> [String; 7] {
+    let kind = strip(event.kind().as_str_name(), "EVENT_KIND_").to_owned();
     let outcome = match &event.delivery {
-        Some(delivery) => delivery_words(delivery) + &enclosed("  ", &delivery.recipient, ""),
+        Some(delivery) => delivery_words(delivery) + &enclosed(" to ", &delivery.recipient, ""),
         None => strip(event.outcome().as_str_name(), "OUTCOME_CLASS_").to_owned(),
     };
     let took = event.duration.as_ref().map_or(String::new(), |d| format!("{:.3} s", seconds(d)));
-    let v1::Event { started_at, provider, code, detail, .. } = event;
-    format!("    {}  {kind}  {provider}  {outcome}  {code}  {took}  {detail}", time(*started_at)).trim_end().to_owned()
+    let at = time(event.started_at);
+    // Always with three decimals, so that the times stand below each other.
+    let at = match at.strip_suffix('Z').map(|at| at.split_once('.').unwrap_or((at, ""))) {
+        Some((seconds, fraction)) => format!("{seconds}.{fraction:0<3}Z"),
+        None => String::new(),
+    };
+    [at, kind, event.provider.clone(), outcome, event.code.clone(), took, event.detail.clone()]
+}
+
+/// An event that is printed when it happens.
+fn event_line(event: &v1::Event) -> String {
+    format!("    {}", event_cells(event).join("  ")).trim_end().to_owned()
 }
 
 /// What is known last about the recipient above it.
@@ -380,6 +401,26 @@ mod tests {
     use prost_types::Timestamp;
 
     use super::*;
+
+    #[test]
+    fn the_history_is_a_table_with_times_of_one_width() {
+        let event = |provider: &str, nanos| v1::Event {
+            kind: v1::EventKind::Attempt.into(),
+            provider: provider.into(),
+            started_at: Some(Timestamp { seconds: 0, nanos }),
+            ..Default::default()
+        };
+        let events = vec![event("a", 0), event("long-provider", 120_000_000)];
+        let shown = for_people(&GetStatusResponse { events, ..Default::default() });
+        for line in [
+            "  history\n    TIME                      EVENT    PROVIDER       OUTCOME  CODE",
+            "\n    1970-01-01T00:00:00.000Z  ATTEMPT  a              -",
+            "\n    1970-01-01T00:00:00.120Z  ATTEMPT  long-provider  -",
+        ] {
+            assert!(shown.contains(line), "{shown}");
+        }
+        assert!(!shown.contains("recipients"), "{shown}");
+    }
 
     #[test]
     fn skipped_providers_are_listed_below_their_event() {

@@ -142,7 +142,7 @@ async fn a_watch_can_wait_for_the_reports_and_the_command_shows_them() {
 
     let text = command(&app, &["status", &id]).await;
     assert!(text.contains("BOUNCED (MAILBOX_FULL, temporary)  2024-05-01T12:00:00Z  452 4.2.2  about Bob@"), "{text}");
-    assert!(text.contains("REPORTED  gateway  DELIVERED  ada@example.net"), "{text}");
+    assert!(text.contains("REPORTED  gateway   DELIVERED to ada@example.net"), "{text}");
     let json = command(&app, &["watch", &id, "--until-reported", "--output", "json"]).await;
     assert_eq!(serde_json::from_str::<Value>(&json).unwrap()["recipients"][1]["delivery"]["kind"], "BOUNCED");
     app.finish().await;

@@ -87,7 +87,7 @@ def commands(program, *path):
         elif section == "Exit codes:" and (match := re.match(r"(\d+) +(\S.*)", head)) and not path:
             yield f"exit {match[1]}: {match[2]}"
             continue
-        elif section == "Commands:" and (match := re.match(r"([a-z][\w-]*)(?: |$)", head)) and match[1] != "help":
+        elif section.lower().endswith("commands:") and (match := re.match(r"(?!help )([a-z][\w-]*)(?: |$)", head)):
             yield from commands(program, *path, match[1])
             continue
         else:
