@@ -2,12 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use http::HeaderName;
 use url::Url;
 
 use super::{
     ClientPolicy, KeyHash, Settings, Webhook,
     reader::{EnumValue, Problems, Value, check_distinct, is_domain, section},
 };
+
+/// The header in which a trusted proxy of the console sends its key.
+pub const PROXY_KEY_HEADER: &str = "postrider-proxy-key";
 
 section! {
     /// A client that may call. Its messages belong to the client of this name.
@@ -19,6 +23,8 @@ section! {
         certificate_names: Vec<String> => any,
         /// What it may call.
         scopes: BTreeSet<ClientScope> = BTreeSet::from([ClientScope::Send, ClientScope::Read]) => any,
+        /// Makes it a trusted proxy of the console: the header in which it names the user.
+        user_header: Option<String> => optional,
         /// Calls per second to one process, and the size of a burst; no limit by default. A batch is one call.
         calls_per_second: Option<u32> => optional_within(1..=1_000_000),
         /// Messages per day (UTC), across all processes; no limit by default. Repeated calls do not count.
@@ -103,6 +109,13 @@ fn check_client(path: &str, client: &Client, settings: &Settings, problems: &mut
     let what = "expected server.tls.client_ca_file as well: without it no client is asked for a certificate";
     let is_asked = client.certificate_names.is_empty() || settings.server.tls.client_ca_file.is_some();
     problems.require(is_asked, &[&names, "server.tls"], &client.certificate_names, what);
+    if let Some(header) = &client.user_header {
+        let setting = format!("{path}.user_header");
+        let is_name = HeaderName::try_from(header).is_ok_and(|name| name != PROXY_KEY_HEADER);
+        problems.require(is_name, &[&setting], header, "expected the name of a header, such as \"X-Forwarded-User\"");
+        let what = "expected keys as well: the proxy sends one with each request";
+        problems.require(!client.keys.is_empty(), &[&setting, &keys], header, what);
+    }
 }
 
 /// Checks that each key and each certificate name belongs to one client only.

@@ -40,7 +40,7 @@ use std::{collections::BTreeMap, ffi::OsString, path::Path};
 pub use addresses::{is_loopback, is_public};
 pub use chains::{Chain, Position, Route};
 pub use checks::Checks;
-pub use clients::{Client, ClientScope, is_client_name};
+pub use clients::{Client, ClientScope, PROXY_KEY_HEADER, is_client_name};
 pub use console::ConsoleSettings;
 pub use credentials::{
     CertificateError, KeyHash, read_authorities, read_certificates, read_identity, read_pem, read_private_key,

@@ -178,7 +178,8 @@ impl Layout {
     fn navigation(&self, session: &Session) -> Markup {
         let sign_out = html! {
             span.muted { (session.client) " (" (session.access.scope().as_str()) ")" }
-            button { "Sign out" }
+            // The proxy would sign the user in again at once.
+            @if !session.is_by_proxy { button { "Sign out" } }
         };
         html! {
             nav aria-label="Pages" {

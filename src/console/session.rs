@@ -3,6 +3,9 @@
 //! The cookie is a random value, signed with the hash of the key that was used. The key that verifies it identifies the
 //! client. So a session ends when its key is removed from the settings, and a made-up cookie costs no query. The
 //! database has the hash of the whole cookie, so that all processes know the session and its end.
+//!
+//! A trusted proxy sends its key and the user's name with each request. The name is signed with the cookie, so such a
+//! session works only through the proxy, and only for that user.
 
 use std::{num::NonZeroU32, time::Duration};
 
@@ -16,13 +19,16 @@ use tokio::time::timeout;
 use super::headers::{self, Cookie};
 use crate::{
     clients::DEFAULT_CLIENT,
-    config::{ClientScope, KeyHash, Reloadable, Settings},
+    config::{ClientScope, KeyHash, PROXY_KEY_HEADER, Reloadable, Settings},
     message::ClientId,
     store::{Actor, AuditAction, AuditLog, AuditSource, SessionStore, StoreError},
 };
 
 /// How long a page waits for the renewal of its session. A database may answer reads while its commits hang.
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The most bytes of a name that a proxy sends: as many as an email address can have.
+pub(super) const LONGEST_USER: usize = 254;
 
 /// What a session may do. Each level includes those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -45,8 +51,10 @@ impl Access {
 /// Somebody who is signed in. No `Debug`: the cookie is a secret.
 #[derive(Clone)]
 pub(super) struct Session {
+    /// The client, or `PROXY:USER` for the user of a proxy. No client has a colon in its name.
     pub client: ClientId,
     pub access: Access,
+    pub is_by_proxy: bool,
     pub cookie: String,
 }
 
@@ -81,6 +89,8 @@ struct SignInKey {
     hash: KeyHash,
     client: ClientId,
     access: Access,
+    /// Set for the key of a proxy.
+    user_header: Option<String>,
 }
 
 impl Sessions {
@@ -101,13 +111,31 @@ impl Sessions {
         let settings = self.settings.get();
         let of_clients = settings.clients.iter().filter_map(|(name, client)| {
             let mut levels = [Access::Operate, Access::Inspect, Access::Monitor].into_iter();
-            Some((name.as_str(), &client.keys, levels.find(|level| client.scopes.contains(&level.scope()))?))
+            let access = levels.find(|level| client.scopes.contains(&level.scope()))?;
+            Some((name.as_str(), &client.keys, access, &client.user_header))
         });
         let mut keys = Vec::new();
-        for (name, hashes, access) in of_clients.chain([(DEFAULT_CLIENT, &settings.console.keys, Access::Operate)]) {
-            keys.extend(hashes.iter().cloned().map(|hash| SignInKey { hash, client: ClientId::new(name), access }));
+        let without_clients = (DEFAULT_CLIENT, &settings.console.keys, Access::Operate, &None);
+        for (name, hashes, access, user_header) in of_clients.chain([without_clients]) {
+            let key = |hash| SignInKey { hash, client: ClientId::new(name), access, user_header: user_header.clone() };
+            keys.extend(hashes.iter().cloned().map(key));
         }
         keys
+    }
+
+    /// The keys that count for a request. If it comes from a proxy, that is only the proxy's key, for the user that it
+    /// names. Otherwise they are the keys of people.
+    fn keys_for(&self, request: &HeaderMap) -> Vec<SignInKey> {
+        let keys = self.keys().into_iter();
+        let Some(sent) = request.get(PROXY_KEY_HEADER) else {
+            return keys.filter(|key| key.user_header.is_none()).collect();
+        };
+        let hash = KeyHash::of(sent.as_bytes());
+        let for_user = |key: SignInKey| {
+            let user = user_name(request, key.user_header.as_deref()?)?;
+            Some(SignInKey { client: ClientId::new(&format!("{}:{user}", key.client)), ..key })
+        };
+        keys.filter(|key| key.hash.matches(&hash) && !sent.is_empty()).filter_map(for_user).collect()
     }
 
     /// Whether anybody can sign in.
@@ -115,10 +143,13 @@ impl Sessions {
         !self.keys().is_empty()
     }
 
-    /// Signs in; `None` if the key is unknown, or its client has no scope for the console.
-    pub async fn begin(&self, key: &str) -> Result<Option<Session>, StoreError> {
+    /// Signs in with a key, or as the user of a proxy. `None` if the key is unknown, or its client has no scope for the
+    /// console.
+    pub async fn begin(&self, request: &HeaderMap, key: &str) -> Result<Option<Session>, StoreError> {
         let hash = KeyHash::of(key.as_bytes());
-        let Some(known) = self.keys().into_iter().find(|known| known.hash.matches(&hash) && !key.is_empty()) else {
+        let is_proven =
+            |known: &SignInKey| known.user_header.is_some() || (known.hash.matches(&hash) && !key.is_empty());
+        let Some(known) = self.keys_for(request).into_iter().find(is_proven) else {
             if self.log_lines.check().is_ok() {
                 tracing::warn!("a sign-in to the console was refused");
             }
@@ -178,18 +209,32 @@ impl Sessions {
         let (random, signature) = cookie.split_once('.')?;
         let signature = URL_SAFE_NO_PAD.decode(signature).ok()?;
         let has_signed = |key: &&SignInKey| hmac::verify(&key.signing_key(), random.as_bytes(), &signature).is_ok();
-        Some(self.keys().iter().find(has_signed)?.session(cookie.to_owned()))
+        Some(self.keys_for(request).iter().find(has_signed)?.session(cookie.to_owned()))
     }
 }
 
 impl SignInKey {
     fn signing_key(&self) -> hmac::Key {
-        hmac::Key::new(hmac::HMAC_SHA256, self.hash.to_string().as_bytes())
+        let user = if self.user_header.is_some() { self.client.as_str() } else { "" };
+        hmac::Key::new(hmac::HMAC_SHA256, format!("{}{user}", self.hash).as_bytes())
     }
 
     fn session(&self, cookie: String) -> Session {
-        Session { client: self.client.clone(), access: self.access, cookie }
+        Session { client: self.client.clone(), access: self.access, is_by_proxy: self.user_header.is_some(), cookie }
     }
+}
+
+/// Whether a request claims to come from a trusted proxy.
+pub(super) fn is_from_proxy(request: &HeaderMap) -> bool {
+    request.contains_key(PROXY_KEY_HEADER)
+}
+
+/// The name in a proxy's header. With two such headers, one may be the browser's own.
+fn user_name<'a>(request: &'a HeaderMap, header: &str) -> Option<&'a str> {
+    let mut values = request.get_all(header).iter();
+    let name = str::from_utf8(values.next()?.as_bytes()).ok()?.trim();
+    let is_valid = (1..=LONGEST_USER).contains(&name.len()) && !name.contains(char::is_control);
+    (is_valid && values.next().is_none()).then_some(name)
 }
 
 /// 256 bits from a cryptographically secure generator.

@@ -13,6 +13,7 @@ mod messages;
 mod operations;
 mod preview;
 mod problems;
+mod proxy;
 pub mod visitor;
 
 use std::sync::Arc;

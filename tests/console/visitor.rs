@@ -51,6 +51,11 @@ impl Visitor {
         Self { base: url(app, ""), ..self.clone() }
     }
 
+    /// The same visitor at the console with that URL.
+    pub fn through(self, base: String) -> Self {
+        Self { base, ..self }
+    }
+
     pub fn request(&self, method: Method, page: &str) -> RequestBuilder {
         self.client.request(method, format!("{}{page}", self.base)).header("cookie", &self.cookie)
     }

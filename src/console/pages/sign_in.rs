@@ -11,7 +11,7 @@ use crate::console::{
     layout::{Page, Reply},
     parameters::{link, safe_return_url},
     request::Input,
-    session::random_token,
+    session::{LONGEST_USER, is_from_proxy, random_token},
 };
 
 /// Leads somebody without a session to the form, and afterwards to the page that they asked for.
@@ -27,18 +27,20 @@ pub fn redirect(input: &Input) -> Reply {
     }
 }
 
-/// Shows the form, or checks the key.
+/// Shows the form, or checks the key. The user of a proxy needs no form.
 pub async fn answer(console: &Console, input: &Input) -> Result<Reply, PageError> {
     let next = Reply::redirect(&safe_return_url(input.parameters.get("next")));
+    let has_key_in_link = console.settings.get().console.allows_key_in_link && input.parameters.has("key");
     if input.method == Method::POST {
         input.check_form_token(Cookie::SignIn.read(&input.headers).ok_or(PageError::CsrfCheckFailed)?)?;
     } else if console.sessions.find(&input.headers).await?.is_some() {
         return Ok(next);
-    } else if !(console.settings.get().console.allows_key_in_link && input.parameters.has("key")) {
+    } else if !(has_key_in_link || is_from_proxy(&input.headers)) {
         return Ok(form(console, input, StatusCode::OK));
     }
-    Ok(match console.sessions.begin(input.parameters.get("key")).await? {
+    Ok(match console.sessions.begin(&input.headers, input.parameters.get("key")).await? {
         Some(session) => next.with_cookie(Cookie::Session, session.cookie),
+        None if is_from_proxy(&input.headers) => proxy_refusal(),
         None => form(console, input, StatusCode::FORBIDDEN),
     })
 }
@@ -52,6 +54,17 @@ pub async fn sign_out(console: &Console, input: &Input) -> Result<Reply, PageErr
         Err(_) => (Severity::Warning, "This browser is signed out, but the database could not record that."),
     };
     Ok(Reply::notice("sign-in", severity, text).with_cookie(Cookie::Session, String::new()))
+}
+
+fn proxy_refusal() -> Reply {
+    let body = html! {
+        p.notice.bad role="alert" { "The proxy could not sign you in." }
+        p {
+            "Its key must belong to a client that has " code { "user_header" } " and a scope for the console. "
+            "It must send that header once, with a name of at most " (LONGEST_USER) " bytes."
+        }
+    };
+    Page::dialog("Sign in", body).with_status(StatusCode::FORBIDDEN).into()
 }
 
 fn form(console: &Console, input: &Input, status: StatusCode) -> Reply {
