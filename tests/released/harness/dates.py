@@ -8,6 +8,11 @@ def time_in(**delay: float) -> str:
     return (datetime.now(timezone.utc) + timedelta(**delay)).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
+def is_original(email: str) -> bool:
+    """Whether an email is as it was submitted. It is stored as bytes, so its dates and its id were not moved."""
+    return email.startswith("X-Postrider-Id:")
+
+
 class DateShift:
     """Moves all times by whole days, so that recorded data is 2 to 26 hours old: retention, expiry and cooldowns are
     then as they were. The day of a message is part of its id and of table names, which move as well.
@@ -64,6 +69,8 @@ class DateShift:
 
     def email_to_recorded(self, text):
         """The same for an email, whose Date has another form and whose boundaries are made of the id."""
+        if is_original(text):
+            return text
 
         def header(match):
             day = datetime.strptime(match[1], "%d %b %Y") - timedelta(days=self.days)

@@ -7,7 +7,9 @@ import time
 
 from .api import CallFailed
 from .comparison import compare
+from .dates import is_original
 from .processes import wait_until
+from .ways_in import OTHER_WAYS, submit
 
 
 class StoredMessages:
@@ -26,6 +28,8 @@ class StoredMessages:
         if "Send" not in method:
             # An email is sent as it was then: a repetition under its key is recognised by its times as well.
             request = json.loads(self.dates.to_today(json.dumps(request)))
+        if method in OTHER_WAYS:
+            return self.to_recorded(OTHER_WAYS[method](self.program, client, request))
         try:
             answer = self.caller.call(client, method, request)
         except CallFailed as failed:
@@ -57,7 +61,7 @@ class StoredMessages:
         found = {}
         for one in copy.deepcopy(self.providers.accepted[since:]):
             mime = one.pop("email") if isinstance(one["email"], str) else None
-            one = self.to_recorded(one)
+            one = one if mime and is_original(mime) else self.to_recorded(one)
             if mime is not None:
                 one["email"] = self.dates.email_to_recorded(mime)
             found.setdefault(one.pop("id"), []).append(one)
@@ -123,7 +127,7 @@ def broken_sending(stored, stage, expected, clients, since):
     yield from (f"{id}, {stage.replace('_', ' ')}: was sent, and is none of the stored messages" for id in accepted)
 
 
-def send_traffic(caller):
+def send_traffic(program, caller):
     """Gives every metric a value: a message that fails over, a circuit that opens, a call that is refused."""
 
     def send(subject, reply, **more):
@@ -136,6 +140,9 @@ def send_traffic(caller):
         }
         caller.call("shop", "EmailService/SendEmail", {"email": email | more})
 
+    if "POSTRIDER_SUBMISSION__LISTEN" in program.environment:
+        for to in ("ada@example.com", "ada@example.net"):
+            submit(program, "shop", {"to": [to], "mime": "From: shop@example.com\r\nSubject: traffic\r\n\r\nHello\r\n"})
     send("fails over", "gateway=503")
     for nth in range(8):
         send(f"opens a circuit {nth}", "second=503", tags=["post"])

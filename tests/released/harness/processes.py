@@ -165,6 +165,8 @@ class Program:
             "api": workspace.port(),
             "web": workspace.port(),
             "events": workspace.port(),
+            "submission": workspace.port(),
+            "submission_tls": workspace.port(),
             "http": providers.http_port,
             "smtp": providers.smtp_port,
         }

@@ -175,7 +175,7 @@ class Providers:
                 def header(name):
                     return next(iter(re.findall(rf"(?mi)^{name}: (.*?)\r$", text)), "")
 
-                key = header("Message-ID").strip("<>").split("@")[0]
+                key = header("X-Postrider-Id") or header("Message-ID").strip("<>").split("@")[0]
                 reply = providers.reply("relay", key, header(providers.reply_header))
                 if reply == "hold":
                     providers.released.wait()
