@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339, macros::format_description};
 
 use super::parameters::link;
-use crate::delivery::Status;
+use crate::delivery::{DeliveryEventKind, Status};
 
 /// How serious a state is. It decides the color; the text beside it always says the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,6 +27,19 @@ impl Severity {
         }
     }
 
+    pub fn of_delivery(kind: DeliveryEventKind) -> Self {
+        match kind {
+            DeliveryEventKind::Delivered => Self::Good,
+            DeliveryEventKind::Bounced | DeliveryEventKind::Complained => Self::Bad,
+            DeliveryEventKind::Delayed | DeliveryEventKind::Unsubscribed => Self::Warning,
+        }
+    }
+
+    /// The severity of a message. What a provider has reported counts once the message is sent.
+    pub fn of_state(status: Status, delivery: Option<DeliveryEventKind>) -> Self {
+        delivery.filter(|_| status == Status::SuccessSent).map_or(Self::of(status), Self::of_delivery)
+    }
+
     /// Its class in the style sheet.
     pub fn class(self) -> &'static str {
         match self {
@@ -42,17 +55,23 @@ impl Severity {
     }
 }
 
-/// `None` is a status that only a later version knows.
-pub(super) fn status(status: Option<Status>) -> Markup {
-    status.map_or_else(
-        || Severity::Neutral.badge("Unknown"),
-        |status| Severity::of(status).badge(&label(status.as_str())),
-    )
+/// The badge of a message: for a sent one what its provider has reported last, else its status. A status of `None` is
+/// one that only a later version knows.
+pub(super) fn state(status: Option<Status>, delivery: Option<DeliveryEventKind>) -> Markup {
+    let Some(status) = status else { return Severity::Neutral.badge("Unknown") };
+    let word = delivery.filter(|_| status == Status::SuccessSent).map_or(status.as_str(), DeliveryEventKind::as_str);
+    Severity::of_state(status, delivery).badge(&label(word))
 }
 
-/// A word of the API in ordinary letters: `NOT_YET_SENT` becomes "Not yet sent".
-pub(super) fn label(word: &str) -> String {
-    capitalized(&word.to_lowercase().replace("failed_", "failed: ").replace('_', " ").replace(',', ", "))
+/// A word of the API for people, or several with commas between them: `NOT_YET_SENT` becomes "Not yet sent".
+pub(super) fn label(words: &str) -> String {
+    let plain = |word: &str| match Status::parse(&word.to_ascii_uppercase()) {
+        Some(Status::SuccessSent) => "sent".to_owned(),
+        Some(Status::RequiredResend) => "waiting to retry".to_owned(),
+        Some(Status::FailedNotRetryable) => "rejected".to_owned(),
+        _ => word.to_lowercase().replace("failed_", "failed: ").replace('_', " "),
+    };
+    capitalized(&words.split(',').map(plain).collect::<Vec<_>>().join(", "))
 }
 
 pub(super) fn capitalized(text: &str) -> String {
@@ -162,8 +181,22 @@ mod tests {
     }
 
     #[test]
-    fn labels_keep_the_words_of_the_api() {
-        let labels = ["NOT_YET_SENT", "FAILED_NOT_RETRYABLE", "EXPIRED,CANCELED", ""].map(label);
-        assert_eq!(labels, ["Not yet sent", "Failed: not retryable", "Expired, canceled", ""]);
+    fn labels_are_plain_words() {
+        let labels = ["NOT_YET_SENT", "FAILED_OUTCOME_UNKNOWN", "REQUIRED_RESEND,success_sent", ""].map(label);
+        assert_eq!(labels, ["Not yet sent", "Failed: outcome unknown", "Waiting to retry, sent", ""]);
+    }
+
+    #[test]
+    fn a_report_replaces_only_the_status_of_a_sent_message() {
+        let bounced = Some(DeliveryEventKind::Bounced);
+        for (status, delivery, severity, text) in [
+            (Some(Status::SuccessSent), None, Severity::Good, "Sent"),
+            (Some(Status::SuccessSent), bounced, Severity::Bad, "Bounced"),
+            (Some(Status::RequiredResend), bounced, Severity::Warning, "Waiting to retry"),
+            (Some(Status::FailedNotRetryable), None, Severity::Bad, "Rejected"),
+            (None, bounced, Severity::Neutral, "Unknown"),
+        ] {
+            assert_eq!(state(status, delivery).into_string(), severity.badge(text).into_string());
+        }
     }
 }

@@ -140,10 +140,10 @@ async fn a_message_that_may_have_arrived_is_retried_only_after_a_warning() {
     browser.click("Select this page").await;
     browser.press("Retry selected…").await;
     browser.sees("Retry 1 message? You selected 2 messages.").await;
-    browser.press("Count with them").await;
-    browser.press("Count without them").await;
+    browser.press("Include them").await;
+    browser.press("Leave them out").await;
     browser.sees_in("h1", "Retry 1 message?").await;
-    browser.press("Count with them").await;
+    browser.press("Include them").await;
     browser.sees_in(".warning", "They may arrive twice.").await;
     let second_click = "const event = new MouseEvent('click', { detail: 2, bubbles: true, cancelable: true });
         return control('Retry 2 messages').dispatchEvent(event)";

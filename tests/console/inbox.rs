@@ -32,7 +32,7 @@ async fn the_printed_link_signs_in_and_each_email_in_the_inbox_leads_to_its_mess
     browser.open(&dev.inbox).await;
     check_page(&browser).await;
     browser.press("Console").await;
-    browser.sees("2 Success sent").await;
+    browser.sees("2 Sent").await;
     browser.finish().await;
     assert!(terminate(&mut dev.process).await.success());
 }

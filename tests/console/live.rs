@@ -18,14 +18,14 @@ async fn figures_and_charts_change_without_a_reload_and_keep_the_focus() {
     browser.sees("Nothing needs attention.").await;
     browser.sees("No emails in this period.").await;
     browser.mark_page().await;
-    browser.run::<()>("control('0 Success sent').focus()", &[]).await;
+    browser.run::<()>("control('0 Sent').focus()", &[]).await;
 
     system.failed("shop", emails("failed", 2)).await;
     system.sent(email_to("first@example.net")).await;
     system.set_fault(OUTAGE);
     system.sent(email_to("second@example.net")).await;
     browser.sees("2 messages of client shop failed").await;
-    browser.sees_in("a:focus", "2 Success sent").await;
+    browser.sees_in("a:focus", "2 Sent").await;
     let shows_charts = async || {
         for legend in
             ["Accepted: 4 in total Sent: 2 in total", "backup: 1 in total primary: 1 in total", "Failed: 2 now"]
@@ -81,21 +81,21 @@ async fn pages_say_that_the_database_is_away_and_come_back_with_it() {
     let system = System::start_on(Database::on(&server).await, |setup| setup.unset("database.acquire_timeout")).await;
     system.sent(email_to("before@example.net")).await;
     let (plain, live) = (system.browser(Scripts::Off, "").await, system.browser(Scripts::On, "").await);
-    live.sees("1 Success sent").await;
+    live.sees("1 Sent").await;
     live.mark_page().await;
 
     server.stop(Mode::Fast).await.unwrap();
     plain.press("Messages").await;
     plain.sees("The database does not answer Since ").await;
     live.sees_in("[role=alert]", "The database does not answer. This page shows the state of").await;
-    live.sees("1 Success sent").await;
+    live.sees("1 Sent").await;
     assert_eq!(live.texts("#problems .good").await, [""; 0], "it does not say that nothing needs attention");
     live.wait("return document.title === 'The database does not answer · Postrider'", &[]).await;
 
     server.restart(Mode::Fast).await.unwrap();
     system.sent(email_to("after@example.net")).await;
     plain.sees("before@example.net").await;
-    live.sees("2 Success sent").await;
+    live.sees("2 Sent").await;
     live.wait("return visible('[role=alert]').length === 0", &[]).await;
     live.wait("return document.title.endsWith('Overview · Postrider')", &[]).await;
     assert!(live.is_on_marked_page().await);

@@ -74,7 +74,7 @@ async fn a_million_messages_are_counted_listed_and_searched() {
     system.app = TestApp::start_on(database, &system.setup).await;
 
     let browser = system.browser(Scripts::Off, "").await;
-    for (link, newest) in [("1,000,000 Success sent", 1_000_000), ("Next page", 999_950), ("First page", 1_000_000)] {
+    for (link, newest) in [("1,000,000 Sent", 1_000_000), ("Next page", 999_950), ("First page", 1_000_000)] {
         browser.press(link).await;
         let expected: Vec<String> = (0..50).map(|nth| format!("…{:012}", newest - nth)).collect();
         assert_eq!(column(&browser, "Message").await, expected, "{link}");

@@ -61,7 +61,7 @@ fn statuses(statistics: &Statistics) -> Vec<Series<'_>> {
     };
     vec![
         series("Not yet sent or in process", "series-waiting", |counts| counts.waiting),
-        series("Required resend", "series-retrying dash-1", |counts| counts.retrying),
+        series("Waiting to retry", "series-retrying dash-1", |counts| counts.retrying),
         series("Failed", "series-failed dash-2", |counts| counts.failed),
     ]
 }

@@ -250,12 +250,12 @@ impl Plan {
                     p.notice.warning {
                         "Messages with the status “Failed: outcome unknown” are included. They may arrive twice. "
                         "If the outcome is unknown again, they are resent automatically, and may arrive more often. "
-                        a href=(without_unknown.link("retry")) { "Count without them" }
+                        a href=(without_unknown.link("retry")) { "Leave them out" }
                     }
                 } @else {
                     p.muted {
                         "Messages with the status “Failed: outcome unknown” are skipped, since they may arrive twice. "
-                        a href=(without_unknown.with("include_unknown", "1").link("retry")) { "Count with them" }
+                        a href=(without_unknown.with("include_unknown", "1").link("retry")) { "Include them" }
                     }
                 }
             }

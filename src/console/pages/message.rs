@@ -29,7 +29,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let body = html! {
         div #state .stack data-live {
             div.heading {
-                div.buttons { h1 { "Message" } (format::status(Some(status))) (not_reached(&addressees)) }
+                div.buttons { h1 { "Message" } (format::state(Some(status), None)) (not_reached(&addressees)) }
                 (actions(context, &id.to_string(), status))
             }
             @if let Some(waiting_for) = &waiting_for {

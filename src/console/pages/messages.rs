@@ -150,7 +150,7 @@ fn row(context: &PageContext, message: &Summary, recipients: &[String]) -> Marku
                 (format::time(message.accepted_at))
                 @if let Some(due) = due_later { small { "due in " (format::age(due, context.now)) } }
             }
-            td data-label="Status" { (format::status(message.status)) }
+            td data-label="Status" { (format::state(message.status, None)) }
             td data-label="Client" {
                 (message.client)
                 @if let Some(kind) = &message.document_type { small { (context.hide_if_address(kind)) } }
