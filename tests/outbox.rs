@@ -116,6 +116,7 @@ impl Draft {
             priority: self.priority,
             unknown_outcome: self.unknown_outcome,
             ignores_suppression: false,
+            sensitive: false,
             email,
         };
         NewMessage {

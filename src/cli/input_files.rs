@@ -68,6 +68,9 @@ pub(super) fn to_json(request: &v1::SendEmailRequest) -> Value {
     if request.ignore_suppression {
         json["ignore_suppression"] = true.into();
     }
+    if request.sensitive {
+        json["sensitive"] = true.into();
+    }
     json
 }
 
@@ -222,6 +225,7 @@ mod tests {
             unknown_outcome_policy: v1::UnknownOutcomePolicy::Hold.into(),
             validate_only: true,
             ignore_suppression: false,
+            sensitive: false,
             correlation_id: "c".into(),
             email: Some(v1::Email {
                 reply_to: vec![v1::Mailbox::default()],

@@ -98,6 +98,11 @@ pub(super) struct Send {
     /// The client needs the scope ignore_suppression.
     #[arg(long)]
     ignore_suppression: bool,
+    /// Show nobody the body, and remove it after sending.
+    ///
+    /// For a password reset, for example. Sender, recipients and subject stay visible.
+    #[arg(long)]
+    sensitive: bool,
     /// Not before this time (RFC 3339).
     #[arg(long, value_name = "TIME")]
     send_at: Option<String>,
@@ -191,6 +196,7 @@ impl Send {
         set(&mut request.correlation_id, &self.correlation_id);
         request.validate_only |= self.validate_only;
         request.ignore_suppression |= self.ignore_suppression;
+        request.sensitive |= self.sensitive;
         if self.hold {
             request.set_unknown_outcome_policy(v1::UnknownOutcomePolicy::Hold);
         }

@@ -26,6 +26,7 @@ pub(crate) fn email_request(request: pb::SendEmailRequest) -> EmailRequest {
         correlation_id: request.correlation_id,
         validate_only: request.validate_only,
         ignore_suppression: request.ignore_suppression,
+        sensitive: request.sensitive,
         unreadable,
     }
 }

@@ -111,6 +111,7 @@ struct JsonRequest {
     validate_only: bool,
     #[serde(alias = "ignoreSuppression")]
     ignore_suppression: bool,
+    sensitive: bool,
     #[serde(alias = "correlationId")]
     correlation_id: String,
 }
@@ -199,6 +200,7 @@ impl JsonRequest {
             expire_at: self.expire_at.map(|time| time.read("expire_at")).transpose()?,
             validate_only: self.validate_only,
             ignore_suppression: self.ignore_suppression,
+            sensitive: self.sensitive,
             correlation_id: self.correlation_id,
             ..Default::default()
         };

@@ -163,6 +163,10 @@ fn read_own_headers(head: &Head<'_>, decoder: &Decoder<'_>, email: &mut Email) -
             own_headers::CORRELATION_ID => request.correlation_id = value,
             own_headers::DOCUMENT_TYPE => email.document_type = filled(value),
             own_headers::TAGS => email.tags.extend(value.split(',').filter_map(|tag| filled(tag.trim().to_owned()))),
+            own_headers::SENSITIVE => match value.to_ascii_lowercase().parse() {
+                Ok(sensitive) => request.sensitive = sensitive,
+                Err(_) => request.unreadable.add(name, "must be true or false"),
+            },
             _ => match Priority::parse(&value.to_ascii_uppercase()) {
                 Some(priority) => request.priority = priority,
                 None => request.unreadable.add(name, "must be HIGH, NORMAL or BULK"),

@@ -34,6 +34,7 @@ pub(super) fn fingerprint(request: &EmailRequest) -> Vec<u8> {
         correlation_id: _,
         validate_only: _,
         ignore_suppression,
+        sensitive,
         unreadable: _,
     } = request;
 
@@ -56,11 +57,14 @@ pub(super) fn fingerprint(request: &EmailRequest) -> Vec<u8> {
     if *ignore_suppression {
         form.bytes(9, &[1]);
     }
+    if *sensitive {
+        form.bytes(10, &[1]);
+    }
     form.finish()
 }
 
 /// The fingerprint of a submitted email with a key. Libraries write other boundaries, dates, IDs and signatures for
-/// each try, so it covers only sender, recipients, subject and the decoded parts.
+/// each try, so it covers only sender, recipients, subject, the decoded parts, and whether it is sensitive.
 pub(super) fn of_parts(draft: &MimeDraft) -> Vec<u8> {
     let mut form = with_addresses(&draft.email);
     form.bytes(102, draft.email.subject.as_bytes());
@@ -70,6 +74,9 @@ pub(super) fn of_parts(draft: &MimeDraft) -> Vec<u8> {
             form.bytes(2, part.content_type.as_bytes());
             form.bytes(3, &part.content);
         });
+    }
+    if draft.request.sensitive {
+        form.bytes(105, &[1]);
     }
     form.finish()
 }
@@ -261,6 +268,7 @@ mod tests {
             changed(|r| r.priority = Priority::Bulk),
             changed(|r| r.priority = Priority::Normal),
             changed(|r| r.unknown_outcome = UnknownOutcome::Resend),
+            changed(|r| r.sensitive = true),
             changed_email(|e| e.from = None),
             changed_email(|e| e.from = e.to.pop()),
             changed_email(|e| e.to.swap(0, 1)),

@@ -114,6 +114,8 @@ mod tests {
             ("Hel=6Co", "Hel=6Co!", false),
             ("a;b", "a;c", false),
             ("a.csv", "b.csv", false),
+            ("From:", "X-Postrider-Sensitive: false\nFrom:", true),
+            ("From:", "X-Postrider-Sensitive: true\nFrom:", false),
         ] {
             assert_eq!(key_of(RECIPIENTS, &email.replace(old, new)).expect("a key") == first, is_same, "{new}");
         }

@@ -337,6 +337,7 @@ impl RequestParser {
             priority: request.priority,
             unknown_outcome: request.unknown_outcome,
             ignores_suppression: request.ignore_suppression,
+            sensitive: request.sensitive,
             email,
         };
         Ok(NewMessage {

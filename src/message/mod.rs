@@ -47,6 +47,8 @@ pub struct Message {
     pub unknown_outcome: UnknownOutcome,
     /// Whether it is also sent to recipients on the suppression list.
     pub ignores_suppression: bool,
+    /// Whether the caller has marked it as sensitive: only providers get its body, which is removed once it is finished.
+    pub sensitive: bool,
     /// The email.
     pub email: Email,
 }
@@ -63,6 +65,7 @@ impl Message {
             priority: Priority::Normal,
             unknown_outcome: UnknownOutcome::Resend,
             ignores_suppression: false,
+            sensitive: false,
             email,
         }
     }

@@ -37,6 +37,8 @@ pub struct EmailRequest {
     pub validate_only: bool,
     /// Whether to send it to recipients on the suppression list too.
     pub ignore_suppression: bool,
+    /// Whether nobody is to be shown its body.
+    pub sensitive: bool,
     /// Values that have no meaning here, such as a time after the year 9999. Their fields are not set.
     pub unreadable: Violations,
 }

@@ -22,8 +22,9 @@ pub(crate) mod own_headers {
     pub(crate) const TAGS: &str = "X-Postrider-Tags";
     pub(crate) const CORRELATION_ID: &str = "X-Postrider-Correlation-Id";
     pub(crate) const DOCUMENT_TYPE: &str = "X-Postrider-Document-Type";
+    pub(crate) const SENSITIVE: &str = "X-Postrider-Sensitive";
     /// Those that a client may set.
-    pub(crate) const ALL: [&str; 5] = [IDEMPOTENCY_KEY, PRIORITY, TAGS, CORRELATION_ID, DOCUMENT_TYPE];
+    pub(crate) const ALL: [&str; 6] = [IDEMPOTENCY_KEY, PRIORITY, TAGS, CORRELATION_ID, DOCUMENT_TYPE, SENSITIVE];
 }
 
 /// An email as a client has submitted it by SMTP.

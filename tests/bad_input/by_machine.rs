@@ -164,6 +164,7 @@ fn request() -> impl Strategy<Value = SendEmailRequest> {
                 validate_only,
                 correlation_id,
                 ignore_suppression: false,
+                sensitive: false,
             }
         },
     )

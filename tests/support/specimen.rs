@@ -33,6 +33,7 @@ pub fn message() -> Message {
         priority: Priority::Normal,
         unknown_outcome: UnknownOutcome::Resend,
         ignores_suppression: false,
+        sensitive: false,
         email: Email {
             from: mailbox(Some("Магазин \"Ёж\""), "billing@shop.example"),
             to: vec![mailbox(Some("Анна Петрова"), "anna@example.com"), mailbox(None, "boris@пример.рф")],

@@ -53,6 +53,7 @@ pub(super) fn original_request(message: Message) -> pb::SendEmailRequest {
         priority: to_proto::priority(message.priority).into(),
         unknown_outcome_policy: to_proto::unknown_outcome(message.unknown_outcome).into(),
         ignore_suppression: message.ignores_suppression,
+        sensitive: message.sensitive,
         correlation_id: message.correlation_id,
         ..Default::default()
     }

@@ -289,6 +289,7 @@ fn a_wrong_own_header_is_named() {
         ("Send-At", "tomorrow", "is not a header that Postrider knows"),
         ("Priority", "urgent", "must be HIGH, NORMAL or BULK"),
         ("Priority", "HIGH\nX-Postrider-Priority: BULK", "is given twice, with different values"),
+        ("Sensitive", "yes", "must be true or false"),
         ("Idempotency-Key", &"k".repeat(256), "has 256 bytes; the limit is 255"),
         ("Idempotency-Key", "=?utf-8?q?a=0Ab?=", "has a control character, such as a line end or a tab"),
         ("Correlation-Id", "é", "must be at most 128 printable ASCII characters"),

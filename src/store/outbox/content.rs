@@ -141,6 +141,7 @@ impl ContentRow {
             priority: read_priority(&self.priority)?,
             unknown_outcome: parse_unknown_outcome(&self.unknown_outcome)?,
             ignores_suppression: content.ignores_suppression,
+            sensitive: content.sensitive,
             email: into_email(content, self.document_type)?,
         };
         let suppressed = read_suppressed(&message, &self.suppression_reasons);
@@ -171,9 +172,9 @@ pub(super) fn version(message: &Message) -> i16 {
 /// Encodes the content of a message.
 pub(crate) fn encode_message(message: &Message) -> Vec<u8> {
     let mut encoded = encode(&message.email);
-    if message.ignores_suppression {
-        encoded.extend(stored::Content { ignores_suppression: true, ..Default::default() }.encode_to_vec());
-    }
+    let Message { ignores_suppression, sensitive, .. } = *message;
+    // Fields that are false take no bytes.
+    encoded.extend(stored::Content { ignores_suppression, sensitive, ..Default::default() }.encode_to_vec());
     encoded
 }
 
