@@ -1,5 +1,5 @@
-//! Periodic jobs: measure the clock, create partitions ahead, remove old messages and the content of sent ones, fold
-//! the tally, and count waiting and unreported messages for metrics.
+//! Periodic jobs: measure the clock, create partitions ahead, remove old messages and content that is not kept,
+//! fold the tally, and count waiting and unreported messages for metrics.
 //!
 //! A job that fails is tried again at its next run.
 
@@ -15,8 +15,8 @@ use super::faults::Faults;
 use crate::{
     config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings},
     store::{
-        AuditLog, AuditRetention, CheckStore, EventLog, EventRetention, Outbox, PartitionStatus, ReportCheck,
-        RetentionBacklog, RetentionJob, SentContentPurge, StoreError,
+        AuditLog, AuditRetention, CheckStore, ContentPurge, EventLog, EventRetention, Outbox, PartitionStatus,
+        ReportCheck, RetentionBacklog, RetentionJob, StoreError,
     },
     telemetry::{self, OutboxGauges},
 };
@@ -183,14 +183,14 @@ impl Maintenance {
         }
     }
 
-    /// Removes the content of sent messages, if the settings say so.
+    /// Removes the bodies of finished sensitive emails and, if the settings say so, the content of sent messages.
     async fn purge(&self) {
-        if self.retention.content_after_success == SentContent::Keep {
-            return;
-        }
-        let mut content = SentContentPurge::new(self.outbox.clone(), self.retention.batch);
+        let mut content = ContentPurge::new(self.outbox.clone(), self.retention.batch);
         loop {
-            self.log_failure("remove the content of sent messages", content.drop_all()).await;
+            self.log_failure("remove the bodies of sensitive emails", content.drop_sensitive()).await;
+            if self.retention.content_after_success != SentContent::Keep {
+                self.log_failure("remove the content of sent messages", content.drop_sent()).await;
+            }
             tokio::time::sleep(self.retention.interval).await;
         }
     }

@@ -1,4 +1,4 @@
-//! `postrider list` and `postrider show`.
+//! `postrider list`.
 
 use clap::Args;
 use serde_json::{Value, json};
@@ -7,11 +7,10 @@ use super::{
     CommandError, ExitStatus,
     connection::ConnectionOptions,
     filter::FilterArgs,
-    input_files,
     output::{self, Format, cell, table},
-    status::{self, or_null, strip, time, word},
+    status::{or_null, strip, time, word},
 };
-use crate::proto::v1::{Email, GetMessageRequest, GetMessageResponse, ListMessagesRequest, Mailbox, MessageSummary};
+use crate::proto::v1::{ListMessagesRequest, MessageSummary};
 
 /// The most messages per page.
 const PAGE: usize = 1_000;
@@ -103,93 +102,4 @@ fn summaries_table(messages: &[MessageSummary]) -> String {
     };
     let heads = ["MESSAGE", "STATUS", "ACCEPTED", "CLIENT", "ATTEMPTS", "PROVIDER", "OUTCOME", "CODE"];
     table(heads, messages.iter().map(row))
-}
-
-/// Show one message of any client, with its content.
-///
-/// It also shows the status and the history. The object `request` of the JSON output can be sent again with `send
-/// --request`.
-#[derive(Debug, Args)]
-#[command(after_help = "\
-Examples:
-  postrider show 01a231ab-bfb8-7e39-84bf-7aabb408eade
-  postrider show 01a231ab-bfb8-7e39-84bf-7aabb408eade --eml > invoice.eml")]
-pub(super) struct Show {
-    /// The message ID.
-    message_id: String,
-    /// Write the email as the bytes that were, or would be, sent.
-    ///
-    /// Of an email that came by SMTP, this is the original. On a terminal, it is shown as text.
-    #[arg(long, conflicts_with_all = ["json", "output"])]
-    eml: bool,
-    #[command(flatten)]
-    format: Format,
-    #[command(flatten)]
-    service: ConnectionOptions,
-}
-
-impl Show {
-    pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        let mut client = self.service.connect_as_operator().await?;
-        let request = self.service.request(GetMessageRequest { message_id: self.message_id.clone() });
-        let message = client.get_message(request).await?.into_inner();
-        match self.eml {
-            true if message.request.is_none() => return Err(CommandError::NotFound(ERASED.to_owned())),
-            true => output::print_file(&message.mime)?,
-            false => self.format.print(&message_json(&message), &message_text(&message))?,
-        }
-        Ok(ExitStatus::Done)
-    }
-}
-
-/// Shown if there is no content.
-const ERASED: &str = "the content of the message was erased, or its request was invalid";
-
-fn message_json(message: &GetMessageResponse) -> Value {
-    json!({
-        "client": message.client,
-        "status": message.status.as_ref().map(status::to_json),
-        "request": message.request.as_ref().map(input_files::to_json),
-    })
-}
-
-fn message_text(message: &GetMessageResponse) -> String {
-    let mut shown = message.status.as_ref().map(status::for_people).unwrap_or_default();
-    shown.push_str(&format!("  client        {}\n", message.client));
-    match message.request.as_ref().and_then(|request| request.email.as_ref()) {
-        Some(email) => {
-            shown.push_str("  email\n");
-            shown.extend(facts(email).into_iter().map(|(name, value)| format!("    {name:<11} {value}\n")));
-        }
-        None => shown.push_str(&format!("  email         {ERASED}\n")),
-    }
-    shown
-}
-
-/// The fields of an email, one per line.
-fn facts(email: &Email) -> Vec<(&'static str, String)> {
-    let lists = [("to", &email.to), ("cc", &email.cc), ("bcc", &email.bcc), ("reply to", &email.reply_to)];
-    let mut facts = vec![("from", email.from.as_ref().map(mailbox).unwrap_or_default())];
-    facts.extend(lists.into_iter().flat_map(|(name, list)| list.iter().map(move |each| (name, mailbox(each)))));
-    facts.push(("subject", email.subject.clone()));
-    facts.extend(email.headers.iter().map(|header| ("header", format!("{}: {}", header.name, header.value))));
-    let bodies = [("text", &email.text), ("html", &email.html)];
-    facts.extend(bodies.into_iter().filter(|(_, body)| !body.is_empty()).map(|(name, body)| (name, bytes(body.len()))));
-    facts.extend(email.attachments.iter().map(|attachment| {
-        let size = bytes(attachment.content.len());
-        ("attachment", format!("{}  {}  {size}", attachment.filename, attachment.content_type))
-    }));
-    facts.extend(email.tags.iter().map(|tag| ("tag", tag.clone())));
-    facts
-}
-
-fn mailbox(mailbox: &Mailbox) -> String {
-    match mailbox.name.as_str() {
-        "" => mailbox.address.clone(),
-        name => format!("{name} <{}>", mailbox.address),
-    }
-}
-
-fn bytes(count: usize) -> String {
-    format!("{count} bytes")
 }

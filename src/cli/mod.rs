@@ -19,6 +19,7 @@ mod providers;
 mod retry;
 mod send;
 mod serve;
+mod show;
 mod sql_intake;
 mod status;
 mod suppressions;
@@ -89,7 +90,7 @@ Examples:
     Send(Box<send::Send>),
     Status(status::ShowStatus),
     List(messages::List),
-    Show(messages::Show),
+    Show(show::Show),
     Retry(retry::Retry),
     Providers(providers::Providers),
     Watch(status::Watch),

@@ -138,7 +138,8 @@ pub(super) fn for_people(response: &GetStatusResponse) -> String {
     fact("finished", time(response.finished_at));
     fact("chain", response.chain.clone());
     fact("rounds", response.rounds.to_string());
-    fact("waiting for", response.waiting_for.clone());
+    let has_failed = exit(response.status()) == ExitStatus::Failed;
+    fact(if has_failed { "needs" } else { "waiting for" }, response.waiting_for.clone());
     fact("correlation", response.correlation_id.clone());
     fact("document type", response.document_type.clone());
     let recipients =

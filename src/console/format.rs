@@ -132,7 +132,7 @@ fn time_text(time: OffsetDateTime) -> String {
 pub(super) fn plain_times(text: &str) -> String {
     let separators = [' ', ',', ';'];
     let rewrite = |part: &str| {
-        let word = part.trim_end_matches(separators);
+        let word = part.trim_end_matches(separators).trim_end_matches('.');
         OffsetDateTime::parse(word, &Rfc3339)
             .map_or_else(|_| part.to_owned(), |time| part.replace(word, &time_text(time)))
     };
@@ -176,8 +176,8 @@ mod tests {
 
     #[test]
     fn times_in_a_text_are_rewritten() {
-        let text = plain_times("open until 2026-12-01T12:00:01Z; round 2 at 2026-12-01T13:00:00Z");
-        assert_eq!(text, "open until 2026-12-01 12:00:01; round 2 at 2026-12-01 13:00:00");
+        let text = plain_times("open until 2026-12-01T12:00:01Z; round 2 at 2026-12-01T13:00:00Z.");
+        assert_eq!(text, "open until 2026-12-01 12:00:01; round 2 at 2026-12-01 13:00:00.");
     }
 
     #[test]

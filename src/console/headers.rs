@@ -1,10 +1,14 @@
 //! Security headers, cookies, and the static files. The headers follow OWASP's HTTP Headers Cheat Sheet.
 
 use axum::response::{IntoResponse as _, Response};
+use bytes::Bytes;
 use http::{
     HeaderMap, HeaderValue,
-    header::{CONTENT_TYPE, COOKIE, ORIGIN},
+    header::{CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE, COOKIE, ORIGIN},
 };
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+
+use crate::message::safe_filename;
 
 /// Pages load only the console's own files, and nothing inline.
 const PAGE_POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; \
@@ -20,6 +24,9 @@ pub(super) const PREVIEW_HEADERS: [(&str, &str); 2] = [
     ),
     ("x-frame-options", "SAMEORIGIN"),
 ];
+
+/// A browser saves such a response. If one displayed it all the same, it would have no origin and run nothing.
+const FILE_POLICY: &str = "sandbox; default-src 'none'; frame-ancestors 'none'";
 
 const DEFAULT_HEADERS: [(&str, &str); 8] = [
     ("content-security-policy", PAGE_POLICY),
@@ -39,6 +46,21 @@ pub(super) fn protect(mut response: Response) -> Response {
         response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
     }
     response
+}
+
+/// A file from an email, to be saved and never displayed. Its name is in UTF-8 (RFC 6266, section 4.3), and in ASCII
+/// for programs that know only that.
+pub(super) fn attachment(name: &str, content: Bytes) -> Response {
+    let name = safe_filename(name);
+    let ascii = name.replace(|c: char| !c.is_ascii_alphanumeric() && !" .-".contains(c), "_");
+    let encoded = utf8_percent_encode(&name, NON_ALPHANUMERIC);
+    let disposition = format!("attachment; filename=\"{ascii}\"; filename*=UTF-8''{encoded}");
+    let headers = [
+        (CONTENT_TYPE, "application/octet-stream"),
+        (CONTENT_DISPOSITION, &disposition),
+        (CONTENT_SECURITY_POLICY, FILE_POLICY),
+    ];
+    (headers, content).into_response()
 }
 
 /// The static file at that path.

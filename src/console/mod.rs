@@ -149,7 +149,9 @@ async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let _permit = match context.input.page.as_str() {
         // They take `count_permit` if they need it.
         "retry" | "cancel" => None,
-        "messages" | "message" | "preview" | "download" => context.console.message_permits.acquire().await.ok(),
+        "messages" | "message" | "preview" | "download" | "attachment" => {
+            context.console.message_permits.acquire().await.ok()
+        }
         _ => context.console.page_permits.acquire().await.ok(),
     };
     let inspect = || context.require(Access::Inspect);
@@ -163,6 +165,7 @@ async fn show(context: &PageContext) -> Result<Reply, PageError> {
         "audit" => pages::audit::show(context).await,
         "preview" => pages::content::preview(inspect()?).await,
         "download" => pages::content::download(inspect()?).await,
+        "attachment" => pages::content::attachment(inspect()?).await,
         "suppressions" => pages::suppressions::show(inspect()?).await,
         "retry" => pages::bulk::confirm(operate()?, BulkAction::Retry).await,
         "cancel" => pages::bulk::confirm(operate()?, BulkAction::Cancel).await,
@@ -171,6 +174,7 @@ async fn show(context: &PageContext) -> Result<Reply, PageError> {
         "lane-mode" => pages::lanes::confirm(operate()?).await,
         "add-suppression" => Ok(pages::suppressions::add_form(operate()?, None).into()),
         "remove-suppression" => pages::suppressions::confirm_removal(operate()?).await,
+        "remove-and-retry" => pages::suppressed::confirm(operate()?).await,
         _ => Err(PageError::no_such_page()),
     }
 }
@@ -186,6 +190,7 @@ async fn change(context: &PageContext) -> Result<Reply, PageError> {
         "lane-mode" => pages::lanes::set_mode(context).await,
         "add-suppression" => pages::suppressions::add(context).await,
         "remove-suppression" => pages::suppressions::remove(context).await,
+        "remove-and-retry" => pages::suppressed::remove_and_retry(context).await,
         _ => Err(PageError::no_such_page()),
     };
     context.console.backlog.clear();

@@ -55,5 +55,5 @@ pub use retry::{Deferral, RetryPolicy};
 pub use round::{Attempt, Obstacle, Round, Skip, SkipEnd, unknown_since};
 pub use status::Status;
 pub use status_event::{RecipientResult, StatusEvent, StatusEventKind, recipient_results};
-pub use suppression::{SuppressedRecipients, SuppressionEntry};
+pub use suppression::{SUPPRESSED, SuppressedRecipients, SuppressionEntry};
 pub use transition::{DeliveryState, EndReason, Next, ReclaimFacts, Reclaimed, next, reclaim};

@@ -11,7 +11,7 @@ use super::{
 use crate::message::{ClientId, EmailAddress, MessageId, RecipientIndex};
 
 /// The code of a recipient that was rejected because it is on the list.
-const SUPPRESSED: &str = "SUPPRESSED";
+pub const SUPPRESSED: &str = "SUPPRESSED";
 
 impl DeliveryEvent {
     /// Why its recipient must get no more email; `None` if it may.

@@ -14,6 +14,9 @@ use crate::{
     store::IdempotencyKey,
 };
 
+/// The beginning of an idempotency key that Postrider derives from the data of a submitted email.
+pub(crate) const DERIVED_KEY_PREFIX: &str = "smtp:";
+
 /// A submitted email after its checks.
 struct ParsedMime {
     request: ParsedRequest,
@@ -67,7 +70,7 @@ fn key(draft: &MimeDraft, data: &[u8]) -> Option<IdempotencyKey> {
         _ if !draft.request.unreadable.is_empty() => None,
         "" => draft.has_id_and_date.then(|| {
             let fingerprint = of_bytes(&draft.email, data);
-            IdempotencyKey { key: format!("smtp:{}", hex::encode(&fingerprint[1..])), fingerprint }
+            IdempotencyKey { key: format!("{DERIVED_KEY_PREFIX}{}", hex::encode(&fingerprint[1..])), fingerprint }
         }),
         key => is_idempotency_key(key).then(|| IdempotencyKey { key: key.to_owned(), fingerprint: of_parts(draft) }),
     }

@@ -34,6 +34,7 @@ pub use assigned::RefusalCode;
 use commit_queue::IdOrigin;
 pub use commit_queue::{CommitQueue, Receipt};
 use fingerprint::fingerprint;
+pub(crate) use mime::DERIVED_KEY_PREFIX;
 use routes::Routes;
 pub use rules::IntakeRules;
 

@@ -25,6 +25,34 @@ impl fmt::Debug for Attachment {
     }
 }
 
+/// The longest name of a saved attachment, in bytes. File systems take 255, and a number may be added.
+const MAX_SAVED_NAME: usize = 200;
+
+/// The longest extension that a shortened name keeps, in bytes.
+const MAX_EXTENSION: usize = 20;
+
+/// A name under which an attachment can be saved. It is not empty, hidden or a path, and has no character that a common
+/// file system refuses, that controls a terminal, or that changes the direction of text.
+pub(crate) fn safe_filename(name: &str) -> String {
+    let is_unsafe = |c: char| {
+        c.is_control()
+            || r#"/\:*?"<>|"#.contains(c)
+            || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    };
+    let name = name.replace(is_unsafe, "_");
+    let name = name.trim_start_matches(['.', ' ', '-']).trim_end_matches(['.', ' ']);
+    let (stem, extension) = split_extension(name);
+    match &stem[..stem.floor_char_boundary(MAX_SAVED_NAME - extension.len())] {
+        "" => "attachment".to_owned(),
+        stem => format!("{stem}{extension}"),
+    }
+}
+
+/// Divides a file name before the dot of its extension. The second part is empty if it has none.
+pub(crate) fn split_extension(name: &str) -> (&str, &str) {
+    name.split_at(name.rfind('.').filter(|dot| name.len() - dot <= MAX_EXTENSION).unwrap_or(name.len()))
+}
+
 /// The media type of a forwarded email.
 pub const EMAIL_TYPE: &str = "message/rfc822";
 
@@ -173,6 +201,24 @@ fn is_token(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_saved_name_is_no_path_and_hides_nothing() {
+        let [long, shortened] = [200, 98].map(|count| format!("{}.pdf", "ä".repeat(count)));
+        for (name, saved) in [
+            ("März 2026.pdf", "März 2026.pdf"),
+            ("../../etc/passwd", "_.._etc_passwd"),
+            ("C:\\a\"b\r\n.txt", "C__a_b__.txt"),
+            (".bashrc", "bashrc"),
+            ("-rf", "rf"),
+            ("a\u{202e}fdp.exe. ", "a_fdp.exe"),
+            ("..", "attachment"),
+            ("", "attachment"),
+            (long.as_str(), shortened.as_str()),
+        ] {
+            assert_eq!(safe_filename(name), saved);
+        }
+    }
 
     #[test]
     fn media_types_are_read_with_their_parameters() {

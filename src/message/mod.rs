@@ -17,12 +17,13 @@ mod structured;
 
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
+use bytes::Bytes;
 use time::OffsetDateTime;
 
 pub(crate) use address::quoted;
 pub use address::{AddressError, EmailAddress, Mailbox};
 pub use attachment::{Attachment, EMAIL_TYPE, MediaType, MediaTypeError};
-pub(crate) use attachment::{MAX_CONTENT_ID, is_content_id};
+pub(crate) use attachment::{MAX_CONTENT_ID, is_content_id, safe_filename, split_extension};
 pub use clock::Clock;
 pub use id::{MessageId, MessageIdError};
 pub use origin::{ConversionError, Converted, Origin, Original, Requirement};
@@ -202,6 +203,16 @@ impl Email {
             document_type: None,
             origin: Origin::Fields,
         }
+    }
+
+    /// What people may see of a sensitive email: its mailboxes, subject, tags and document type. An original is
+    /// replaced by an empty line.
+    pub fn without_body(self) -> Self {
+        let Self { from, to, cc, bcc, reply_to, subject, tags, document_type, mut origin, .. } = self;
+        if let Origin::Submitted(original) = &mut origin {
+            original.mime = Bytes::from_static(b"\r\n");
+        }
+        Self { cc, bcc, reply_to, subject, tags, document_type, origin, ..Self::new(from, to) }
     }
 
     /// Every recipient with its index, in the order to, cc, bcc.

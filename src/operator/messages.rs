@@ -7,10 +7,10 @@ use crate::{
     config::is_client_name,
     delivery::ProviderName,
     eml,
-    intake::LARGE_BYTES,
+    intake::{DERIVED_KEY_PREFIX, LARGE_BYTES},
     message::{ClientId, EmailAddress, Message, MessageId, mime::MimeCache},
     policy::{Violations, filled},
-    store::{Actor, Filter, LastProvider, MessageStatus, Page, PageCursor, StoreError},
+    store::{Acceptance, Actor, Filter, LastProvider, MessageStatus, Page, PageCursor, StoreError},
 };
 
 /// The most bytes of a search term: more than any value in a message has.
@@ -31,9 +31,9 @@ pub(crate) struct FilterText {
 
 /// The stored content of a message.
 pub(crate) struct Content {
-    /// A submitted email has the fields that can be read from its original.
+    /// A submitted email has the fields that can be read from its original. A sensitive one has no body.
     pub message: Message,
-    /// The original of a submitted email. Empty if the message has no MIME form; then none was ever sent.
+    /// The original of a submitted email. Empty if the email is sensitive, or has no MIME form.
     pub mime: Bytes,
 }
 
@@ -53,7 +53,16 @@ impl Operator {
         Ok(self.statuses.find(id, None).await?.ok_or_else(|| self.statuses.not_found(id, OWNER))?)
     }
 
-    /// The same with its content, unless that was erased. The audit log records that the content was read.
+    /// How the message with this ID was accepted, with the idempotency key that its client chose.
+    pub(crate) async fn acceptance(&self, id: MessageId) -> Result<Acceptance, Error> {
+        let mut found = self.store.outbox.acceptance(id).await?.ok_or_else(|| self.statuses.not_found(id, OWNER))?;
+        // A derived key is a hash of the email, against which one could test guesses of a sensitive body.
+        found.idempotency_key.take_if(|key| found.is_submitted && key.starts_with(DERIVED_KEY_PREFIX));
+        Ok(found)
+    }
+
+    /// A message with its content, unless that was erased. The audit log records that the content was read. Of a
+    /// sensitive email only what lists show is returned, so nothing is recorded.
     pub(crate) async fn message_with_content(
         &self,
         actor: &Actor,
@@ -64,6 +73,7 @@ impl Operator {
         let (_, message) = contents.into_iter().next().ok_or_else(|| self.statuses.not_found(id, OWNER))?;
         let content = match message {
             Err(StoreError::Erased) => return Ok((found, None)),
+            Ok(message) if message.sensitive => return Ok((found, Some(Content { message, mime: Bytes::new() }))),
             message => render(message?).await?,
         };
         self.record_view(actor, found.id).await;

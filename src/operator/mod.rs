@@ -16,6 +16,7 @@ mod messages;
 mod modes;
 mod provider_tests;
 mod providers;
+mod suppressed_recipients;
 mod suppressions;
 mod webhooks;
 
@@ -34,7 +35,8 @@ pub(crate) use messages::{Content, FilterText};
 pub(crate) use modes::LaneName;
 pub(crate) use provider_tests::ProviderTest;
 pub(crate) use providers::ProviderSummary;
-pub(crate) use suppressions::{AddressRemoval, EntryRemoval, ImportRequest};
+pub(crate) use suppressed_recipients::SuppressedOnRetry;
+pub(crate) use suppressions::{AddressRemoval, EntryRemoval, ImportRequest, RemovedAddress};
 
 /// The page size if the request names none.
 const PAGE: usize = 50;

@@ -2,8 +2,8 @@
 
 use crate::{
     delivery::{
-        DeliveryEvent, ProviderName, RecipientState, RecordedEvent, RecordedVerdict, Verdict, latest_event,
-        latest_verdicts,
+        DeliveryEvent, DeliveryEventKind, ProviderName, RecipientState, RecordedEvent, RecordedVerdict, SUPPRESSED,
+        Verdict, latest_event, latest_verdicts,
     },
     message::{EmailAddress, RecipientIndex},
     store::{HistoryEntry, HistoryKind, MessageStatus},
@@ -27,6 +27,22 @@ pub(crate) struct Recipient<'a> {
     pub provider: Option<&'a ProviderName>,
     /// What a provider has reported last.
     pub delivery: Option<&'a DeliveryEvent>,
+}
+
+impl Recipient<'_> {
+    /// Whether it was left out because it was on Postrider's suppression list.
+    pub fn is_suppressed(&self) -> bool {
+        self.provider.is_none() && self.verdict.is_some_and(|verdict| verdict.code == SUPPRESSED)
+    }
+}
+
+/// The worst of what providers have reported last about each recipient.
+pub(crate) fn worst_delivery(recipients: &[Recipient<'_>]) -> Option<DeliveryEventKind> {
+    use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
+    let is_reported = |kind: &DeliveryEventKind| {
+        recipients.iter().any(|recipient| recipient.delivery.is_some_and(|event| event.kind == *kind))
+    };
+    [Bounced, Complained, Delayed, Unsubscribed, Delivered].into_iter().find(is_reported)
 }
 
 /// Merges the two lists by time. Each keeps its own order.

@@ -2,6 +2,7 @@
 
 mod history;
 mod pending_reason;
+mod summary;
 
 use std::{collections::HashMap, time::Duration};
 
@@ -13,7 +14,8 @@ use crate::{
     provider_health::registry::ProviderRegistry,
     store::{MessageStatus, Outbox, StoreError},
 };
-pub(crate) use history::{HistoryItem, Recipient, history, recipients};
+pub(crate) use history::{HistoryItem, Recipient, history, recipients, worst_delivery};
+pub(crate) use summary::Disclosure;
 
 /// Looks up the status of messages.
 #[derive(Clone)]
@@ -77,6 +79,11 @@ impl StatusLookup {
     /// What the message is waiting for, in words; `None` once it is finished.
     pub(crate) fn waiting_for(&self, message: &MessageStatus, now: OffsetDateTime) -> Option<String> {
         pending_reason::pending_reason(message, &self.registry, now)
+    }
+
+    /// What has become of the message, in one sentence.
+    pub(crate) fn summary(&self, message: &MessageStatus, now: OffsetDateTime, disclosure: Disclosure) -> String {
+        summary::summary(message, &self.waiting_for(message, now).unwrap_or_default(), disclosure)
     }
 
     /// Why a message was not found. `owner` is whose messages were searched: those of "this client" or "any client".

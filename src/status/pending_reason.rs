@@ -2,8 +2,9 @@
 
 use time::OffsetDateTime;
 
+use super::{Recipient, recipients};
 use crate::{
-    delivery::{ProviderName, Skip, SkipEnd, Status},
+    delivery::{OutcomeClass, ProviderName, Skip, SkipEnd, Status},
     intake::RefusalCode,
     message::Priority,
     provider_health::{
@@ -25,23 +26,44 @@ pub(super) fn pending_reason(
             Some(provider) => format!("the answer of provider {provider}"),
             None => "the dispatcher that claimed it".to_owned(),
         }),
-        Status::FailedNotRetryable if !message.skipped.is_empty() => {
-            let chain = &message.chain;
-            Some(format!("a person: no provider of chain {chain} can carry it: {}", skips_text(message)))
-        }
-        Status::FailedNotRetryable if is_over_quota(message) => {
-            Some("a person: its client's quota was used up; a retry sends it".to_owned())
-        }
-        Status::FailedNotRetryable => Some("a person: it failed in a way that will not pass".to_owned()),
+        Status::FailedNotRetryable => Some(format!("manual action: {}", rejection_text(message))),
         Status::FailedRetriesExhausted => {
-            let words = "a person: it was tried as often, or waited as long, as allowed";
+            let words = "manual action: the retries or the time to wait are used up";
             Some(match message.skipped.is_empty() {
                 true => words.to_owned(),
-                false => format!("{words}; at last {}", skips_text(message)),
+                false => format!("{words}; {}", skips_text(message)),
             })
         }
-        Status::FailedOutcomeUnknown => Some("a person: it may have been sent, and must not be sent twice".to_owned()),
+        Status::FailedOutcomeUnknown => {
+            Some("manual action: it may have been sent, and must not be sent twice".to_owned())
+        }
         Status::Expired | Status::Canceled | Status::SuccessSent => None,
+    }
+}
+
+/// Why a message is not retryable.
+fn rejection_text(message: &MessageStatus) -> String {
+    if !message.skipped.is_empty() {
+        return format!("no provider of chain {} can carry it: {}", message.chain, skips_text(message));
+    }
+    if is_over_quota(message) {
+        return "its client's quota was used up; a retry sends it".to_owned();
+    }
+    let recipients = recipients(message);
+    let are_suppressed = !recipients.is_empty() && recipients.iter().all(Recipient::is_suppressed);
+    let last = message.events.iter().rfind(|entry| entry.class.is_some());
+    match (last.and_then(|entry| entry.class), last.and_then(|entry| entry.provider.as_ref()), recipients.len()) {
+        (_, _, 1) if are_suppressed => "the address is suppressed".to_owned(),
+        _ if are_suppressed => "all addresses are suppressed".to_owned(),
+        (Some(OutcomeClass::RecipientRejected), Some(provider), 1) => {
+            format!("provider {provider} rejected the recipient")
+        }
+        (Some(OutcomeClass::RecipientRejected), ..) => "all recipients were rejected".to_owned(),
+        (Some(OutcomeClass::MessageRejected | OutcomeClass::UnfitHere), Some(provider), _) => {
+            format!("provider {provider} rejected the email")
+        }
+        (Some(OutcomeClass::MessageRejected), None, _) => "the request was refused".to_owned(),
+        _ => "it cannot be sent".to_owned(),
     }
 }
 
@@ -173,11 +195,11 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_message_waits_for_a_person_and_a_finished_one_for_nothing() {
+    fn a_failed_message_needs_manual_action_and_a_finished_one_nothing() {
         for status in Status::ALL {
             let words = pending_reason(&message(status, NOW, None), &registry(None), NOW);
             assert_eq!(words.is_none(), status.is_finished(), "{status}");
-            assert_eq!(words.is_some_and(|words| words.starts_with("a person: ")), status.is_failed(), "{status}");
+            assert_eq!(words.is_some_and(|words| words.starts_with("manual action: ")), status.is_failed(), "{status}");
         }
     }
 
@@ -249,7 +271,7 @@ mod tests {
     fn a_message_that_no_provider_can_carry_says_why() {
         let unfit = skip("primary", "does not show images inside the HTML", SkipEnd::Never);
         let failed = MessageStatus { skipped: vec![unfit], ..message(Status::FailedNotRetryable, NOW, None) };
-        let words = "a person: no provider of chain default can carry it: \
+        let words = "manual action: no provider of chain default can carry it: \
                      provider primary: does not show images inside the HTML";
         assert_eq!(pending_reason(&failed, &registry(None), NOW).unwrap(), words);
     }

@@ -28,10 +28,7 @@ async fn failed_messages_are_grouped_by_client_across_lanes_and_their_provider_i
         system.failed(client, emails(client, 1)).await;
     }
     let overview = visitor.get("").await;
-    overview.assert(
-        200,
-        "15 messages of client shop failed: not retryable Last outcome: recipient rejected, at provider primary",
-    );
+    overview.assert(200, "15 messages of client shop rejected Last outcome: recipient rejected, at provider primary");
     overview.assert(200, "And 1 more group");
     let warning = "Many attempts have failed at provider primary 20 of 20";
     until(warning, || async { visitor.get("").await.text().contains(warning) }).await;
@@ -259,8 +256,8 @@ async fn the_link_of_a_lane_lists_and_cancels_only_its_messages() {
     let question = visitor.get(&format!("cancel?all=1&lane={lane}")).await;
     question.assert(200, "Cancel 1 message? Lane Client shop (chain default, bulk priority)");
     visitor.post("cancel", &format!("all=1&lane={lane}&count=1")).await;
-    visitor.get(&format!("message?id={}", ids[0])).await.assert(200, "Message Canceled");
-    visitor.get(&format!("message?id={}", ids[1])).await.assert(200, "not retryable 1 recipient not reached");
+    visitor.get(&format!("message?id={}", ids[0])).await.assert(200, "Canceled before it was sent");
+    visitor.get(&format!("message?id={}", ids[1])).await.assert(200, "Rejected Needs manual action");
     system.app.finish().await;
 }
 

@@ -88,7 +88,7 @@ async fn under_hold_a_message_that_a_relay_may_have_needs_manual_action() {
 
     let status = app.wait_for(&id, Status::FailedOutcomeUnknown).await;
     assert_eq!(history(&status), ["1 ATTEMPT first OUTCOME_UNKNOWN"]);
-    assert!(status.waiting_for.starts_with("a person: "), "{}", status.waiting_for);
+    assert!(status.waiting_for.starts_with("manual action: "), "{}", status.waiting_for);
     let provider: String = app.database.scalar(&format!("select provider from pending where id = '{id}'")).await;
     assert_eq!(provider, "first", "the row names the provider that may have it");
     assert_eq!((arrivals(&first.inbox()), second.inbox().count()), (vec![1], 0));

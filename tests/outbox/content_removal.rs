@@ -2,7 +2,7 @@
 
 use postrider::{
     delivery::{OutcomeClass, Status},
-    store::{SentContentPurge, StoreError},
+    store::{ContentPurge, StoreError},
 };
 
 use super::{Draft, attempt, claim, settlement};
@@ -11,7 +11,7 @@ use crate::support::postgres::Database;
 #[tokio::test]
 async fn only_sent_messages_lose_their_content_and_keep_their_record() {
     let db = Database::new().await;
-    let mut spent = SentContentPurge::new(db.outbox.clone(), 3);
+    let mut spent = ContentPurge::new(db.outbox.clone(), 3);
     let mut sent = Vec::new();
     for _ in 0..2 {
         sent.extend(Draft::default().accept(&db.outbox, 7).await);
@@ -19,7 +19,7 @@ async fn only_sent_messages_lose_their_content_and_keep_their_record() {
         let settlements: Vec<_> =
             claimed.iter().map(|one| settlement(one, 1, vec![attempt("primary", &[OutcomeClass::Accepted])])).collect();
         db.outbox.settle(&settlements).await.unwrap();
-        assert_eq!(spent.drop_all().await.unwrap(), 7);
+        assert_eq!(spent.drop_sent().await.unwrap(), 7);
     }
     let refused = Draft::default().accept(&db.outbox, 1).await;
     let claimed = claim(&db.outbox, 1).await;
@@ -28,12 +28,8 @@ async fn only_sent_messages_lose_their_content_and_keep_their_record() {
     let canceled = Draft::default().accept(&db.outbox, 1).await;
     db.outbox.cancel(&canceled, None).await.unwrap();
     let waits = Draft::default().accept(&db.outbox, 1).await;
-    assert_eq!(spent.drop_all().await.unwrap(), 0);
-    assert_eq!(
-        SentContentPurge::new(db.outbox.clone(), 3).drop_all().await.unwrap(),
-        0,
-        "another begins from the first"
-    );
+    assert_eq!(spent.drop_sent().await.unwrap(), 0);
+    assert_eq!(ContentPurge::new(db.outbox.clone(), 3).drop_sent().await.unwrap(), 0, "another begins from the first");
 
     let contents = db.outbox.contents(&sent).await.unwrap();
     assert!(contents.iter().all(|(_, content)| matches!(content, Err(StoreError::Erased))));

@@ -6,7 +6,7 @@ use postrider::{
     config,
     delivery::{Obstacle, OutcomeClass, Status},
     message::EmailAddress,
-    store::{ErasureMode, Filter, Outbox, RetryOptions, SentContentPurge, Settlement, Store},
+    store::{ContentPurge, ErasureMode, Filter, Outbox, RetryOptions, Settlement, Store},
 };
 
 use super::{Draft, attempt, claim, settlement};
@@ -180,7 +180,7 @@ async fn messages_that_lose_their_content_are_found_by_an_index() {
     let before = rows_read(&db).await;
     let settings = config::Database { max_connections: 1, ..db.settings.clone() };
     let outbox = Store::connect(&settings, &db.url).await.unwrap().outbox;
-    assert_eq!(SentContentPurge::new(outbox.clone(), 1_000).drop_all().await.unwrap(), 20_000);
+    assert_eq!(ContentPurge::new(outbox.clone(), 1_000).drop_sent().await.unwrap(), 20_000);
     let address = EmailAddress::parse("secret-0@example.org").unwrap();
     let (mut erased, mut from) = (0, None);
     loop {

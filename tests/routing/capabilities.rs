@@ -97,7 +97,7 @@ async fn an_accepted_message_that_becomes_unsupported_fails_with_the_reason() {
     let reason = "message is larger than the 2000 bytes that it takes";
     assert_eq!(passed_over(&failed.skipped), [format!("gateway: {reason}")]);
     assert_eq!(failed.skipped[0].until, None, "never");
-    let words = format!("a person: no provider of chain default can carry it: provider gateway: {reason}");
+    let words = format!("manual action: no provider of chain default can carry it: provider gateway: {reason}");
     assert_eq!(failed.waiting_for, words);
     assert_eq!(gateway.inbox().count(), 0);
     after.finish().await;

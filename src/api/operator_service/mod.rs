@@ -23,6 +23,7 @@ use crate::{
     operator::{BulkRequest, Content, LaneName, Operator, input},
     proto::{v1 as pb, v1::operator_service_server::OperatorService},
     provider_health::ProviderMode,
+    status::Disclosure,
     store::{Actor, AuditSource, ErasureMode, LaneMode},
     suppression_csv::Import,
 };
@@ -59,9 +60,14 @@ impl OperatorService for OperatorApi {
         let (found, content) = self.operator().message_with_content(&actor, id).await?;
         let (request, mime) =
             content.map(|Content { message, mime }| (messages::original_request(message), mime)).unzip();
+        let (acceptance, now) = (self.operator().acceptance(found.id).await?, self.context.store.outbox.clock().now());
         Ok(Response::new(pb::GetMessageResponse {
+            summary: self.operator().statuses.summary(&found, now, Disclosure::Full),
+            idempotency_key: acceptance.idempotency_key.unwrap_or_default(),
+            priority: to_proto::priority(acceptance.priority).into(),
+            submitted_by_smtp: acceptance.is_submitted,
             client: found.client.as_str().to_owned(),
-            status: Some(self.context.status_response(id, found, self.context.store.outbox.clock().now())),
+            status: Some(self.context.status_response(id, found, now)),
             request,
             mime: mime.unwrap_or_default(),
         }))

@@ -11,7 +11,7 @@ use maud::{Markup, html};
 use time::OffsetDateTime;
 use tokio::time::timeout;
 
-use super::filter;
+use super::{filter, suppressed};
 use crate::{
     console::{
         error::PageError,
@@ -64,7 +64,11 @@ enum Mode {
 pub async fn confirm(context: &PageContext, action: BulkAction) -> Result<Reply, PageError> {
     let plan = Plan::read(context, action).await?;
     let counts = plan.count(context).await?;
-    Ok(plan.confirmation_page(context, counts, None).into())
+    let notice = match action == BulkAction::Retry && counts.messages > 0 {
+        true => suppressed::retry_warning(context, &plan.selection).await?,
+        false => Markup::default(),
+    };
+    Ok(plan.confirmation_page(context, counts, None, notice).into())
 }
 
 pub async fn run(context: &PageContext, action: BulkAction) -> Result<Reply, PageError> {
@@ -79,7 +83,8 @@ pub async fn run(context: &PageContext, action: BulkAction) -> Result<Reply, Pag
     if limit.is_some() {
         let counts = plan.count(context).await?;
         if counts.messages > shown {
-            return Ok(plan.confirmation_page(context, counts, Some(shown)).with_status(StatusCode::CONFLICT).into());
+            let page = plan.confirmation_page(context, counts, Some(shown), Markup::default());
+            return Ok(page.with_status(StatusCode::CONFLICT).into());
         }
     }
     if !sessions.record_submission(&context.session, &form_key).await? {
@@ -174,7 +179,13 @@ impl Plan {
     }
 
     /// `shown_before` is the smaller count that the operator has confirmed, if this asks again.
-    fn confirmation_page(&self, context: &PageContext, counts: BulkCounts, shown_before: Option<u64>) -> Page {
+    fn confirmation_page(
+        &self,
+        context: &PageContext,
+        counts: BulkCounts,
+        shown_before: Option<u64>,
+        notice: Markup,
+    ) -> Page {
         let verb = self.action.verb();
         let action = format!("{} {}", format::capitalized(verb), format::count(counts.messages, "message"));
         let is_safe = self.action == BulkAction::Retry && !self.parameters.has("include_unknown");
@@ -192,6 +203,7 @@ impl Plan {
                     "Nothing was changed: more messages match than the " (format::number(shown)) " that you confirmed."
                 }
             }
+            (notice)
             @match &self.selection {
                 Selection::Filter(filter) => (filter::describe(&self.parameters, filter.lane.as_ref())),
                 Selection::Ids(ids) => {

@@ -8,32 +8,38 @@ use crate::{
     console::{
         error::PageError,
         format::{self, dl_item},
-        headers::PREVIEW_HEADERS,
+        headers::{self, PREVIEW_HEADERS},
         layout::Reply,
         parameters::link,
         preview,
         request::PageContext,
         session::Access,
     },
-    message::{Email, Mailbox, MessageId},
+    message::{Attachment, Email, Mailbox, MessageId},
     operator::Content,
 };
 
 /// How much of the text and of the source the page shows.
 const SHOWN_BYTES: usize = 256 * 1024;
 
+const SENSITIVE: &str = "the caller has marked this email as sensitive, so nobody is shown its body";
+
 pub fn message_id(context: &PageContext) -> Result<MessageId, PageError> {
     context.parameters().message_ids("id")?.pop().ok_or_else(|| PageError::invalid("id", "is missing"))
 }
 
 /// The section on the page of a message. If the content cannot be read, the rest of that page is still of use.
-pub async fn section(context: &PageContext, id: MessageId) -> Markup {
-    let body = match read(context, id).await {
-        Ok(content) => html! { (headers(&content.message.email)) (views(context, &id.to_string(), &content)) },
+pub fn section(context: &PageContext, id: &str, content: &Result<Content, PageError>) -> Markup {
+    let body = match content {
+        Ok(Content { message, .. }) if message.sensitive => html! {
+            (fields(id, &message.email))
+            p.notice.neutral { (format::capitalized(SENSITIVE)) ". It cannot be sent again." }
+        },
+        Ok(content) => html! { (fields(id, &content.message.email)) (views(context, id, content)) },
         Err(PageError::ScopeMissing(_)) => {
             html! { p.muted { "The scope monitor does not show addresses and content." } }
         }
-        Err(PageError::NotFound(why)) => html! { p.muted { (format::capitalized(&why)) "." } },
+        Err(PageError::NotFound(why)) => html! { p.muted { (format::capitalized(why)) "." } },
         Err(_) => html! { p.notice.bad { "The content could not be read. Load the page again, or see the log." } },
     };
     html! { section #email .card { h2 { "Email" } (body) } }
@@ -41,7 +47,7 @@ pub async fn section(context: &PageContext, id: MessageId) -> Markup {
 
 /// The document in the frame.
 pub async fn preview(context: &PageContext) -> Result<Reply, PageError> {
-    let Email { html, attachments, .. } = read(context, message_id(context)?).await?.message.email;
+    let Email { html, attachments, .. } = read_body(context, message_id(context)?).await?.message.email;
     let document =
         tokio::task::spawn_blocking(move || preview::document(&html.unwrap_or_default(), &attachments)).await;
     Ok((PREVIEW_HEADERS, Html(document.map_err(|_| PageError::Internal)?)).into_response().into())
@@ -50,13 +56,28 @@ pub async fn preview(context: &PageContext) -> Result<Reply, PageError> {
 /// The email as a file.
 pub async fn download(context: &PageContext) -> Result<Reply, PageError> {
     let id = message_id(context)?;
-    let Content { mime, .. } = read(context, id).await?;
+    let Content { mime, .. } = read_body(context, id).await?;
     let disposition = format!("attachment; filename=\"{id}.eml\"");
     Ok(([(CONTENT_TYPE, "message/rfc822"), (CONTENT_DISPOSITION, &disposition)], mime).into_response().into())
 }
 
+/// One attachment as a file. The parameter `index` counts from 0.
+pub async fn attachment(context: &PageContext) -> Result<Reply, PageError> {
+    let index =
+        context.parameters().get("index").parse().map_err(|_| PageError::invalid("index", "is not a number"))?;
+    let attachments = read_body(context, message_id(context)?).await?.message.email.attachments;
+    let file = attachments.into_iter().nth(index);
+    let file = file.ok_or_else(|| PageError::NotFound("the email has no such attachment".to_owned()))?;
+    Ok(headers::attachment(&file.filename, file.content).into())
+}
+
+async fn read_body(context: &PageContext, id: MessageId) -> Result<Content, PageError> {
+    let content = read(context, id).await?;
+    if content.message.sensitive { Err(PageError::NotFound(SENSITIVE.to_owned())) } else { Ok(content) }
+}
+
 /// Reads the content. The call records that in the audit log.
-async fn read(context: &PageContext, id: MessageId) -> Result<Content, PageError> {
+pub async fn read(context: &PageContext, id: MessageId) -> Result<Content, PageError> {
     let operator = context.require(Access::Inspect)?.operator();
     let (_, content) = operator.message_with_content(&context.session.actor(), id).await?;
     content.ok_or_else(|| {
@@ -64,7 +85,7 @@ async fn read(context: &PageContext, id: MessageId) -> Result<Content, PageError
     })
 }
 
-fn headers(email: &Email) -> Markup {
+fn fields(id: &str, email: &Email) -> Markup {
     let mailboxes = [
         ("From", std::slice::from_ref(&email.from)),
         ("To", &email.to),
@@ -83,14 +104,19 @@ fn headers(email: &Email) -> Markup {
             }
             (dl_item("Tags", &email.tags.join(", ")))
             (dl_item("Metadata", &metadata.join(", ")))
-            @for file in &email.attachments {
-                dt { "Attachment" }
-                dd {
-                    bdi { (file.filename) } " "
-                    span.muted { (file.content_type) ", " (format::count(file.content.len() as u64, "byte")) }
-                }
+            @for (index, file) in email.attachments.iter().enumerate() {
+                dt { "Attachment" } dd { (attachment_link(id, index, file)) }
             }
         }
+    }
+}
+
+fn attachment_link(id: &str, index: usize, file: &Attachment) -> Markup {
+    html! {
+        a href=(link("attachment", &[("id", id), ("index", &index.to_string())])) {
+            bdi { @if file.filename.trim().is_empty() { "(no name)" } @else { (file.filename) } }
+        }
+        " " span.muted { (file.content_type) ", " (format::count(file.content.len() as u64, "byte")) }
     }
 }
 

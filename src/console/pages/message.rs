@@ -1,8 +1,8 @@
-//! One message: its status, its history and its recipients. `content.rs` shows the email itself.
+//! One message: what has become of it, its history and its recipients. `content.rs` shows the email itself.
 
 use maud::{Markup, html};
 
-use super::content;
+use super::{content, suppressed};
 use crate::{
     console::{
         error::PageError,
@@ -13,50 +13,84 @@ use crate::{
         request::PageContext,
         session::Access,
     },
-    delivery::{DeliveryEvent, DeliveryEventKind, OutcomeClass, RecipientState, RecordedEvent, Skip, Status},
+    delivery::{DeliveryEvent, OutcomeClass, RecipientState, RecordedEvent, Skip, Status},
     message::EmailAddress,
-    status::{self, HistoryItem, Recipient},
-    store::{HistoryEntry, HistoryKind, MessageStatus},
+    operator::Content,
+    status::{self, Disclosure, HistoryItem, Recipient},
+    store::{Acceptance, ERASED_ADDRESS, HistoryEntry, HistoryKind, MessageStatus},
 };
 
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let message = context.operator().message(content::message_id(context)?).await?;
-    let (id, status, addressees) = (message.id, message.status, status::recipients(&message));
-    let waiting_for = context.operator().statuses.waiting_for(&message, context.now);
-    // The content can be large, so the script does not update it.
-    let is_update = headers::is_live_update(&context.input.headers);
-    let content = if is_update { Markup::default() } else { content::section(context, id).await };
+    let acceptance = context.operator().acceptance(message.id).await?;
+    let (id, addressees) = (message.id.to_string(), status::recipients(&message));
+    let suppressed = suppressed::notice(context, &message).await?;
+    // The script updates neither title nor email: the content can be large, and the audit log records each reading.
+    let content = match headers::is_live_update(&context.input.headers) {
+        true => None,
+        false => Some(content::read(context, message.id).await),
+    };
     let body = html! {
+        div.heading {
+            (title(context, content.as_ref().and_then(|read| read.as_ref().ok()), &addressees))
+            div #actions .buttons data-live { (actions(context, &id, message.status)) }
+        }
         div #state .stack data-live {
-            div.heading {
-                div.buttons { h1 { "Message" } (format::state(Some(status), None)) (not_reached(&addressees)) }
-                (actions(context, &id.to_string(), status))
-            }
-            @if let Some(waiting_for) = &waiting_for {
-                p.notice.(Severity::of(status).class()) {
-                    strong { "Waiting for: " } (format::plain_times(context.hide_if_address(waiting_for)))
-                }
-            }
+            (summary(context, &message, &addressees))
+            (suppressed)
             div.columns {
                 section.card { h2 { "History" } (history(context, &message)) }
-                section.card { h2 { "Details" } (details(context, &message)) }
+                section.card { h2 { "Details" } (details(context, &message, &acceptance)) }
             }
             section.card { h2 { "Recipients" } (recipients(context, &addressees)) }
         }
-        (content)
+        @if let Some(content) = &content { (content::section(context, &id, content)) }
     };
+    // Browsers keep the title of a tab in their history, where no erasure reaches it.
     Ok(Page::live("Message", body).into())
 }
 
-/// A badge for rejected and bounced recipients, since a message counts as sent once one recipient is accepted.
-fn not_reached(recipients: &[Recipient<'_>]) -> Markup {
-    let is_not_reached = |recipient: &&Recipient<'_>| {
-        recipient.state == RecipientState::Rejected
-            || recipient.delivery.is_some_and(|event| event.kind == DeliveryEventKind::Bounced)
-    };
-    match recipients.iter().filter(is_not_reached).count() {
-        0 => Markup::default(),
-        count => Severity::Bad.badge(&format!("{} not reached", format::count(count as u64, "recipient"))),
+/// The subject and the first recipient, as far as they are stored and may be shown.
+fn title(context: &PageContext, content: Option<&Content>, recipients: &[Recipient<'_>]) -> Markup {
+    let subject = content.map(|content| content.message.email.subject.trim());
+    html! {
+        h1 {
+            @match subject { None => "Message", Some("") => "(no subject)", Some(subject) => { bdi { (subject) } } }
+            @if let Some(first) = recipients.first().filter(|_| context.may(Access::Inspect)) {
+                " " small {
+                    "to " (address(context, first.address))
+                    @if recipients.len() > 1 { " and " (format::number(recipients.len() as u64 - 1)) " more" }
+                }
+            }
+        }
+    }
+}
+
+/// An address as a link to its view.
+fn address(context: &PageContext, address: &EmailAddress) -> Markup {
+    let address = address.as_str();
+    html! {
+        @if context.may(Access::Inspect) && address != ERASED_ADDRESS {
+            a href=(link("address", &[("address", address)])) { (address) }
+        } @else {
+            (context.hide_from_monitor(address))
+        }
+    }
+}
+
+fn summary(context: &PageContext, message: &MessageStatus, recipients: &[Recipient<'_>]) -> Markup {
+    let disclosure = if context.may(Access::Inspect) { Disclosure::Full } else { Disclosure::Anonymous };
+    let sentence = context.operator().statuses.summary(message, context.now, disclosure);
+    let delivery = status::worst_delivery(recipients);
+    // A message counts as sent once one recipient is accepted.
+    let has_rejected = recipients.iter().any(|recipient| recipient.state == RecipientState::Rejected);
+    let severity = Severity::of_state(message.status, delivery);
+    let severity = if has_rejected { severity.min(Severity::Warning) } else { severity };
+    html! {
+        p #summary .notice.(severity.class()) {
+            (format::state(Some(message.status), delivery)) " "
+            (format::plain_times(context.hide_if_address(&sentence)))
+        }
     }
 }
 
@@ -64,20 +98,19 @@ fn actions(context: &PageContext, id: &str, status: Status) -> Markup {
     let include_unknown = if status == Status::FailedOutcomeUnknown { "1" } else { "" };
     html! {
         @if context.may(Access::Operate) && !status.is_finished() {
-            div.buttons {
-                @if status.is_failed() {
-                    a.button href=(link("retry", &[("id", id), ("include_unknown", include_unknown)])) { "Retry…" }
-                }
-                @if status != Status::FailedOutcomeUnknown {
-                    a.button href=(link("cancel", &[("id", id)])) { "Cancel…" }
-                }
+            @if status.is_failed() {
+                a.button href=(link("retry", &[("id", id), ("include_unknown", include_unknown)])) { "Retry…" }
+            }
+            @if status != Status::FailedOutcomeUnknown {
+                a.button href=(link("cancel", &[("id", id)])) { "Cancel…" }
             }
         }
     }
 }
 
-fn details(context: &PageContext, message: &MessageStatus) -> Markup {
+fn details(context: &PageContext, message: &MessageStatus, acceptance: &Acceptance) -> Markup {
     let (id, client) = (message.id.to_string(), message.client.as_str());
+    let key = acceptance.idempotency_key.as_deref().unwrap_or_default();
     let times = [
         ("Accepted", Some(message.accepted_at)),
         ("Next attempt", message.due_at.filter(|_| message.status.is_queued())),
@@ -87,6 +120,8 @@ fn details(context: &PageContext, message: &MessageStatus) -> Markup {
         dl {
             dt { "ID" } dd { code { (id) } }
             dt { "Client" } dd { a href=(link("messages", &[("client", client)])) { (client) } }
+            (dl_item("Submitted by", if acceptance.is_submitted { "SMTP" } else { "" }))
+            (dl_item("Priority", &format::label(acceptance.priority.as_str())))
             (dl_item("Chain", &message.chain))
             @for (name, time) in times {
                 @if let Some(time) = time {
@@ -94,6 +129,7 @@ fn details(context: &PageContext, message: &MessageStatus) -> Markup {
                 }
             }
             (dl_item("Rounds", &message.rounds.to_string()))
+            (dl_item("Idempotency key", context.hide_if_address(key)))
             (dl_item("Correlation ID", context.hide_if_address(&message.correlation_id)))
             (dl_item("Document type", context.hide_if_address(message.document_type.as_deref().unwrap_or_default())))
         }
@@ -187,15 +223,8 @@ fn reported(context: &PageContext, RecordedEvent { event, received_at, .. }: &Re
 }
 
 fn delivery_event(event: &DeliveryEvent) -> (Severity, String) {
-    let kind = format::label(event.kind.as_str());
-    match event.kind {
-        DeliveryEventKind::Delivered => (Severity::Good, kind),
-        DeliveryEventKind::Bounced => {
-            let reason = format::label(event.bounce.map_or("UNSPECIFIED", |bounce| bounce.reason.as_str()));
-            (Severity::Bad, format!("{kind} ({})", reason.to_lowercase()))
-        }
-        _ => (Severity::Warning, kind),
-    }
+    let reason = event.bounce.map(|bounce| format!(" ({})", format::label(bounce.reason.as_str()).to_lowercase()));
+    (Severity::of_delivery(event.kind), format::label(event.kind.as_str()) + &reason.unwrap_or_default())
 }
 
 /// A provider's code and text.
@@ -209,6 +238,7 @@ fn answer(context: &PageContext, code: &str, detail: &str) -> Markup {
 fn recipients(context: &PageContext, recipients: &[Recipient<'_>]) -> Markup {
     let state = |recipient: &Recipient<'_>| match recipient.state {
         RecipientState::Accepted => Severity::Good.badge("Accepted"),
+        RecipientState::Rejected if recipient.is_suppressed() => Severity::Bad.badge("Suppressed"),
         RecipientState::Rejected => Severity::Bad.badge("Rejected"),
         RecipientState::Open => Severity::Neutral.badge("Open"),
     };
@@ -218,7 +248,7 @@ fn recipients(context: &PageContext, recipients: &[Recipient<'_>]) -> Markup {
             tbody {
                 @for recipient in recipients {
                     tr {
-                        td data-label="Address" { (context.hide_from_monitor(recipient.address.as_str())) }
+                        td data-label="Address" { (address(context, recipient.address)) }
                         td data-label="State" { (state(recipient)) }
                         td data-label="Provider" { @if let Some(provider) = recipient.provider { (provider) } }
                         td data-label="Answer" {

@@ -12,6 +12,7 @@ mod problems;
 pub mod provider_checks;
 pub mod providers;
 pub mod sign_in;
+pub mod suppressed;
 pub mod suppressions;
 
 /// The rows on one page of a list.

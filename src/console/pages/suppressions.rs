@@ -15,7 +15,7 @@ use crate::{
     },
     delivery::{ProviderName, SuppressionEntry, SuppressionReason},
     message::ClientId,
-    operator::{AddressRemoval, ListPage, input},
+    operator::{AddressRemoval, ListPage, RemovedAddress, input},
     store::SuppressionFilter,
 };
 
@@ -157,16 +157,31 @@ pub async fn confirm_removal(context: &PageContext) -> Result<Reply, PageError> 
         div.stack {
             p { "These entries of " strong { (address) } " are removed:" }
             dl { @for entry in &entries { (dl_item(client(entry), &reason(entry))) } }
-            p { "Email to an address that bounces or has complained harms your reputation as a sender." }
-            label {
-                input type="checkbox" name="at_providers" checked; " Also remove it from the lists of the providers"
-            }
+            (removal_options())
             (forms::confirm_buttons("danger", "Remove the address", "suppressions"))
         }
     };
     let hidden = Parameters::of(&[("address", address), ("client", only)]);
     Ok(Page::dialog("Remove the address?", forms::post(&context.session, "remove-suppression", &hidden, controls))
         .into())
+}
+
+/// The part of a form that every removal has.
+pub(super) fn removal_options() -> Markup {
+    html! {
+        p { "Email to an address that bounces or has complained harms your reputation as a sender." }
+        label { input type="checkbox" name="at_providers" checked; " Also remove it from the lists of the providers" }
+    }
+}
+
+/// Sentences about providers that still have the address, each after a space.
+pub(super) fn removal_warnings(removed: &RemovedAddress) -> String {
+    let failures = removed
+        .failures()
+        .map(|(provider, cause)| format!(" Provider {provider} may still have the address: {cause}."));
+    let others =
+        removed.has_other_entries.then(|| " The address has other entries, so the providers keep it too.".to_owned());
+    failures.chain(others).collect()
 }
 
 pub async fn remove(context: &PageContext) -> Result<Reply, PageError> {
@@ -179,15 +194,8 @@ pub async fn remove(context: &PageContext) -> Result<Reply, PageError> {
         sender_domain: None,
     };
     let removed = context.operator().remove_suppression(&context.session.actor(), request).await?;
-    let (mut severity, mut text) =
-        (Severity::Good, format!("Removed {}.", format::count(removed.count, "suppression")));
-    for (provider, cause) in removed.failures() {
-        severity = Severity::Warning;
-        text += &format!(" Provider {provider} may still have the address: {cause}.");
-    }
-    if removed.has_other_entries {
-        severity = Severity::Warning;
-        text += " The address has other entries, so the providers keep it too.";
-    }
+    let warnings = removal_warnings(&removed);
+    let severity = if warnings.is_empty() { Severity::Good } else { Severity::Warning };
+    let text = format!("Removed {}.{warnings}", format::count(removed.count, "suppression"));
     Ok(Reply::notice(&link("suppressions", &[("address", given.get("address"))]), severity, &text))
 }

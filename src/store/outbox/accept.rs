@@ -203,7 +203,8 @@ impl Outbox {
             &columns.token as _,
             &columns.provider as _,
             interval(terms.lease),
-            interval(terms.slack)
+            interval(terms.slack),
+            &columns.sensitive_ids
         )
         .fetch_all(&self.database.frequent.for_bytes(bytes))
         .await?;
@@ -304,6 +305,7 @@ struct MessageColumns<'a> {
     give_up_at: Vec<OffsetDateTime>,
     token: Vec<Option<i64>>,
     provider: Vec<Option<&'a str>>,
+    sensitive_ids: Vec<Uuid>,
 }
 
 impl<'a> MessageColumns<'a> {
@@ -333,6 +335,7 @@ impl<'a> MessageColumns<'a> {
         self.give_up_at.push(new.give_up_at);
         self.token.push(row.claim.map(|(token, _)| token));
         self.provider.push(row.claim.map(|(_, provider)| provider.as_str()));
+        self.sensitive_ids.extend(message.sensitive.then(|| message.id.as_uuid()));
     }
 }
 
@@ -375,7 +378,8 @@ impl Outbox {
             provider,
             interval(terms.lease),
             interval(terms.slack),
-            new.give_up_at
+            new.give_up_at,
+            message.sensitive
         )
         .fetch_optional(&self.database.frequent.for_bytes(row.content.len()))
         .await?;

@@ -12,6 +12,7 @@
 --  $22, $23   for claimed messages, the token and the provider to try first
 --  $24        the length of their leases
 --  $25        how far `accepted_at` may be from now
+--  $26        the ids of the sensitive ones
 with input as materialized (
     select
         nth, id, client, accepted_at, chain,
@@ -69,6 +70,13 @@ stored as (
     ) as body
     on conflict do nothing
     returning id, size_bytes
+),
+sensitive as (
+    insert into sensitive_message (id, size_bytes)
+    select id, size_bytes
+    from stored
+    where id = any ($26::uuid[])
+    on conflict do nothing
 ),
 queued as (
     insert into pending (id, lane, status, due_at, expire_at, give_up_at, hold, size_bytes, token, provider, begun_at)

@@ -28,7 +28,7 @@ use crate::{
 pub(super) const FIELDS_VERSION: i16 = 1;
 
 /// The version for a submitted email, and the newest that can be read.
-const ORIGINAL_VERSION: i16 = 2;
+pub(super) const ORIGINAL_VERSION: i16 = 2;
 
 /// The most bytes of an encoded mailbox: an address of 254 bytes, a name of 256 characters, and their tags.
 pub(super) const MAILBOX_AT_MOST: i32 = 1_500;
@@ -61,20 +61,36 @@ struct ContentRow {
 /// A message with its suppressed recipients, as [`read_suppressed`] returns them.
 type MessageToSend = (Message, Option<SuppressedRecipients>);
 
+/// Who gets a message that is read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reader {
+    Provider,
+    Person,
+}
+
 impl Outbox {
-    /// Reads messages, with a result for each id: one that cannot be read does not affect the others.
+    /// Reads messages, with a result for each id: one that cannot be read does not affect the others. A sensitive email
+    /// is returned [without its body](Email::without_body).
     pub async fn contents(
         &self,
         ids: &[MessageId],
     ) -> Result<Vec<(MessageId, Result<Message, StoreError>)>, StoreError> {
-        let read = self.contents_to_send(ids).await?.into_iter();
+        let read = self.read_contents(ids, Reader::Person).await?.into_iter();
         Ok(read.map(|(id, result)| (id, result.map(|(message, _)| message))).collect())
     }
 
-    /// Like [`contents`](Self::contents), and looks up the recipients in the suppression list. One statement.
+    /// Reads whole messages, and looks up their recipients in the suppression list. One statement.
     pub(crate) async fn contents_to_send(
         &self,
         ids: &[MessageId],
+    ) -> Result<Vec<(MessageId, Result<MessageToSend, StoreError>)>, StoreError> {
+        self.read_contents(ids, Reader::Provider).await
+    }
+
+    async fn read_contents(
+        &self,
+        ids: &[MessageId],
+        reader: Reader,
     ) -> Result<Vec<(MessageId, Result<MessageToSend, StoreError>)>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let (least, greatest) = id_range(&uuids);
@@ -113,7 +129,7 @@ impl Outbox {
         let rows = self.database.general.repeat("content", statement).await?;
         let mut found: HashMap<Uuid, ContentRow> = rows.into_iter().map(|row| (row.id, row)).collect();
         let read = |id: MessageId| match found.remove(&id.as_uuid()) {
-            Some(row) => (id, row.into_message(id)),
+            Some(row) => (id, row.into_message(id, reader)),
             None => (id, Err(unreadable("no content is stored for it"))),
         };
         Ok(ids.iter().copied().map(read).collect())
@@ -121,7 +137,7 @@ impl Outbox {
 }
 
 impl ContentRow {
-    fn into_message(self, id: MessageId) -> Result<MessageToSend, StoreError> {
+    fn into_message(self, id: MessageId, reader: Reader) -> Result<MessageToSend, StoreError> {
         if self.content.is_empty() {
             return Err(StoreError::Erased);
         }
@@ -132,7 +148,10 @@ impl ContentRow {
         if self.content_version == ORIGINAL_VERSION && content.original.is_empty() {
             return Err(unreadable("it has no original"));
         }
-        let message = Message {
+        if content.is_body_removed && reader == Reader::Provider {
+            return Err(StoreError::Erased);
+        }
+        let mut message = Message {
             id,
             client: ClientId::new(&self.client),
             accepted_at: self.accepted_at,
@@ -144,6 +163,9 @@ impl ContentRow {
             sensitive: content.sensitive,
             email: into_email(content, self.document_type)?,
         };
+        if message.sensitive && reader == Reader::Person {
+            message.email = message.email.without_body();
+        }
         let suppressed = read_suppressed(&message, &self.suppression_reasons);
         Ok((message, suppressed))
     }
@@ -176,6 +198,15 @@ pub(crate) fn encode_message(message: &Message) -> Vec<u8> {
     // Fields that are false take no bytes.
     encoded.extend(stored::Content { ignores_suppression, sensitive, ..Default::default() }.encode_to_vec());
     encoded
+}
+
+/// The content of a sensitive email without its body. It has the same version and layout, so that search and erasure
+/// of every version read it as before. Content that cannot be read is removed as a whole.
+pub(super) fn remove_body(version: i16, content: Vec<u8>) -> Vec<u8> {
+    let content = parse(content.into()).ok().filter(|_| version <= ORIGINAL_VERSION);
+    let Some(email) = content.and_then(|content| into_email(content, None).ok()) else { return Vec::new() };
+    let marks = stored::Content { sensitive: true, is_body_removed: true, ..Default::default() };
+    [encode(&email.without_body()), marks.encode_to_vec()].concat()
 }
 
 /// Encodes an email. The document type has a column of its own.
@@ -411,6 +442,29 @@ mod tests {
         let stored = stored::Content::decode(&bytes[..]).unwrap();
         assert_eq!(stored.attachments[0].content_type, "application/octet-stream");
         assert!(decode(Bytes::from(bytes), Some("INVOICE".into())).unwrap() == forwarding);
+    }
+
+    #[test]
+    fn an_email_without_its_body_is_shown_and_never_sent() {
+        let row = || ContentRow {
+            id: Uuid::nil(),
+            client: "shop".into(),
+            accepted_at: OffsetDateTime::UNIX_EPOCH,
+            priority: "NORMAL".into(),
+            unknown_outcome: "RESEND".into(),
+            document_type: Some("INVOICE".into()),
+            correlation_id: String::new(),
+            traceparent: String::new(),
+            tracestate: String::new(),
+            content_version: FIELDS_VERSION,
+            content: remove_body(FIELDS_VERSION, encode(&email())),
+            suppression_reasons: Vec::new(),
+        };
+        let id = MessageId::new_at(OffsetDateTime::UNIX_EPOCH);
+        let (shown, _) = row().into_message(id, Reader::Person).unwrap();
+        assert!(shown.sensitive && shown.email == email().without_body());
+        assert!(matches!(row().into_message(id, Reader::Provider), Err(StoreError::Erased)));
+        assert!(remove_body(ORIGINAL_VERSION + 1, encode(&email())).is_empty());
     }
 
     #[test]

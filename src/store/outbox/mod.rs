@@ -32,6 +32,7 @@ pub use dispatch::{
     HistoryEntry, HistoryKind, Lease, LeaseStatus, MessageStatus, NewMessage, SettleResult, Settlement,
 };
 pub use lanes::{LaneDue, LaneMode};
+pub(crate) use manage::acceptance::Acceptance;
 pub(crate) use manage::backlog::{Backlog, BacklogCache, CallsInProgress, FailedGroup, LaneBacklog};
 pub use manage::erase::{ERASED_ADDRESS, Erased, ErasureMode};
 pub use manage::list::{Filter, LastProvider, Page, PageCursor, Summary};
@@ -39,7 +40,7 @@ pub use manage::requeue::RetryOptions;
 pub use manage::{StatusSnapshot, StatusVersion};
 pub use partitions::PartitionStatus;
 pub(crate) use refuse::{RefusedRequest, SearchFields};
-pub use retention::purge::SentContentPurge;
+pub use retention::purge::ContentPurge;
 pub use retention::{RetentionBacklog, RetentionJob, RetentionResult};
 pub use tally::QuotaReservation;
 

@@ -68,7 +68,8 @@ impl Outbox {
                 retryable.and_then(|new| new.expire_at),
                 code,
                 detail.replace(char::is_control, "\u{fffd}"),
-                retryable.and_then(|new| new.scheduled_for)
+                retryable.and_then(|new| new.scheduled_for),
+                retryable.is_some_and(|new| new.message.sensitive)
             )
             .execute(&database)
         };

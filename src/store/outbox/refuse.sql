@@ -7,6 +7,7 @@
 --  $15, $16   its lane, and when it expires
 --  $17, $18   the code and the text of the reason
 --  $19        the time for which it was scheduled
+--  $20        whether it is sensitive
 with new_key as (
     insert into idempotency (client, key, message_id, fingerprint)
     select $2::text, $11::text, $1::uuid, $12::bytea
@@ -33,6 +34,13 @@ stored as (
         or exists (select from new_key)
     on conflict do nothing
     returning id, size_bytes
+),
+sensitive as (
+    insert into sensitive_message (id, size_bytes)
+    select id, size_bytes
+    from stored
+    where $20::boolean
+    on conflict do nothing
 ),
 failed as (
     insert into pending (

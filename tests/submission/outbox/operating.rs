@@ -6,7 +6,7 @@ use postrider::{
     config::{KeyHash, Retention},
     message::Requirement::{EightBitBody, SevenBit},
     proto::v1::{EraseMessagesRequest, GetMessageRequest, ProviderMode, Status},
-    store::{RetentionJob, SentContentPurge},
+    store::{ContentPurge, RetentionJob},
 };
 use serde_json::{Value, json};
 
@@ -105,7 +105,7 @@ async fn retention_removes_the_original_of_a_sent_email_and_keeps_that_of_a_fail
     system.submit(&email(0), Status::SuccessSent).await;
     system.relay.set_fault("reject:*".parse().unwrap()).unwrap();
     let failed = system.submit(&email(1), Status::FailedNotRetryable).await.message_id;
-    assert_eq!(SentContentPurge::new(database.outbox.clone(), 10).drop_all().await.unwrap(), 1);
+    assert_eq!(ContentPurge::new(database.outbox.clone(), 10).drop_sent().await.unwrap(), 1);
     assert_eq!(database.count("message where content = ''").await, 1);
 
     let retention = Retention { unresolved: Duration::from_hours(400 * 24), ..Retention::default() };

@@ -1,5 +1,6 @@
 //! Stored messages: read their status, list, cancel, retry and erase them.
 
+pub(super) mod acceptance;
 pub(super) mod backlog;
 mod cancel;
 pub(super) mod erase;

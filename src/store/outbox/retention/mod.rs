@@ -3,6 +3,7 @@
 
 mod expire_day;
 pub(super) mod purge;
+mod sensitive;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

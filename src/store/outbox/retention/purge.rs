@@ -1,5 +1,5 @@
 //! Removes, in batches, failed messages that nobody dealt with, idempotency keys whose messages are gone, and the
-//! content of sent messages where the settings ask for that.
+//! content of finished messages that is not to be kept.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -111,9 +111,8 @@ impl Outbox {
 /// can be seen only after the transaction has ended.
 const OVERLAP: Duration = Duration::from_secs(60);
 
-/// Removes the content of sent messages, one run at a time. Any number of processes may do it at once. The first run of
-/// a process reads everything that is stored.
-pub struct SentContentPurge {
+/// Removes content that is not to be kept, one run at a time. Any number of processes may do it at once.
+pub struct ContentPurge {
     outbox: Outbox,
     /// How many messages one statement reads.
     batch: u32,
@@ -126,14 +125,20 @@ struct Row {
     is_sent: bool,
 }
 
-impl SentContentPurge {
+impl ContentPurge {
     /// A job that begins at the oldest message.
     pub fn new(outbox: Outbox, batch: u32) -> Self {
         Self { outbox, batch, reached: OffsetDateTime::UNIX_EPOCH }
     }
 
-    /// Removes the content of all that was sent by now, in batches; returns of how many messages.
-    pub async fn drop_all(&mut self) -> Result<u64, StoreError> {
+    /// Removes the bodies of the sensitive emails that are finished by now, in batches; returns of how many.
+    pub async fn drop_sensitive(&self) -> Result<u64, StoreError> {
+        self.outbox.remove_sensitive_bodies().await
+    }
+
+    /// Removes the content of all that was sent by now, in batches; returns of how many messages. The first run reads
+    /// everything that is stored.
+    pub async fn drop_sent(&mut self) -> Result<u64, StoreError> {
         let mut dropped = 0;
         let mut last = (self.reached - OVERLAP, Uuid::nil());
         loop {

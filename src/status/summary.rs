@@ -1,0 +1,181 @@
+//! Says in one sentence what has become of a message.
+
+use std::collections::BTreeMap;
+
+use super::{Recipient, recipients};
+use crate::{
+    delivery::{BounceReason, DeliveryEvent, DeliveryEventKind, RecipientState, Status},
+    provider_health::registry::rfc3339_rounded_up,
+    store::MessageStatus,
+};
+
+/// How many characters of a provider's reply the sentence quotes. The history has all of it.
+const REPLY_LIMIT: usize = 200;
+
+/// What the sentence may contain.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Disclosure {
+    /// Also addresses and the replies of providers.
+    Full,
+    /// Neither: for the scope `monitor`.
+    Anonymous,
+}
+
+/// What has become of one recipient, in the order in which the sentence names them.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Progress {
+    Delivered,
+    Unreported,
+    Unsubscribed,
+    Delayed,
+    Complained,
+    Bounced,
+    Rejected,
+    Suppressed,
+    Open,
+}
+
+/// `waiting_for` is what an unfinished message waits for.
+pub(super) fn summary(message: &MessageStatus, waiting_for: &str, disclosure: Disclosure) -> String {
+    let recipients = recipients(message);
+    let text = match (message.status, &recipients[..]) {
+        (Status::SuccessSent, [only]) => sent_to_one(only, disclosure),
+        (Status::SuccessSent, all) => format!("Results for {}", results(all, disclosure)),
+        (_, all) => not_sent(message, all, waiting_for, disclosure),
+    };
+    let has_unmatched_bounce = (message.delivery_events.iter())
+        .any(|recorded| recorded.recipient_index.is_none() && recorded.event.kind == DeliveryEventKind::Bounced);
+    format!("{text}{}.", if has_unmatched_bounce { "; a bounce was reported for an unknown recipient" } else { "" })
+}
+
+fn sent_to_one(recipient: &Recipient<'_>, disclosure: Disclosure) -> String {
+    let who = disclosure.address(recipient).unwrap_or("the recipient");
+    let Some(event) = recipient.delivery else {
+        let through = recipient.provider.map(|provider| format!(" through provider {provider}")).unwrap_or_default();
+        return format!("Sent to {who}{through}; no delivery or bounce has been reported");
+    };
+    let reply = disclosure.reply(&event.code, &event.detail);
+    match event.kind {
+        DeliveryEventKind::Delivered => {
+            format!("Delivered to {who} at {}", rfc3339_rounded_up(event.at.truncate_to_second()))
+        }
+        DeliveryEventKind::Delayed => {
+            format!("Not delivered to {who} yet: provider {} keeps trying{reply}", event.provider)
+        }
+        DeliveryEventKind::Bounced => format!("Not delivered to {who}: it bounced{}{reply}", bounce_cause(event)),
+        DeliveryEventKind::Complained => format!("Delivered to {who}, who marked it as spam"),
+        DeliveryEventKind::Unsubscribed => format!("Delivered to {who}, who then unsubscribed"),
+    }
+}
+
+fn bounce_cause(event: &DeliveryEvent) -> &'static str {
+    match event.bounce.map(|bounce| bounce.reason) {
+        Some(BounceReason::NoSuchAddress) => " because the address does not exist",
+        Some(BounceReason::MailboxFull) => " because the mailbox is full",
+        Some(BounceReason::Blocked) => " because the receiving server blocks the sender",
+        Some(BounceReason::Content) => " because the receiving server refuses its content or size",
+        Some(BounceReason::Other) | None => "",
+    }
+}
+
+/// A message that is not sent, or not to all of its recipients.
+fn not_sent(message: &MessageStatus, all: &[Recipient<'_>], waiting_for: &str, disclosure: Disclosure) -> String {
+    let reply = last_failure(message, all).map(|(code, detail)| disclosure.reply(code, detail));
+    let text = match (message.status, reply) {
+        (Status::Canceled, _) => "Canceled before it was sent".to_owned(),
+        (Status::Expired, _) => "Expired before it could be sent".to_owned(),
+        (Status::InProcess, _) => format!("Being sent: waiting for {waiting_for}"),
+        (status, reply) if status.is_failed() => format!("Needs {waiting_for}{}", reply.unwrap_or_default()),
+        (_, Some(reply)) => format!("The last attempt failed{reply}; waiting for {waiting_for}"),
+        (_, None) => format!("Not sent yet: waiting for {waiting_for}"),
+    };
+    match all {
+        [only] => match only.delivery {
+            // An attempt with an unknown outcome has reached the provider.
+            Some(_) => format!("{text}; a provider has reported it as {}", Progress::of(only).words()),
+            None => text,
+        },
+        [first, ..] if all.iter().any(|other| Progress::of(other) != Progress::of(first)) => {
+            format!("{text}; results for {}", results(all, disclosure))
+        }
+        _ => text,
+    }
+}
+
+/// The code and the text of the last failure: that of an open recipient, else that of a rejected one.
+fn last_failure<'a>(message: &'a MessageStatus, all: &[Recipient<'a>]) -> Option<(&'a str, &'a str)> {
+    if all.is_empty() {
+        // A request by SQL that could not be read.
+        let refusal = message.events.first()?;
+        return Some((refusal.code.as_deref()?, refusal.detail.as_deref().unwrap_or_default()));
+    }
+    let verdict_of = |state: RecipientState| {
+        all.iter().filter(|each| each.state == state && !each.is_suppressed()).find_map(|each| each.verdict)
+    };
+    let verdict = verdict_of(RecipientState::Open).or_else(|| verdict_of(RecipientState::Rejected))?;
+    Some((&verdict.code, &verdict.detail))
+}
+
+/// "3 recipients: 2 delivered, 1 bounced (ada@example.org)". A recipient is named if it is the only one with a problem
+/// of its kind.
+fn results(all: &[Recipient<'_>], disclosure: Disclosure) -> String {
+    let mut groups: BTreeMap<Progress, Vec<&Recipient<'_>>> = BTreeMap::new();
+    all.iter().for_each(|recipient| groups.entry(Progress::of(recipient)).or_default().push(recipient));
+    let parts = groups.into_iter().map(|(progress, members)| {
+        let named = match members[..] {
+            [only] if progress >= Progress::Delayed => disclosure.address(only),
+            _ => None,
+        };
+        let named = named.map(|address| format!(" ({address})")).unwrap_or_default();
+        format!("{} {}{named}", members.len(), progress.words())
+    });
+    format!("{} recipients: {}", all.len(), parts.collect::<Vec<_>>().join(", "))
+}
+
+impl Progress {
+    fn of(recipient: &Recipient<'_>) -> Self {
+        match (recipient.delivery.map(|event| event.kind), recipient.state) {
+            (Some(DeliveryEventKind::Delivered), _) => Self::Delivered,
+            (Some(DeliveryEventKind::Delayed), _) => Self::Delayed,
+            (Some(DeliveryEventKind::Bounced), _) => Self::Bounced,
+            (Some(DeliveryEventKind::Complained), _) => Self::Complained,
+            (Some(DeliveryEventKind::Unsubscribed), _) => Self::Unsubscribed,
+            (None, RecipientState::Accepted) => Self::Unreported,
+            (None, RecipientState::Rejected) if recipient.is_suppressed() => Self::Suppressed,
+            (None, RecipientState::Rejected) => Self::Rejected,
+            (None, RecipientState::Open) => Self::Open,
+        }
+    }
+
+    fn words(self) -> &'static str {
+        match self {
+            Self::Delivered => "delivered",
+            Self::Unreported => "sent without a report",
+            Self::Unsubscribed => "unsubscribed",
+            Self::Delayed => "delayed",
+            Self::Complained => "marked as spam",
+            Self::Bounced => "bounced",
+            Self::Rejected => "rejected",
+            Self::Suppressed => "suppressed",
+            Self::Open => "not sent",
+        }
+    }
+}
+
+impl Disclosure {
+    fn address<'a>(self, recipient: &Recipient<'a>) -> Option<&'a str> {
+        (self == Self::Full).then(|| recipient.address.as_str())
+    }
+
+    /// A provider's code and text in parentheses, after a space; empty if there is nothing to disclose.
+    fn reply(self, code: &str, detail: &str) -> String {
+        // The text of an SMTP server may repeat its code.
+        let whole = if detail.starts_with(code) { detail.to_owned() } else { format!("{code} {detail}") };
+        let whole = whole.trim();
+        match whole.char_indices().nth(REPLY_LIMIT) {
+            _ if self == Self::Anonymous || whole.is_empty() => String::new(),
+            Some((end, _)) => format!(" ({}…)", &whole[..end]),
+            None => format!(" ({whole})"),
+        }
+    }
+}

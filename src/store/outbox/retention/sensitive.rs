@@ -1,0 +1,54 @@
+//! Removes the bodies of sensitive emails once their messages are finished.
+
+use std::collections::BTreeSet;
+
+use uuid::Uuid;
+
+use crate::store::{
+    Outbox, StoreError,
+    day::{Day, id_range},
+    outbox::{content, dispatch::settle::lock_messages},
+};
+
+/// The most messages of one transaction, which takes a lock for each.
+const BATCH: i64 = 200;
+
+/// A transaction takes no further message once their content has this size, since it holds them all in memory.
+const BATCH_BYTES: i64 = 8 * 1024 * 1024;
+
+impl Outbox {
+    /// Removes the body of each sensitive email that is finished, in batches; returns of how many.
+    pub(super) async fn remove_sensitive_bodies(&self) -> Result<u64, StoreError> {
+        let (database, mut removed) = (&self.database.slow, 0);
+        loop {
+            let finished = || {
+                sqlx::query_file_scalar!("src/store/outbox/retention/sensitive_finished.sql", BATCH, BATCH_BYTES)
+                    .fetch_all(database)
+            };
+            let ids = database.repeat("spent", finished).await?;
+            if ids.is_empty() {
+                return Ok(removed);
+            }
+            removed += database.repeat("spent", || self.remove_bodies(&ids)).await?;
+        }
+    }
+
+    /// One transaction. A message that retention or an erasure has emptied only leaves `sensitive_message`.
+    async fn remove_bodies(&self, ids: &[Uuid]) -> sqlx::Result<u64> {
+        let (least, greatest) = id_range(ids);
+        let days: BTreeSet<Day> = ids.iter().map(|id| Day::of_id(*id)).collect();
+        let mut begun = self.begin_on_contents_of(days).await?;
+        // An erasure takes the same locks, so it runs before the content is read or after it is written.
+        lock_messages(&mut begun, ids).await?;
+        let rows = sqlx::query_file!("src/store/outbox/retention/sensitive_take.sql", ids, least, greatest)
+            .fetch_all(&mut begun)
+            .await?;
+        let (found, contents): (Vec<Uuid>, Vec<Vec<u8>>) =
+            rows.into_iter().map(|row| (row.id, content::remove_body(row.content_version, row.content))).unzip();
+        let replace =
+            sqlx::query_file!("src/store/outbox/retention/sensitive_replace.sql", &found, &contents, least, greatest);
+        let removed = replace.execute(&mut begun).await?.rows_affected();
+        begun.commit().await?;
+        Ok(removed)
+    }
+}
