@@ -10,6 +10,7 @@ mod limits;
 mod messages;
 mod overview;
 mod refusals;
+mod search;
 mod selection;
 mod send;
 mod server;

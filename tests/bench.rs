@@ -71,7 +71,8 @@ const OF_RATES: [Expected; 7] = [
         scenario: "planner", lines: 1, figures: &["rate_per_second", "before_per_second"], goal: "ratio ≥ 0.9"
     },
 ];
-const OF_TIMES: [Expected; 2] = [
+const OF_TIMES: [Expected; 3] = [
+    Expected { scenario: "search", lines: 7, figures: &["longest_ms", "median_ms"], goal: "longest ≤ " },
     Expected {
         scenario: "latency",
         lines: 4,

@@ -1,5 +1,5 @@
-//! Periodic jobs: measure the clock, create partitions ahead, remove old messages and content that is not kept,
-//! fold the tally, and count waiting and unreported messages for metrics.
+//! Periodic jobs: measure the clock, create partitions ahead and missing indexes, remove old messages and content that
+//! is not kept, fold the tally, and count waiting and unreported messages for metrics.
 //!
 //! A job that fails is tried again at its next run.
 
@@ -73,7 +73,7 @@ impl Maintenance {
             self.fold_tally(),
             self.count(),
             self.count_unreported(),
-            self.index_provider_ids()
+            self.create_indexes()
         );
     }
 
@@ -175,11 +175,12 @@ impl Maintenance {
         }
     }
 
-    /// Creates the indexes that delivery events need, if any are received.
-    async fn index_provider_ids(&self) {
-        while self.events.listen.is_some() {
-            self.log_failure("index the message ids of providers", self.event_log.index_provider_ids()).await;
-            tokio::time::sleep(self.retention.interval).await;
+    /// Builds the indexes of partitions that an older version has created.
+    async fn create_indexes(&self) {
+        loop {
+            self.log_failure("build the indexes for searches", self.outbox.create_indexes()).await;
+            // Partitions are created days before they are used.
+            tokio::time::sleep(self.retention.interval * 10).await;
         }
     }
 

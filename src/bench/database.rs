@@ -206,6 +206,13 @@ impl Schema {
         fill.execute(&self.pool).await.map(drop)
     }
 
+    /// Adds messages to search; `fill_searched.sql` explains the arguments.
+    pub(super) async fn add_searched(&self, arguments: [u64; 5]) -> sqlx::Result<()> {
+        let [first_ms, step_ms, from, count, addresses] = arguments.map(u64::cast_signed);
+        let fill = sqlx::query_file!("src/bench/fill_searched.sql", first_ms, step_ms, from, count, addresses);
+        fill.execute(&self.pool).await.map(drop)
+    }
+
     /// Vacuums and analyzes the tables of delivered messages, so that this does not happen during a measurement.
     pub(super) async fn vacuum_delivered(&self) -> sqlx::Result<()> {
         self.execute("vacuum analyze message, delivery_event".to_owned()).await

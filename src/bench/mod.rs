@@ -89,7 +89,7 @@ pub struct Scale {
     pub singles: u64,
     /// Messages with a large attachment.
     pub large: u64,
-    /// Stored messages that delivery events are about.
+    /// Stored messages that delivery events are about, or that are searched.
     pub stored: u64,
     /// Delivery events per second.
     pub event_rate: f64,

@@ -52,7 +52,7 @@ pub(super) struct Bench {
     /// Messages with an attachment of 5 MB (large).
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=10_000))]
     large: Option<u64>,
-    /// Stored messages that delivery events are about (events).
+    /// Stored messages (events, search).
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1_000..=50_000_000))]
     stored: Option<u64>,
     /// Delivery events per second (events).

@@ -1,8 +1,9 @@
 //! Options that select messages, and the selected messages in steps of one call each.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::SystemTime};
 
 use clap::Args;
+use prost_types::Timestamp;
 
 use super::{
     CommandError,
@@ -21,9 +22,10 @@ use crate::proto::v1::{
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Which messages")]
 pub(super) struct FilterArgs {
-    /// With one of these statuses, such as SUCCESS_SENT or `failed`.
+    /// With one of these statuses, such as `sent`, `queued` or `failed`.
     ///
-    /// `failed` means all three FAILED_ statuses.
+    /// `sent` is SUCCESS_SENT, `queued` the three statuses of messages that are still to be sent, and `failed` the three
+    /// FAILED_ statuses.
     #[arg(long = "status", value_name = "STATUS", value_delimiter = ',')]
     statuses: Vec<String>,
     /// Of this client.
@@ -44,10 +46,10 @@ pub(super) struct FilterArgs {
     /// With this document type.
     #[arg(long, value_name = "TYPE", value_parser = not_blank)]
     document_type: Option<String>,
-    /// Accepted at this time or later (RFC 3339).
+    /// Accepted since: 1h (ago), 2026-12-24 (UTC), or RFC 3339.
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
-    /// Accepted before this time (RFC 3339).
+    /// Accepted before this time, written as for --since.
     #[arg(long, value_name = "TIME")]
     before: Option<String>,
     /// Whose last attempt ended with this class, such as MISCONFIGURED.
@@ -58,6 +60,9 @@ pub(super) struct FilterArgs {
 /// Statuses of failed messages, which need manual action.
 pub(super) const FAILED: [Status; 3] =
     [Status::FailedNotRetryable, Status::FailedRetriesExhausted, Status::FailedOutcomeUnknown];
+
+/// Statuses of messages that are still to be sent.
+const QUEUED: [Status; 3] = [Status::NotYetSent, Status::InProcess, Status::RequiredResend];
 
 /// Statuses of messages that can still be canceled.
 pub(super) const UNFINISHED: [Status; 6] = [
@@ -79,22 +84,16 @@ impl FilterArgs {
     pub(super) fn read(&self) -> Result<MessageFilter, CommandError> {
         let mut statuses = Vec::new();
         for given in &self.statuses {
-            let word = given.to_ascii_uppercase();
-            match (word.as_str(), Status::from_str_name(&format!("STATUS_{word}"))) {
-                ("FAILED", _) => statuses.extend(FAILED.map(i32::from)),
-                (_, Some(status)) if status != Status::Unspecified => statuses.push(status.into()),
-                _ => return Err(unknown_word("--status", given, "STATUS_", Status::as_str_name)),
+            match given.to_ascii_uppercase().as_str() {
+                "FAILED" => statuses.extend(FAILED.map(i32::from)),
+                "QUEUED" => statuses.extend(QUEUED.map(i32::from)),
+                "SENT" => statuses.push(Status::SuccessSent.into()),
+                _ => statuses.push(read_word("--status", given, "STATUS_", Status::as_str_name)?.into()),
             }
         }
-        let read_class = |given: &String| {
-            let class = OutcomeClass::from_str_name(&format!("OUTCOME_CLASS_{}", given.to_ascii_uppercase()));
-            let class = class.filter(|class| *class != OutcomeClass::Unspecified);
-            class.ok_or_else(|| unknown_word("--outcome", given, "OUTCOME_CLASS_", OutcomeClass::as_str_name))
-        };
-        let outcome = self.outcome.as_ref().map(read_class).transpose()?;
-        let time = |name: &str, text: &Option<String>| {
-            text.as_ref().map(|text| input_files::timestamp(name, text)).transpose()
-        };
+        let read_class = |given| read_word("--outcome", given, "OUTCOME_CLASS_", OutcomeClass::as_str_name);
+        let outcome = self.outcome.as_deref().map(read_class).transpose()?;
+        let time = |name: &str, text: &Option<String>| text.as_ref().map(|text| read_time(name, text)).transpose();
         let text = |text: &Option<String>| text.clone().unwrap_or_default();
         Ok(MessageFilter {
             statuses,
@@ -116,16 +115,29 @@ pub(super) fn not_blank(text: &str) -> Result<String, &'static str> {
     if text.trim().is_empty() { Err("it is empty") } else { Ok(text.to_owned()) }
 }
 
-/// The error for an unknown word, which lists the known ones.
-fn unknown_word<T: TryFrom<i32>>(
+/// The value of an enum of the API whose name is `prefix` and this word, in any letter case. The error lists the words.
+pub(super) fn read_word<T: TryFrom<i32>>(
     option: &str,
     given: &str,
     prefix: &str,
     name: fn(&T) -> &'static str,
-) -> CommandError {
-    let known = (1..).map_while(|number| T::try_from(number).ok());
-    let known: Vec<&str> = known.map(|value| strip(name(&value), prefix)).collect();
-    CommandError::Usage(format!("{option}: {given:?} is not one of {}", known.join(", ")))
+) -> Result<T, CommandError> {
+    let known = || (1..).map_while(|number| T::try_from(number).ok());
+    known().find(|value| strip(name(value), prefix).eq_ignore_ascii_case(given)).ok_or_else(|| {
+        let words: Vec<&str> = known().map(|value| strip(name(&value), prefix)).collect();
+        CommandError::Usage(format!("{option}: {given:?} is not one of {}", words.join(", ")))
+    })
+}
+
+/// Reads how long ago a time was, or RFC 3339. The offset, the seconds and the time of day may be left out.
+fn read_time(option: &str, text: &str) -> Result<Timestamp, CommandError> {
+    let completed = |rest: &&str| input_files::timestamp(option, &format!("{text}{rest}")).ok();
+    // A number alone has no unit, though "0" is read as a duration.
+    let ago = humantime::parse_duration(text).ok().filter(|_| text.ends_with(char::is_alphabetic));
+    let past = ago.and_then(|ago| SystemTime::now().checked_sub(ago)).map(Timestamp::from);
+    past.or_else(|| ["", "Z", ":00Z", "T00:00:00Z"].iter().find_map(completed)).ok_or_else(|| {
+        CommandError::Usage(format!("{option}: {text:?} is not a time like 1h, 7d, 2026-12-24 or 2026-12-24T18:00:00Z"))
+    })
 }
 
 pub(super) fn selection_of(message_ids: Vec<String>) -> MessageSelection {
@@ -230,7 +242,8 @@ impl SelectedMessages {
         while let Self::Matching { filter, page_token } = self {
             let page_size = i32::try_from(STEP).unwrap_or(i32::MAX);
             let filter = Some(MessageFilter::clone(filter));
-            let request = ListMessagesRequest { filter, page_size, page_token: page_token.clone() };
+            let request =
+                ListMessagesRequest { filter, page_size, page_token: page_token.clone(), ..Default::default() };
             let page = client.list_messages(service.request(request)).await?.into_inner();
             *page_token = page.next_page_token;
             if page_token.is_empty() {

@@ -1,29 +1,53 @@
 //! `postrider list`.
 
+use std::ops::ControlFlow;
+
 use clap::Args;
 use serde_json::{Value, json};
 
 use super::{
     CommandError, ExitStatus,
     connection::ConnectionOptions,
-    filter::FilterArgs,
-    output::{self, Format, cell, table},
+    filter::{FilterArgs, not_blank, read_word},
+    output::{self, Format, Table, cell},
     status::{or_null, strip, time, word},
 };
-use crate::proto::v1::{ListMessagesRequest, MessageSummary};
+use crate::proto::v1::{DeliveryEventKind, ListMessagesRequest, MessageSummary};
 
 /// The most messages per page.
 const PAGE: usize = 1_000;
 
-/// List messages of every client, newest first.
+/// The columns of the list.
+const HEADS: [&str; 11] =
+    ["MESSAGE", "STATUS", "ACCEPTED", "CLIENT", "ATTEMPTS", "PROVIDER", "OUTCOME", "CODE", "DELIVERY", "TO", "SUBJECT"];
+
+/// The beginning of the names of `DeliveryEventKind`.
+const DELIVERY: &str = "DELIVERY_EVENT_KIND_";
+
+/// The most characters of a subject in the table.
+const SUBJECT_WIDTH: usize = 60;
+
+/// List or search the messages of every client, newest first.
 ///
-/// JSON output has one object per line.
+/// Messages are printed as they are found. JSON output has one object per line.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   postrider list --status failed
-  postrider list --recipient ada@example.org --since 2026-12-24T18:00:00Z")]
+  postrider list --search ada@example.org
+  postrider list --search 'invoice 4711' --since 2026-12-24
+  postrider list --delivery bounced --since 1h")]
 pub(super) struct List {
+    /// A part of an address, words of a subject, a key or an ID.
+    ///
+    /// Letter case does not matter. Messages with that whole address, key or ID come first.
+    #[arg(long, value_name = "TEXT", value_parser = not_blank)]
+    search: Option<String>,
+    /// Only those reported last as this, such as `bounced`.
+    ///
+    /// One of `delivered`, `delayed`, `bounced`, `complained` and `unsubscribed`.
+    #[arg(long, value_name = "KIND")]
+    delivery: Option<String>,
     /// Maximum number of messages.
     #[arg(long, default_value_t = 50, value_name = "COUNT")]
     limit: usize,
@@ -37,31 +61,53 @@ pub(super) struct List {
 
 impl List {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        self.filter.check_client(&self.service)?;
-        let filter = self.filter.read()?;
+        let mut request = self.first_request()?;
         let mut client = self.service.connect_as_operator().await?;
-        let (mut messages, mut page_token) = (Vec::new(), String::new());
+        let (mut table, mut left) = (Table::new(HEADS), self.limit);
         // A page may be short or empty although others follow.
-        while messages.len() < self.limit {
-            let page_size = i32::try_from((self.limit - messages.len()).min(PAGE)).unwrap_or(i32::MAX);
-            let request = ListMessagesRequest { filter: Some(filter.clone()), page_size, page_token };
-            let page = client.list_messages(self.service.request(request)).await?.into_inner();
-            messages.extend(page.messages);
-            page_token = page.next_page_token;
-            if page_token.is_empty() {
-                break;
+        while left > 0 {
+            request.page_size = i32::try_from(left.min(PAGE)).unwrap_or(i32::MAX);
+            let page = client.list_messages(self.service.request(request.clone())).await;
+            output::progress("");
+            let page = page?.into_inner();
+            if !page.search_applied && (self.search.is_some() || self.delivery.is_some()) {
+                return Err(CommandError::other("the service has a version without --search and --delivery"));
+            }
+            left = left.saturating_sub(page.messages.len());
+            request.page_token = page.next_page_token;
+            let is_last = request.page_token.is_empty();
+            // The heads wait for the first rows, which decide the widths.
+            let is_closed =
+                (is_last || !page.messages.is_empty()) && self.print(&mut table, &page.messages)?.is_break();
+            if is_last || is_closed {
+                return Ok(ExitStatus::Done);
+            }
+            if left > 0 && page.searched_back_to.is_some() {
+                output::progress(&format!("searched back to {} …", time(page.searched_back_to)));
             }
         }
-        match self.format.is_json() {
-            true => output::print_result(
-                &messages.iter().map(|message| format!("{}\n", summary_json(message))).collect::<String>(),
-            )?,
-            false => output::print_for_people(&summaries_table(&messages))?,
-        }
-        if !page_token.is_empty() {
-            output::print_note(&format!("there may be more: --limit {} is reached", self.limit))?;
-        }
+        output::print_note(&format!("there may be more: --limit {} is reached", self.limit))?;
         Ok(ExitStatus::Done)
+    }
+
+    fn first_request(&self) -> Result<ListMessagesRequest, CommandError> {
+        self.filter.check_client(&self.service)?;
+        let read_kind = |given| read_word("--delivery", given, DELIVERY, DeliveryEventKind::as_str_name);
+        Ok(ListMessagesRequest {
+            filter: Some(self.filter.read()?),
+            search: self.search.clone().unwrap_or_default(),
+            delivery: self.delivery.as_deref().map(read_kind).transpose()?.unwrap_or_default().into(),
+            ..Default::default()
+        })
+    }
+
+    fn print(&self, table: &mut Table<11>, messages: &[MessageSummary]) -> Result<ControlFlow<()>, CommandError> {
+        match self.format.is_json() {
+            true => output::print_part(
+                &messages.iter().map(|message| format!("{}\n", summary_json(message))).collect::<String>(),
+            ),
+            false => output::print_part_for_people(&table.part(messages.iter().map(summary_row))),
+        }
     }
 }
 
@@ -80,6 +126,9 @@ fn summary_json(message: &MessageSummary) -> Value {
         "last_code": or_null(message.last_code.clone()),
         "correlation_id": or_null(message.correlation_id.clone()),
         "document_type": or_null(message.document_type.clone()),
+        "recipients": message.recipients,
+        "subject": message.subject,
+        "delivery": Some(delivery(message)).filter(|kind| *kind != "-"),
     })
 }
 
@@ -87,19 +136,32 @@ fn outcome(message: &MessageSummary) -> &'static str {
     strip(message.last_outcome().as_str_name(), "OUTCOME_CLASS_")
 }
 
-fn summaries_table(messages: &[MessageSummary]) -> String {
-    let row = |message: &MessageSummary| {
-        [
-            message.message_id.clone(),
-            word(message.status).to_owned(),
-            time(message.accepted_at),
-            message.client.clone(),
-            message.attempts.to_string(),
-            cell(&message.last_provider),
-            outcome(message).to_owned(),
-            cell(&message.last_code),
-        ]
+fn delivery(message: &MessageSummary) -> &'static str {
+    strip(message.delivery().as_str_name(), DELIVERY)
+}
+
+fn summary_row(message: &MessageSummary) -> [String; 11] {
+    let to = match message.recipients.as_slice() {
+        [] => cell(""),
+        [only] => only.clone(),
+        [first, others @ ..] => format!("{first} +{}", others.len()),
     };
-    let heads = ["MESSAGE", "STATUS", "ACCEPTED", "CLIENT", "ATTEMPTS", "PROVIDER", "OUTCOME", "CODE"];
-    table(heads, messages.iter().map(row))
+    let mut subject = cell(message.subject());
+    if let Some((end, _)) = subject.char_indices().nth(SUBJECT_WIDTH) {
+        subject.replace_range(end.., "…");
+    }
+    [
+        message.message_id.clone(),
+        word(message.status).to_owned(),
+        time(message.accepted_at),
+        message.client.clone(),
+        message.attempts.to_string(),
+        cell(&message.last_provider),
+        outcome(message).to_owned(),
+        cell(&message.last_code),
+        delivery(message).to_owned(),
+        to,
+        // A line end would look like another message.
+        subject.replace('\n', " "),
+    ]
 }

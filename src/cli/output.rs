@@ -80,12 +80,17 @@ pub(super) fn print_part(text: &str) -> Result<ControlFlow<()>, CommandError> {
 
 /// Writes a result for people, with colored statuses on a terminal, unless NO_COLOR is set.
 pub(super) fn print_for_people(text: &str) -> Result<(), CommandError> {
+    print_part_for_people(text).map(drop)
+}
+
+/// The same for a part of a result. Says to stop once the pipe is closed.
+pub(super) fn print_part_for_people(text: &str) -> Result<ControlFlow<()>, CommandError> {
     let is_set = |name: &str| env::var_os(name).is_some_and(|value| !value.is_empty());
     let is_plain = is_set("NO_COLOR") || env::var_os("TERM").is_none_or(|term| term == "dumb");
     if is_plain || !io::stdout().is_terminal() {
-        return print_result(text);
+        return print_part(text);
     }
-    write(&mut io::stdout().lock(), colored(&printable(text)).as_bytes())
+    write_part(&mut io::stdout().lock(), colored(&printable(text)).as_bytes())
 }
 
 /// Writes a file to standard output: its exact bytes to a file or program, text to a terminal.
@@ -320,16 +325,36 @@ fn describe(status: &tonic::Status) -> String {
 
 /// Formats a table with aligned columns.
 pub(super) fn table<const N: usize>(heads: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
-    // Escape first, since escapes are wider than the characters.
-    let rows = rows.into_iter().map(|row| row.map(|cell| printable(&cell).into_owned()));
-    let rows: Vec<[String; N]> = std::iter::once(heads.map(str::to_owned)).chain(rows).collect();
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
-    let widths: [usize; N] = std::array::from_fn(width);
-    let line = |row: &[String; N]| {
-        let cells: Vec<String> = row.iter().zip(widths).map(|(cell, width)| format!("{cell:<width$}")).collect();
-        format!("{}\n", cells.join("  ").trim_end())
-    };
-    rows.iter().map(line).collect()
+    Table::new(heads).part(rows)
+}
+
+/// A table that is printed in parts. A column never gets narrower than it was.
+pub(super) struct Table<const N: usize> {
+    /// `None` after the first part.
+    heads: Option<[String; N]>,
+    widths: [usize; N],
+}
+
+impl<const N: usize> Table<N> {
+    pub(super) fn new(heads: [&str; N]) -> Self {
+        Self { heads: Some(heads.map(str::to_owned)), widths: [0; N] }
+    }
+
+    /// Formats the next rows, the first ones after the heads.
+    pub(super) fn part(&mut self, rows: impl IntoIterator<Item = [String; N]>) -> String {
+        // Escape first, since escapes are wider than the characters.
+        let rows = rows.into_iter().map(|row| row.map(|cell| printable(&cell).into_owned()));
+        let rows: Vec<[String; N]> = self.heads.take().into_iter().chain(rows).collect();
+        for (column, width) in self.widths.iter_mut().enumerate() {
+            *width = rows.iter().map(|row| row[column].chars().count()).fold(*width, usize::max);
+        }
+        let line = |row: &[String; N]| {
+            let cells: Vec<String> =
+                row.iter().zip(self.widths).map(|(cell, width)| format!("{cell:<width$}")).collect();
+            format!("{}\n", cells.join("  ").trim_end())
+        };
+        rows.iter().map(line).collect()
+    }
 }
 
 /// The text of a cell; a dash if it is empty.

@@ -93,7 +93,7 @@ same_names!(pub(crate) fn unknown_outcome(UnknownOutcome -> UnknownOutcomePolicy
 same_names!(fn scope(OutcomeScope -> OutcomeScope): Recipient RecipientAtProvider Message MessageAtProvider Provider
     Account SenderDomain Wire);
 same_names!(fn kind(HistoryKind -> EventKind): Attempt Takeover Canceled Expired Retried LateOutcome GaveUp Reported);
-same_names!(fn delivery_kind(DeliveryEventKind -> DeliveryEventKind): Delivered Delayed Bounced Complained
+same_names!(pub(crate) fn delivery_kind(DeliveryEventKind -> DeliveryEventKind): Delivered Delayed Bounced Complained
     Unsubscribed);
 same_names!(fn status_kind(StatusEventKind -> StatusEventKind): Sent Failed Expired Canceled);
 same_names!(fn recipient_state(RecipientState -> RecipientState): Open Accepted Rejected);

@@ -271,11 +271,11 @@ impl Operator {
             SelectedMessages::Nothing => Ok(None),
             SelectedMessages::Ids(ids) => Ok(Some(ids)),
             SelectedMessages::Matching { filter, from } => {
-                let page = self.store.outbox.list(&filter, from, size).await?;
-                if page.next.is_some() {
-                    *selected = SelectedMessages::Matching { filter, from: page.next };
+                let (ids, next) = self.store.outbox.list_ids(&filter, from, size).await?;
+                if next.is_some() {
+                    *selected = SelectedMessages::Matching { filter, from: next };
                 }
-                Ok(Some(page.messages.into_iter().map(|message| message.id).collect()))
+                Ok(Some(ids))
             }
         }
     }

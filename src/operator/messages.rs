@@ -10,7 +10,7 @@ use crate::{
     intake::{DERIVED_KEY_PREFIX, LARGE_BYTES},
     message::{ClientId, EmailAddress, Message, MessageId, mime::MimeCache},
     policy::{Violations, filled},
-    store::{Acceptance, Actor, Filter, LastProvider, MessageStatus, Page, PageCursor, StoreError},
+    store::{Acceptance, Actor, Filter, LastProvider, ListQuery, MessageStatus, Page, PageCursor, StoreError},
 };
 
 /// The most bytes of a search term: more than any value in a message has.
@@ -41,11 +41,11 @@ impl Operator {
     /// A page of the messages that match. It can be short, and still be followed by another.
     pub(crate) async fn list_messages(
         &self,
-        filter: &Filter,
+        query: &ListQuery,
         from: Option<PageCursor>,
         page_size: Option<usize>,
     ) -> Result<Page, Error> {
-        Ok(self.store.outbox.list(filter, from, page_limit(page_size)).await?)
+        Ok(self.store.outbox.list(query, from, page_limit(page_size)).await?)
     }
 
     /// The message with this ID or alias.

@@ -49,7 +49,8 @@ pub fn person(status: postrider::delivery::Status) -> Option<Next> {
 }
 
 async fn page(service: &Service, filter: MessageFilter, page_size: i32, token: &str) -> (Vec<MessageSummary>, String) {
-    let request = ListMessagesRequest { filter: Some(filter), page_size, page_token: token.to_owned() };
+    let request =
+        ListMessagesRequest { filter: Some(filter), page_size, page_token: token.to_owned(), ..Default::default() };
     let answer = operator(service).await.list_messages(request).await.expect("listed").into_inner();
     (answer.messages, answer.next_page_token)
 }

@@ -1,5 +1,7 @@
 //! `postrider list`, `show` and `retry`.
 
+use std::time::{Duration, SystemTime};
+
 use postrider::sandbox::http::Fault;
 use serde_json::Value;
 
@@ -25,7 +27,7 @@ async fn messages_are_listed_shown_and_retried() {
 
     let output = program.run(["list"]).await;
     let shown = lines(output.well());
-    assert_eq!(shown[0], ["MESSAGE", "STATUS", "ACCEPTED", "CLIENT", "ATTEMPTS", "PROVIDER", "OUTCOME", "CODE"]);
+    assert_eq!(shown[0].join(" "), "MESSAGE STATUS ACCEPTED CLIENT ATTEMPTS PROVIDER OUTCOME CODE DELIVERY TO SUBJECT");
     assert_eq!((shown[1][0], shown[1][1], shown[1][5]), (sent.as_str(), "SUCCESS_SENT", "gateway"));
     assert_eq!((shown[2][0], shown[2][1]), (refused.as_str(), "FAILED_NOT_RETRYABLE"));
     let output = program.run(["list", "--json", "--status", "failed"]).await;
@@ -57,6 +59,46 @@ async fn messages_are_listed_shown_and_retried() {
 }
 
 #[tokio::test]
+async fn list_searches_and_shows_recipient_subject_and_delivery() {
+    let (_gateway, program) = service().await;
+    let subject = format!("Invoice \u{202e}7 {}", "x".repeat(70));
+    let sent = send(&program, &["--subject", &subject, "--cc", "bob@example.com", "--wait"]).await;
+    let queued = send(&program, &["--subject", "Welcome", "--send-at", &in_an_hour()]).await;
+    let bounce = format!(
+        "insert into delivery_event (message_id, fingerprint, occurred_at, kind, recipient_index, provider, code, detail)
+        values ('{sent}', 0, now(), 'BOUNCED', 1, 'gateway', '', '')"
+    );
+    program.database().execute(&bounce).await;
+
+    let output = program.run(["list", "--search", "INVOICE"]).await;
+    let shown = lines(output.well());
+    assert_eq!((shown.len(), shown[1][0]), (2, sent.as_str()));
+    let end = format!("BOUNCED anna@example.com +1 Invoice \\u202e7 {}…", "x".repeat(49));
+    assert!(shown[1].join(" ").ends_with(&end), "{output:?}");
+    let output = program.run(["list", "--json", "--delivery", "bounced"]).await;
+    let told: Value = serde_json::from_str(output.well().trim()).expect("one line of JSON");
+    assert_eq!((&told["subject"], &told["delivery"]), (&subject.into(), &"BOUNCED".into()));
+    assert_eq!(told["recipients"], serde_json::json!(["anna@example.com", "bob@example.com"]));
+
+    for (options, expected) in [
+        (["--status", "sent"], vec![&sent]),
+        (["--status", "queued"], vec![&queued]),
+        (["--since", "1h"], vec![&queued, &sent]),
+        (["--before", "1h"], vec![]),
+        (["--since", "2020-12-24"], vec![&queued, &sent]),
+        (["--before", "2020-12-24T18:30"], vec![]),
+    ] {
+        let output = program.run([&["list"], &options[..]].concat()).await;
+        assert_eq!(lines(output.well())[1..].iter().map(|line| line[0]).collect::<Vec<_>>(), expected, "{options:?}");
+    }
+    program.stop().await;
+}
+
+fn in_an_hour() -> String {
+    humantime::format_rfc3339_seconds(SystemTime::now() + Duration::from_secs(3_600)).to_string()
+}
+
+#[tokio::test]
 async fn nothing_is_retried_by_mistake() {
     let (_gateway, program) = service().await;
     for wrong in [
@@ -66,6 +108,9 @@ async fn nothing_is_retried_by_mistake() {
         &["retry", "--status", "lost"],
         &["list", "--outcome", "lost"],
         &["list", "--since", "yesterday"],
+        &["list", "--since", "0"],
+        &["list", "--delivery", "lost"],
+        &["list", "--search", " "],
     ] {
         let output = program.run(wrong).await;
         assert_eq!((output.code, output.out.as_str()), (2, ""), "{wrong:?}: {output:?}");

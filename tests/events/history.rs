@@ -153,12 +153,12 @@ async fn an_event_without_our_id_finds_its_message_by_that_of_the_provider() {
     let (app, _gateway) = start().await;
     let (id, database) = (sent_to(&app, &[ADA]).await, &app.database);
     let indexes = "pg_index where indexrelid::regclass::text like '%provider_id'";
-    database.store.events.index_provider_ids().await.unwrap();
+    database.outbox.create_indexes().await.unwrap();
     // As an interrupted creation leaves them.
     database
         .execute("update pg_index set indisvalid = false where indexrelid::regclass::text like '%provider_id'")
         .await;
-    database.store.events.index_provider_ids().await.unwrap();
+    database.outbox.create_indexes().await.unwrap();
     assert!(database.scalar::<bool>(&format!("select bool_and(indisvalid) from {indexes}")).await);
 
     let theirs = app.status(&id).await.events.remove(0).provider_message_id;

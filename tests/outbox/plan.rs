@@ -6,7 +6,7 @@ use postrider::{
     config,
     delivery::{Obstacle, OutcomeClass, Status},
     message::EmailAddress,
-    store::{ContentPurge, ErasureMode, Filter, Outbox, RetryOptions, Settlement, Store},
+    store::{ContentPurge, ErasureMode, Filter, ListQuery, Outbox, RetryOptions, Settlement, Store},
 };
 
 use super::{Draft, attempt, claim, settlement};
@@ -134,14 +134,15 @@ async fn queries_of_operators_read_neither_the_backlog_nor_the_history() {
     let settings = config::Database { max_connections: 1, ..db.settings.clone() };
     let outbox = Store::connect(&settings, &db.url).await.unwrap().outbox;
 
-    let listed = outbox.list(&failed(), None, 50).await.unwrap();
+    let query = |filter| ListQuery { filter, ..ListQuery::default() };
+    let listed = outbox.list(&query(failed()), None, 50).await.unwrap();
     assert_eq!(listed.messages.iter().map(|message| message.id).collect::<Vec<_>>(), ids);
     assert_eq!(listed.next, None);
-    assert_eq!(outbox.list(&Filter::default(), None, 50).await.unwrap().messages.len(), 50);
+    assert_eq!(outbox.list(&ListQuery::default(), None, 50).await.unwrap().messages.len(), 50);
     let waiting = Filter { statuses: vec![Status::NotYetSent], ..Filter::default() };
     let nobodys = Filter { correlation_id: Some("nobody's".into()), ..Filter::default() };
     for filter in [waiting, nobodys] {
-        let page = outbox.list(&filter, None, 50).await.unwrap();
+        let page = outbox.list(&query(filter.clone()), None, 50).await.unwrap();
         assert!(page.messages.is_empty(), "no message is there for the backlog");
         assert!(page.next.is_some() || filter.correlation_id.is_some(), "a page is rather short than slow");
     }

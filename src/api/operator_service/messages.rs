@@ -11,12 +11,12 @@ use crate::{
         from_proto::{no_value, time},
         to_proto,
     },
-    delivery::{self, OutcomeClass},
+    delivery::{self, DeliveryEventKind, OutcomeClass},
     message::{Attachment, Email, Mailbox, Message, MessageId},
     operator::{FilterText, NotRetryable, Selection},
     policy::Violations,
     proto::v1::{self as pb, message_selection},
-    store::{Filter, PageCursor, Summary},
+    store::{Filter, ListQuery, PageCursor, Phase, SearchText, Summary},
 };
 
 pub(super) fn skipped(message: NotRetryable) -> pb::SkippedMessage {
@@ -43,6 +43,9 @@ pub(super) fn summary(message: Summary) -> pb::MessageSummary {
         last_code: message.last_code.unwrap_or_default(),
         correlation_id: message.correlation_id,
         document_type: message.document_type.unwrap_or_default(),
+        recipients: message.recipients,
+        subject: message.subject,
+        delivery: message.delivery.map_or(pb::DeliveryEventKind::Unspecified, to_proto::delivery_kind).into(),
     }
 }
 
@@ -113,8 +116,21 @@ fn read_ids(message_ids: &[String]) -> Result<Vec<MessageId>, Status> {
     if violations.is_empty() { Ok(ids) } else { Err(violations.into()) }
 }
 
+/// Reads which messages are to be listed.
+pub(super) fn read_query(request: &pb::ListMessagesRequest) -> Result<ListQuery, Status> {
+    let filter = read_filter("filter", request.filter.clone())?;
+    let search = (!request.search.is_empty()).then(|| SearchText::read(&request.search)).transpose();
+    let search = search.map_err(|cause| errors::invalid_field("search", cause))?;
+    let mut violations = Violations::default();
+    let delivery = match request.delivery {
+        0 => None,
+        value => violations.take(read_delivery(value).ok_or_else(|| no_value("delivery", value))),
+    };
+    if violations.is_empty() { Ok(ListQuery { filter, search, delivery }) } else { Err(violations.into()) }
+}
+
 /// Reads a filter. Violations are named as fields of `at`.
-pub(super) fn read_filter(at: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, Status> {
+fn read_filter(at: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, Status> {
     let filter = filter.unwrap_or_default();
     if !filter.statuses.is_empty() {
         check_count(&format!("{at}.statuses"), filter.statuses.len())?;
@@ -151,37 +167,52 @@ fn read_class(value: i32) -> Option<OutcomeClass> {
     OutcomeClass::ALL.into_iter().find(|&each| to_proto::class(each) as i32 == value)
 }
 
-/// The version of the format of page tokens, which is their first byte.
-const VERSION: u8 = 1;
+fn read_delivery(value: i32) -> Option<DeliveryEventKind> {
+    DeliveryEventKind::ALL.into_iter().find(|&each| to_proto::delivery_kind(each) as i32 == value)
+}
 
-/// How many bytes of the filter's hash a page token has.
+/// The first byte of a page token, which says its phase.
+const REST: u8 = 1;
+const EXACT: u8 = 2;
+
+/// How many bytes of the list's hash a page token has.
 const BINDING: usize = 8;
 
-/// The page token for the rest of a list. It is valid for the same filter only.
-pub(super) fn write_token(filter: Option<&pb::MessageFilter>, cursor: PageCursor) -> String {
-    let bytes = [&[VERSION][..], &cursor.into_bytes(), &binding(filter)].concat();
-    URL_SAFE_NO_PAD.encode(bytes)
+/// The page token for the rest of a list. It is valid for the same filter, search and delivery only.
+pub(super) fn write_token(list: &pb::ListMessagesRequest, cursor: PageCursor) -> String {
+    let (phase, below) = cursor.into_parts();
+    let first = if phase == Phase::Exact { EXACT } else { REST };
+    URL_SAFE_NO_PAD.encode([&[first][..], &below, &binding(list)].concat())
 }
 
 /// Reads a page token; `None` stands for the beginning of the list.
-pub(super) fn read_token(filter: Option<&pb::MessageFilter>, token: &str) -> Result<Option<PageCursor>, Status> {
+pub(super) fn read_token(list: &pb::ListMessagesRequest, token: &str) -> Result<Option<PageCursor>, Status> {
     if token.is_empty() {
         return Ok(None);
     }
     let unknown = || errors::invalid_field("page_token", "is not a token from an earlier answer");
     let bytes = URL_SAFE_NO_PAD.decode(token).map_err(|_| unknown())?;
-    let parts = bytes.strip_prefix(&[VERSION]).and_then(<[u8]>::split_first_chunk::<16>);
-    let (&cursor, bound_to) = parts.filter(|(_, bound_to)| bound_to.len() == BINDING).ok_or_else(unknown)?;
-    if bound_to != binding(filter) {
+    let (phase, rest) = match bytes.split_first() {
+        Some((&REST, rest)) => (Phase::Rest, rest),
+        Some((&EXACT, rest)) => (Phase::Exact, rest),
+        _ => return Err(unknown()),
+    };
+    let parts = rest.split_first_chunk::<16>();
+    let (&below, bound_to) = parts.filter(|(_, bound_to)| bound_to.len() == BINDING).ok_or_else(unknown)?;
+    if bound_to != binding(list) {
         return Err(errors::invalid_field("page_token", "belongs to a list with another filter"));
     }
-    Ok(Some(PageCursor::from_bytes(cursor)))
+    Ok(Some(PageCursor::from_parts(phase, below)))
 }
 
-/// A missing filter and an empty one are the same.
-fn binding(filter: Option<&pb::MessageFilter>) -> [u8; BINDING] {
-    let bytes = filter.map(|filter| filter.encode_to_vec()).unwrap_or_default();
-    let hash: [u8; 32] = Sha256::digest(bytes).into();
+/// A missing filter and an empty one are the same. Without a search and a delivery, only the filter's bytes are hashed,
+/// as in a version that has neither.
+fn binding(list: &pb::ListMessagesRequest) -> [u8; BINDING] {
+    let filter = list.filter.as_ref().map(|filter| filter.encode_to_vec()).unwrap_or_default();
+    let search = pb::ListMessagesRequest { search: list.search.clone(), delivery: list.delivery, ..Default::default() };
+    // The filter has fields with the same numbers, so their hash and not their bytes is added.
+    let search = (search.encoded_len() > 0).then(|| Sha256::digest(search.encode_to_vec()).to_vec());
+    let hash: [u8; 32] = Sha256::digest([filter, search.unwrap_or_default()].concat()).into();
     std::array::from_fn(|nth| hash[nth])
 }
 
@@ -189,28 +220,33 @@ fn binding(filter: Option<&pb::MessageFilter>) -> [u8; BINDING] {
 mod tests {
     use super::*;
 
-    fn filter(client: &str) -> pb::MessageFilter {
-        pb::MessageFilter { client: client.into(), ..Default::default() }
+    fn list(client: &str, search: &str) -> pb::ListMessagesRequest {
+        let filter = Some(pb::MessageFilter { client: client.into(), ..Default::default() });
+        pb::ListMessagesRequest { filter, search: search.into(), ..Default::default() }
     }
 
     #[test]
-    fn a_token_is_valid_only_for_the_same_filter() {
-        let cursor = PageCursor::from_bytes([7; 16]);
-        let (shop, other, none) = (filter("shop"), filter("other"), pb::MessageFilter::default());
-        let token = write_token(Some(&shop), cursor);
-        assert_eq!(read_token(Some(&shop), &token).unwrap(), Some(cursor));
-        assert!(read_token(Some(&other), &token).is_err() && read_token(None, &token).is_err());
-        assert_eq!(read_token(None, &write_token(Some(&none), cursor)).unwrap(), Some(cursor));
-        assert_eq!(read_token(Some(&shop), "").unwrap(), None);
+    fn a_token_is_valid_only_for_the_same_list() {
+        for phase in [Phase::Exact, Phase::Rest] {
+            let cursor = PageCursor::from_parts(phase, [7; 16]);
+            let token = write_token(&list("shop", "a"), cursor);
+            assert_eq!(read_token(&list("shop", "a"), &token).unwrap(), Some(cursor));
+            for other in [list("other", "a"), list("shop", "b"), list("shop", ""), Default::default()] {
+                assert!(read_token(&other, &token).is_err());
+            }
+            assert_eq!(read_token(&Default::default(), &write_token(&list("", ""), cursor)).unwrap(), Some(cursor));
+        }
+        assert_eq!(read_token(&list("shop", ""), "").unwrap(), None);
     }
 
     #[test]
     fn invalid_tokens_are_refused() {
-        let token = write_token(None, PageCursor::from_bytes([7; 16]));
+        let all = list("", "");
+        let token = write_token(&all, PageCursor::from_parts(Phase::Rest, [7; 16]));
         let cut_off = &token[..token.len() - 2];
-        let of_another_form = URL_SAFE_NO_PAD.encode([&[2][..], &[7; 24]].concat());
+        let of_another_form = URL_SAFE_NO_PAD.encode([&[3][..], &[7; 16], &binding(&all)].concat());
         for wrong in ["x", "not base64!", cut_off, &format!("{token}AA"), &of_another_form] {
-            assert!(read_token(None, wrong).is_err(), "{wrong}");
+            assert!(read_token(&all, wrong).is_err(), "{wrong}");
         }
     }
 }

@@ -43,14 +43,16 @@ impl OperatorApi {
 #[tonic::async_trait]
 impl OperatorService for OperatorApi {
     async fn list_messages(&self, request: Request<pb::ListMessagesRequest>) -> Reply<pb::ListMessagesResponse> {
-        let pb::ListMessagesRequest { filter: given, page_size, page_token } = request.into_inner();
-        let page_size = read_page_size(page_size)?;
-        let from = messages::read_token(given.as_ref(), &page_token)?;
-        let filter = messages::read_filter("filter", given.clone())?;
-        let page = self.operator().list_messages(&filter, from, page_size).await?;
+        let request = request.into_inner();
+        let page_size = read_page_size(request.page_size)?;
+        let from = messages::read_token(&request, &request.page_token)?;
+        let query = messages::read_query(&request)?;
+        let page = self.operator().list_messages(&query, from, page_size).await?;
         Ok(Response::new(pb::ListMessagesResponse {
             messages: page.messages.into_iter().map(messages::summary).collect(),
-            next_page_token: page.next.map(|next| messages::write_token(given.as_ref(), next)).unwrap_or_default(),
+            next_page_token: page.next.map(|next| messages::write_token(&request, next)).unwrap_or_default(),
+            searched_back_to: page.searched_back_to.map(to_proto::timestamp),
+            search_applied: query.search.is_some() || query.delivery.is_some(),
         }))
     }
 
@@ -99,14 +101,15 @@ impl OperatorService for OperatorApi {
         let (actor, request) = of_actor(request);
         let (address, page_size) = (input::address("address", &request.address)?, read_page_size(request.page_size)?);
         // A page token is valid for the same address only.
-        let list = pb::MessageFilter { recipient: request.address, ..Default::default() };
-        let from = messages::read_token(Some(&list), &request.page_token)?;
+        let filter = Some(pb::MessageFilter { recipient: request.address, ..Default::default() });
+        let list = pb::ListMessagesRequest { filter, ..Default::default() };
+        let from = messages::read_token(&list, &request.page_token)?;
         let erasure = if request.dry_run { ErasureMode::DryRun } else { ErasureMode::Erase };
         let page = self.operator().erase(&actor, &address, from, page_size, erasure).await?;
         Ok(Response::new(pb::EraseMessagesResponse {
             count: page.count,
             still_on_their_way: page.still_on_their_way,
-            next_page_token: page.next.map(|next| messages::write_token(Some(&list), next)).unwrap_or_default(),
+            next_page_token: page.next.map(|next| messages::write_token(&list, next)).unwrap_or_default(),
         }))
     }
 

@@ -5,6 +5,7 @@ mod events;
 mod failover;
 mod latency;
 mod process;
+mod search;
 mod sizes;
 mod sql_intake;
 mod status_events;
@@ -23,7 +24,7 @@ pub struct Scenario {
 }
 
 /// Every scenario, in the order in which they run.
-pub static SCENARIOS: [Scenario; 19] = [
+pub static SCENARIOS: [Scenario; 20] = [
     Scenario {
         name: "floors",
         about: "the most commits, records and rows per second that the database does",
@@ -93,6 +94,11 @@ pub static SCENARIOS: [Scenario; 19] = [
         name: "status-events",
         about: "messages per second and CPU per message with status events, by stream and by webhook",
         run: |testbed| Box::pin(status_events::status_events(testbed)),
+    },
+    Scenario {
+        name: "search",
+        about: "how long the first page of a search takes among many stored messages",
+        run: |testbed| Box::pin(search::search(testbed)),
     },
     Scenario {
         name: "fairness",

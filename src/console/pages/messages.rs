@@ -1,9 +1,10 @@
 //! The list of messages.
 
-use std::{collections::HashMap, time::Duration};
+use std::time::Duration;
 
 use http::StatusCode;
 use maud::{Markup, html};
+use time::OffsetDateTime;
 use tokio::time::Instant;
 
 use super::{PAGE_SIZE, filter, lanes};
@@ -18,8 +19,7 @@ use crate::{
         session::Access,
     },
     delivery::Status,
-    message::MessageId,
-    store::{Filter, PageCursor, Summary},
+    store::{Filter, ListQuery, PageCursor, Summary},
 };
 
 /// How long a page searches for more messages that match. Most filters have no index.
@@ -28,9 +28,8 @@ const SEARCH_TIME: Duration = Duration::from_secs(5);
 /// One page of the list.
 struct Found {
     messages: Vec<Summary>,
-    recipients: HashMap<MessageId, Vec<String>>,
-    /// The oldest message that was examined, if older ones remain.
-    next: Option<MessageId>,
+    next: Option<PageCursor>,
+    searched_back_to: Option<OffsetDateTime>,
 }
 
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
@@ -51,7 +50,8 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
     // Reports an invalid ID. A valid one has led to its message.
     given.message_ids("id")?;
     let filter = filter::read(context, &given.without(&["page"])).await?;
-    let found = search(context, &filter, given.message_ids("page")?.pop().map(PageCursor::from)).await?;
+    let read = |text| PageCursor::parse(text).ok_or_else(|| PageError::invalid("page", "is not a page of this list"));
+    let found = search(context, &filter, given.all("page").next().map(read).transpose()?).await?;
     Ok(html! {
         @if let Some(lane) = &filter.lane {
             p.notice.neutral { "Only unfinished messages in the lane of " (lanes::name(lane)) "." }
@@ -63,30 +63,28 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
             } @else if found.next.is_none() {
                 p { @if given.has("page") { "No further message matches." } @else { "No message matches." } }
             }
-            @if let Some(oldest) = found.next.filter(|_| found.messages.len() < PAGE_SIZE) {
+            @if let Some(oldest) = found.searched_back_to.filter(|_| found.messages.len() < PAGE_SIZE) {
                 p.notice.warning {
-                    "Searched back to " (format::time(oldest.time())) ". Older messages may match: the next page "
+                    "Searched back to " (format::time(oldest)) ". Older messages may match: the next page "
                     "continues the search. A range of time makes it faster."
                 }
             }
-            (forms::page_links("messages", given, found.next.map(|id| id.to_string())))
+            (forms::page_links("messages", given, found.next.map(PageCursor::token)))
         }
     })
 }
 
 async fn search(context: &PageContext, filter: &Filter, mut from: Option<PageCursor>) -> Result<Found, PageError> {
     let (began, mut messages) = (Instant::now(), Vec::new());
+    let query = ListQuery { filter: filter.clone(), ..ListQuery::default() };
     loop {
-        let part = context.operator().list_messages(filter, from, Some(PAGE_SIZE - messages.len())).await?;
+        let part = context.operator().list_messages(&query, from, Some(PAGE_SIZE - messages.len())).await?;
         messages.extend(part.messages);
         from = part.next;
         if from.is_none() || messages.len() == PAGE_SIZE || began.elapsed() > SEARCH_TIME {
-            break;
+            return Ok(Found { messages, next: from, searched_back_to: part.searched_back_to });
         }
     }
-    let ids: Vec<MessageId> = messages.iter().map(|message| message.id).collect();
-    let recipients = context.outbox().recipients(&ids).await?;
-    Ok(Found { messages, recipients, next: from.and_then(PageCursor::message_id) })
 }
 
 fn is_unfinished(message: &Summary) -> bool {
@@ -126,7 +124,7 @@ fn table(context: &PageContext, found: &Found) -> Markup {
             } }
             tbody {
                 @for message in &found.messages {
-                    (row(context, message, found.recipients.get(&message.id).map_or(&[], Vec::as_slice)))
+                    (row(context, message, &message.recipients))
                 }
             }
         }

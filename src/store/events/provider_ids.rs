@@ -1,20 +1,13 @@
 //! Finds messages by the id that a provider gave them, for events that do not carry our id.
-//!
-//! That needs an index on each day's history, which slows sending down a little. So no migration creates it:
-//! maintenance does, and only where events are received.
+//! `outbox/indexes.rs` has the index for that.
 
 use std::{collections::HashMap, time::Duration};
-
-use sqlx::AssertSqlSafe;
 
 use super::EventLog;
 use crate::{
     delivery::IncomingEvent,
     message::MessageId,
-    store::{
-        StoreError,
-        database::{BY_INDEX, LONG, close_connection, quoted, within},
-    },
+    store::{StoreError, database::BY_INDEX},
 };
 
 /// An event younger than this may have arrived before the outcome of its attempt was written.
@@ -71,54 +64,6 @@ impl EventLog {
             incoming.message_id = ours.and_then(|ours| MessageId::from_uuid(ours).ok());
         }
         Ok(())
-    }
-
-    /// Creates the index on the partitions that lack it, without blocking writers. Replaces an index whose creation was
-    /// interrupted, and leaves a partition alone while another process creates one. One statement if none is missing.
-    pub async fn index_provider_ids(&self) -> Result<(), StoreError> {
-        while let Some((table, is_invalid)) = self.partition_without_index().await? {
-            let (schema, index) = (quoted(&self.database.schema), quoted(&format!("{table}_provider_id")));
-            let table = quoted(&table);
-            // Postgres refuses long values in an index, which would make the outcome of the attempt fail.
-            let key = r#"(left(provider_message_id, 200) collate "C") where provider_message_id is not null"#;
-            let mut connection = self.database.general.dedicated_connection().await?;
-            let drop = is_invalid.then(|| format!("drop index concurrently {schema}.{index}"));
-            let create = format!("create index concurrently if not exists {index} on {schema}.{table} {key}");
-            for sql in drop.into_iter().chain([create]) {
-                within(LONG, sqlx::raw_sql(AssertSqlSafe(sql)).execute(&mut connection)).await?;
-            }
-            close_connection(connection).await;
-        }
-        Ok(())
-    }
-
-    /// Its name, and whether it has an invalid index.
-    async fn partition_without_index(&self) -> sqlx::Result<Option<(String, bool)>> {
-        let statement = sqlx::query!(
-            r#"
-            select
-                day.relname::text as "name!",
-                to_regclass(quote_ident(day.relname || '_provider_id')) is not null as "is_invalid!"
-            from pg_inherits
-            join pg_class as day on day.oid = pg_inherits.inhrelid
-            where pg_inherits.inhparent = 'event'::regclass
-                and not exists (
-                    select
-                    from pg_index
-                    where pg_index.indexrelid = to_regclass(quote_ident(day.relname || '_provider_id'))
-                        and pg_index.indisvalid
-                )
-                and not exists (
-                    select
-                    from pg_stat_progress_create_index as building
-                    where building.relid = day.oid
-                        and building.datname = current_database()
-                )
-            order by day.relname desc
-            limit 1
-            "#
-        );
-        Ok(statement.fetch_optional(&self.database.general).await?.map(|row| (row.name, row.is_invalid)))
     }
 }
 

@@ -5,15 +5,10 @@ use std::{collections::BTreeSet, time::Duration};
 use sqlx::AssertSqlSafe;
 use time::Date;
 
-use super::Outbox;
+use super::{Outbox, indexes};
 use crate::{
     message::MessageId,
-    store::{
-        StoreError,
-        database::{Runner, transaction},
-        day::Day,
-        error::has_code,
-    },
+    store::{Database, StoreError, database::transaction, day::Day, error::has_code},
 };
 
 /// The tables that are partitioned by day, and the settings of their partitions.
@@ -128,7 +123,7 @@ impl Outbox {
     pub async fn create_partitions_of(&self, day: Date) -> Result<bool, StoreError> {
         let mut tries = 1;
         loop {
-            match create(&self.database.general, day.into()).await {
+            match create(&self.database, day.into()).await {
                 Err(error) if tries < TRIES && has_code(&error, &["55P03", "40P01"]) => tries += 1,
                 result => return Ok(result?),
             }
@@ -173,8 +168,9 @@ impl Outbox {
 }
 
 /// Creates the partitions of a day in one transaction; `false` if they existed.
-async fn create(database: &Runner, day: Day) -> sqlx::Result<bool> {
-    let mut transaction = database.begin(&format!("set local lock_timeout = {};", LOCK_TIMEOUT.as_millis())).await?;
+async fn create(database: &Database, day: Day) -> sqlx::Result<bool> {
+    let mut transaction =
+        database.general.begin(&format!("set local lock_timeout = {};", LOCK_TIMEOUT.as_millis())).await?;
     sqlx::query!("select pg_advisory_xact_lock($1)", transaction::TABLES).execute(&mut transaction).await?;
     let mut created = false;
     for (parent, settings) in TABLES {
@@ -200,9 +196,11 @@ async fn create(database: &Runner, day: Day) -> sqlx::Result<bool> {
         let kept = KEPT_IN_ROW.iter().filter(|_| parent == "message");
         let storage: String =
             kept.map(|column| format!("alter table {table} alter {column} set storage main;")).collect();
+        let indexes = indexes::create_statements(&database.schema, parent, day);
         let sql = format!(
             "create table {table} (like {parent} including all) with ({settings});
              {storage}
+             {indexes}
              {attach}"
         );
         sqlx::raw_sql(AssertSqlSafe(sql)).execute(&mut transaction).await?;

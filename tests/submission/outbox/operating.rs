@@ -5,7 +5,7 @@ use std::time::Duration;
 use postrider::{
     config::{KeyHash, Retention},
     message::Requirement::{EightBitBody, SevenBit},
-    proto::v1::{EraseMessagesRequest, GetMessageRequest, ProviderMode, Status},
+    proto::v1::{EraseMessagesRequest, GetMessageRequest, ListMessagesRequest, ProviderMode, Status},
     store::{ContentPurge, RetentionJob},
 };
 use serde_json::{Value, json};
@@ -24,6 +24,34 @@ async fn show(system: &System, arguments: &[&str]) -> String {
     let mut command = postrider([&["show"], arguments].concat());
     command.env("POSTRIDER_ADDRESS", system.app.url());
     run(command).await.well().to_owned()
+}
+
+#[tokio::test]
+async fn a_submitted_email_is_found_by_its_subject_its_recipients_and_its_derived_key() {
+    let system = System::start(|setup| setup).await;
+    let head = "From: billing@shop.example\r\nTo: ada@example.org\r\nMessage-ID: <1@shop.example>\r\n\
+                Date: Thu, 24 Dec 2020 18:00:00 +0000\r\n";
+    let mime = format!("{head}Subject: =?UTF-8?Q?Gr=C3=BC=C3=9Fe?= from the shop\r\n\r\nHello\r\n");
+    let id = system.submit(&mime, Status::SuccessSent).await.message_id;
+    let untitled = system.submit(&format!("{head}\r\nHello\r\n"), Status::SuccessSent).await.message_id;
+    let key: String =
+        system.app.database.scalar(&format!("select key from idempotency where message_id = '{id}'")).await;
+    assert!(key.starts_with("smtp:"));
+    let (titled, empty) = ((id, Some("Grüße from the shop".to_owned())), (untitled, Some(String::new())));
+    for (search, expected) in [
+        ("SHOP GRÜSSE", vec![titled.clone()]),
+        (&key.to_uppercase(), vec![titled.clone()]),
+        (ENVELOPE[ENVELOPE.len() - 1], vec![empty, titled]),
+        ("Hello", vec![]),
+    ] {
+        let request = ListMessagesRequest { search: search.to_owned(), ..Default::default() };
+        let found = system.operator().list_messages(request).await.unwrap().into_inner().messages;
+        assert_eq!(
+            found.into_iter().map(|message| (message.message_id, message.subject)).collect::<Vec<_>>(),
+            expected
+        );
+    }
+    system.app.finish().await;
 }
 
 #[tokio::test]

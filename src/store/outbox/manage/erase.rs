@@ -6,7 +6,7 @@ use uuid::Uuid;
 use crate::{
     message::EmailAddress,
     store::{
-        Outbox, PageCursor, StoreError,
+        Outbox, PageCursor, Phase, StoreError,
         database::{BY_INDEX, Tx, transaction},
         day::{Day, id_range},
         outbox::{
@@ -77,7 +77,7 @@ impl Outbox {
         from: Option<PageCursor>,
         erasure: ErasureMode,
     ) -> Result<Erased, StoreError> {
-        let below = from.map_or(Uuid::max(), |cursor| cursor.0);
+        let below = from.map_or(Uuid::max(), |cursor| cursor.below);
         let Some(day) = self.day_below(below).await? else { return Ok(Erased::default()) };
         let (least, next) = day.ids();
         let candidates =
@@ -88,7 +88,7 @@ impl Outbox {
             examined: candidates.examined,
             count: 0,
             to_be_sent: candidates.to_be_sent,
-            next: Some(PageCursor(end)),
+            next: Some(PageCursor { phase: Phase::Rest, below: end }),
         };
         for ids in candidates.rest.chunks(BATCH) {
             let (count, to_be_sent) = match erasure {

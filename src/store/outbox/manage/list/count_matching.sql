@@ -1,6 +1,6 @@
 -- Counts how many of the messages that match a filter would be retried or canceled. It locks nothing.
 --
--- The filter is that of `list_pending.sql`; the conditions of the counts are those of `retry.sql` and `cancel.sql`.
+-- The filter is that of `summaries.sql`; the conditions of the counts are those of `retry.sql` and `cancel.sql`.
 --
 --  $1, $2  the first id, and the first that is too new
 --  $3      the statuses

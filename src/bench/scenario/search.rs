@@ -1,0 +1,71 @@
+//! How long the first page of a search takes among many stored messages.
+
+use std::cell::Cell;
+
+use tokio::time::Instant;
+
+use crate::{
+    bench::{BenchError, Figure, ReportRow, failed, figures::percentile, provider::Protocol, testbed::Testbed},
+    proto::v1::{ListMessagesRequest, operator_service_client::OperatorServiceClient},
+    sandbox::inbox::Keep,
+};
+
+/// The time over which the messages are spread, in milliseconds: nearly the 7 days for which they are kept.
+const SPREAD_MS: u64 = 600_000_000;
+
+/// The messages to each address.
+const PER_ADDRESS: u64 = 5;
+
+/// How many different texts of each kind are searched for, so that none is answered from a cache.
+const SEARCHES: u64 = 9;
+
+/// A kind of text: its name, the most milliseconds for a first page, and the text that finds message `nth`.
+type Case<'a> = (&'a str, f64, &'a dyn Fn(u64) -> String);
+
+/// The time of the first call of a search. Those that an index answers look for messages of the oldest days, the others
+/// for recent ones.
+pub(super) async fn search(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
+    let count = testbed.scale.stored;
+    let mut service = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
+    let (schema, next) = (&service.schema, Cell::new(0));
+    let now = schema.outbox.clock().now();
+    for days in 1..=7 {
+        schema.outbox.create_partitions_of((now - time::Duration::days(days)).date()).await?;
+    }
+    let (first_ms, step_ms) = (now.unix_timestamp().unsigned_abs() * 1000 - SPREAD_MS, SPREAD_MS / count);
+    let add =
+        async |n| schema.add_searched([first_ms, step_ms, next.replace(next.get() + n), n, count / PER_ADDRESS]).await;
+    testbed.generate(count, add).await?;
+    service.start_processes(testbed.program, 1, 1, &[]).await?;
+    let client = OperatorServiceClient::connect(format!("http://{}", service.processes[0].address)).await;
+    let mut client = client.map_err(failed("no connection to gRPC"))?;
+
+    // A multiple of ten, so that it has a second recipient.
+    let old = |nth: u64| nth * (count / PER_ADDRESS / SEARCHES / 10) * 10;
+    let cases: [Case<'_>; 7] = [
+        ("address", 1_000.0, &|nth| format!("Customer.{}@mail.example", old(nth))),
+        ("second recipient", 1_000.0, &|nth| format!("copy.{}@mail.example", old(nth))),
+        ("idempotency key", 1_000.0, &|nth| format!("KEY-{}", old(nth))),
+        ("correlation ID", 1_000.0, &|nth| format!("ORDER-{}", old(nth))),
+        ("provider's ID", 1_000.0, &|nth| format!("queued{}", old(nth))),
+        ("message ID", 1_000.0, &|nth| format!("{:012x}70008000{:f>12x}", first_ms + old(nth) * step_ms, old(nth))),
+        ("words of a subject", 2_000.0, &|nth| format!("no{}. invoice", count - 1 - nth)),
+    ];
+    let mut rows = Vec::new();
+    for (name, limit, text) in cases {
+        let mut times = Vec::new();
+        for nth in 0..SEARCHES {
+            let began = Instant::now();
+            let page = client.list_messages(ListMessagesRequest { search: text(nth), ..Default::default() }).await;
+            if page.map_err(failed("a search failed"))?.into_inner().messages.is_empty() {
+                return Err(BenchError::Other(format!("a search by {name} found nothing")));
+            }
+            times.push(began.elapsed().as_secs_f64() * 1_000.0);
+        }
+        let longest = Figure::milliseconds("longest", percentile(&times, 100.0)?).at_most(limit);
+        let median = Figure::milliseconds("median", percentile(&times, 50.0)?);
+        rows.push(ReportRow::new(format!("{name}, {count} messages"), [longest, median]));
+    }
+    service.stop().await?;
+    Ok(rows)
+}

@@ -1,0 +1,157 @@
+//! The indexes that find messages by a recipient, a correlation ID or a provider's ID.
+//!
+//! They belong to each partition and not to its parent, since a migration would block a large outbox while it builds
+//! them. A partition gets them when it is created. Maintenance adds them to those that an older version has created.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use sqlx::{AssertSqlSafe, PgConnection};
+
+use super::Outbox;
+use crate::store::{
+    StoreError,
+    database::{close_connection, quoted, within},
+    day::Day,
+    error::has_code,
+};
+
+/// The longest that building one index may take. It reads the whole partition twice.
+const BUILD_LIMIT: Duration = Duration::from_secs(6 * 60 * 60);
+
+/// An index on each partition of a table.
+struct Index {
+    parent: &'static str,
+    /// The end of its name, after that of the partition.
+    name: &'static str,
+    /// What follows the table in `create index`.
+    definition: &'static str,
+}
+
+/// `list/look_up.sql` repeats these expressions and conditions. Each entry takes about 7 µs of the database's CPU to
+/// write, so a message gets none that it does not need.
+const INDEXES: [Index; 4] = [
+    Index { parent: "message", name: "recipient", definition: "(hashtext(lower(recipients[1])), id)" },
+    Index {
+        parent: "message",
+        name: "other_recipients",
+        // With `fastupdate`, some calls would wait while the entries of all others are sorted in.
+        definition: "using gin (SCHEMA.recipient_hashes(recipients[2:])) with (fastupdate = off) \
+                     where cardinality(recipients) > 1",
+    },
+    Index {
+        parent: "message",
+        name: "correlation_id",
+        // A message without a correlation ID has its own ID there.
+        definition: r#"(hashtext(lower(correlation_id collate "C")), id) where correlation_id <> id::text"#,
+    },
+    Index {
+        parent: "event",
+        name: "provider_id",
+        // Postgres refuses long values in an index, which would make the outcome of the attempt fail.
+        definition: r#"(left(provider_message_id, 200) collate "C") where provider_message_id is not null"#,
+    },
+];
+
+/// An index that a partition lacks.
+struct MissingIndex {
+    index: &'static Index,
+    day: Day,
+    /// Its creation has begun, and was interrupted or is not finished.
+    is_invalid: bool,
+    /// Some process is building an index on that partition.
+    is_busy: bool,
+}
+
+impl Outbox {
+    /// Builds the indexes that partitions lack, the newest day first, without blocking writers. Replaces an index whose
+    /// creation was interrupted. Stops if another process is at it. One statement if none is missing.
+    pub async fn create_indexes(&self) -> Result<(), StoreError> {
+        loop {
+            let missing = self.missing_indexes().await?;
+            let Some(next) = missing.first().filter(|_| !missing.iter().any(|each| each.is_busy)) else {
+                return Ok(());
+            };
+            let mut connection = self.database.general.dedicated_connection().await?;
+            let built = within(BUILD_LIMIT, next.build(&self.database.schema, &mut connection)).await;
+            close_connection(connection).await;
+            match built {
+                // Another process has begun at the same moment (a deadlock, or the name is taken), or retention has
+                // dropped the partition.
+                Err(error) if has_code(&error, &["40P01", "42P07", "23505", "42P01"]) => return Ok(()),
+                built => built?,
+            }
+        }
+    }
+
+    /// The days whose partitions lack an index. One statement.
+    pub(super) async fn days_without_indexes(&self) -> Result<BTreeSet<Day>, StoreError> {
+        Ok(self.missing_indexes().await?.into_iter().map(|missing| missing.day).collect())
+    }
+
+    /// The newest day first.
+    async fn missing_indexes(&self) -> Result<Vec<MissingIndex>, StoreError> {
+        let (parents, names) = (INDEXES.map(|index| index.parent), INDEXES.map(|index| index.name));
+        let statement = || {
+            sqlx::query!(
+                r#"
+                select
+                    wanted.name as "name!",
+                    day.relname::text as "table!",
+                    pg_index.indexrelid is not null as "is_invalid!",
+                    exists (
+                        select
+                        from pg_stat_progress_create_index as building
+                        where building.relid = day.oid
+                            and building.datname = current_database()
+                    ) as "is_busy!"
+                from unnest($1::text[], $2::text[]) with ordinality as wanted (parent, name, nth)
+                join pg_inherits on pg_inherits.inhparent = to_regclass(wanted.parent)
+                join pg_class as day on day.oid = pg_inherits.inhrelid
+                left join pg_index on pg_index.indexrelid = to_regclass(quote_ident(day.relname || '_' || wanted.name))
+                where pg_index.indisvalid is not true
+                order by right(day.relname, 8) desc, wanted.nth
+                "#,
+                &parents[..] as _,
+                &names[..] as _
+            )
+            .fetch_all(&self.database.general)
+        };
+        let rows = self.database.general.repeat("list", statement).await?;
+        let missing = rows.into_iter().filter_map(|row| {
+            let index = INDEXES.iter().find(|index| index.name == row.name)?;
+            let day = Day::parse(index.parent, &row.table)?;
+            Some(MissingIndex { index, day, is_invalid: row.is_invalid, is_busy: row.is_busy })
+        });
+        Ok(missing.collect())
+    }
+}
+
+/// The statements that create the indexes of a day's partition of `parent`, for one that is not attached yet.
+pub(super) fn create_statements(schema: &str, parent: &str, day: Day) -> String {
+    let own = INDEXES.iter().filter(|index| index.parent == parent);
+    own.map(|index| format!("create index {};", index.on(schema, day))).collect()
+}
+
+impl Index {
+    fn name_on(&self, day: Day) -> String {
+        format!("{}_{}", day.table(self.parent), self.name)
+    }
+
+    /// Its name, table and definition. They name the schema, which a connection behind a pooler does not have.
+    fn on(&self, schema: &str, day: Day) -> String {
+        let (schema, table) = (quoted(schema), day.table(self.parent));
+        format!("{} on {schema}.{table} {}", self.name_on(day), self.definition.replace("SCHEMA", &schema))
+    }
+}
+
+impl MissingIndex {
+    async fn build(&self, schema: &str, connection: &mut PgConnection) -> sqlx::Result<()> {
+        let name = self.index.name_on(self.day);
+        let drop = self.is_invalid.then(|| format!("drop index concurrently if exists {}.{name}", quoted(schema)));
+        let create = format!("create index concurrently {}", self.index.on(schema, self.day));
+        for sql in drop.into_iter().chain([create]) {
+            sqlx::raw_sql(AssertSqlSafe(sql)).execute(&mut *connection).await?;
+        }
+        Ok(())
+    }
+}

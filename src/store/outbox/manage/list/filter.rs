@@ -1,0 +1,136 @@
+//! Conditions for messages, and how many unfinished messages match them.
+
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use crate::{
+    delivery::{OutcomeClass, ProviderName, Status},
+    message::ClientId,
+    store::{Lane, Outbox, StoreError, outbox::dispatch::history::NO_PROVIDER},
+};
+
+/// Conditions for messages: all that are set have to match. No `Debug`, since it may contain an address.
+#[derive(Clone, Default)]
+pub struct Filter {
+    /// Any of these; if empty, any status.
+    pub statuses: Vec<Status>,
+    /// The client that sent it.
+    pub client: Option<ClientId>,
+    /// The provider tried last.
+    pub provider: Option<LastProvider>,
+    /// An address among its recipients, in upper or lower case.
+    pub recipient: Option<String>,
+    /// One of its tags.
+    pub tag: Option<String>,
+    /// Its correlation id.
+    pub correlation_id: Option<String>,
+    /// Its document type.
+    pub document_type: Option<String>,
+    /// Accepted at that time or later.
+    pub accepted_after: Option<OffsetDateTime>,
+    /// Accepted before that time.
+    pub accepted_before: Option<OffsetDateTime>,
+    /// The outcome of the last attempt.
+    pub last_outcome: Option<OutcomeClass>,
+    /// Its lane. Only unfinished messages have one.
+    pub lane: Option<Lane>,
+}
+
+/// A condition on the provider that was tried last.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LastProvider {
+    /// The last attempt, if there is one, called no provider.
+    NotCalled,
+    /// It called this one.
+    Named(ProviderName),
+}
+
+/// How many of the messages that match a filter would be retried or canceled.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct MatchCounts {
+    pub retryable: u64,
+    /// The same, including those with an unknown outcome.
+    pub retryable_with_unknown: u64,
+    pub cancelable: u64,
+    /// Those of them that may have been sent.
+    pub cancelable_maybe_sent: u64,
+    /// Those whose `send_at` is still to come.
+    pub scheduled: u64,
+}
+
+impl LastProvider {
+    /// How the console and the audit log write it. No provider can be named `(none)`.
+    pub(crate) fn label(&self) -> &str {
+        match self {
+            Self::NotCalled => "(none)",
+            Self::Named(name) => name.as_str(),
+        }
+    }
+
+    pub(super) fn stored(&self) -> &str {
+        match self {
+            Self::NotCalled => NO_PROVIDER,
+            Self::Named(name) => name.as_str(),
+        }
+    }
+}
+
+impl Filter {
+    pub(super) fn lane_id(&self) -> Option<i32> {
+        self.lane.as_ref().map(|lane| lane.id.as_i32())
+    }
+
+    /// The names of the statuses; `None` for any status.
+    pub(super) fn status_names(&self) -> Option<Vec<String>> {
+        (!self.statuses.is_empty()).then(|| self.statuses.iter().map(|status| status.as_str().to_owned()).collect())
+    }
+
+    /// The first id that its times allow, and the first that is too new.
+    pub(super) fn ids(&self) -> (Uuid, Uuid) {
+        (
+            self.accepted_after.map_or(Uuid::nil(), |time| first_id_at(time, 0)),
+            self.accepted_before.map_or(Uuid::max(), |time| first_id_at(time, 1)),
+        )
+    }
+}
+
+impl Outbox {
+    /// Counts the unfinished messages that match a filter, which must name their statuses. One statement.
+    pub(crate) async fn count_matching(&self, filter: &Filter) -> Result<MatchCounts, StoreError> {
+        let statuses = filter.status_names().unwrap_or_default();
+        let (least, below) = filter.ids();
+        let statement = || {
+            sqlx::query_file!(
+                "src/store/outbox/manage/list/count_matching.sql",
+                least,
+                below,
+                &statuses,
+                filter.client.as_ref().map(ClientId::as_str),
+                filter.correlation_id.as_deref(),
+                filter.document_type.as_deref(),
+                filter.tag.as_deref(),
+                filter.recipient.as_deref(),
+                filter.accepted_after,
+                filter.accepted_before,
+                filter.provider.as_ref().map(LastProvider::stored),
+                filter.last_outcome.map(OutcomeClass::as_str),
+                filter.lane_id()
+            )
+            .fetch_one(&self.database.slow)
+        };
+        let row = self.database.slow.repeat("count_matching", statement).await?;
+        Ok(MatchCounts {
+            retryable: row.retryable.unsigned_abs(),
+            retryable_with_unknown: row.retryable_with_unknown.unsigned_abs(),
+            cancelable: row.cancelable.unsigned_abs(),
+            cancelable_maybe_sent: row.cancelable_maybe_sent.unsigned_abs(),
+            scheduled: row.scheduled.unsigned_abs(),
+        })
+    }
+}
+
+/// The lower bound of the ids of that time plus `later_ms`.
+fn first_id_at(time: OffsetDateTime, later_ms: i128) -> Uuid {
+    let ms = time.unix_timestamp_nanos().div_euclid(1_000_000) + later_ms;
+    Uuid::from_u128(u128::try_from(ms).unwrap_or(0) << 80)
+}

@@ -1,0 +1,116 @@
+-- The newest messages of a day below an id that may be exact matches, found by the indexes of `outbox/indexes.rs`.
+-- `summaries.sql` checks them. Two indexes do not give their rows in order; if one of them has too many, the result is
+-- not complete.
+--
+-- The statement names the partitions. With a range of ids for the parent table, the planner could choose the primary
+-- key and read the whole day.
+--
+--  $1, $2  the first id, and the first that is too new
+--  $3      how many are returned at most
+--  $4      an address
+--  $5      correlation IDs and providers' IDs, in lower case
+--  $6      idempotency keys
+--  $7      message IDs
+--  $8      how many rows without an order are too many
+--
+-- The index of providers' IDs is sensitive to case. So each is spelled letter by letter in both cases, and a spelling
+-- is given up as soon as no entry begins with it.
+with recursive spelling (rest, begun) as (
+    select left(name, 200) collate "C", '' collate "C"
+    from unnest($5::text[]) as name
+    union all
+    select substr(spelling.rest, 2), longer.begun
+    from spelling
+    cross join lateral (
+        select spelling.begun || left(spelling.rest, 1)
+        union
+        select spelling.begun || upper(left(spelling.rest, 1))
+    ) as longer (begun)
+    where spelling.rest <> ''
+        and starts_with(
+            (
+                select left(provider_message_id, 200) collate "C"
+                from EVENTS
+                where provider_message_id is not null
+                    and left(provider_message_id, 200) collate "C" >= longer.begun
+                order by 1
+                limit 1
+            ),
+            longer.begun
+        )
+),
+unordered (id) as materialized (
+    select found.message_id
+    from spelling
+    cross join lateral (
+        select message_id
+        from EVENTS
+        where provider_message_id is not null
+            and left(provider_message_id, 200) collate "C" = spelling.begun
+        limit $8
+    ) as found
+    where spelling.rest = ''
+    union all
+    select id
+    from MESSAGES
+    where $4::text is not null
+        and cardinality(recipients) > 1
+        and recipient_hashes(recipients[2:]) @> array[hashtext(lower($4))]
+    limit $8
+),
+candidate (id) as (
+    -- With a comparison of rows and no equality, no other index has this order.
+    (
+        select id
+        from MESSAGES
+        where (hashtext(lower(recipients[1])), id) < (hashtext(lower($4)), $2)
+            and hashtext(lower(recipients[1])) >= hashtext(lower($4))
+            and $4 is not null
+        order by hashtext(lower(recipients[1])) desc, id desc
+        limit $3
+    )
+    union
+    select found.id
+    from unnest($5::text[]) as name
+    cross join lateral (
+        select id
+        from MESSAGES
+        where (hashtext(lower(correlation_id collate "C")), id) < (hashtext(name), $2)
+            and hashtext(lower(correlation_id collate "C")) >= hashtext(name)
+            and correlation_id <> id::text
+        order by hashtext(lower(correlation_id collate "C")) desc, id desc
+        limit $3
+    ) as found
+    union
+    select found.message_id
+    from (select distinct client from lane) as known
+    cross join unnest($6::text[]) as wanted (key)
+    cross join lateral (
+        select message_id
+        from idempotency
+        where idempotency.client = known.client
+            and idempotency.key = wanted.key
+        limit 1
+    ) as found
+    union
+    select unnest($7::uuid[])
+    union
+    select id
+    from unordered
+),
+newest as (
+    select id
+    from candidate
+    where id >= $1
+        and id < $2
+    order by id desc
+    limit $3
+)
+select
+    (select count(*) from unordered) < $8 as is_complete,
+    coalesce(array_agg(newest.id order by newest.id desc), '{}') as ids,
+    coalesce(
+        array_agg(coalesce((select size_bytes from MESSAGES where id = newest.id), 0) order by newest.id desc),
+        '{}'
+    ) as sizes
+from newest

@@ -1,0 +1,229 @@
+//! Lists and searches messages, with limited work for each page.
+//!
+//! A list goes through the days, newest first, one window of messages at a time: `window.rs` chooses them, and
+//! `summaries.rs` keeps those that match. A search does that twice: for its exact matches, then for the rest.
+
+mod cursor;
+mod filter;
+mod search;
+mod summaries;
+mod texts;
+mod window;
+
+use std::{
+    collections::BTreeSet,
+    ops::ControlFlow,
+    time::{Duration, Instant},
+};
+
+use time::{Date, OffsetDateTime};
+use uuid::Uuid;
+
+pub use self::{
+    cursor::{PageCursor, Phase},
+    filter::{Filter, LastProvider},
+    search::SearchText,
+    summaries::Summary,
+};
+use self::{
+    summaries::{Criteria, Subjects},
+    window::{Bounds, Lookup, WINDOW},
+};
+use crate::{
+    delivery::DeliveryEventKind,
+    message::MessageId,
+    store::{Outbox, StoreError, day::Day},
+};
+
+/// The most messages that are examined for one page. If few of them match, the page is short.
+const EXAMINED: usize = 20_000;
+
+/// After this time a page ends with the window that it is at, once it has examined as many messages as one can have.
+/// So a small outbox is searched in one call, also on a busy machine.
+const PAGE_TIME: Duration = Duration::from_millis(300);
+
+/// A page ends after so many bytes of addresses and subjects, well below the 4 MiB that gRPC clients accept.
+const PAGE_BYTES: usize = 1 << 20;
+
+/// Which messages to list: those that match all that is set.
+#[derive(Clone, Default)]
+pub struct ListQuery {
+    /// The conditions that bulk actions have too.
+    pub filter: Filter,
+    /// A text to search for.
+    pub search: Option<SearchText>,
+    /// The [`Summary::delivery`].
+    pub delivery: Option<DeliveryEventKind>,
+}
+
+/// A part of a list.
+#[derive(Clone)]
+pub struct Page {
+    /// Newest first, after the exact matches of a search. These may be fewer than requested, or none, even if more
+    /// follow.
+    pub messages: Vec<Summary>,
+    /// Where to continue; `None` at the end.
+    pub next: Option<PageCursor>,
+    /// All newer matches are on this page or an earlier one. `None` at the end, and while exact matches are listed.
+    pub searched_back_to: Option<OffsetDateTime>,
+}
+
+impl Outbox {
+    /// Up to `limit` messages that match, from the cursor on.
+    ///
+    /// One statement to find the days with such messages, then up to two transactions for each window. Messages that
+    /// arrive meanwhile are newer, so they do not shift the pages.
+    pub async fn list(&self, query: &ListQuery, from: Option<PageCursor>, limit: usize) -> Result<Page, StoreError> {
+        Box::pin(self.page(query, Subjects::Read, from, limit)).await
+    }
+
+    /// Like [`list`](Self::list), without reading any content. Returns the ids, and where to continue.
+    pub(crate) async fn list_ids(
+        &self,
+        filter: &Filter,
+        from: Option<PageCursor>,
+        limit: usize,
+    ) -> Result<(Vec<MessageId>, Option<PageCursor>), StoreError> {
+        let query = ListQuery { filter: filter.clone(), ..ListQuery::default() };
+        let page = Box::pin(self.page(&query, Subjects::Skip, from, limit)).await?;
+        Ok((page.messages.into_iter().map(|message| message.id).collect(), page.next))
+    }
+
+    async fn page(
+        &self,
+        query: &ListQuery,
+        subjects: Subjects,
+        from: Option<PageCursor>,
+        limit: usize,
+    ) -> Result<Page, StoreError> {
+        let mut page = PageBuilder::new(limit);
+        let (exact, of_filter) = (self.exact_lookup(query).await?, Lookup::of(&query.filter));
+        let has_lookup = query.search.is_some() || of_filter.is_some();
+        let without_indexes = if has_lookup { self.days_without_indexes().await? } else { BTreeSet::new() };
+        let days = self.days_holding(&query.filter).await?;
+        let from = from.unwrap_or(PageCursor { phase: Phase::Exact, below: Uuid::max() });
+        let phases = [
+            (Phase::Exact, Some(&exact), query.search.is_some() && from.phase == Phase::Exact),
+            // Who has a message's ID does not wait for a search of all subjects.
+            (Phase::Rest, of_filter.as_ref(), exact.ids.is_empty()),
+        ];
+        let (least, below) = query.filter.ids();
+        for (phase, lookup, _) in phases.into_iter().filter(|(.., is_needed)| *is_needed) {
+            let criteria = Criteria { query, phase, exact: &exact, subjects };
+            let below = if phase == from.phase { below.min(from.below) } else { below };
+            for &day in &days {
+                let (first, next) = day.ids();
+                let bounds = Bounds { least: least.max(first), below: below.min(next), size: limit + 1 };
+                let lookup = lookup.filter(|_| !without_indexes.contains(&day));
+                if let ControlFlow::Break(next) = self.fill(&mut page, criteria, lookup, bounds).await? {
+                    return Ok(Page { messages: page.messages, next: Some(next), searched_back_to: next.time() });
+                }
+            }
+        }
+        Ok(Page { messages: page.messages, next: None, searched_back_to: None })
+    }
+
+    /// Adds the matches of one day to the page. Breaks with where to continue if the page ends.
+    async fn fill(
+        &self,
+        page: &mut PageBuilder,
+        criteria: Criteria<'_>,
+        mut lookup: Option<&Lookup>,
+        mut bounds: Bounds,
+    ) -> Result<ControlFlow<PageCursor>, StoreError> {
+        while bounds.least < bounds.below {
+            if page.is_spent() {
+                return Ok(ControlFlow::Break(PageCursor { phase: criteria.phase, below: bounds.below }));
+            }
+            bounds.size = bounds.size.min(WINDOW).min(EXAMINED - page.work);
+            let found = match lookup {
+                Some(lookup) => self.look_up(lookup, bounds).await?,
+                None => None,
+            };
+            lookup = lookup.filter(|_| found.is_some());
+            let window = match found {
+                Some(window) => window,
+                None => self.scan(&criteria.query.filter, bounds).await?,
+            };
+            page.work += window.work;
+            // One more, to know whether there is a next page.
+            let wanted = page.limit + 1 - page.messages.len();
+            let matches = self.examine(criteria, &window.ids, wanted).await?;
+            let added = matches.into_iter().try_for_each(|message| page.add(criteria.phase, message));
+            match window.ids.last() {
+                Some(&last) if added.is_continue() && !window.is_last => bounds.below = last,
+                _ => return Ok(added),
+            }
+            // The first window has as many messages as are needed if all of them match.
+            bounds.size = bounds.size.saturating_mul(4);
+        }
+        Ok(ControlFlow::Continue(()))
+    }
+
+    /// What the exact matches of the search have. It has an id only if the text names a message. No statement unless
+    /// the text is an ID.
+    async fn exact_lookup(&self, query: &ListQuery) -> Result<Lookup, StoreError> {
+        let Some(search) = &query.search else { return Ok(Lookup::default()) };
+        let mut lookup = search.lookup();
+        if let Some(id) = search.message_id()
+            && !self.known_ids(&[id]).await?.is_empty()
+        {
+            lookup.ids.push(self.original_of(id).await?.unwrap_or(id).as_uuid());
+        }
+        Ok(lookup)
+    }
+
+    /// The days with messages in one of the filter's statuses, newest first, according to the tally.
+    async fn days_holding(&self, filter: &Filter) -> Result<Vec<Day>, StoreError> {
+        let names = filter.status_names();
+        let statement = || {
+            sqlx::query_scalar!(
+                r#"
+                select distinct day as "day!"
+                from tally_sum()
+                where $1::text[] is null
+                    or status = any ($1::status[])
+                order by day desc
+                "#,
+                names.as_deref() as _
+            )
+            .fetch_all(&self.database.slow)
+        };
+        let days: Vec<Date> = self.database.slow.repeat("list", statement).await?;
+        Ok(days.into_iter().map(Day::from).collect())
+    }
+}
+
+/// A page while it is filled, and what it has cost.
+struct PageBuilder {
+    messages: Vec<Summary>,
+    /// The position after the last of them.
+    end: Option<PageCursor>,
+    limit: usize,
+    bytes: usize,
+    /// In the unit of [`WINDOW`].
+    work: usize,
+    began: Instant,
+}
+
+impl PageBuilder {
+    fn new(limit: usize) -> Self {
+        Self { messages: Vec::new(), end: None, limit: limit.max(1), bytes: 0, work: 0, began: Instant::now() }
+    }
+
+    /// Adds a message, or breaks with where to continue if the page is full.
+    fn add(&mut self, phase: Phase, message: Summary) -> ControlFlow<PageCursor> {
+        if let Some(end) = self.end.filter(|_| self.messages.len() == self.limit || self.bytes > PAGE_BYTES) {
+            return ControlFlow::Break(end);
+        }
+        self.bytes += message.recipients.iter().chain(&message.subject).map(String::len).sum::<usize>();
+        self.end = Some(PageCursor { phase, below: message.id.as_uuid() });
+        self.messages.push(message);
+        ControlFlow::Continue(())
+    }
+
+    /// Whether the page may not examine any more messages.
+    fn is_spent(&self) -> bool {
+        self.work >= EXAMINED || (self.work >= WINDOW && self.began.elapsed() > PAGE_TIME)
+    }
+}

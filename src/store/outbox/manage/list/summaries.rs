@@ -1,0 +1,191 @@
+//! Examines the messages of a window, and reads the summaries of those that match.
+
+use std::collections::HashMap;
+
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use super::{
+    LastProvider, ListQuery, Phase, texts,
+    window::{Lookup, count},
+};
+use crate::{
+    delivery::{DeliveryEventKind, OutcomeClass, ProviderName, Status},
+    message::{ClientId, MessageId},
+    store::{
+        Outbox, StoreError,
+        database::{BY_INDEX, Tx},
+        day::id_range,
+        error::unreadable,
+        outbox::dispatch::history::read_provider,
+    },
+};
+
+/// A message in a list. No `Debug`, since it has addresses and a subject.
+#[derive(Clone, PartialEq)]
+pub struct Summary {
+    /// The message.
+    pub id: MessageId,
+    /// The client that sent it.
+    pub client: ClientId,
+    /// Its status; `None` if the database has none, or one that only a later version knows.
+    pub status: Option<Status>,
+    /// When it was accepted.
+    pub accepted_at: OffsetDateTime,
+    /// When it is due next; `None` also while an obstacle blocks it.
+    pub due_at: Option<OffsetDateTime>,
+    /// When it was finished.
+    pub finished_at: Option<OffsetDateTime>,
+    /// The attempts in its history.
+    pub attempts: u32,
+    /// The rounds that count.
+    pub rounds: u32,
+    /// The provider that the last attempt called, if any.
+    pub last_provider: Option<ProviderName>,
+    /// The outcome of that attempt; `None` also for one that only a later version knows.
+    pub last_outcome: Option<OutcomeClass>,
+    /// The code of that outcome.
+    pub last_code: Option<String>,
+    /// Connects the message with the caller's own work.
+    pub correlation_id: String,
+    /// What kind of document it contains, in the caller's words.
+    pub document_type: Option<String>,
+    /// The addresses in To, Cc and Bcc.
+    pub recipients: Vec<String>,
+    /// `None` if the content is gone.
+    pub subject: Option<String>,
+    /// What providers have reported last. With several recipients, it is the worst of their latest events.
+    pub delivery: Option<DeliveryEventKind>,
+}
+
+/// What the messages of a window are examined for.
+#[derive(Clone, Copy)]
+pub(super) struct Criteria<'a> {
+    pub query: &'a ListQuery,
+    pub phase: Phase,
+    /// What the exact matches of the search have.
+    pub exact: &'a Lookup,
+    pub subjects: Subjects,
+}
+
+/// Whether summaries get their subjects, which takes reading the contents.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Subjects {
+    Read,
+    Skip,
+}
+
+struct SummaryRow {
+    id: Uuid,
+    client: String,
+    accepted_at: OffsetDateTime,
+    recipients: Vec<String>,
+    correlation_id: String,
+    document_type: Option<String>,
+    status: Option<String>,
+    due_at: Option<OffsetDateTime>,
+    finished_at: Option<OffsetDateTime>,
+    attempts: Option<i32>,
+    rounds: Option<i32>,
+    last_provider: Option<String>,
+    last_class: Option<String>,
+    last_code: Option<String>,
+    delivery: Option<String>,
+}
+
+impl Outbox {
+    /// Up to `wanted` of these messages that match, newest first. At most one transaction.
+    pub(super) async fn examine(
+        &self,
+        criteria: Criteria<'_>,
+        ids: &[Uuid],
+        wanted: usize,
+    ) -> Result<Vec<Summary>, StoreError> {
+        if ids.is_empty() {
+            return Ok(Vec::new());
+        }
+        let statement = || async {
+            let mut begun = self.database.slow.begin(BY_INDEX).await?;
+            let (mut ids, mut read) = (ids.to_vec(), Vec::new());
+            if let (Some(search), Phase::Rest) = (&criteria.query.search, criteria.phase) {
+                read = texts::read(&mut begun, ids).await?;
+                read.retain(|message| search.matches(message));
+                ids = read.iter().map(|message| message.id).collect();
+                ids.sort_unstable_by(|one, other| other.cmp(one));
+            }
+            let rows = matching(&mut begun, criteria, &ids, wanted).await?;
+            if read.is_empty() && criteria.subjects == Subjects::Read {
+                read = texts::read(&mut begun, rows.iter().map(|row| row.id).collect()).await?;
+            }
+            begun.commit().await.map(|()| (rows, read))
+        };
+        let (rows, read) = self.database.slow.repeat("examine", statement).await?;
+        let mut subjects: HashMap<Uuid, String> =
+            read.into_iter().filter_map(|message| Some((message.id, message.subject?))).collect();
+        rows.into_iter().map(|row| row.into_summary(&mut subjects)).collect()
+    }
+}
+
+async fn matching(
+    begun: &mut Tx,
+    criteria: Criteria<'_>,
+    ids: &[Uuid],
+    wanted: usize,
+) -> sqlx::Result<Vec<SummaryRow>> {
+    if ids.is_empty() {
+        return Ok(Vec::new());
+    }
+    let Criteria { query: ListQuery { filter, search, delivery }, phase, exact, .. } = criteria;
+    let ((least, greatest), statuses) = (id_range(ids), filter.status_names());
+    sqlx::query_file_as!(
+        SummaryRow,
+        "src/store/outbox/manage/list/summaries.sql",
+        ids,
+        least,
+        greatest,
+        count(wanted),
+        filter.client.as_ref().map(ClientId::as_str),
+        filter.correlation_id.as_deref(),
+        filter.document_type.as_deref(),
+        filter.tag.as_deref(),
+        filter.recipient.as_deref(),
+        filter.accepted_after,
+        filter.accepted_before,
+        statuses.as_deref() as _,
+        filter.provider.as_ref().map(LastProvider::stored),
+        filter.last_outcome.map(OutcomeClass::as_str),
+        filter.lane_id(),
+        delivery.map(DeliveryEventKind::as_str),
+        search.as_ref().map(|_| phase == Phase::Exact),
+        exact.address.as_deref(),
+        &exact.names,
+        &exact.keys,
+        &exact.ids
+    )
+    .fetch_all(begun)
+    .await
+}
+
+impl SummaryRow {
+    fn into_summary(self, subjects: &mut HashMap<Uuid, String>) -> Result<Summary, StoreError> {
+        let number = |number: Option<i32>| number.and_then(|number| u32::try_from(number).ok()).unwrap_or(0);
+        Ok(Summary {
+            id: MessageId::from_uuid(self.id).map_err(unreadable)?,
+            client: ClientId::new(&self.client),
+            status: self.status.as_deref().and_then(Status::parse),
+            accepted_at: self.accepted_at,
+            due_at: self.due_at,
+            finished_at: self.finished_at,
+            attempts: number(self.attempts),
+            rounds: number(self.rounds),
+            last_provider: read_provider(self.last_provider.as_deref()),
+            last_outcome: self.last_class.as_deref().and_then(OutcomeClass::parse),
+            last_code: self.last_code,
+            correlation_id: self.correlation_id,
+            document_type: self.document_type,
+            recipients: self.recipients,
+            subject: subjects.remove(&self.id),
+            delivery: self.delivery.as_deref().and_then(DeliveryEventKind::parse),
+        })
+    }
+}

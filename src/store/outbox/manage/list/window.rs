@@ -1,0 +1,141 @@
+//! Chooses the messages that a list examines next: by an index if it can, else the next ones of the day.
+
+use sqlx::AssertSqlSafe;
+use uuid::Uuid;
+
+use super::Filter;
+use crate::{
+    delivery::Status,
+    store::{Outbox, StoreError, database::BY_INDEX, day::Day, error::has_code},
+};
+
+/// The most work in one window, in messages without a large content.
+pub(super) const WINDOW: usize = 2_000;
+
+/// So many bytes of content count as one more message. To decompress the beginning of a content, Postgres reads all
+/// of it.
+const BYTES_PER_MESSAGE: i64 = 32 * 1024;
+
+/// From so many matches of a day that an index gives without an order, it is faster to read the day in order.
+const TOO_MANY_UNORDERED: i64 = 5_000;
+
+/// A GIN index is only read by a bitmap scan. Without sorting, the other indexes are read in order, and only as far as
+/// needed.
+const LOOK_UP_SETTINGS: &str =
+    "set local enable_seqscan = off; set local enable_bitmapscan = on; set local enable_sort = off;";
+
+/// What indexes are searched for. A message has to have any of these. No `Debug`, since it may contain an address.
+#[derive(Default)]
+pub(super) struct Lookup {
+    /// A recipient, in any letter case.
+    pub address: Option<String>,
+    /// A correlation ID or a provider's ID, with ASCII letters in lower case.
+    pub names: Vec<String>,
+    /// An idempotency key.
+    pub keys: Vec<String>,
+    pub ids: Vec<Uuid>,
+}
+
+impl Lookup {
+    /// One that finds all messages that match the filter, if the filter has a condition with an index.
+    pub fn of(filter: &Filter) -> Option<Self> {
+        let by_recipient = filter.recipient.clone().map(|address| Self { address: Some(address), ..Self::default() });
+        by_recipient.or_else(|| {
+            let name = filter.correlation_id.as_ref()?;
+            let ids = Uuid::parse_str(name).into_iter().collect();
+            Some(Self { names: vec![name.to_ascii_lowercase()], ids, ..Self::default() })
+        })
+    }
+}
+
+/// Where the next window is: among the ids from `least` to before `below`, all of one day.
+#[derive(Clone, Copy)]
+pub(super) struct Bounds {
+    pub least: Uuid,
+    pub below: Uuid,
+    /// The most messages in it.
+    pub size: usize,
+}
+
+/// The messages that are examined together.
+pub(super) struct Window {
+    /// Newest first.
+    pub ids: Vec<Uuid>,
+    /// In the unit of [`WINDOW`].
+    pub work: usize,
+    /// Whether no more follow within the bounds.
+    pub is_last: bool,
+}
+
+impl Window {
+    /// As many of these messages as the sizes of their contents allow, and at least one.
+    fn new(mut ids: Vec<Uuid>, sizes: &[i64], bounds: Bounds) -> Self {
+        let (mut taken, mut work) = (0, 0);
+        while let Some(size) = sizes.get(taken).filter(|_| work < WINDOW) {
+            work += 1 + usize::try_from(size / BYTES_PER_MESSAGE).unwrap_or(0);
+            taken += 1;
+        }
+        let is_last = taken == ids.len() && ids.len() < bounds.size;
+        ids.truncate(taken);
+        Self { ids, work, is_last }
+    }
+}
+
+impl Outbox {
+    /// The next messages that the indexes find; `None` if they cannot tell. The day must have its indexes. One
+    /// transaction.
+    pub(super) async fn look_up(&self, lookup: &Lookup, bounds: Bounds) -> Result<Option<Window>, StoreError> {
+        let day = Day::of_id(bounds.least);
+        let sql = include_str!("look_up.sql").replace("MESSAGES", &day.table("message"));
+        let sql = sql.replace("EVENTS", &day.table("event"));
+        let statement = || async {
+            let mut begun = self.database.slow.begin(LOOK_UP_SETTINGS).await?;
+            let found = sqlx::query_as::<_, (bool, Vec<Uuid>, Vec<i64>)>(AssertSqlSafe(sql.clone()))
+                .bind(bounds.least)
+                .bind(bounds.below)
+                .bind(count(bounds.size))
+                .bind(&lookup.address)
+                .bind(&lookup.names)
+                .bind(&lookup.keys)
+                .bind(&lookup.ids)
+                .bind(TOO_MANY_UNORDERED)
+                .persistent(false)
+                .fetch_one(&mut begun)
+                .await;
+            let (is_complete, ids, sizes) = match found {
+                // Retention has dropped the partitions.
+                Err(error) if has_code(&error, &["42P01"]) => return Ok(None),
+                found => found?,
+            };
+            begun.commit().await?;
+            Ok(is_complete.then(|| Window::new(ids, &sizes, bounds)))
+        };
+        self.database.slow.repeat("examine", statement).await
+    }
+
+    /// The next messages of the day. If the filter selects only unfinished ones, finished ones are not read, however
+    /// many there are. One transaction.
+    pub(super) async fn scan(&self, filter: &Filter, bounds: Bounds) -> Result<Window, StoreError> {
+        let only = |is: fn(Status) -> bool| !filter.statuses.is_empty() && filter.statuses.iter().copied().all(is);
+        let statement = || async {
+            let mut begun = self.database.slow.begin(BY_INDEX).await?;
+            let found = sqlx::query_file!(
+                "src/store/outbox/manage/list/scan.sql",
+                bounds.least,
+                bounds.below,
+                count(bounds.size),
+                filter.lane.is_some() || only(|status| !status.is_finished()),
+                only(Status::is_failed)
+            )
+            .fetch_one(&mut begun)
+            .await?;
+            begun.commit().await?;
+            Ok(Window::new(found.ids, &found.sizes, bounds))
+        };
+        self.database.slow.repeat("examine", statement).await
+    }
+}
+
+pub(super) fn count(count: usize) -> i64 {
+    i64::try_from(count).unwrap_or(i64::MAX)
+}
