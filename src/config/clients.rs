@@ -45,6 +45,8 @@ pub enum ClientScope {
     Read,
     /// Every call of OperatorService, on the messages of all clients.
     Operate,
+    /// The reading calls of OperatorService, and for one message at a time a retry, or a copy to its own recipients.
+    Support,
     /// The reading calls of OperatorService, with addresses and content.
     Inspect,
     /// The reading calls of OperatorService that neither return nor search for addresses or content.
@@ -62,8 +64,12 @@ impl ClientScope {
 
     /// Whether this scope allows all that `other` does.
     pub fn includes(self, other: Self) -> bool {
-        self == other
-            || matches!((self, other), (Self::Operate, Self::Inspect | Self::Monitor) | (Self::Inspect, Self::Monitor))
+        match self {
+            Self::Operate => matches!(other, Self::Operate | Self::Support | Self::Inspect | Self::Monitor),
+            Self::Support => matches!(other, Self::Support | Self::Inspect | Self::Monitor),
+            Self::Inspect => matches!(other, Self::Inspect | Self::Monitor),
+            _ => self == other,
+        }
     }
 }
 
@@ -72,6 +78,7 @@ impl EnumValue for ClientScope {
         (Self::Send, "send"),
         (Self::Read, "read"),
         (Self::Operate, "operate"),
+        (Self::Support, "support"),
         (Self::Inspect, "inspect"),
         (Self::Monitor, "monitor"),
         (Self::IgnoreSuppression, "ignore_suppression"),

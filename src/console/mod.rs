@@ -9,7 +9,8 @@
 //! 2. Route it in `show` below. **The scope `monitor` can open it** unless the route requires more, so pass addresses,
 //!    content and provider responses through `hide_from_monitor` or `hide_if_address`. A slow page takes one of the
 //!    `message_permits`.
-//! 3. Route its form in `change`. A form can be submitted twice: if that does harm, guard it as `pages/bulk.rs` does.
+//! 3. Route its form in `change`. It needs the scope `operate`, unless `access_to_change` names another. A form can be
+//!    submitted twice: if that does harm, guard it as `pages/bulk.rs` does.
 //! 4. Add it to the lists in `tests/console/guards.rs` and `tests/console/accessibility.rs`.
 
 mod charts;
@@ -167,7 +168,7 @@ async fn show(context: &PageContext) -> Result<Reply, PageError> {
         "download" => pages::content::download(inspect()?).await,
         "attachment" => pages::content::attachment(inspect()?).await,
         "suppressions" => pages::suppressions::show(inspect()?).await,
-        "retry" => pages::bulk::confirm(operate()?, BulkAction::Retry).await,
+        "retry" => pages::bulk::confirm(context.require(access_to_change(context))?, BulkAction::Retry).await,
         "cancel" => pages::bulk::confirm(operate()?, BulkAction::Cancel).await,
         "provider-mode" => pages::providers::confirm(operate()?).await,
         "test-provider" => Ok(pages::provider_checks::test_form(operate()?, None).into()),
@@ -179,9 +180,18 @@ async fn show(context: &PageContext) -> Result<Reply, PageError> {
     }
 }
 
+/// Who may post the form of this request.
+fn access_to_change(context: &PageContext) -> Access {
+    let given = context.parameters();
+    match context.input.page.as_str() {
+        "retry" if given.all("id").count() == 1 && !given.has("all") => Access::Support,
+        _ => Access::Operate,
+    }
+}
+
 /// Answers a POST, whose form token has been checked.
 async fn change(context: &PageContext) -> Result<Reply, PageError> {
-    context.require(Access::Operate)?;
+    context.require(access_to_change(context))?;
     let reply = match context.input.page.as_str() {
         "retry" => pages::bulk::run(context, BulkAction::Retry).await,
         "cancel" => pages::bulk::run(context, BulkAction::Cancel).await,

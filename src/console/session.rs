@@ -35,6 +35,7 @@ pub(super) const LONGEST_USER: usize = 254;
 pub(super) enum Access {
     Monitor,
     Inspect,
+    Support,
     Operate,
 }
 
@@ -43,6 +44,7 @@ impl Access {
         match self {
             Self::Monitor => ClientScope::Monitor,
             Self::Inspect => ClientScope::Inspect,
+            Self::Support => ClientScope::Support,
             Self::Operate => ClientScope::Operate,
         }
     }
@@ -110,7 +112,7 @@ impl Sessions {
     fn keys(&self) -> Vec<SignInKey> {
         let settings = self.settings.get();
         let of_clients = settings.clients.iter().filter_map(|(name, client)| {
-            let mut levels = [Access::Operate, Access::Inspect, Access::Monitor].into_iter();
+            let mut levels = [Access::Operate, Access::Support, Access::Inspect, Access::Monitor].into_iter();
             let access = levels.find(|level| client.scopes.contains(&level.scope()))?;
             Some((name.as_str(), &client.keys, access, &client.user_header))
         });

@@ -94,7 +94,12 @@ impl<S> Auth<S> {
         }
         let client = Credential::of(request).client(&clients)?;
         check_name(request.headers(), client)?;
-        check_scope(client, needs)?;
+        // Whether `support` is enough depends on the request, which the service reads.
+        if depends_on_request(request.uri().path()) && client.has(ClientScope::Support) {
+            request.extensions_mut().insert(MayOperate(client.has(ClientScope::Operate)));
+        } else {
+            check_scope(client, needs)?;
+        }
         client.count_call()?;
         if needs == RequiredAccess::Scope(ClientScope::Monitor) && !client.has(ClientScope::Inspect) {
             request.extensions_mut().insert(SeesNoAddresses);
@@ -130,6 +135,20 @@ impl<S> Auth<S> {
 /// Marks a call of a client that may monitor, but not inspect.
 #[derive(Clone, Copy)]
 pub(in crate::api) struct SeesNoAddresses;
+
+/// Whether the client has the scope `operate`, in a call that `support` may make too.
+#[derive(Clone, Copy)]
+struct MayOperate(bool);
+
+/// Whether a client that may make this call may make it with any request. Without clients in the settings, all may.
+pub(in crate::api) fn may_operate<T>(request: &tonic::Request<T>) -> bool {
+    request.extensions().get::<MayOperate>().is_none_or(|may| may.0)
+}
+
+/// Whether the scope `support` allows some requests of a call. Its service must ask [`may_operate`] for the others.
+fn depends_on_request(path: &str) -> bool {
+    matches!(path, "/postrider.v1.OperatorService/RetryMessages")
+}
 
 /// Whether the answer to a call is a stream. Other calls end within `server.call_timeout`.
 fn is_stream(path: &str) -> bool {

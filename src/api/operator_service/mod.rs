@@ -13,14 +13,15 @@ use tonic::{Request, Response, Status};
 use super::{
     context::{ApiContext, Reply, client_id, read_id},
     errors,
-    layers::auth::SeesNoAddresses,
+    layers::auth::{SeesNoAddresses, may_operate},
 };
 use crate::{
     clients::DEFAULT_CLIENT,
+    config::ClientScope,
     contract::{from_proto, to_proto},
     delivery::SuppressionReason,
     message::ClientId,
-    operator::{BulkRequest, Content, LaneName, Operator, input},
+    operator::{BulkRequest, Content, LaneName, Operator, Selection, input},
     proto::{v1 as pb, v1::operator_service_server::OperatorService},
     provider_health::ProviderMode,
     status::Disclosure,
@@ -76,9 +77,13 @@ impl OperatorService for OperatorApi {
     }
 
     async fn retry_messages(&self, request: Request<pb::RetryMessagesRequest>) -> Reply<pb::RetryMessagesResponse> {
+        let may_operate = may_operate(&request);
         let (actor, pb::RetryMessagesRequest { selection, dry_run, include_outcome_unknown, explain }) =
             of_actor(request);
         let selection = messages::read_selection(selection)?;
+        if !may_operate && !matches!(&selection, Selection::Ids(ids) if ids.len() == 1) {
+            return Err(errors::scope_missing(ClientScope::Operate));
+        }
         let request = BulkRequest { selection, dry_run, include_outcome_unknown, limit: None };
         let skipped = if explain { self.operator().not_retryable(&request).await? } else { Vec::new() };
         let done = self.operator().retry(&actor, request).await?;

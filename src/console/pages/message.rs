@@ -97,11 +97,11 @@ fn summary(context: &PageContext, message: &MessageStatus, recipients: &[Recipie
 fn actions(context: &PageContext, id: &str, status: Status) -> Markup {
     let include_unknown = if status == Status::FailedOutcomeUnknown { "1" } else { "" };
     html! {
-        @if context.may(Access::Operate) && !status.is_finished() {
+        @if context.may(Access::Support) && !status.is_finished() {
             @if status.is_failed() {
                 a.button href=(link("retry", &[("id", id), ("include_unknown", include_unknown)])) { "Retry…" }
             }
-            @if status != Status::FailedOutcomeUnknown {
+            @if context.may(Access::Operate) && status != Status::FailedOutcomeUnknown {
                 a.button href=(link("cancel", &[("id", id)])) { "Cancel…" }
             }
         }
