@@ -28,6 +28,7 @@ mod providers;
 mod readiness;
 mod released;
 mod reload;
+mod resend;
 mod routing;
 mod sandbox;
 mod smtp;

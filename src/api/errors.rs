@@ -12,7 +12,7 @@ use crate::{
     config::ClientScope,
     intake,
     message::MessageId,
-    operator,
+    operator::{self, ResendRefusal},
     policy::Violations,
     proto::v1 as pb,
     refusal::{Refusal, reason},
@@ -39,6 +39,9 @@ const IDEMPOTENCY_KEY_REUSED: ErrorReason = ErrorReason(reason::IDEMPOTENCY_KEY_
 const MESSAGE_NOT_FOUND: ErrorReason = ErrorReason("MESSAGE_NOT_FOUND", Code::NotFound);
 const MESSAGE_NOT_YET_READ: ErrorReason = ErrorReason("MESSAGE_NOT_YET_READ", Code::NotFound);
 const RETENTION_PASSED: ErrorReason = ErrorReason("RETENTION_PASSED", Code::NotFound);
+const CONTENT_NOT_STORED: ErrorReason = ErrorReason("CONTENT_NOT_STORED", Code::NotFound);
+const RESEND_REFUSED: ErrorReason = ErrorReason("RESEND_REFUSED", Code::FailedPrecondition);
+const RECIPIENT_SUPPRESSED: ErrorReason = ErrorReason("RECIPIENT_SUPPRESSED", Code::FailedPrecondition);
 const CURSOR_EXPIRED: ErrorReason = ErrorReason("CURSOR_EXPIRED", Code::OutOfRange);
 const DATABASE_UNAVAILABLE: ErrorReason = ErrorReason(reason::DATABASE_UNAVAILABLE, Code::Unavailable);
 const OVERLOADED: ErrorReason = ErrorReason(reason::OVERLOADED, Code::ResourceExhausted);
@@ -52,7 +55,7 @@ const INTERNAL_ERROR: ErrorReason = ErrorReason(reason::INTERNAL_ERROR, Code::In
 
 impl ErrorReason {
     /// All reasons.
-    pub const ALL: [ErrorReason; 21] = [
+    pub const ALL: [ErrorReason; 24] = [
         INVALID_REQUEST,
         REQUEST_TOO_LARGE,
         CREDENTIALS_MISSING,
@@ -64,6 +67,9 @@ impl ErrorReason {
         MESSAGE_NOT_FOUND,
         MESSAGE_NOT_YET_READ,
         RETENTION_PASSED,
+        CONTENT_NOT_STORED,
+        RESEND_REFUSED,
+        RECIPIENT_SUPPRESSED,
         CURSOR_EXPIRED,
         DATABASE_UNAVAILABLE,
         OVERLOADED,
@@ -255,8 +261,32 @@ impl From<operator::Error> for Status {
         match error {
             operator::Error::Invalid(violations) => violations.into(),
             operator::Error::NotFound(missing) => missing.into(),
+            operator::Error::Resend(refusal) => refusal.into(),
             operator::Error::DatabaseUnavailable => DATABASE_UNAVAILABLE.retryable(&error.to_string()),
             operator::Error::Internal(message) => INTERNAL_ERROR.status(&message),
+        }
+    }
+}
+
+impl From<ResendRefusal> for Status {
+    fn from(refusal: ResendRefusal) -> Self {
+        let message = refusal.to_string();
+        match refusal {
+            ResendRefusal::NeedsOperate => {
+                let scope = Some(("scope", ClientScope::Operate.as_str().to_owned()));
+                SCOPE_MISSING.with_details(&message, ErrorDetails::new(), scope)
+            }
+            ResendRefusal::ContentGone => CONTENT_NOT_STORED.status(&message),
+            ResendRefusal::Sensitive
+            | ResendRefusal::OnItsWay
+            | ResendRefusal::ClientGone(_)
+            | ResendRefusal::Policy(..) => RESEND_REFUSED.status(&message),
+            ResendRefusal::Suppressed(_) => RECIPIENT_SUPPRESSED.status(&message),
+            ResendRefusal::KeyReused(id) => Refusal::KeyReused(id).into(),
+            ResendRefusal::QuotaUsedUp { messages_per_day, retry_after, .. } => {
+                over_quota(QUOTA_USED_UP, message, ("messages_per_day", messages_per_day.to_string()), retry_after)
+            }
+            ResendRefusal::Overloaded { retry_after } => Refusal::QueueFull { retry_after }.into(),
         }
     }
 }

@@ -239,8 +239,9 @@ impl<'a> Cell<'a> {
         let (settings, store) = (self.settings, self.store.clone());
         let statuses = StatusLookup::new(store.outbox.clone(), self.registry.clone(), &settings.retention);
         let provider_lists = self.parts.provider_lists.clone();
+        let (current, notifier) = (&self.parts.settings, self.notifier.clone());
         let operator =
-            Operator::new(&self.parts.settings, store.clone(), statuses.clone(), provider_lists, self.notifier.clone());
+            Operator::new(current, store.clone(), statuses.clone(), intake.clone(), provider_lists, notifier);
         let operator = operator.with_checker(self.checker());
         let memory = MemoryBudget::new(settings.server.max_inflight_bytes);
         ApiContext { store, intake, statuses, operator, max_watchers: settings.server.max_watchers, memory }

@@ -123,7 +123,8 @@ impl Cancel {
         let request = CancelMessagesRequest { selection: Some(selection_of(vec![id.to_owned()])), dry_run: false };
         operator.cancel_messages(self.options.service.request(request)).await?;
         // `CancelMessages` returns only a count.
-        let request = self.options.service.request(GetMessageRequest { message_id: id.to_owned() });
+        let request =
+            self.options.service.request(GetMessageRequest { message_id: id.to_owned(), ..Default::default() });
         let message = operator.get_message(request).await?.into_inner();
         let status = message.status.unwrap_or_default().status();
         let may_have_been_sent = !matches!(status, v1::Status::Canceled | v1::Status::Expired);

@@ -1,5 +1,6 @@
 //! The commands of the `postrider` program. Client commands call the service over gRPC, as any client does.
 
+mod any_client;
 mod bench;
 mod bounce;
 mod bulk;
@@ -16,6 +17,7 @@ mod messages;
 mod operator;
 mod output;
 mod providers;
+mod resend;
 mod retry;
 mod send;
 mod serve;
@@ -93,6 +95,7 @@ Examples:
     List(messages::List),
     Show(show::Show),
     Retry(retry::Retry),
+    Resend(resend::Resend),
     Providers(providers::Providers),
     Watch(status::Watch),
     Events(events::Events),
@@ -166,6 +169,7 @@ impl Cli {
             Command::List(list) => list.run().await,
             Command::Show(show) => show.run().await,
             Command::Retry(retry) => retry.run().await,
+            Command::Resend(resend) => resend.run().await,
             Command::Providers(providers) => providers.run().await,
             Command::Watch(watch) => watch.run().await,
             Command::Events(events) => events.run().await,

@@ -175,8 +175,13 @@ const BROKEN_PIPE: &str = "the connection was closed before there was an answer\
 const NOT_HTTP2: &str =
     "the answer is not from a gRPC service\n  if the service uses TLS, begin the address with https://";
 
+/// Advice for a copy to a suppressed address.
+pub(super) const IF_SUPPRESSED: &str =
+    "choose another recipient with --to ADDRESS, or, with the scope operate, add --remove-suppression";
+
 /// Advice for an error, by its reason in `google.rpc.ErrorInfo`.
-const ADVICE: [(&str, &str); 5] = [
+const ADVICE: [(&str, &str); 6] = [
+    ("RECIPIENT_SUPPRESSED", IF_SUPPRESSED),
     ("CREDENTIALS_MISSING", "use --api-key-file, or --certificate-file and --key-file"),
     (
         "CREDENTIALS_UNKNOWN",

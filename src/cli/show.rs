@@ -53,7 +53,8 @@ pub(super) struct Show {
 impl Show {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect_as_operator().await?;
-        let request = self.service.request(GetMessageRequest { message_id: self.message_id.clone() });
+        let request =
+            self.service.request(GetMessageRequest { message_id: self.message_id.clone(), ..Default::default() });
         let message = client.get_message(request).await?.into_inner();
         match &self.attachments {
             Some(folder) => self.save_attachments(&email_with_body(&message)?.attachments, folder)?,

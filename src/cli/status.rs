@@ -8,7 +8,7 @@ use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::time::{Instant, sleep};
 
 use super::{
-    CommandError, ExitStatus,
+    CommandError, ExitStatus, any_client,
     connection::{ConnectionOptions, EmailClient},
     output::{self, Format},
 };
@@ -94,7 +94,13 @@ async fn get(
     id: &str,
 ) -> Result<GetStatusResponse, CommandError> {
     let request = service.request(GetStatusRequest { message_id: id.to_owned() });
-    Ok(client.get_status(request).await.map_err(|status| CommandError::of_one_client(&status))?.into_inner())
+    match client.get_status(request).await {
+        Ok(response) => Ok(response.into_inner()),
+        Err(refusal) if any_client::may_help(&refusal) => {
+            any_client::status(service, &mut service.connect_as_operator().await?, id, &refusal).await
+        }
+        Err(status) => Err(CommandError::of_one_client(&status)),
+    }
 }
 
 /// The exit code for a status.
@@ -133,6 +139,8 @@ pub(super) fn for_people(response: &GetStatusResponse) -> String {
         }
     };
     fact("duplicate of", response.duplicate_of.clone());
+    fact("copy of", response.copy_of.clone());
+    response.copies.iter().for_each(|copy| fact("sent again as", copy.clone()));
     fact("accepted", time(response.accepted_at));
     fact("next attempt", time(response.next_attempt_at));
     fact("finished", time(response.finished_at));
@@ -251,6 +259,8 @@ pub(super) fn to_json(response: &GetStatusResponse) -> Value {
     json!({
         "message_id": response.message_id,
         "duplicate_of": or_null(response.duplicate_of.clone()),
+        "copy_of": or_null(response.copy_of.clone()),
+        "copies": response.copies,
         "status": word(response.status),
         "accepted_at": or_null(time(response.accepted_at)),
         "next_attempt_at": or_null(time(response.next_attempt_at)),
@@ -313,7 +323,7 @@ fn skipped_json(skipped: &v1::SkippedProvider) -> Value {
     json!({ "provider": skipped.provider, "reason": skipped.reason, "until": until, "cause": cause })
 }
 
-/// The pause before the stream is opened again.
+/// The pause before the stream is opened again, and between the polls of an operator.
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// Show the status of a message, and each change, until it is finished.
@@ -372,18 +382,45 @@ impl Watch {
             until_failed: self.until_failed,
             until_reported: self.until_reported,
         };
-        let answered = client.watch_status(self.service.request(request)).await;
-        let mut changes = answered.map_err(|status| CommandError::of_one_client(&status))?.into_inner();
+        let mut changes = match client.watch_status(self.service.request(request)).await {
+            Err(refusal) if any_client::may_help(&refusal) => return self.poll(&refusal, shown).await,
+            answered => answered.map_err(|status| CommandError::of_one_client(&status))?.into_inner(),
+        };
         while let Some(change) = changes.message().await.map_err(|status| CommandError::of_one_client(&status))? {
-            let Some(message) = change.message else { continue };
-            shown.failing_since = None;
-            if shown.last.as_ref() != Some(&message) {
-                self.format.print_line(&to_json(&message), &change_line(shown.last.as_ref(), &message))?;
-                shown.last = Some(message);
-            }
+            change.message.map_or(Ok(()), |message| self.print(message, shown))?;
         }
         let last = shown.last.as_ref().ok_or_else(|| CommandError::other("the service sent no status"))?;
         Ok(exit(last.status()))
+    }
+
+    /// The same as an operator, who has no stream.
+    async fn poll(&self, refusal: &tonic::Status, shown: &mut PrintedState) -> Result<ExitStatus, CommandError> {
+        let mut client = self.service.connect_as_operator().await?;
+        loop {
+            let message = any_client::status(&self.service, &mut client, &self.message_id, refusal).await?;
+            let exit = exit(message.status());
+            let has_ended = match exit {
+                ExitStatus::Waiting => false,
+                ExitStatus::Failed => self.until_failed,
+                ExitStatus::Done => !self.until_reported || any_client::is_reported(&message),
+                _ => true,
+            };
+            self.print(message, shown)?;
+            if has_ended {
+                return Ok(exit);
+            }
+            sleep(PAUSE).await;
+        }
+    }
+
+    /// Prints a status, unless it is the one printed last.
+    fn print(&self, message: GetStatusResponse, shown: &mut PrintedState) -> Result<(), CommandError> {
+        shown.failing_since = None;
+        if shown.last.as_ref() != Some(&message) {
+            self.format.print_line(&to_json(&message), &change_line(shown.last.as_ref(), &message))?;
+            shown.last = Some(message);
+        }
+        Ok(())
     }
 }
 

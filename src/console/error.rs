@@ -98,6 +98,7 @@ impl From<operator::Error> for PageError {
                 Self::invalid(first.field.rsplit('.').next().unwrap_or_default(), &first.description)
             }),
             operator::Error::NotFound(missing) => Self::NotFound(missing.to_string()),
+            operator::Error::Resend(refusal) => Self::invalid("id", refusal.to_string()),
             operator::Error::DatabaseUnavailable => Self::DatabaseUnavailable,
             operator::Error::Internal(_) => Self::Internal,
         }

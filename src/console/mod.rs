@@ -150,7 +150,7 @@ async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let _permit = match context.input.page.as_str() {
         // They take `count_permit` if they need it.
         "retry" | "cancel" => None,
-        "messages" | "message" | "preview" | "download" | "attachment" => {
+        "messages" | "message" | "resend" | "preview" | "download" | "attachment" => {
             context.console.message_permits.acquire().await.ok()
         }
         _ => context.console.page_permits.acquire().await.ok(),
@@ -169,6 +169,7 @@ async fn show(context: &PageContext) -> Result<Reply, PageError> {
         "attachment" => pages::content::attachment(inspect()?).await,
         "suppressions" => pages::suppressions::show(inspect()?).await,
         "retry" => pages::bulk::confirm(context.require(access_to_change(context))?, BulkAction::Retry).await,
+        "resend" => pages::resend::confirm(context.require(Access::Support)?).await,
         "cancel" => pages::bulk::confirm(operate()?, BulkAction::Cancel).await,
         "provider-mode" => pages::providers::confirm(operate()?).await,
         "test-provider" => Ok(pages::provider_checks::test_form(operate()?, None).into()),
@@ -185,6 +186,7 @@ fn access_to_change(context: &PageContext) -> Access {
     let given = context.parameters();
     match context.input.page.as_str() {
         "retry" if given.all("id").count() == 1 && !given.has("all") => Access::Support,
+        "resend" => Access::Support,
         _ => Access::Operate,
     }
 }
@@ -194,6 +196,7 @@ async fn change(context: &PageContext) -> Result<Reply, PageError> {
     context.require(access_to_change(context))?;
     let reply = match context.input.page.as_str() {
         "retry" => pages::bulk::run(context, BulkAction::Retry).await,
+        "resend" => Box::pin(pages::resend::send(context)).await,
         "cancel" => pages::bulk::run(context, BulkAction::Cancel).await,
         "provider-mode" => pages::providers::set_mode(context).await,
         "test-provider" => pages::provider_checks::test(context).await,

@@ -32,6 +32,8 @@ pub(crate) fn submitted(submitted: Submitted) -> pb::SendEmailResponse {
 pub(crate) fn message_status(message: MessageStatus, waiting_for: Option<String>) -> pb::GetStatusResponse {
     pb::GetStatusResponse {
         duplicate_of: String::new(),
+        copy_of: message.copy_of.map(|id| id.to_string()).unwrap_or_default(),
+        copies: message.copies.iter().map(ToString::to_string).collect(),
         recipients: recipients(&message).into_iter().map(recipient).collect(),
         message_id: message.id.to_string(),
         status: status(message.status).into(),

@@ -8,6 +8,7 @@ mod attachments;
 mod bodies;
 mod charset;
 mod conversion;
+mod copy;
 mod description;
 mod fields;
 mod flowed;
@@ -28,6 +29,7 @@ use mail_parser::{
 use self::source::Source;
 pub use self::{
     conversion::{convert, preview},
+    copy::copy_of_original,
     submitted::read_submitted,
 };
 use crate::{

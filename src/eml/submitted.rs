@@ -285,7 +285,7 @@ fn end_line(text: &mut Vec<u8>) {
 }
 
 /// A mailbox as the value of a header.
-fn written(mailbox: &Mailbox) -> String {
+pub(super) fn written(mailbox: &Mailbox) -> String {
     let address = mailbox.address.as_str();
     match mailbox.name.as_deref() {
         None => address.to_owned(),

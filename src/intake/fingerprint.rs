@@ -9,13 +9,14 @@
 //! `correlation_id` (a repeat may come from another part of the caller's work). Times count as given, whether they have
 //! passed or not.
 //!
-//! The fields of a submitted email have numbers from 100, so it never equals a request of the API.
+//! The fields of a submitted email have numbers from 100 and those of a copy from 200, so neither equals a request of
+//! the API.
 
 use sha2::{Digest, Sha256};
 use time::OffsetDateTime;
 
 use crate::{
-    message::{Email, Priority, UnknownOutcome},
+    message::{Email, EmailAddress, MessageId, Priority, UnknownOutcome},
     policy::{Draft, EmailRequest, MimeDraft, PartRole},
 };
 
@@ -86,6 +87,21 @@ pub(super) fn of_parts(draft: &MimeDraft) -> Vec<u8> {
 pub(super) fn of_bytes(email: &Email, data: &[u8]) -> Vec<u8> {
     let mut form = with_addresses(email);
     form.bytes(104, data);
+    form.finish()
+}
+
+/// The fingerprint of a copy: its only recipient, if it does not have those of the first message.
+pub(super) fn of_copy(to: Option<&EmailAddress>) -> Vec<u8> {
+    let mut form = FieldHasher::default();
+    form.bytes(200, to.map_or("all".to_owned(), |address| address.as_str().to_lowercase()).as_bytes());
+    form.finish()
+}
+
+/// What the idempotency key of a copy is made of: the first message, and the operator's key.
+pub(super) fn of_copy_key(first: MessageId, key: &str) -> Vec<u8> {
+    let mut form = FieldHasher::default();
+    form.bytes(201, first.as_uuid().as_bytes());
+    form.bytes(202, key.as_bytes());
     form.finish()
 }
 

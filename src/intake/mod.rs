@@ -4,10 +4,11 @@
 //! A repeated request gets the answer of the first one, even if it would be refused today.
 //!
 //! A server calls [`Intake::submit`] with fields, or [`Intake::submit_mime`] with MIME. It checks the rate limit of the
-//! client itself.
+//! client itself. [`Intake::submit_copy`] accepts a stored message again, for an operator.
 
 mod assigned;
 mod commit_queue;
+mod copy;
 mod fingerprint;
 mod group_commit;
 mod mime;
@@ -33,6 +34,7 @@ use crate::{
 pub use assigned::RefusalCode;
 use commit_queue::IdOrigin;
 pub use commit_queue::{CommitQueue, Receipt};
+pub use copy::{CheckedCopy, copy_key};
 use fingerprint::fingerprint;
 pub(crate) use mime::DERIVED_KEY_PREFIX;
 use routes::Routes;

@@ -1,6 +1,7 @@
 //! Why a request of an operator has failed. Callers of `EmailService` get the same texts for a fault of the database
 //! or a panic.
 
+use super::ResendRefusal;
 use crate::{policy::Violations, status::NotFound, store::StoreError};
 
 /// The released name of this module in logs and log filters.
@@ -17,6 +18,8 @@ pub(crate) enum Error {
     Invalid(Violations),
     #[error(transparent)]
     NotFound(#[from] NotFound),
+    #[error(transparent)]
+    Resend(#[from] ResendRefusal),
     #[error("the database is not available; repeat the call")]
     DatabaseUnavailable,
     /// The cause has been logged.

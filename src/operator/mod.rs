@@ -1,4 +1,4 @@
-//! What operators can do: list and read messages; retry, cancel and erase them; set the modes of providers and lanes;
+//! What operators can do: list and read messages; retry, resend, cancel and erase them; set the modes of providers and lanes;
 //! test providers; manage suppressions and failed webhooks. gRPC and the console both call it, so they have the same rules and the same
 //! audit log. They check the scope of the client themselves.
 //!
@@ -16,6 +16,7 @@ mod messages;
 mod modes;
 mod provider_tests;
 mod providers;
+mod resend;
 mod suppressed_recipients;
 mod suppressions;
 mod webhooks;
@@ -25,6 +26,7 @@ use std::{sync::Arc, time::Duration};
 use crate::{
     checks::Checker,
     config::{Reloadable, Settings},
+    intake::Intake,
     provider::ProviderLists,
     status::StatusLookup,
     store::{Notifier, Store},
@@ -35,6 +37,7 @@ pub(crate) use messages::{Content, FilterText};
 pub(crate) use modes::LaneName;
 pub(crate) use provider_tests::ProviderTest;
 pub(crate) use providers::ProviderSummary;
+pub(crate) use resend::{ResendPlan, ResendRefusal, ResendRequest, Resent};
 pub(crate) use suppressed_recipients::SuppressedOnRetry;
 pub(crate) use suppressions::{AddressRemoval, EntryRemoval, ImportRequest, RemovedAddress};
 
@@ -50,6 +53,7 @@ pub struct Operator {
     /// Also for reads that have no rule, such as counts.
     pub(crate) store: Store,
     pub(crate) statuses: StatusLookup,
+    intake: Intake,
     provider_lists: Reloadable<ProviderLists>,
     notifier: Notifier,
     settings: Reloadable<Settings>,
@@ -72,12 +76,14 @@ impl Operator {
         settings: &Reloadable<Settings>,
         store: Store,
         statuses: StatusLookup,
+        intake: Intake,
         provider_lists: Reloadable<ProviderLists>,
         notifier: Notifier,
     ) -> Self {
         Self {
             store,
             statuses,
+            intake,
             provider_lists,
             notifier,
             longest_wait: settings.get().retry.longest_wait,

@@ -135,6 +135,7 @@ async fn each_call_needs_its_scope() {
                 "ListMessages",
                 "GetMessage",
                 "RetryMessages",
+                "ResendMessage",
                 "CancelMessages",
                 "EraseMessages",
                 "ListFailedWebhooks",
@@ -185,6 +186,7 @@ async fn inspect_and_monitor_allow_only_their_reading_calls() {
         ("OperatorService", "GetOverview ListProviders ListLanes", [Some("operate"), None, None]),
         ("OperatorService", reads, [Some("operate"), Some("inspect"), None]),
         ("OperatorService", changes, [Some("operate"); 3]),
+        ("OperatorService", "ResendMessage", [Some("operate"), Some("support"), Some("support")]),
         ("EmailService", "SendEmail CancelEmail", [Some("send"); 3]),
         ("EmailService", "GetStatus", [None, Some("read"), Some("read")]),
     ] {
@@ -197,6 +199,30 @@ async fn inspect_and_monitor_allow_only_their_reading_calls() {
             }
         }
     }
+}
+
+#[tokio::test]
+async fn support_may_make_the_calls_of_inspect_and_two_more() {
+    let service = service_with(|settings| {
+        for scope in [ClientScope::Inspect, ClientScope::Support] {
+            admit(settings, scope.as_str(), scoped(scope.as_str(), [scope]));
+        }
+    })
+    .await;
+    let may = async |path: &str, key| {
+        call(lazy(&service), path, key).await.is_none_or(|it| it.code() != Code::PermissionDenied)
+    };
+    let files = <prost_types::FileDescriptorSet as prost::Message>::decode(postrider::proto::DESCRIPTORS).unwrap().file;
+    let mut further = Vec::new();
+    for part in files.iter().flat_map(|file| &file.service) {
+        for method in &part.method {
+            let path = format!("postrider.v1.{}/{}", part.name(), method.name());
+            if may(&path, "support").await != may(&path, "inspect").await {
+                further.push(method.name());
+            }
+        }
+    }
+    assert_eq!(further, ["RetryMessages", "ResendMessage"]);
 }
 
 #[tokio::test]

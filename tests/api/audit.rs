@@ -58,7 +58,10 @@ fn erase(address: &str) -> pb::EraseMessagesRequest {
 }
 
 async fn has_content(service: &Service, id: &str) -> bool {
-    let shown = operator(service).await.get_message(pb::GetMessageRequest { message_id: id.into() }).await;
+    let shown = operator(service)
+        .await
+        .get_message(pb::GetMessageRequest { message_id: id.into(), ..Default::default() })
+        .await;
     shown.unwrap().into_inner().request.is_some()
 }
 

@@ -159,7 +159,11 @@ async fn an_erased_message_is_shown_without_content_and_never_sent_again() {
         ..Default::default()
     };
     assert_eq!(operator.retry_messages(retry).await.expect("nothing to do").into_inner().count, 0);
-    let shown = operator.get_message(GetMessageRequest { message_id: id.clone() }).await.expect("found").into_inner();
+    let shown = operator
+        .get_message(GetMessageRequest { message_id: id.clone(), ..Default::default() })
+        .await
+        .expect("found")
+        .into_inner();
     assert!(shown.request.is_none() && shown.mime.is_empty());
     assert_eq!(shown.status.expect("its status").status(), Status::FailedOutcomeUnknown);
     let named = MessageFilter { recipient: ANNA.into(), ..Default::default() };

@@ -280,7 +280,7 @@ async fn get_message_returns_the_whole_message() {
     tried.skipped = vec![skip];
     service.database.outbox.settle(&[settlement(&claimed, 2, vec![tried])]).await.expect("settled");
 
-    let asked = GetMessageRequest { message_id: id.clone() };
+    let asked = GetMessageRequest { message_id: id.clone(), ..Default::default() };
     let told = operator(&service).await.get_message(asked).await.expect("found").into_inner();
     assert_eq!((told.client.as_str(), told.request.as_ref()), ("default", Some(&request)));
     let status = told.status.expect("a status");
@@ -297,7 +297,7 @@ async fn get_message_returns_the_whole_message() {
 async fn the_error_for_a_missing_message_has_the_reason() {
     let service = service().await;
     let mut operator = operator(&service).await;
-    let get = |id: String| GetMessageRequest { message_id: id };
+    let get = |id: String| GetMessageRequest { message_id: id, ..Default::default() };
     let status = operator.get_message(get("nonsense".into())).await.expect_err("not an id");
     assert_eq!(wrong_fields(&status), ["message_id"]);
     let now = time::OffsetDateTime::now_utc();

@@ -91,6 +91,18 @@ async fn old_finished_messages_are_removed_with_their_history_and_key() {
     Draft::keyed("old-0", "r").accept(&db.outbox, 1).await;
 }
 
+#[tokio::test]
+async fn the_links_to_copies_are_removed_with_the_first_message() {
+    let db = Database::new().await;
+    make_day(&db, 8).await;
+    let old = aged(&db, &Draft::default(), 8, Some(OutcomeClass::Accepted)).await;
+    let kept = aged(&db, &Draft::default(), 8, Some(OutcomeClass::MessageRejected)).await;
+    db.execute(&format!("insert into copy_link values ('a', '1', '{old}'), ('a', '2', '{old}'), ('a', '3', '{kept}')"))
+        .await;
+    assert_eq!(turn(&db.outbox).await, finished(1));
+    assert_eq!(db.scalar::<String>("select string_agg(idempotency_key, ',') from copy_link").await, "3");
+}
+
 async fn contents(db: &Database, ids: &[MessageId]) -> Vec<(MessageId, Email)> {
     let contents = db.outbox.contents(ids).await.unwrap();
     contents.into_iter().map(|(id, content)| (id, content.unwrap().email)).collect()

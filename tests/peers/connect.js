@@ -97,6 +97,9 @@ async function manageMessages({ sent, waiting, failed }) {
   const { counts } = await call("GetOverview", {});
   assert.equal(counts.find((row) => row.status === "STATUS_SUCCESS_SENT").count, "1");
 
+  const planned = await call("ResendMessage", { messageId: sent, to: "a@example.com", dryRun: true });
+  assert.deepEqual(planned.recipients, ["a@example.com"]);
+
   const selection = { ids: { messageIds: [sent, failed] } };
   assert.equal((await call("RetryMessages", { selection })).count, "1");
   assert.equal((await call("CancelMessages", { selection, dryRun: true })).count, "1");

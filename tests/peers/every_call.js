@@ -94,6 +94,9 @@ async function operate(operators, { sent, waiting, failed }) {
   const { counts } = await operators.GetOverview({});
   assert.equal(counts.find((row) => row.status === "STATUS_SUCCESS_SENT").count, 1);
 
+  const planned = await operators.ResendMessage({ message_id: sent, to: "a@example.com", dry_run: true });
+  assert.deepEqual(planned.recipients, ["a@example.com"]);
+
   const selection = { ids: { message_ids: [sent, waiting, failed] } };
   assert.equal((await operators.RetryMessages({ selection })).count, 1);
   assert.equal((await operators.CancelMessages({ selection, dry_run: true })).count, 2);

@@ -98,6 +98,9 @@ def operate(operators, sent, waiting, failed):
     counts = operators.GetOverview(operator.GetOverviewRequest()).counts
     equal({words.Status.Name(row.status): row.count for row in counts}["STATUS_SUCCESS_SENT"], 1)
 
+    planned = operators.ResendMessage(operator.ResendMessageRequest(message_id=sent, to="a@example.com", dry_run=True))
+    equal(list(planned.recipients), ["a@example.com"])
+
     selection = operator.MessageSelection(ids=operator.MessageIds(message_ids=[sent, waiting, failed]))
     equal(operators.RetryMessages(operator.RetryMessagesRequest(selection=selection)).count, 1)
     equal(operators.CancelMessages(operator.CancelMessagesRequest(selection=selection, dry_run=True)).count, 2)

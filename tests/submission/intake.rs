@@ -35,7 +35,7 @@ async fn own_headers_become_fields_and_leave_the_original() {
     let rest = format!("{IDENTIFIED}From: {FROM}\r\n\r\nHello.\r\n");
     let id = SmtpClient::connect(app.submission_address()).await.send(FROM, ADA, format!("{own}{rest}")).await;
 
-    let asked = GetMessageRequest { message_id: id.clone() };
+    let asked = GetMessageRequest { message_id: id.clone(), ..Default::default() };
     let message = OperatorServiceClient::new(app.channel()).get_message(asked).await.expect("found").into_inner();
     assert_eq!(String::from_utf8_lossy(&message.mime), format!("X-Postrider-Id: {id}\r\n{rest}"));
     let request = message.request.expect("a request");

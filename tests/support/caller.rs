@@ -130,7 +130,7 @@ impl Caller {
     /// Retries a message as an operator, and returns the bytes that it had before.
     pub async fn retry(&self, id: &str) -> Vec<u8> {
         let mut operator = self.operator.clone();
-        let message = operator.get_message(GetMessageRequest { message_id: id.to_owned() }).await;
+        let message = operator.get_message(GetMessageRequest { message_id: id.to_owned(), ..Default::default() }).await;
         let ids = Selection::Ids(MessageIds { message_ids: vec![id.to_owned()] });
         let selection = Some(MessageSelection { selection: Some(ids) });
         let tried = operator.retry_messages(RetryMessagesRequest { selection, ..Default::default() }).await;

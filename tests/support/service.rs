@@ -57,12 +57,14 @@ async fn start(database: Arc<Database>, store: Store, change: impl FnOnce(&mut S
     let statuses = StatusLookup::new(store.outbox.clone(), ProviderRegistry::default(), &settings.retention);
     let rules = Reloadable::new(IntakeRules::new(&settings, Chains::new()));
     let clients = Reloadable::new(ClientDirectory::default().reloaded(&settings.clients));
+    let intake = Intake::new(&settings, store.outbox.clone(), rules, None, wake.clone());
     let api = Api::new(ApiContext {
-        intake: Intake::new(&settings, store.outbox.clone(), rules, None, wake.clone()),
+        intake: intake.clone(),
         operator: Operator::new(
             &Reloadable::new(settings.clone()),
             store.clone(),
             statuses.clone(),
+            intake,
             Default::default(),
             wake.clone(),
         ),

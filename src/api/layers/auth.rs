@@ -147,7 +147,7 @@ pub(in crate::api) fn may_operate<T>(request: &tonic::Request<T>) -> bool {
 
 /// Whether the scope `support` allows some requests of a call. Its service must ask [`may_operate`] for the others.
 fn depends_on_request(path: &str) -> bool {
-    matches!(path, "/postrider.v1.OperatorService/RetryMessages")
+    matches!(path, "/postrider.v1.OperatorService/RetryMessages" | "/postrider.v1.OperatorService/ResendMessage")
 }
 
 /// Whether the answer to a call is a stream. Other calls end within `server.call_timeout`.
@@ -226,6 +226,7 @@ impl RequiredAccess {
                 "ListMessages" | "GetMessage" | "ListFailedWebhooks" | "ListSuppressions" | "ExportSuppressions" => {
                     ClientScope::Inspect
                 }
+                "ResendMessage" => ClientScope::Support,
                 _ => ClientScope::Operate,
             }),
             ("grpc.health.v1.Health", _) => Self::Nothing,

@@ -5,6 +5,7 @@
 
 mod messages;
 mod providers;
+mod resend;
 mod suppressions;
 mod webhooks;
 
@@ -60,7 +61,10 @@ impl OperatorService for OperatorApi {
     async fn get_message(&self, request: Request<pb::GetMessageRequest>) -> Reply<pb::GetMessageResponse> {
         let (actor, request) = of_actor(request);
         let id = read_id(&request.message_id)?;
-        let (found, content) = self.operator().message_with_content(&actor, id).await?;
+        let (found, content) = match request.status_only {
+            true => (self.operator().message(id).await?, None),
+            false => self.operator().message_with_content(&actor, id).await?,
+        };
         let (request, mime) =
             content.map(|Content { message, mime }| (messages::original_request(message), mime)).unzip();
         let (acceptance, now) = (self.operator().acceptance(found.id).await?, self.context.store.outbox.clock().now());
@@ -89,6 +93,13 @@ impl OperatorService for OperatorApi {
         let done = self.operator().retry(&actor, request).await?;
         let skipped = skipped.into_iter().map(messages::skipped).collect();
         Ok(Response::new(pb::RetryMessagesResponse { count: done.messages, skipped }))
+    }
+
+    async fn resend_message(&self, request: Request<pb::ResendMessageRequest>) -> Reply<pb::ResendMessageResponse> {
+        let may_operate = may_operate(&request);
+        let (actor, request) = of_actor(request);
+        let resent = self.operator().resend(&actor, resend::read_request(request, may_operate)?).await?;
+        Ok(Response::new(resend::response(resent)))
     }
 
     async fn cancel_messages(&self, request: Request<pb::CancelMessagesRequest>) -> Reply<pb::CancelMessagesResponse> {

@@ -188,7 +188,7 @@ fn entry_row(entry: &v1::Suppression) -> [String; 7] {
     [entry.address.as_str(), client, reason_name(entry), &since, &entry.provider, &entry.code, &entry.detail].map(cell)
 }
 
-fn entry_json(entry: &v1::Suppression) -> Value {
+pub(super) fn entry_json(entry: &v1::Suppression) -> Value {
     json!({
         "address": entry.address,
         "client": or_null(entry.client.clone()),

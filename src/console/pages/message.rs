@@ -97,6 +97,9 @@ fn summary(context: &PageContext, message: &MessageStatus, recipients: &[Recipie
 fn actions(context: &PageContext, id: &str, status: Status) -> Markup {
     let include_unknown = if status == Status::FailedOutcomeUnknown { "1" } else { "" };
     html! {
+        @if context.may(Access::Support) && !status.is_queued() {
+            a.button href=(link("resend", &[("id", id)])) { "Send again…" }
+        }
         @if context.may(Access::Support) && !status.is_finished() {
             @if status.is_failed() {
                 a.button href=(link("retry", &[("id", id), ("include_unknown", include_unknown)])) { "Retry…" }
@@ -110,7 +113,8 @@ fn actions(context: &PageContext, id: &str, status: Status) -> Markup {
 
 fn details(context: &PageContext, message: &MessageStatus, acceptance: &Acceptance) -> Markup {
     let (id, client) = (message.id.to_string(), message.client.as_str());
-    let key = acceptance.idempotency_key.as_deref().unwrap_or_default();
+    // The key of a copy is not the client's.
+    let key = acceptance.idempotency_key.as_deref().filter(|_| message.copy_of.is_none()).unwrap_or_default();
     let times = [
         ("Accepted", Some(message.accepted_at)),
         ("Next attempt", message.due_at.filter(|_| message.status.is_queued())),
@@ -142,6 +146,7 @@ fn history(context: &PageContext, message: &MessageStatus) -> Markup {
         ol.timeline {
             li.neutral {
                 strong { "Accepted by Postrider" }
+                @if let Some(first) = message.copy_of { p { "A copy of " (format::message_link(&first.to_string())) } }
                 small { (format::time(message.accepted_at)) }
             }
             @for item in status::history(message.events.clone(), message.delivery_events.clone()) {
@@ -151,6 +156,12 @@ fn history(context: &PageContext, message: &MessageStatus) -> Markup {
                 }
             }
             (skipped(context, &message.skipped))
+            @for copy in &message.copies {
+                li.neutral {
+                    strong { "Sent again as " (format::message_link(&copy.to_string())) }
+                    small { (format::time(copy.time())) }
+                }
+            }
         }
     }
 }

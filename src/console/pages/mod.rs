@@ -11,6 +11,7 @@ pub mod overview;
 mod problems;
 pub mod provider_checks;
 pub mod providers;
+pub mod resend;
 pub mod sign_in;
 pub mod suppressed;
 pub mod suppressions;

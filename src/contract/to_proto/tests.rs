@@ -31,6 +31,8 @@ pub fn message(status: Status, events: Vec<HistoryEntry>) -> MessageStatus {
         correlation_id: "c-1".into(),
         document_type: Some("INVOICE".into()),
         recipients: recipients.map(|address| EmailAddress::parse(address).expect("an address")).to_vec(),
+        copy_of: None,
+        copies: Vec::new(),
         events,
     }
 }

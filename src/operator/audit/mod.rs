@@ -67,6 +67,11 @@ impl OpenEntry<'_> {
         result
     }
 
+    /// Adds a message that the change has created, so that a search for that one finds the entry too.
+    pub(super) async fn add_message(&self, id: MessageId) {
+        warn_if_not_recorded(self.log.add_audit_message(self.key, id).await);
+    }
+
     /// Removes the entry, for a step that found nothing to change.
     pub(super) async fn discard(self) {
         warn_if_not_recorded(self.log.discard_audit_entry(self.key).await);

@@ -43,6 +43,8 @@ named_enum! {
         ViewContent = "VIEW_CONTENT",
         /// Retried failed messages.
         RetryMessages = "RETRY_MESSAGES",
+        /// Sent a copy of a message.
+        ResendMessage = "RESEND_MESSAGE",
         /// Canceled messages.
         CancelMessages = "CANCEL_MESSAGES",
         /// Erased the messages of a person.
@@ -172,6 +174,19 @@ impl AuditLog {
         let statement = || {
             sqlx::query!("update audit_log set result = $2 where key = $1", key.0, result)
                 .execute(&self.database.general)
+        };
+        self.database.general.repeat("audit", statement).await.map(drop)
+    }
+
+    /// Adds a message that the action has created to its entry. One statement; repeating it changes nothing.
+    pub(crate) async fn add_audit_message(&self, key: AuditKey, id: MessageId) -> Result<(), StoreError> {
+        let statement = || {
+            sqlx::query!(
+                "update audit_log set messages = array_remove(messages, $2::uuid) || $2 where key = $1",
+                key.0,
+                id.as_uuid()
+            )
+            .execute(&self.database.general)
         };
         self.database.general.repeat("audit", statement).await.map(drop)
     }

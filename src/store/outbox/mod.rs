@@ -5,6 +5,7 @@
 mod accept;
 mod aliases;
 mod content;
+mod copy_links;
 mod dispatch;
 mod indexes;
 mod lanes;

@@ -58,7 +58,7 @@ async fn a_submitted_email_is_found_by_its_subject_its_recipients_and_its_derive
 async fn get_message_and_show_have_the_original_and_its_fields() {
     let system = System::start(|setup| setup).await;
     let id = system.submit(&email(0), Status::SuccessSent).await.message_id;
-    let request = GetMessageRequest { message_id: id.clone() };
+    let request = GetMessageRequest { message_id: id.clone(), ..Default::default() };
     let message = system.operator().get_message(request).await.unwrap().into_inner();
     assert_eq!(message.mime, original_of(&id, &email(0)));
     let fields = message.request.unwrap().email.unwrap();
@@ -117,7 +117,12 @@ async fn erasure_finds_every_address_of_the_envelope_and_the_headers_and_removes
         let request = EraseMessagesRequest { address: address.into(), ..Default::default() };
         let erased = system.operator().erase_messages(request).await.unwrap().into_inner();
         assert_eq!(erased.count, 1, "{address}");
-        let message = system.operator().get_message(GetMessageRequest { message_id: id }).await.unwrap().into_inner();
+        let message = system
+            .operator()
+            .get_message(GetMessageRequest { message_id: id, ..Default::default() })
+            .await
+            .unwrap()
+            .into_inner();
         assert!(message.mime.is_empty() && message.request.is_none());
     }
     for word in [MAIL_FROM, STRANGER, "boss@", "order-4711"] {

@@ -248,6 +248,10 @@ pub struct MessageStatus {
     pub document_type: Option<String>,
     /// Its recipients: to, cc, bcc.
     pub recipients: Vec<EmailAddress>,
+    /// The message that an operator has sent again as this one.
+    pub copy_of: Option<MessageId>,
+    /// The copies that operators have sent of it, oldest first.
+    pub copies: Vec<MessageId>,
     /// Its history, oldest first.
     pub events: Vec<HistoryEntry>,
     /// What providers have reported, in the order of arrival.

@@ -51,6 +51,10 @@ struct StatusRow {
     recipient_count: i32,
     /// Only in the first row.
     recipients: Option<Vec<String>>,
+    /// Only in the first row.
+    copy_of: Option<Uuid>,
+    /// Only in the first row. `None` for a link whose copy was not stored, or is gone.
+    copies: Option<Vec<Option<Uuid>>>,
     kind: Option<String>,
     at: Option<OffsetDateTime>,
     round: Option<i32>,
@@ -182,6 +186,9 @@ impl StatusRow {
 
     fn into_status(self, id: MessageId, event: Option<HistoryEntry>) -> Result<MessageStatus, StoreError> {
         let address = |text: &String| EmailAddress::parse(text).map_err(|why| unreadable(format!("an address {why}")));
+        let read_id = |id: Uuid| MessageId::from_uuid(id).map_err(unreadable);
+        let mut copies = self.copies.into_iter().flatten().flatten().map(read_id).collect::<Result<Vec<_>, _>>()?;
+        copies.sort_unstable();
         Ok(MessageStatus {
             id,
             client: ClientId::new(&self.client),
@@ -201,6 +208,8 @@ impl StatusRow {
             correlation_id: self.correlation_id,
             document_type: self.document_type,
             recipients: self.recipients.iter().flatten().map(address).collect::<Result<_, _>>()?,
+            copy_of: self.copy_of.map(read_id).transpose()?,
+            copies,
             events: event.into_iter().collect(),
             delivery_events: Vec::new(),
         })

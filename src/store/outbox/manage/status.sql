@@ -36,6 +36,22 @@ select
     message.document_type as "document_type?",
     cardinality(message.recipients) as "recipient_count!",
     case when history.nth is null or history.nth = 1 then message.recipients end as recipients,
+    case when history.nth is null or history.nth = 1 then (
+        select first_id
+        from copy_link
+        where copy_link.client = message.client
+            and copy_link.idempotency_key = message.idempotency_key
+    ) end as "copy_of?",
+    case when history.nth is null or history.nth = 1 then array(
+        select (
+            select message_id
+            from idempotency
+            where idempotency.client = copy_link.client
+                and idempotency.key = copy_link.idempotency_key
+        )
+        from copy_link
+        where copy_link.first_id = wanted.id
+    ) end as "copies?: Vec<Option<Uuid>>",
     history.kind::text as "kind?",
     history.at as "at?", history.round as "round?",
     history.provider as "event_provider?",
@@ -49,7 +65,7 @@ select
     case when pending.hold and pending.unknown_since is not null then pending.provider end as "bound_to?"
 from unnest($1::uuid[], $5::text[]) with ordinality as wanted (id, seen, nth)
 cross join lateral (
-    select id, client, accepted_at, chain, correlation_id, document_type, recipients
+    select id, client, accepted_at, chain, correlation_id, document_type, recipients, idempotency_key
     from message
     where message.id = wanted.id
         and message.id >= $3

@@ -1,5 +1,5 @@
 //! Retention: removes what was kept long enough. First failed messages that nobody dealt with, then the messages of
-//! days past retention, their idempotency keys and aliases, and their partitions.
+//! days past retention, their idempotency keys, aliases and links to copies, and their partitions.
 
 mod expire_day;
 pub(super) mod purge;
@@ -133,6 +133,7 @@ impl RetentionJob {
         // Also if another process has emptied the day: it may not have removed the keys.
         self.outbox.trim_keys(day, self.settings.batch).await?;
         self.outbox.trim_aliases(day, self.oldest, self.settings.batch).await?;
+        self.outbox.trim_copy_links(day, self.oldest, self.settings.batch).await?;
         if !self.outbox.drop_if_empty(day, tables).await? {
             self.ended.insert(day, kept_since);
         }

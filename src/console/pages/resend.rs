@@ -1,0 +1,304 @@
+//! Sends a message again: shows who would get the copy and what stands in its way, then sends it.
+//!
+//! Each form has a key of its own, so a form that is submitted twice leads to the same copy.
+
+use http::StatusCode;
+use maud::{Markup, html};
+
+use super::content;
+use crate::{
+    console::{
+        error::PageError,
+        format::{self, Severity, dl_item},
+        forms::{self, Fields},
+        layout::{Page, Reply},
+        parameters::{InvalidField, Parameters, link},
+        request::PageContext,
+        session::{Access, random_token},
+    },
+    delivery::{DeliveryEventKind, RecipientState, Status, SuppressionEntry},
+    message::{EmailAddress, MessageId},
+    operator::{self, ResendPlan, ResendRefusal, ResendRequest, Resent, input},
+    status::{self, Recipient},
+    store::MessageStatus,
+};
+
+/// The value of `recipient` for all recipients.
+const ALL: &str = "all";
+
+/// The form, as it is shown.
+struct ResendForm<'a> {
+    context: &'a PageContext,
+    first: MessageStatus,
+    /// The recipient that is selected; `None` for all.
+    selected: Option<EmailAddress>,
+    subject: String,
+    /// Those of the recipients, and of the other address if one was entered.
+    suppressions: Vec<SuppressionEntry>,
+    /// Why the last submission has sent nothing, or why the next one would not.
+    problem: Option<Problem>,
+}
+
+enum Problem {
+    Invalid(InvalidField),
+    Refused(ResendRefusal),
+}
+
+pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
+    context.parameters().allow_only(&["id"])?;
+    Ok(page(context, None).await?.into())
+}
+
+pub async fn send(context: &PageContext) -> Result<Reply, PageError> {
+    let given = context.parameters();
+    given.allow_only(&["token", "id", "key", "recipient", "to", "remove"])?;
+    if !given.has("key") {
+        return Err(PageError::invalid("key", "is missing"));
+    }
+    let _permit = context.console.message_permits.acquire().await.ok();
+    let id = content::message_id(context)?;
+    let resend = async {
+        let request = ResendRequest {
+            idempotency_key: given.get("key").to_owned(),
+            // Only entries that the page has shown are removed, not those of an address that was entered afterwards.
+            remove_suppression: given.get("remove") == removal_value(given),
+            dry_run: false,
+            ..dry_run(context, id, other_address(given)?.map_or_else(|| chosen(given), |other| Ok(Some(other)))?)
+        };
+        context.operator().resend(&context.session.actor(), request).await
+    };
+    let (status, problem) = match resend.await {
+        Ok(resent) => return Ok(notice(&resent)),
+        Err(operator::Error::Resend(ResendRefusal::NeedsOperate)) => {
+            return Err(PageError::ScopeMissing(Access::Operate));
+        }
+        Err(operator::Error::Resend(refusal)) => (StatusCode::CONFLICT, Problem::Refused(refusal)),
+        Err(error) => (StatusCode::BAD_REQUEST, Problem::Invalid(PageError::from(error).into_field()?)),
+    };
+    Ok(page(context, Some(problem)).await?.with_status(status).into())
+}
+
+/// The form or, if no choice of a recipient can help, the reason.
+async fn page(context: &PageContext, mut problem: Option<Problem>) -> Result<Page, PageError> {
+    let (operator, given) = (context.operator(), context.parameters());
+    let first = operator.message(content::message_id(context)?).await?;
+    let selected = match &ResendPlan::new(&first, None).not_reached[..] {
+        _ if given.has("recipient") => chosen(given).ok().flatten(),
+        [only] if first.recipients.len() > 1 => Some(only.clone()),
+        _ => None,
+    };
+    let mut subject = String::new();
+    match operator.resend(&context.session.actor(), dry_run(context, first.id, selected.clone())).await {
+        Ok(planned) => subject = planned.subject,
+        Err(operator::Error::Resend(refusal @ ResendRefusal::Policy(..))) => {
+            problem.get_or_insert(Problem::Refused(refusal));
+        }
+        Err(operator::Error::Resend(refusal)) => return Ok(impossible(first.id, &refusal)),
+        Err(error) => return Err(error.into()),
+    }
+    let addresses: Vec<_> = first.recipients.iter().cloned().chain(other_address(given).ok().flatten()).collect();
+    let suppressions = operator.suppressions_of(&first.client, &addresses).await?;
+    let form = ResendForm { context, first, selected, subject, suppressions, problem };
+    Ok(Page::dialog("Send the email again?", form.render()))
+}
+
+fn dry_run(context: &PageContext, id: MessageId, to: Option<EmailAddress>) -> ResendRequest {
+    let may_operate = context.may(Access::Operate);
+    ResendRequest { id, to, idempotency_key: String::new(), remove_suppression: false, dry_run: true, may_operate }
+}
+
+/// The recipient of the first message that is selected; `None` for all.
+fn chosen(given: &Parameters) -> Result<Option<EmailAddress>, operator::Error> {
+    let text = given.get("recipient");
+    (!text.is_empty() && text != ALL).then(|| input::address("recipient", text)).transpose()
+}
+
+/// The address that was entered. It takes precedence over the selection.
+fn other_address(given: &Parameters) -> Result<Option<EmailAddress>, operator::Error> {
+    given.has("to").then(|| input::address("to", given.get("to"))).transpose()
+}
+
+/// The value of the button that removes suppressions. It names the address that was entered when it was shown.
+fn removal_value(given: &Parameters) -> String {
+    format!("shown:{}", given.get("to"))
+}
+
+fn message_page(id: MessageId) -> String {
+    link("message", &[("id", &id.to_string())])
+}
+
+fn sentence(text: &str) -> String {
+    format!("{}.", format::capitalized(text))
+}
+
+/// Leads to the copy.
+fn notice(resent: &Resent) -> Reply {
+    let mut text = "The email is being sent again. This is the copy.".to_owned();
+    if !resent.suppressions.is_empty() {
+        text += &format!(" Removed {}.", format::count(resent.suppressions.len() as u64, "suppression"));
+    }
+    if resent.plan.cancels_first {
+        text += " The first message was canceled.";
+    }
+    text.extend(resent.plan.warnings.iter().map(|warning| format!(" {}", sentence(warning))));
+    let severity = if resent.plan.warnings.is_empty() { Severity::Good } else { Severity::Neutral };
+    Reply::notice(&resent.copy.map_or_else(|| "messages".to_owned(), message_page), severity, &text)
+}
+
+fn impossible(id: MessageId, refusal: &ResendRefusal) -> Page {
+    let body = html! {
+        p { (sentence(&refusal.to_string())) }
+        div.buttons { a.button href=(message_page(id)) { "Go back" } }
+    };
+    Page::dialog("The email cannot be sent again", body)
+}
+
+impl ResendForm<'_> {
+    fn render(&self) -> Markup {
+        let invalid = if let Some(Problem::Invalid(field)) = &self.problem { Some(field) } else { None };
+        let fields = Fields { values: self.context.parameters(), invalid };
+        let recipients = status::recipients(&self.first);
+        let controls = html! {
+            div.stack {
+                (self.problem())
+                dl {
+                    (dl_item("Subject", &self.subject))
+                    @if let [only] = &recipients[..] { dt { "To" } dd { (self.recipient(only)) } }
+                    (dl_item("Client", self.first.client.as_str()))
+                }
+                @if recipients.len() > 1 { (self.choice(&recipients)) }
+                @for entry in &self.suppressions { (suppression(entry)) }
+                @if self.context.may(Access::Operate) {
+                    div {
+                        (fields.text("to", "Send to another address instead (optional)"))
+                        small { "That address alone gets the whole email, with its attachments." }
+                    }
+                }
+                (self.consequences())
+                (self.buttons())
+            }
+        };
+        let hidden = Parameters::of(&[("id", &self.first.id.to_string()), ("key", &random_token())]);
+        forms::post(&self.context.session, "resend", &hidden, controls)
+    }
+
+    fn problem(&self) -> Markup {
+        match &self.problem {
+            None => Markup::default(),
+            Some(Problem::Invalid(field)) => field.notice(),
+            Some(Problem::Refused(refusal)) => html! {
+                p.notice.bad role="alert" {
+                    @match refusal {
+                        ResendRefusal::Suppressed(_) => "Nothing was sent: a recipient is on the suppression list.",
+                        ResendRefusal::KeyReused(_) => {
+                            "Nothing was sent: this form had already sent a copy. Submit it again to send another."
+                        }
+                        other => (sentence(&other.to_string())),
+                    }
+                }
+            },
+        }
+    }
+
+    fn choice(&self, recipients: &[Recipient<'_>]) -> Markup {
+        html! {
+            fieldset {
+                legend { "Send to" }
+                @for recipient in recipients {
+                    @let is_selected = self.selected.as_ref() == Some(recipient.address);
+                    label {
+                        input type="radio" name="recipient" value=(recipient.address.as_str()) checked[is_selected];
+                        span { (self.recipient(recipient)) }
+                    }
+                }
+                label {
+                    input type="radio" name="recipient" value=(ALL) checked[self.selected.is_none()];
+                    span { "All " (recipients.len()) " recipients, as the first time" }
+                }
+            }
+        }
+    }
+
+    /// The address, and what became of the first message for it.
+    fn recipient(&self, recipient: &Recipient<'_>) -> Markup {
+        let (severity, state) = match (recipient.delivery.map(|event| event.kind), recipient.state) {
+            (Some(DeliveryEventKind::Delivered), _) => (Severity::Good, "Delivered".to_owned()),
+            (Some(DeliveryEventKind::Bounced), _) => (Severity::Bad, "Bounced".to_owned()),
+            (Some(kind), _) => (Severity::Warning, format::label(kind.as_str())),
+            (None, RecipientState::Accepted) => (Severity::Good, "Sent".to_owned()),
+            (None, RecipientState::Rejected) => (Severity::Bad, "Rejected".to_owned()),
+            (None, RecipientState::Open) if self.first.status == Status::FailedOutcomeUnknown => {
+                (Severity::Warning, "May have been sent".to_owned())
+            }
+            (None, RecipientState::Open) => (Severity::Neutral, "Not sent".to_owned()),
+        };
+        html! { (recipient.address.as_str()) " " (severity.badge(&state)) }
+    }
+
+    /// They hold for any selection, since the page does not change with it.
+    fn consequences(&self) -> Markup {
+        html! {
+            @if let Some(last) = self.first.copies.last() {
+                p.notice.warning {
+                    "It was already sent again " (format::age(last.time(), self.context.now)) " ago, as "
+                    (format::message_link(&last.to_string())) "."
+                }
+            }
+            p.muted {
+                "The copy is a separate message, with the same content and today's date. "
+                @match self.first.status {
+                    Status::FailedOutcomeUnknown => "The first message may have been sent, and stays as it is.",
+                    Status::Canceled => "The first message was canceled.",
+                    Status::Expired => "The first message has expired, so its content may be out of date.",
+                    status if status.is_failed() => {
+                        "If it takes the place of the failed message, that is canceled, so that no retry sends it too."
+                    }
+                    _ => "",
+                }
+            }
+        }
+    }
+
+    fn buttons(&self) -> Markup {
+        let is_suppressed = |address: &EmailAddress| {
+            self.suppressions.iter().any(|entry| entry.address == SuppressionEntry::key(address))
+        };
+        let (may_operate, has_entries) = (self.context.may(Access::Operate), !self.suppressions.is_empty());
+        let is_stopped = self.first.recipients.iter().all(is_suppressed);
+        html! {
+            @if has_entries && !may_operate {
+                p { "Somebody with the scope operate can remove it from the list, or send to another address." }
+            }
+            div.buttons {
+                // The key Enter presses the first button, which must not remove anything.
+                @if !is_stopped {
+                    button.primary { "Send again" }
+                } @else if may_operate {
+                    button.primary { "Send to the other address" }
+                }
+                @if has_entries && may_operate {
+                    button name="remove" value=(removal_value(self.context.parameters())) {
+                        "Remove from the list and send again"
+                    }
+                }
+                a.button href=(message_page(self.first.id)) { "Go back" }
+            }
+        }
+    }
+}
+
+fn suppression(entry: &SuppressionEntry) -> Markup {
+    html! {
+        div.notice.warning {
+            p {
+                strong { (entry.address) } " is on the "
+                a href=(link("suppressions", &[("address", &entry.address)])) { "suppression list" }
+                " and gets no email."
+            }
+            p {
+                (format::label(entry.reason.as_str())) ", since " (format::time(entry.created_at))
+                @if !entry.detail.is_empty() { ": " (entry.code) " " (entry.detail) }
+            }
+        }
+    }
+}

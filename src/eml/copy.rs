@@ -1,0 +1,79 @@
+//! Changes the headers of a stored original, so that it can be submitted again as a separate email.
+//!
+//! The body stays as it is, so S/MIME and PGP signatures stay valid.
+
+use super::{
+    fields::{Field, Head, OtherLine},
+    submitted::written,
+};
+use crate::{message::Mailbox, policy::own_headers};
+
+/// Mailboxes drop an email whose Message-ID they have. The repairs of a submitted email write both headers again.
+const RENEWED: [&str; 2] = ["Message-ID", "Date"];
+
+/// The headers that name the recipients of the first email.
+const RECIPIENTS: [&str; 7] = ["To", "Cc", "Resent-To", "Resent-Cc", "Apparently-To", "Delivered-To", "X-Original-To"];
+
+/// The original without its Message-ID and Date, and without the signatures that this breaks. With `to`, that is the
+/// only recipient that its headers name. `None` if it has too many headers to be read.
+pub fn copy_of_original(mime: &[u8], to: Option<&Mailbox>) -> Option<Vec<u8>> {
+    let head = Head::read(mime, OtherLine::BeginsBody)?;
+    let changed: Vec<&str> = RENEWED.into_iter().chain(RECIPIENTS.into_iter().filter(|_| to.is_some())).collect();
+    let is_removed = |field: &Field<'_>| changed.iter().any(|name| field.is(name)) || is_broken(field, &changed);
+    let mut copy = Vec::with_capacity(mime.len());
+    if let Some(to) = to {
+        copy.extend_from_slice(format!("To: {}\r\n", written(to)).as_bytes());
+    }
+    head.fields.iter().filter(|field| !is_removed(field)).for_each(|field| copy.extend_from_slice(field.bytes));
+    copy.extend_from_slice(head.rest);
+    Some(copy)
+}
+
+/// Whether the header is a signature that does not hold after the change. The headers of ARC (RFC 8617) are valid only
+/// together, and describe the way of the first email.
+fn is_broken(field: &Field<'_>, changed: &[&str]) -> bool {
+    let is_changed = |name: &[u8]| {
+        // Postrider writes its own ID again too.
+        changed.iter().chain(&[own_headers::ID]).any(|it| it.as_bytes().eq_ignore_ascii_case(name))
+    };
+    match field.is("DKIM-Signature") {
+        true => signed_headers(field.value).any(is_changed),
+        false => ["ARC-Seal", "ARC-Message-Signature", "ARC-Authentication-Results"].iter().any(|name| field.is(name)),
+    }
+}
+
+/// The names in the tag `h` of a DKIM signature (RFC 6376, sections 3.2 and 3.5).
+fn signed_headers(signature: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let tags = signature.split(|byte| *byte == b';');
+    let lists = tags.filter_map(|tag| tag.trim_ascii().strip_prefix(b"h")?.trim_ascii().strip_prefix(b"="));
+    lists.flat_map(|list| list.split(|byte| *byte == b':')).map(<[u8]>::trim_ascii)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::message::EmailAddress;
+
+    const OF_DATE: &str = "DKIM-Signature: v=1; bh=AA==;\r\n h = from :\r\n\tDATE; b=AA==\r\n";
+    const OF_TO: &str = "DKIM-Signature: v=1; h=from:to; b=AA==\r\n";
+    const OF_FROM: &str = "DKIM-Signature: v=1; h=from:subject; bh=date; b=AA==\r\n";
+    const NAMED: &str = "To: ada@example.org,\r\n bob@example.org\r\nCC: eve@example.org\r\n";
+    const REST: &str = "From: shop@example.com\r\n\r\nDate: in the body\r\nTo: too\r\n";
+
+    fn copy(to: Option<&Mailbox>) -> String {
+        let first =
+            format!("Message-Id: <1@a>\r\n{OF_DATE}{OF_TO}{OF_FROM}ARC-Seal: i=1\r\nDate: today\r\n{NAMED}{REST}");
+        String::from_utf8(copy_of_original(first.as_bytes(), to).expect("it can be read")).expect("text")
+    }
+
+    #[test]
+    fn a_copy_loses_its_id_its_date_and_their_signatures() {
+        assert_eq!(copy(None), format!("{OF_TO}{OF_FROM}{NAMED}{REST}"));
+    }
+
+    #[test]
+    fn a_copy_for_one_recipient_names_no_other() {
+        let to = Mailbox { name: Some("Bob".into()), address: EmailAddress::parse("bob@example.org").expect("valid") };
+        assert_eq!(copy(Some(&to)), format!("To: \"Bob\" <bob@example.org>\r\n{OF_FROM}{REST}"));
+    }
+}

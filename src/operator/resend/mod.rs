@@ -1,0 +1,214 @@
+//! Sends a message again, as a copy: a separate message of the same client, linked to the first.
+//!
+//! Requests with the same key send one copy, because the copy has an idempotency key that is derived from it.
+
+mod plan;
+mod refusal;
+
+use super::{Error, Operator, PAGE_LIMIT, audit::target};
+use crate::{
+    config::ClientScope,
+    delivery::SuppressionEntry,
+    intake::{CheckedCopy, Submitted, copy_key},
+    message::{ClientId, EmailAddress, MessageId},
+    policy::request::{MAX_IDEMPOTENCY_KEY, is_idempotency_key},
+    store::{
+        Accepted, Actor, AuditAction, AuditTarget, IdempotencyKey, MessageStatus, StoreError, SuppressionCursor,
+        SuppressionFilter,
+    },
+};
+pub(crate) use plan::ResendPlan;
+pub(crate) use refusal::ResendRefusal;
+
+/// A request to send a message again.
+pub(crate) struct ResendRequest {
+    pub id: MessageId,
+    /// The only recipient of the copy; `None` for all recipients of the first message.
+    pub to: Option<EmailAddress>,
+    /// If empty, each request sends a copy.
+    pub idempotency_key: String,
+    /// Remove the recipients from the suppression list, instead of refusing.
+    pub remove_suppression: bool,
+    pub dry_run: bool,
+    /// Whether the actor has the scope `operate`, and not only `support`.
+    pub may_operate: bool,
+}
+
+/// What a request has done, or would do.
+pub(crate) struct Resent {
+    /// `None` in a dry run, unless its key has sent a copy before.
+    pub copy: Option<MessageId>,
+    /// Whether an earlier request with the same key has sent the copy.
+    pub is_repeat: bool,
+    pub plan: ResendPlan,
+    /// Empty for a repeat, which does not read the content.
+    pub subject: String,
+    /// The entries that were removed. In a dry run: those that would stop the copy, or be removed.
+    pub suppressions: Vec<SuppressionEntry>,
+}
+
+/// A copy that may be sent, once its recipients are not suppressed.
+struct PreparedCopy {
+    copy: CheckedCopy,
+    subject: String,
+    suppressions: Vec<SuppressionEntry>,
+}
+
+impl Operator {
+    /// Sends a copy of a message that is finished or has failed.
+    pub(crate) async fn resend(&self, actor: &Actor, request: ResendRequest) -> Result<Resent, Error> {
+        if !is_idempotency_key(&request.idempotency_key) {
+            let cause = format!("is not one line of at most {MAX_IDEMPOTENCY_KEY} bytes");
+            return Err(Error::invalid("idempotency_key", cause));
+        }
+        let (operator, actor) = (self.clone(), actor.clone());
+        // In a task of its own, so that a caller who stops waiting does not leave the first message to a retry.
+        let task = tokio::spawn(async move { Box::pin(operator.resend_once(&actor, &request)).await });
+        task.await.map_err(|_| Error::panicked())?
+    }
+
+    /// The entries of the suppression list that keep this client's emails from these addresses.
+    pub(crate) async fn suppressions_of(
+        &self,
+        client: &ClientId,
+        addresses: &[EmailAddress],
+    ) -> Result<Vec<SuppressionEntry>, Error> {
+        let addresses = Some(addresses.iter().map(SuppressionEntry::key).collect());
+        let filter = SuppressionFilter { addresses, client: Some(client.clone()), ..SuppressionFilter::default() };
+        Ok(self.store.suppressions.list(&filter, &SuppressionCursor::default(), PAGE_LIMIT).await?)
+    }
+
+    async fn resend_once(&self, actor: &Actor, request: &ResendRequest) -> Result<Resent, Error> {
+        let first = self.message(request.id).await?;
+        let plan = ResendPlan::new(&first, request.to.as_ref());
+        if !request.may_operate && (plan.is_to_another_address || request.remove_suppression) {
+            return Err(ResendRefusal::NeedsOperate.into());
+        }
+        let key = match request.idempotency_key.as_str() {
+            "" => copy_key(first.id, &rand::random::<u128>().to_string(), request.to.as_ref()),
+            key => copy_key(first.id, key, request.to.as_ref()),
+        };
+        let prepared = self.prepare_copy(&first, request, &plan).await;
+        // After the checks: a copy that was sent meanwhile may have bounced, and put its address on the list.
+        if let Some(copy) = self.earlier_copy(&first.client, &key).await? {
+            let plan = if request.dry_run { plan } else { self.cancel_replaced(first.id, plan).await };
+            let (subject, suppressions) = Default::default();
+            return Ok(Resent { copy: Some(copy), is_repeat: true, plan, subject, suppressions });
+        }
+        let PreparedCopy { copy, subject, suppressions } = prepared?;
+        let mut resent = Resent { copy: None, is_repeat: false, plan, subject, suppressions };
+        if request.dry_run {
+            return Ok(resent);
+        }
+        if !resent.suppressions.is_empty() && !request.remove_suppression {
+            return Err(ResendRefusal::Suppressed(resent.suppressions).into());
+        }
+        self.remove_entries(actor, &first.client, &mut resent).await?;
+        let target = audit_target(first.id, request.to.as_ref(), &resent.plan);
+        self.store_copy(actor, target, &first, (copy, key), resent).await
+    }
+
+    async fn prepare_copy(
+        &self,
+        first: &MessageStatus,
+        request: &ResendRequest,
+        plan: &ResendPlan,
+    ) -> Result<PreparedCopy, Error> {
+        let (settings, client) = (self.settings(), &first.client);
+        let may_send = settings.clients.get(client.as_str()).is_some_and(|it| it.scopes.contains(&ClientScope::Send));
+        let message = match self.store.outbox.contents(&[first.id]).await?.pop() {
+            None | Some((_, Err(StoreError::Erased))) => return Err(ResendRefusal::ContentGone.into()),
+            Some((_, message)) => message?,
+        };
+        if message.sensitive {
+            return Err(ResendRefusal::Sensitive.into());
+        }
+        if first.status.is_queued() {
+            return Err(ResendRefusal::OnItsWay.into());
+        }
+        if !may_send && !settings.clients.is_empty() {
+            return Err(ResendRefusal::ClientGone(client.clone()).into());
+        }
+        let subject = message.email.subject.clone();
+        let copy = self.intake.check_copy(message, request.to.clone()).await;
+        let copy = copy.map_err(|error| refusal::of_intake(error, client))?;
+        let suppressions = self.suppressions_of(client, &plan.recipients).await?;
+        Ok(PreparedCopy { copy, subject, suppressions })
+    }
+
+    async fn earlier_copy(&self, client: &ClientId, key: &IdempotencyKey) -> Result<Option<MessageId>, Error> {
+        match self.store.outbox.find_by_key(client, &[key]).await?.pop().flatten() {
+            Some(Accepted::Duplicate { id, .. }) => Ok(Some(id)),
+            Some(Accepted::KeyReused { id }) => Err(ResendRefusal::KeyReused(id).into()),
+            Some(Accepted::New) | None => Ok(None),
+        }
+    }
+
+    /// Takes the suppressed recipients off the list, and adds warnings about the lists of providers.
+    async fn remove_entries(&self, actor: &Actor, client: &ClientId, resent: &mut Resent) -> Result<(), Error> {
+        let Resent { plan: ResendPlan { recipients, warnings, .. }, suppressions, .. } = resent;
+        for address in recipients.iter() {
+            if suppressions.iter().any(|entry| entry.address == SuppressionEntry::key(address)) {
+                let removed = self.remove_suppression_for(actor, client, address, false).await?;
+                let failed = |(provider, cause)| format!("provider {provider} may still have the address: {cause}");
+                warnings.extend(removed.failures().map(failed));
+                if removed.has_other_entries {
+                    warnings.push("the address has other entries, so the providers keep it too".to_owned());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn store_copy(
+        &self,
+        actor: &Actor,
+        target: AuditTarget,
+        first: &MessageStatus,
+        (copy, key): (CheckedCopy, IdempotencyKey),
+        resent: Resent,
+    ) -> Result<Resent, Error> {
+        let entry = self.begin_audit(actor, AuditAction::ResendMessage, target).await?;
+        let (copy, is_repeat) = match self.intake.submit_copy(copy, key).await {
+            Ok(Submitted::New(id)) => (Some(id), false),
+            Ok(Submitted::Duplicate { id, .. }) => (Some(id), true),
+            Ok(Submitted::Valid) => (None, false),
+            Err(error) => return entry.close(Err(refusal::of_intake(error, &first.client)), describe).await,
+        };
+        let resent = Resent { copy, is_repeat, plan: self.cancel_replaced(first.id, resent.plan).await, ..resent };
+        let Some(copy) = copy.filter(|_| !is_repeat) else {
+            // The request that has stored the copy has its own entry.
+            entry.discard().await;
+            return Ok(resent);
+        };
+        tracing::info!(message_id = %copy, first_message_id = %first.id, "an operator sent a message again");
+        entry.add_message(copy).await;
+        entry.close(Ok::<_, Error>(resent), describe).await
+    }
+
+    /// Cancels the first message if the plan says so. The copy is stored, so a failure is only a warning.
+    async fn cancel_replaced(&self, first: MessageId, mut plan: ResendPlan) -> ResendPlan {
+        if plan.cancels_first
+            && let Err(error) = self.store.outbox.cancel_many(&[first]).await
+        {
+            tracing::warn!(message_id = %first, %error, "a message that was sent again could not be canceled");
+            plan.cancels_first = false;
+            plan.warnings.push("the first message could not be canceled, and a retry sends it too".to_owned());
+        }
+        plan
+    }
+}
+
+fn audit_target(first: MessageId, to: Option<&EmailAddress>, plan: &ResendPlan) -> AuditTarget {
+    let recipients = match to {
+        None => "the same recipients",
+        Some(_) if plan.is_to_another_address => "another address",
+        Some(_) => "one of its recipients",
+    };
+    let described = target::described(format!("1 message, to {recipients}"));
+    AuditTarget { messages: vec![first], address: to.cloned(), ..described }
+}
+
+fn describe(resent: &Resent) -> String {
+    if resent.plan.cancels_first { "copy accepted, first message canceled" } else { "copy accepted" }.to_owned()
+}

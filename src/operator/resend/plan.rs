@@ -1,0 +1,66 @@
+//! What a copy would do: who gets it, and what becomes of the first message. It follows from the status alone.
+
+use crate::{
+    delivery::{DeliveryEventKind, RecipientState, Status, SuppressionEntry},
+    message::EmailAddress,
+    status::{self, Recipient},
+    store::MessageStatus,
+};
+
+/// The recipients of a copy, and its consequences.
+pub(crate) struct ResendPlan {
+    pub recipients: Vec<EmailAddress>,
+    /// Whether the first message does not have the recipient of the copy.
+    pub is_to_another_address: bool,
+    /// The recipients of the first message that no provider has accepted, or that have bounced.
+    pub not_reached: Vec<EmailAddress>,
+    /// Whether the first message has failed and the copy takes its place. It is then canceled, so that no retry sends
+    /// it too.
+    pub cancels_first: bool,
+    /// What the operator should know. Each is a sentence without its full stop.
+    pub warnings: Vec<String>,
+}
+
+impl ResendPlan {
+    /// The plan for all recipients of the message, or for `to` alone.
+    pub fn new(first: &MessageStatus, to: Option<&EmailAddress>) -> Self {
+        let is_to = |address: &EmailAddress| to.is_none_or(|to| is_same(to, address));
+        let is_to_another_address = to.is_some() && !first.recipients.iter().any(is_to);
+        let (reached, missed): (Vec<_>, Vec<_>) = status::recipients(first).into_iter().partition(was_reached);
+        // Another address corrects a rejected one. Otherwise somebody else gets a copy, and the first is still due.
+        let replaces_first = match is_to_another_address {
+            true => matches!(&missed[..], [only] if only.state == RecipientState::Rejected),
+            false => missed.iter().all(|recipient| is_to(recipient.address)),
+        };
+        let is_unknown = first.status == Status::FailedOutcomeUnknown;
+        let cancels_first = first.status.is_failed() && !is_unknown && replaces_first;
+
+        let mut warnings = Vec::new();
+        if is_unknown {
+            let text = "the first message may have been sent. It cannot be canceled, and a retry that includes unknown \
+                        outcomes sends it too";
+            warnings.push(text.to_owned());
+        } else if first.status.is_failed() && !cancels_first {
+            warnings.push("the first message stays failed, and a retry sends it too".to_owned());
+        }
+        if reached.iter().any(|recipient| is_to(recipient.address)) {
+            warnings.push("the first message was sent and has not bounced, so the email may arrive twice".to_owned());
+        }
+        Self {
+            recipients: to.map_or_else(|| first.recipients.clone(), |to| vec![to.clone()]),
+            is_to_another_address,
+            not_reached: missed.iter().map(|recipient| recipient.address.clone()).collect(),
+            cancels_first,
+            warnings,
+        }
+    }
+}
+
+fn was_reached(recipient: &Recipient<'_>) -> bool {
+    recipient.state == RecipientState::Accepted
+        && recipient.delivery.is_none_or(|event| event.kind != DeliveryEventKind::Bounced)
+}
+
+fn is_same(one: &EmailAddress, other: &EmailAddress) -> bool {
+    SuppressionEntry::key(one) == SuppressionEntry::key(other)
+}

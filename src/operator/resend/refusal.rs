@@ -1,0 +1,71 @@
+//! Why a message is not sent again.
+
+use std::time::Duration;
+
+use crate::{
+    delivery::SuppressionEntry,
+    intake,
+    message::{ClientId, MessageId},
+    operator::Error,
+    policy::Violations,
+};
+
+/// Why no copy is sent. Only the text of `Suppressed` has an address. It is found before the audit log is written.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ResendRefusal {
+    #[error("another recipient, or a removal from the suppression list, needs the scope operate")]
+    NeedsOperate,
+    #[error("the content of the message is not stored: it was erased or removed, or its request was invalid")]
+    ContentGone,
+    #[error("the email is marked as sensitive; only its application can send another one")]
+    Sensitive,
+    #[error("the message is still on its way, so a copy would arrive as well; wait for it, or cancel it first")]
+    OnItsWay,
+    #[error("client {0}, which the message belongs to, is not in the settings or lacks the scope send")]
+    ClientGone(ClientId),
+    #[error("the present settings for client {0} refuse the copy: {list}", list = listed(.1))]
+    Policy(ClientId, Violations),
+    #[error("{}", named(.0))]
+    Suppressed(Vec<SuppressionEntry>),
+    #[error("the idempotency_key was used for a copy to other recipients, which is message {0}")]
+    KeyReused(MessageId),
+    #[error("client {client} has used up its quota of {messages_per_day} messages a day; it is reset at midnight UTC")]
+    QuotaUsedUp { client: ClientId, messages_per_day: u64, retry_after: Duration },
+    #[error("too many messages are waiting to be stored; try again later")]
+    Overloaded { retry_after: Duration },
+}
+
+/// The error for a copy of that client which the intake has not accepted.
+pub(super) fn of_intake(error: intake::Error, client: &ClientId) -> Error {
+    let client = client.clone();
+    Error::Resend(match error {
+        intake::Error::Invalid(violations) => ResendRefusal::Policy(client, violations),
+        intake::Error::KeyReused(id) => ResendRefusal::KeyReused(id),
+        intake::Error::ScopeMissing(_) => ResendRefusal::ClientGone(client),
+        intake::Error::QuotaUsedUp { messages_per_day, retry_after } => {
+            ResendRefusal::QuotaUsedUp { client, messages_per_day, retry_after }
+        }
+        intake::Error::Overloaded { retry_after } => ResendRefusal::Overloaded { retry_after },
+        intake::Error::Outbox(error) => return error.into(),
+        intake::Error::Panicked => return Error::panicked(),
+    })
+}
+
+/// The first violation: gRPC sends the text in a header.
+fn listed(violations: &Violations) -> String {
+    let first = violations.listed().first().map(|first| format!("{} {}", first.field, first.description));
+    first.unwrap_or_default() + &more(violations.count())
+}
+
+/// The first entry, for the same reason.
+fn named(entries: &[SuppressionEntry]) -> String {
+    let first = entries.first().map(|SuppressionEntry { address, client, reason, created_at, .. }| {
+        let clients = client.as_ref().map_or("all clients".to_owned(), |client| format!("client {client}"));
+        format!("{address} is on the suppression list for {clients} ({}, since {})", reason.as_str(), created_at.date())
+    });
+    first.unwrap_or_default() + &more(entries.len())
+}
+
+fn more(count: usize) -> String {
+    if count > 1 { format!(", and {} more", count - 1) } else { String::new() }
+}
