@@ -9,11 +9,13 @@ use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
     output::{Format, cell, table},
+    providers::time_to_second,
     send::PriorityWord,
     status::{or_null, strip, time, word},
 };
 use crate::proto::v1::{
-    GetOverviewRequest, GetOverviewResponse, Lane, ListLanesRequest, OldestDue, Priority, SetLaneModeRequest,
+    DeliveryCount, DeliveryOverview, GetOverviewRequest, GetOverviewResponse, Lane, LaneCounts, ListLanesRequest,
+    OldestDue, Priority, SetLaneModeRequest,
 };
 
 /// Show the lanes (queues of one chain, priority and client), or pause one.
@@ -82,30 +84,52 @@ fn lane_mode(paused: bool) -> &'static str {
     if paused { "paused" } else { "on" }
 }
 
+fn longest_wait(lane: &Lane) -> Option<Duration> {
+    lane.counts.as_ref()?.longest_wait?.try_into().ok()
+}
+
 fn lane_json(lane: &Lane) -> Value {
+    let counts = lane.counts.as_ref();
     json!({
         "chain": lane.chain,
         "priority": strip(lane.priority().as_str_name(), "PRIORITY_"),
         "client": lane.client,
         "mode": lane_mode(lane.paused),
         "next_due_at": or_null(time(lane.next_due_at)),
+        "waiting": counts.map(|counts| counts.waiting),
+        "scheduled": counts.map(|counts| counts.scheduled),
+        "failed": counts.map(|counts| counts.failed),
+        "longest_wait_seconds": longest_wait(lane).map(|wait| wait.as_secs_f64()),
+        "oldest_message_id": counts.map(|counts| or_null(counts.oldest_message_id.clone())),
+        "counted_at": or_null(time(counts.and_then(|counts| counts.counted_at))),
     })
 }
 
 fn lanes_table(lanes: &[Lane]) -> String {
     let row = |lane: &Lane| {
+        let count = |of: fn(&LaneCounts) -> u64| lane.counts.as_ref().map_or("?".to_owned(), |all| of(all).to_string());
         [
             lane.chain.clone(),
             strip(lane.priority().as_str_name(), "PRIORITY_").to_owned(),
             lane.client.clone(),
             lane_mode(lane.paused).to_owned(),
             cell(&time(lane.next_due_at)),
+            count(|counts| counts.waiting),
+            count(|counts| counts.scheduled),
+            count(|counts| counts.failed),
+            cell(&longest_wait(lane).map(whole_seconds).unwrap_or_default()),
         ]
     };
-    table(["CHAIN", "PRIORITY", "CLIENT", "MODE", "NEXT DUE"], lanes.iter().map(row))
+    let heads = ["CHAIN", "PRIORITY", "CLIENT", "MODE", "NEXT DUE", "WAITING", "SCHEDULED", "FAILED", "LONGEST WAIT"];
+    table(heads, lanes.iter().map(row))
 }
 
-/// Show how many messages are in each status, and how long the oldest has been due.
+/// At least a second.
+fn whole_seconds(duration: Duration) -> String {
+    humantime::format_duration(Duration::from_secs(duration.as_secs().max(1))).to_string()
+}
+
+/// Show the messages by status, and the deliveries and bounces of the last 7 days.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -140,17 +164,57 @@ fn overview_json(overview: &GetOverviewResponse) -> Value {
     let oldest =
         overview.oldest_due.iter().map(|one| (oldest_priority(one).to_owned(), oldest_age(one).as_secs_f64().into()));
     let (counts, oldest): (Map<String, Value>, Map<String, Value>) = (counts.collect(), oldest.collect());
-    serde_json::json!({ "messages": counts, "oldest_due_seconds": oldest })
+    let deliveries = overview.deliveries.as_ref().map(deliveries_json);
+    json!({ "messages": counts, "oldest_due_seconds": oldest, "deliveries": deliveries })
+}
+
+fn kind(count: &DeliveryCount) -> &'static str {
+    strip(count.kind().as_str_name(), "DELIVERY_EVENT_KIND_")
+}
+
+fn rate(count: &DeliveryCount) -> Option<f64> {
+    (count.recipients > 0).then(|| count.count as f64 / count.recipients as f64)
+}
+
+fn deliveries_json(deliveries: &DeliveryOverview) -> Value {
+    let entry = |one: &DeliveryCount| {
+        (kind(one).to_owned(), json!({ "count": one.count, "recipients": one.recipients, "rate": rate(one) }))
+    };
+    json!({
+        "since": time_to_second(deliveries.since),
+        "events_are_set_up": deliveries.events_are_set_up,
+        "events": deliveries.counts.iter().map(entry).collect::<Map<String, Value>>(),
+    })
+}
+
+fn deliveries_text(deliveries: &DeliveryOverview) -> String {
+    let since = time_to_second(deliveries.since);
+    if !deliveries.events_are_set_up {
+        return "Deliveries, bounces and complaints are unknown: no provider is set up to report them.\n".to_owned();
+    }
+    if deliveries.counts.iter().all(|one| one.count == 0) {
+        return format!("No delivery, bounce or complaint was counted since {since}.\n");
+    }
+    let row = |one: &DeliveryCount| {
+        let (count, rate) = match rate(one) {
+            Some(rate) => (one.count.to_string(), format!("{:.2}% of {}", rate * 100.0, one.recipients)),
+            None => ("-".to_owned(), "not reported".to_owned()),
+        };
+        [kind(one).to_owned(), count, rate, since.clone()]
+    };
+    table(["EVENT", "COUNT", "RATE", "SINCE"], deliveries.counts.iter().map(row))
 }
 
 fn overview_text(overview: &GetOverviewResponse) -> String {
     let counts = overview.counts.iter().map(|count| [word(count.status).to_owned(), count.count.to_string()]);
     let due = |oldest: &OldestDue| match oldest_age(oldest) {
         Duration::ZERO => "-".to_owned(),
-        age => humantime::format_duration(Duration::from_secs(age.as_secs().max(1))).to_string(),
+        age => whole_seconds(age),
     };
     let oldest = overview.oldest_due.iter().map(|one| [oldest_priority(one).to_owned(), due(one)]);
-    format!("{}\n{}", table(["STATUS", "MESSAGES"], counts), table(["PRIORITY", "OLDEST DUE FOR"], oldest))
+    let mut parts = vec![table(["STATUS", "MESSAGES"], counts), table(["PRIORITY", "OLDEST DUE FOR"], oldest)];
+    parts.extend(overview.deliveries.as_ref().map(deliveries_text));
+    parts.join("\n")
 }
 
 #[cfg(test)]
@@ -167,6 +231,7 @@ mod tests {
         let overview = GetOverviewResponse {
             counts: vec![StatusCount { status: Status::SuccessSent.into(), count: 7 }],
             oldest_due: vec![oldest(Priority::High, 0), oldest(Priority::Bulk, 75)],
+            deliveries: None,
         };
         let expected = "\
 STATUS        MESSAGES

@@ -184,6 +184,7 @@ fn provider_json(provider: &Provider, chains: &[ProviderChain]) -> Value {
         "worked_at": or_null(time(provider.worked_at)),
         "accepted_at": or_null(time(provider.accepted_at)),
         "checked_at": or_null(time(provider.checked_at)),
+        "last_event_at": or_null(time(provider.last_event_at)),
         "problem": problem,
         "chains": chains.iter().filter(has_it).map(chain).collect::<Value>(),
     })
@@ -202,10 +203,12 @@ fn providers_text(shown: &ListProvidersResponse) -> String {
             condition(provider).to_owned(),
             cell(&time_to_second(provider.worked_at)),
             if is_unused { "not used yet".to_owned() } else { cell(&time_to_second(provider.accepted_at)) },
+            cell(&time_to_second(provider.last_event_at)),
             cell(reason),
         ]
     };
-    let heads = ["NAME", "KIND", "MODE", "CIRCUIT", "CONDITION", "LAST WORKED", "LAST EMAIL", "WHY UNAVAILABLE"];
+    let heads =
+        ["NAME", "KIND", "MODE", "CIRCUIT", "CONDITION", "LAST WORKED", "LAST EMAIL", "LAST EVENT", "WHY UNAVAILABLE"];
     let problems = shown.providers.iter().filter_map(|provider| {
         let problem = provider.problem.as_ref()?;
         let reply = if problem.reply.is_empty() { String::new() } else { format!("\n  {}", problem.reply) };
@@ -223,7 +226,7 @@ fn providers_text(shown: &ListProvidersResponse) -> String {
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
 }
 
-fn time_to_second(at: Option<prost_types::Timestamp>) -> String {
+pub(super) fn time_to_second(at: Option<prost_types::Timestamp>) -> String {
     time(at.map(|at| prost_types::Timestamp { nanos: 0, ..at }))
 }
 
@@ -249,15 +252,20 @@ mod tests {
         let problem =
             ProviderProblem { summary: "emails fail: 503".into(), reply: "503 Maintenance".into(), seen_at: at };
         let providers = vec![
-            Provider { worked_at: at, accepted_at: at, ..provider("primary", ProviderCondition::Working) },
+            Provider {
+                worked_at: at,
+                accepted_at: at,
+                last_event_at: at,
+                ..provider("primary", ProviderCondition::Working)
+            },
             Provider { problem: Some(problem), ..provider("backup", ProviderCondition::Failing) },
         ];
         let chain =
             ProviderChain { name: "default".into(), working_providers: vec!["primary".into()], ..Default::default() };
         let expected = "\
-NAME     KIND  MODE  CIRCUIT    CONDITION  LAST WORKED           LAST EMAIL            WHY UNAVAILABLE
-primary  http  on    half-open  working    2026-12-01T12:00:00Z  2026-12-01T12:00:00Z  -
-backup   http  on    half-open  failing    -                     not used yet          -
+NAME     KIND  MODE  CIRCUIT    CONDITION  LAST WORKED           LAST EMAIL            LAST EVENT            WHY UNAVAILABLE
+primary  http  on    half-open  working    2026-12-01T12:00:00Z  2026-12-01T12:00:00Z  2026-12-01T12:00:00Z  -
+backup   http  on    half-open  failing    -                     not used yet          -                     -
 
 backup: emails fail: 503
   503 Maintenance

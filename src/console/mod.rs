@@ -36,7 +36,7 @@ use crate::{
     config::{Reloadable, Settings},
     operator::Operator,
     readiness::{DatabaseState, Readiness},
-    store::{BacklogCache, Outbox, Store},
+    store::{Outbox, Store},
 };
 use error::PageError;
 use format::Severity;
@@ -61,7 +61,6 @@ pub struct Console {
     operator: Operator,
     settings: Reloadable<Settings>,
     sessions: Sessions,
-    backlog: BacklogCache,
     /// For searches and emails, which can be slow, and must not keep the other pages waiting.
     message_permits: Semaphore,
     page_permits: Semaphore,
@@ -83,7 +82,6 @@ impl Console {
     pub fn new(settings: &Reloadable<Settings>, operator: Operator) -> Self {
         Self {
             sessions: Sessions::new(settings, operator.store.sessions.clone(), operator.store.audit.clone()),
-            backlog: BacklogCache::new(operator.store.outbox.clone()),
             operator,
             settings: settings.clone(),
             message_permits: Semaphore::new(PAGES_AT_ONCE),
@@ -168,12 +166,14 @@ async fn show(context: &PageContext) -> Result<Reply, PageError> {
         "download" => pages::content::download(inspect()?).await,
         "attachment" => pages::content::attachment(inspect()?).await,
         "suppressions" => pages::suppressions::show(inspect()?).await,
+        "webhooks" => pages::webhooks::show(inspect()?).await,
         "retry" => pages::bulk::confirm(context.require(access_to_change(context))?, BulkAction::Retry).await,
         "resend" => pages::resend::confirm(context.require(Access::Support)?).await,
         "cancel" => pages::bulk::confirm(operate()?, BulkAction::Cancel).await,
         "provider-mode" => pages::providers::confirm(operate()?).await,
         "test-provider" => Ok(pages::provider_checks::test_form(operate()?, None).into()),
         "lane-mode" => pages::lanes::confirm(operate()?).await,
+        "retry-webhooks" => pages::webhooks::confirm(operate()?).await,
         "add-suppression" => Ok(pages::suppressions::add_form(operate()?, None).into()),
         "remove-suppression" => pages::suppressions::confirm_removal(operate()?).await,
         "remove-and-retry" => pages::suppressed::confirm(operate()?).await,
@@ -201,11 +201,12 @@ async fn change(context: &PageContext) -> Result<Reply, PageError> {
         "provider-mode" => pages::providers::set_mode(context).await,
         "test-provider" => pages::provider_checks::test(context).await,
         "lane-mode" => pages::lanes::set_mode(context).await,
+        "retry-webhooks" => pages::webhooks::retry(context).await,
         "add-suppression" => pages::suppressions::add(context).await,
         "remove-suppression" => pages::suppressions::remove(context).await,
         "remove-and-retry" => pages::suppressed::remove_and_retry(context).await,
         _ => Err(PageError::no_such_page()),
     };
-    context.console.backlog.clear();
+    context.operator().backlog.clear();
     reply
 }

@@ -15,7 +15,7 @@ use crate::{
     proto::v1 as pb,
     provider_health::{CircuitState, ProviderMode},
     status::{HistoryItem, Recipient, history, recipients},
-    store::{HistoryEntry, HistoryKind, LaneDue, MessageStatus},
+    store::{Backlog, HistoryEntry, HistoryKind, LaneDue, LaneId, MessageStatus},
 };
 
 /// The answer to an accepted request.
@@ -57,11 +57,12 @@ pub(crate) fn overview(counts: &[(Status, u64)], oldest_due: &[(Priority, Durati
     pb::GetOverviewResponse {
         counts: counts.iter().map(count).collect(),
         oldest_due: oldest_due.iter().map(oldest).collect(),
+        deliveries: None,
     }
 }
 
 /// Sorted by chain, priority and client.
-pub(crate) fn lanes(mut lanes: Vec<LaneDue>) -> Vec<pb::Lane> {
+pub(crate) fn lanes(mut lanes: Vec<LaneDue>, backlog: Option<&Backlog>, now: OffsetDateTime) -> Vec<pb::Lane> {
     lanes.sort_by_cached_key(|LaneDue { lane, .. }| (lane.chain.clone(), lane.priority, lane.client.clone()));
     let lane = |LaneDue { lane, earliest }: LaneDue| pb::Lane {
         chain: lane.chain,
@@ -69,8 +70,22 @@ pub(crate) fn lanes(mut lanes: Vec<LaneDue>) -> Vec<pb::Lane> {
         client: lane.client.as_str().to_owned(),
         paused: lane.paused,
         next_due_at: earliest.map(timestamp),
+        counts: backlog.map(|backlog| lane_counts(backlog, lane.id, now)),
     };
     lanes.into_iter().map(lane).collect()
+}
+
+fn lane_counts(backlog: &Backlog, lane: LaneId, now: OffsetDateTime) -> pb::LaneCounts {
+    let counts = backlog.of(lane);
+    let wait = counts.oldest.map(|oldest| Duration::try_from(now - oldest.since).unwrap_or_default());
+    pb::LaneCounts {
+        waiting: counts.waiting,
+        scheduled: counts.scheduled,
+        failed: counts.failed,
+        longest_wait: wait.and_then(|wait| wait.try_into().ok()),
+        oldest_message_id: counts.oldest.map(|oldest| oldest.id.to_string()).unwrap_or_default(),
+        counted_at: Some(timestamp(backlog.counted_at)),
+    }
 }
 
 /// Defines the conversion of an enum whose values have the same names in the contract.

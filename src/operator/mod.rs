@@ -10,6 +10,7 @@
 
 mod audit;
 mod bulk_actions;
+mod deliveries;
 mod error;
 pub(crate) mod input;
 mod messages;
@@ -29,9 +30,10 @@ use crate::{
     intake::Intake,
     provider::ProviderLists,
     status::StatusLookup,
-    store::{Notifier, Store},
+    store::{BacklogCache, Notifier, Store},
 };
 pub(crate) use bulk_actions::{BulkCounts, BulkRequest, NotRetryable, Selection};
+pub(crate) use deliveries::{Deliveries, DeliveryFigure};
 pub(crate) use error::Error;
 pub(crate) use messages::{Content, FilterText};
 pub(crate) use modes::LaneName;
@@ -53,6 +55,8 @@ pub struct Operator {
     /// Also for reads that have no rule, such as counts.
     pub(crate) store: Store,
     pub(crate) statuses: StatusLookup,
+    /// Counts the unfinished messages, for calls and pages alike.
+    pub(crate) backlog: BacklogCache,
     intake: Intake,
     provider_lists: Reloadable<ProviderLists>,
     notifier: Notifier,
@@ -81,6 +85,7 @@ impl Operator {
         notifier: Notifier,
     ) -> Self {
         Self {
+            backlog: BacklogCache::new(store.outbox.clone()),
             store,
             statuses,
             intake,

@@ -27,6 +27,8 @@ pub(crate) struct ProviderSummary {
     pub assessment: Assessment,
     /// When it last accepted an email or a test email.
     pub accepted_at: Option<OffsetDateTime>,
+    /// When its last delivery event arrived.
+    pub last_event_at: Option<OffsetDateTime>,
     /// When its last check began, and how that ended.
     pub check: Option<(OffsetDateTime, StepResult)>,
     /// The chains that have it, as the processes that send have stored them.
@@ -86,6 +88,7 @@ impl ProviderSummary {
             reason: reasons(state, now).join("; "),
             assessment: record.evidence.assess(&state.known, now),
             accepted_at: record.evidence.accepted_at,
+            last_event_at: record.last_event_at,
             check: record.evidence.check,
             chains: record.chains,
         }

@@ -44,9 +44,13 @@ pub(crate) use intake_position::IntakePosition;
 pub use intake_position::IntakePositions;
 pub use outbox::*;
 pub use sessions::SessionStore;
-pub use statistics::{AttemptCounts, ProviderTotals, Statistics, StatisticsStore, StatisticsWriter, UnfinishedCounts};
+pub use statistics::{
+    AttemptCounts, DeliveryCounts, DeliveryStatistics, ProviderTotals, Statistics, StatisticsStore, StatisticsWriter,
+    UnfinishedCounts,
+};
 pub(crate) use suppressions::read_suppressed;
 pub use suppressions::{SuppressionCursor, SuppressionFilter, SuppressionList};
+pub(crate) use webhooks::manage::FailedWebhookCount;
 pub use webhooks::{
     ClaimedWebhook, WebhookLease, WebhookOutcome, WebhookQueue, WebhookSelection, WebhookWork, manage::FailedWebhook,
 };
@@ -68,7 +72,7 @@ pub struct Store {
     pub audit: AuditLog,
     /// The sessions of the console.
     pub sessions: SessionStore,
-    /// The counts for the charts of the console.
+    /// The counts for the overview and its charts.
     pub statistics: StatisticsStore,
     /// The other processes, and the states of providers.
     pub cluster: Cluster,
@@ -93,8 +97,9 @@ impl Store {
 
     fn new(database: Database) -> Self {
         let database = Arc::new(database);
-        let events = EventLog { database: database.clone(), subscription_length: config::Events::default().retention };
         let statistics = StatisticsStore { database: database.clone(), counters: Arc::default() };
+        let subscription_length = config::Events::default().retention;
+        let events = EventLog { database: database.clone(), statistics: statistics.clone(), subscription_length };
         Self {
             outbox: Outbox::new(database.clone(), events.clone(), statistics.clone()),
             webhooks: WebhookQueue { database: database.clone(), events: events.clone() },

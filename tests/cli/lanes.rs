@@ -18,9 +18,12 @@ async fn a_lane_is_paused_and_resumed() {
     let shown: Vec<Vec<&str>> = output.well().lines().map(|line| line.split_whitespace().collect()).collect();
     assert_eq!(shown[0][..4], ["CHAIN", "PRIORITY", "CLIENT", "MODE"]);
     assert_eq!(shown[1][..4], ["default", "NORMAL", "shop", "paused"]);
+    assert_eq!(shown[0][6..], ["WAITING", "SCHEDULED", "FAILED", "LONGEST", "WAIT"]);
+    assert_eq!(shown[1][5..8], ["1", "0", "0"]);
     let output = program.run(["lanes", "--json"]).await;
     let told: Value = serde_json::from_str(output.well()).expect("JSON");
     assert_eq!((&told[0]["mode"], told[0]["next_due_at"].is_string()), (&json!("paused"), true));
+    assert_eq!((&told[0]["waiting"], told[0]["longest_wait_seconds"].is_number()), (&json!(1), true));
 
     let output = program.run(["overview"]).await;
     assert!(output.well().contains("NOT_YET_SENT              1\n"), "{output:?}");

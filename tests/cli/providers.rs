@@ -10,7 +10,7 @@ async fn providers_are_shown_and_turned_off_and_on() {
     let shown = program.run(["providers"]).await;
     let lines: Vec<Vec<&str>> = shown.well().lines().map(|line| line.split_whitespace().collect()).collect();
     assert_eq!(lines[0][..4], ["NAME", "KIND", "MODE", "CIRCUIT"]);
-    assert_eq!(lines[1].join(" "), "gateway http on closed unknown - not used yet -");
+    assert_eq!(lines[1].join(" "), "gateway http on closed unknown - not used yet - -");
 
     let set = program.run(["providers", "set", "gateway", "off"]).await;
     assert!(set.well().contains("provider gateway is turned off by an operator"), "{set:?}");
@@ -19,7 +19,7 @@ async fn providers_are_shown_and_turned_off_and_on() {
     let expected = json!([{
         "name": "gateway", "kind": "http", "mode": "off", "circuit": "closed", "resting_until": null,
         "reason": "provider gateway is turned off by an operator", "condition": "unknown", "worked_at": null,
-        "accepted_at": null, "checked_at": null, "problem": null,
+        "accepted_at": null, "checked_at": null, "last_event_at": null, "problem": null,
         "chains": [{ "name": "default", "has_second_provider": false }],
     }]);
     assert_eq!(told, expected);

@@ -73,7 +73,7 @@ async fn every_page_fits_a_phone_and_is_legible_in_light_and_dark_mode() {
     email.html = "<table width=2000><tr><td>Wide</table>".into();
     request.idempotency_key.clear();
     let id =
-        system.failed("a_client_with_a_very_long_name_that_has_no_place_to_break_a_line", [request]).await.remove(0);
+        system.refused("a_client_with_a_very_long_name_that_has_no_place_to_break_a_line", [request]).await.remove(0);
     system.sent(email_to("ada@example.net")).await;
     system.app.set_provider_mode("backup", ProviderMode::Off).await.unwrap();
 

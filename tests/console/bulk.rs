@@ -4,7 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use postrider::proto::v1::{SendEmailRequest, Status};
 
-use super::{KEY, System, column, visitor::Visitor};
+use super::{BAD_CONTENT, KEY, System, column, visitor::Visitor};
 use crate::support::{
     app::TestApp,
     caller::{email_to, emails, held},
@@ -17,10 +17,10 @@ const RETRIED: &str = "event where kind = 'RETRIED'";
 #[ignore = "needs chromium"]
 async fn a_bulk_action_shows_its_count_first_and_changes_only_those_messages() {
     let system = System::start().await;
-    let counted = system.failed("shop", emails("shop", 53)).await;
-    let others = system.failed("billing", emails("billing", 2)).await;
+    let counted = system.refused("shop", emails("shop", 53)).await;
+    let others = system.refused("billing", emails("billing", 2)).await;
     let browser = system.browser(Scripts::Off, "").await;
-    browser.press_near("53 messages of client shop failed", "Show messages").await;
+    browser.press_near("53 messages of client shop rejected", "Show messages").await;
     assert!(browser.texts("[data-needs-script]").await.is_empty(), "scripts are off");
     browser.press("Retry all that match…").await;
     browser.sees_in("h1", "Retry 53 messages?").await;
@@ -29,7 +29,7 @@ async fn a_bulk_action_shows_its_count_first_and_changes_only_those_messages() {
     assert_eq!(system.count(RETRIED).await, 0);
 
     // The clock of the process is corrected from time to time, so this leaves no doubt that the message is later.
-    let later = system.failed("shop", emails("later", 1)).await;
+    let later = system.refused("shop", emails("later", 1)).await;
     let postpone = format!("update message set accepted_at = now() + '1 hour' where id = '{}'", later[0]);
     system.app.database.execute(&postpone).await;
     browser.press("Retry 53 messages").await;
@@ -56,14 +56,14 @@ async fn a_bulk_action_shows_its_count_first_and_changes_only_those_messages() {
 #[ignore = "needs chromium"]
 async fn a_retry_asks_again_if_more_messages_have_failed_since_the_count() {
     let system = System::start().await;
-    let mut ids = system.failed("shop", emails("first", 2)).await;
+    let mut ids = system.refused("shop", emails("first", 2)).await;
     system.set_fault("defer:*");
     ids.push(system.app.send_as("shop", email_to("third@example.net")).await);
     system.reach(&ids[2..], Status::RequiredResend).await;
     let browser = system.browser(Scripts::Off, "").await;
     browser.press("Retry…").await;
 
-    system.set_fault("reject:*");
+    system.set_fault(BAD_CONTENT);
     system.app.database.end_pauses().await;
     system.reach(&ids, Status::FailedNotRetryable).await;
     system.set_fault("none");
@@ -80,9 +80,9 @@ async fn a_retry_asks_again_if_more_messages_have_failed_since_the_count() {
 #[ignore = "needs chromium"]
 async fn selected_messages_are_retried_and_canceled() {
     let system = System::start().await;
-    let ids = system.failed("shop", emails("ada", 6)).await;
+    let ids = system.refused("shop", emails("ada", 6)).await;
     for client in ["a", "b", "c", "d", "e"] {
-        system.failed(client, emails(client, 1)).await;
+        system.refused(client, emails(client, 1)).await;
     }
     let browser = system.browser(Scripts::Off, "").await;
     browser.press_near("And 1 more group", "Show all").await;

@@ -13,10 +13,11 @@ use crate::support::{
 };
 
 /// Each action, with fields that make it change something.
-const ACTIONS: [(&str, &str); 7] = [
+const ACTIONS: [(&str, &str); 8] = [
     ("lane-mode", "client=shop&chain=default&priority=NORMAL&mode=pause"),
     ("provider-mode", "provider=primary&mode=off"),
     ("test-provider", "provider=backup"),
+    ("retry-webhooks", "client=shop"),
     ("retry", "all=1&count=1"),
     ("cancel", "all=1&count=1"),
     ("add-suppression", "address=ada@example.org"),
@@ -53,7 +54,7 @@ async fn every_action_needs_a_session_its_token_the_own_site_and_the_scope() {
         let expected = if page == "test-provider" { 200 } else { 303 };
         assert_eq!(operator.post(page, fields).await.status, expected, "{page}");
     }
-    assert_eq!(system.count(CHANGES).await, 7);
+    assert_eq!(system.count(CHANGES).await, 8);
     system.app.finish().await;
 }
 
@@ -131,7 +132,8 @@ async fn pages_need_a_session_and_allow_nothing_inline() {
     let system = System::start().await;
     let id = system.failed("shop", emails("a", 1)).await.remove(0);
     let (visitor, stranger) = (Visitor::signed_in(&system.app, KEY).await, Visitor::new(&system.app).await);
-    let pages = ["", "messages", "providers", "lanes", "suppressions", "audit", "unknown"].map(str::to_owned);
+    let pages =
+        ["", "messages", "providers", "lanes", "webhooks", "suppressions", "audit", "unknown"].map(str::to_owned);
     for page in
         pages.into_iter().chain(["message", "retry", "download", "preview"].map(|page| format!("{page}?id={id}")))
     {

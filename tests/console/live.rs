@@ -20,11 +20,11 @@ async fn figures_and_charts_change_without_a_reload_and_keep_the_focus() {
     browser.mark_page().await;
     browser.run::<()>("control('0 Sent').focus()", &[]).await;
 
-    system.failed("shop", emails("failed", 2)).await;
+    system.refused("shop", emails("failed", 2)).await;
     system.sent(email_to("first@example.net")).await;
     system.set_fault(OUTAGE);
     system.sent(email_to("second@example.net")).await;
-    browser.sees("2 messages of client shop failed").await;
+    browser.sees("2 messages of client shop rejected").await;
     browser.sees_in("a:focus", "2 Sent").await;
     let shows_charts = async || {
         for legend in

@@ -15,6 +15,7 @@ mod preview;
 mod problems;
 mod proxy;
 pub mod visitor;
+mod webhooks;
 
 use std::sync::Arc;
 
@@ -36,6 +37,9 @@ const KEY: &str = "k3y";
 
 /// A fault that sends emails to the second provider.
 const OUTAGE: &str = "status:mail:451 4.3.0 mail system full";
+
+/// A fault that rejects the content of emails.
+const BAD_CONTENT: &str = "status:dot:550 5.6.0 bad MIME";
 
 /// A service without clients, and its two providers.
 struct System {
@@ -96,9 +100,23 @@ impl System {
         self.primary.set_fault(fault.parse().unwrap()).unwrap();
     }
 
-    /// Sends emails that the first provider rejects, and returns their IDs. A retry of them succeeds.
+    /// Sends emails whose recipients the first provider rejects, and returns their IDs. A retry of them succeeds.
     async fn failed(&self, client: &'static str, requests: impl IntoIterator<Item = SendEmailRequest>) -> Vec<String> {
-        self.set_fault("reject:*");
+        self.failed_by("reject:*", client, requests).await
+    }
+
+    /// The same with rejected content. Unlike wrong addresses, these always need attention on the overview.
+    async fn refused(&self, client: &'static str, requests: impl IntoIterator<Item = SendEmailRequest>) -> Vec<String> {
+        self.failed_by(BAD_CONTENT, client, requests).await
+    }
+
+    async fn failed_by(
+        &self,
+        fault: &str,
+        client: &'static str,
+        requests: impl IntoIterator<Item = SendEmailRequest>,
+    ) -> Vec<String> {
+        self.set_fault(fault);
         let mut ids = Vec::new();
         for request in requests {
             ids.push(self.app.send_as(client, request).await);

@@ -23,15 +23,23 @@ async fn failed_messages_are_grouped_by_client_across_lanes_and_their_provider_i
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     visitor.get("").await.assert(200, "Nothing needs attention");
     let urgent = SendEmailRequest { priority: Priority::High.into(), ..email_to("b@example.net") };
-    system.failed("shop", emails("a", 14).into_iter().chain([urgent])).await;
+    system.refused("shop", emails("a", 14).into_iter().chain([urgent])).await;
     for client in ["c1", "c2", "c3", "c4", "c5"] {
-        system.failed(client, emails(client, 1)).await;
+        system.refused(client, emails(client, 1)).await;
     }
     let overview = visitor.get("").await;
-    overview.assert(200, "15 messages of client shop rejected Last outcome: recipient rejected, at provider primary");
-    overview.assert(200, "And 1 more group");
+    overview.assert(200, "15 messages of client shop rejected Last outcome: message rejected, at provider primary");
+    overview.assert(200, "And 1 more group 1 message rejected.");
     let warning = "Many attempts have failed at provider primary 20 of 20";
     until(warning, || async { visitor.get("").await.text().contains(warning) }).await;
+
+    // The smallest group comes first if a retry is likely to help it.
+    system.set_fault("defer:*");
+    let late = [system.app.send_as("late", email_to("late@example.net")).await];
+    system.reach(&late, Status::RequiredResend).await;
+    system.app.database.execute("update pending set give_up_at = now(), due_at = now() where failed_at is null").await;
+    system.reach(&late, Status::FailedRetriesExhausted).await;
+    visitor.get("").await.assert(200, "Needs attention 1 message of client late failed: retries exhausted");
     system.app.finish().await;
 }
 
@@ -262,21 +270,62 @@ async fn the_link_of_a_lane_lists_and_cancels_only_its_messages() {
 }
 
 #[tokio::test]
+async fn wrong_addresses_are_a_figure_and_a_problem_only_above_a_rate() {
+    let system = System::start().await;
+    let (visitor, database) = (Visitor::signed_in(&system.app, KEY).await, &system.app.database);
+    system.failed("shop", emails("rejected", 2)).await;
+    for nth in 0..18 {
+        visitor.post("add-suppression", &format!("address=listed-{nth}@example.net")).await;
+    }
+    let mut listed = emails("listed", 18);
+    let last = listed.split_off(17);
+    let ids = system.failed("shop", listed).await;
+    let follow = async |after: &str| {
+        let overview = visitor.get("").await.body;
+        let (_, link) = overview.split_once(after).unwrap().1.split_once("href=\"messages?status=FAILED_NOT").unwrap();
+        let link = link.split('"').next().unwrap().replace("&amp;", "&");
+        visitor.get(&format!("messages?status=FAILED_NOT{link}")).await.text()
+    };
+    let overview = visitor.get("").await;
+    overview.assert(200, "Nothing needs attention");
+    overview.assert(200, "19 Wrong addresses 2 rejected, 17 suppressed");
+    assert!(!overview.body.contains("card bad"), "no figure is red");
+    let list = follow("Last 7 days").await;
+    assert!(list.contains("rejected-1@") && list.contains("listed-16@"), "{list}");
+
+    system.failed("shop", last).await;
+    let cause = "20 messages, against 0 sent. The largest group is 18 of client shop, on the suppression list.";
+    visitor.get("").await.assert(200, &format!("Many addresses are wrong In the last hour: {cause}"));
+    let list = follow("Many addresses are wrong").await;
+    assert!(!list.contains("rejected-1@") && list.contains("listed-17@"), "{list}");
+    database.execute("update pending set failed_at = failed_at - interval '2 hours'").await;
+    visitor.get("").await.assert(200, &format!("Today and yesterday: {cause}"));
+
+    let add_sent = async |count: i32| {
+        let day = format!("day_of('{}')", ids[0]);
+        database.execute(&format!("insert into tally (day, status, n) values ({day}, 'SUCCESS_SENT', {count})")).await;
+        visitor.get("").await
+    };
+    add_sent(400).await.assert(200, "20 messages, against 400 sent");
+    add_sent(1).await.assert(200, "Nothing needs attention");
+    // `finish` checks that the tally is exact.
+    add_sent(-401).await;
+    system.app.finish().await;
+}
+
+#[tokio::test]
 #[ignore = "needs chromium"]
-async fn the_group_of_suppressed_recipients_leads_to_its_own_messages_only() {
+async fn the_filter_for_no_provider_lists_and_cancels_only_suppressed_recipients() {
     let system = System::start().await;
     let rejected = system.failed("shop", emails("rejected", 1)).await;
     let suppress = "address=listed-0@example.net";
     Visitor::signed_in(&system.app, KEY).await.post("add-suppression", suppress).await;
     let suppressed = system.failed("shop", emails("listed", 1)).await;
-    let (browser, group) = (system.browser(Scripts::Off, "").await, "were on the suppression list");
-    browser.press_near(group, "Show messages").await;
-    assert_eq!(column(&browser, "To").await, ["listed-0@example.net"]);
+    let browser = system.browser(Scripts::Off, "messages?status=FAILED&provider=(none)").await;
     browser.choose("Status", "Any").await;
     browser.press("Search").await;
     assert_eq!(column(&browser, "To").await, ["listed-0@example.net"]);
-    browser.press("Overview").await;
-    browser.press_near(group, "Cancel…").await;
+    browser.open("cancel?all=1&provider=(none)").await;
     browser.press("Cancel 1 message").await;
     system.reach(&suppressed, Status::Canceled).await;
     system.reach(&rejected, Status::FailedNotRetryable).await;
@@ -287,7 +336,7 @@ async fn the_group_of_suppressed_recipients_leads_to_its_own_messages_only() {
 #[tokio::test]
 async fn no_retry_is_offered_for_messages_that_cannot_be_retried() {
     let system = System::start().await;
-    let ids = system.failed("shop", emails("a", 2)).await;
+    let ids = system.refused("shop", emails("a", 2)).await;
     let (visitor, database) = (Visitor::signed_in(&system.app, KEY).await, &system.app.database);
     for (nth, change, has_retry) in [(0, "expire_at = now()", true), (1, "cancel_requested = true", false)] {
         database.execute(&format!("update pending set {change} where id = '{}'", ids[nth])).await;

@@ -4,11 +4,15 @@
 //! names another. Its rules and its entry in the audit log belong in [`crate::operator`].
 
 mod messages;
+mod overview;
 mod providers;
 mod resend;
 mod suppressions;
 mod webhooks;
 
+use std::time::Duration;
+
+use tokio::time::timeout;
 use tonic::{Request, Response, Status};
 
 use super::{
@@ -29,6 +33,9 @@ use crate::{
     store::{Actor, AuditSource, ErasureMode, LaneMode},
     suppression_csv::Import,
 };
+
+/// How long `ListLanes` waits for its counts. Operators need the lanes most when there are millions of messages to count.
+const LANE_COUNT_WAIT: Duration = Duration::from_secs(5);
 
 /// The implementation of `OperatorService`.
 #[derive(Clone)]
@@ -227,7 +234,8 @@ impl OperatorService for OperatorApi {
     async fn get_overview(&self, _: Request<pb::GetOverviewRequest>) -> Reply<pb::GetOverviewResponse> {
         let (counts, oldest_due) =
             tokio::try_join!(self.context.store.outbox.counts(), self.context.store.outbox.oldest_due())?;
-        Ok(Response::new(to_proto::overview(&counts, &oldest_due)))
+        let deliveries = Some(overview::deliveries(&self.operator().deliveries().await?));
+        Ok(Response::new(pb::GetOverviewResponse { deliveries, ..to_proto::overview(&counts, &oldest_due) }))
     }
 
     async fn list_providers(&self, request: Request<pb::ListProvidersRequest>) -> Reply<pb::ListProvidersResponse> {
@@ -260,7 +268,9 @@ impl OperatorService for OperatorApi {
 
     async fn list_lanes(&self, _: Request<pb::ListLanesRequest>) -> Reply<pb::ListLanesResponse> {
         let seen = self.context.store.outbox.list_lanes().await?;
-        Ok(Response::new(pb::ListLanesResponse { lanes: to_proto::lanes(seen) }))
+        let backlog = timeout(LANE_COUNT_WAIT, self.operator().backlog.get()).await.ok().transpose()?;
+        let lanes = to_proto::lanes(seen, backlog.as_deref(), self.context.store.outbox.clock().now());
+        Ok(Response::new(pb::ListLanesResponse { lanes }))
     }
 
     async fn set_lane_mode(&self, request: Request<pb::SetLaneModeRequest>) -> Reply<pb::SetLaneModeResponse> {

@@ -31,6 +31,7 @@ pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
         accepted_at: summary.accepted_at.map(to_proto::timestamp),
         checked_at: summary.check.map(|(at, _)| to_proto::timestamp(at)),
         problem,
+        last_event_at: summary.last_event_at.map(to_proto::timestamp),
     }
 }
 

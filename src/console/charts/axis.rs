@@ -64,18 +64,46 @@ pub(super) struct TimeAxis {
     pub(super) elapsed: f64,
 }
 
+/// The time per which rates are drawn.
+pub(super) struct RateUnit {
+    /// How many of them an interval has.
+    pub(super) per_interval: f64,
+    pub(super) caption: &'static str,
+    pub(super) symbol: &'static str,
+}
+
 impl TimeAxis {
-    /// When an interval begins, in UTC: `09:05`.
-    pub(super) fn label(self, nth: usize) -> String {
-        let time = self.time(nth).to_utc();
-        format!("{:02}:{:02}", time.hour(), time.minute())
+    pub(super) fn new(start: OffsetDateTime, step: Duration, last: usize, now: OffsetDateTime) -> Self {
+        Self { start, step, last, elapsed: (now - start - step * last as u32) / step }
     }
 
-    /// The intervals that begin at a round time.
-    pub(super) fn ticks(self) -> impl Iterator<Item = usize> {
+    /// When an interval begins, in UTC: `09:05`, or `Mon 09:00` on an axis of several days.
+    pub(super) fn label(self, nth: usize) -> String {
+        let time = self.time(nth).to_utc();
+        let day = if self.has_days() { format!("{} ", self.weekday(nth)) } else { String::new() };
+        format!("{day}{:02}:{:02}", time.hour(), time.minute())
+    }
+
+    /// The intervals that begin at a round time, with their labels.
+    pub(super) fn ticks(self) -> impl Iterator<Item = (usize, String)> {
         let least = (self.time(self.last) - self.start).whole_minutes() / i64::from(MAX_GAPS);
-        let minutes = [15, 30, 60, 120, 180].into_iter().find(|minutes| *minutes >= least).unwrap_or(360);
-        (0..=self.last).filter(move |nth| self.time(*nth).unix_timestamp() % (minutes * 60) == 0)
+        let minutes = [15, 30, 60, 120, 180, 360].into_iter().find(|minutes| *minutes >= least).unwrap_or(24 * 60);
+        let round = (0..=self.last).filter(move |nth| self.time(*nth).unix_timestamp() % (minutes * 60) == 0);
+        round.map(move |nth| (nth, if self.has_days() { self.weekday(nth) } else { self.label(nth) }))
+    }
+
+    pub(super) fn rate_unit(self) -> RateUnit {
+        let (seconds, caption, symbol) =
+            if self.has_days() { (3600.0, "per hour", "h") } else { (60.0, "per minute", "min") };
+        RateUnit { per_interval: self.step.as_secs_f64() / seconds, caption, symbol }
+    }
+
+    fn has_days(self) -> bool {
+        self.time(self.last) - self.start > time::Duration::DAY
+    }
+
+    fn weekday(self, nth: usize) -> String {
+        self.time(nth).to_utc().weekday().to_string().chars().take(3).collect()
     }
 
     fn time(self, nth: usize) -> OffsetDateTime {

@@ -27,7 +27,7 @@ pub(super) struct Chart<'a> {
 /// What the values of a chart are.
 #[derive(Clone, Copy)]
 pub(super) enum Quantity {
-    /// How often something happened in an interval. Drawn per minute.
+    /// How often something happened in an interval. Drawn per minute or per hour.
     Rate,
     /// How many there were at the end of an interval.
     Level,
@@ -53,7 +53,7 @@ impl Chart<'_> {
     pub(super) fn render(&self) -> Markup {
         let has_data = self.series.iter().flat_map(|series| &series.values).any(|value| *value > Some(0.0));
         let unit = match self.quantity {
-            Quantity::Rate => "per minute",
+            Quantity::Rate => self.time.rate_unit().caption,
             Quantity::Level => "unfinished",
             Quantity::Latency => "log scale",
         };
@@ -120,7 +120,7 @@ impl Chart<'_> {
             if let [.., Some(previous), Some(current)] = points.as_mut_slice() {
                 *current += *previous * (1.0 - self.time.elapsed);
             }
-            points.iter_mut().flatten().for_each(|count| *count /= self.time.step.as_secs_f64() / 60.0);
+            points.iter_mut().flatten().for_each(|count| *count /= self.time.rate_unit().per_interval);
         }
         points
     }
@@ -131,7 +131,7 @@ impl Chart<'_> {
             let value = series.values.get(nth)?.filter(|value| *value > 0.0)?;
             let text = match self.quantity {
                 Quantity::Rate if nth == self.time.last => format!("{} so far", decimal(value)),
-                Quantity::Rate => self.with_unit(value * 60.0 / self.time.step.as_secs_f64()),
+                Quantity::Rate => self.with_unit(value / self.time.rate_unit().per_interval),
                 Quantity::Level | Quantity::Latency => self.with_unit(value),
             };
             Some(format!("\n{}: {text}", series.name))
@@ -159,7 +159,7 @@ impl Chart<'_> {
 
     fn with_unit(&self, value: f64) -> String {
         match self.quantity {
-            Quantity::Rate => format!("{}/min", decimal(value)),
+            Quantity::Rate => format!("{}/{}", decimal(value), self.time.rate_unit().symbol),
             Quantity::Level => decimal(value),
             Quantity::Latency => milliseconds(value),
         }
@@ -178,10 +178,10 @@ fn grid(time: TimeAxis, axis: ValueAxis) -> Markup {
             text x="-1.9em" y="100%" dy="1.6em" { "UTC" }
         }
         g text-anchor="middle" {
-            @for nth in time.ticks() {
+            @for (nth, label) in time.ticks() {
                 @let x = percent(nth as f64 / time.last as f64);
                 line x1=(x) x2=(x) y2="100%" {}
-                text x=(x) y="100%" dy="1.6em" { (time.label(nth)) }
+                text x=(x) y="100%" dy="1.6em" { (label) }
             }
         }
     }

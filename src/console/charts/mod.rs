@@ -10,15 +10,38 @@ use std::time::Duration;
 use maud::{Markup, html};
 
 use crate::console::format::{decimal, milliseconds};
-use crate::store::{AttemptCounts, ProviderTotals, Statistics, UnfinishedCounts};
+use crate::store::{AttemptCounts, DeliveryCounts, DeliveryStatistics, ProviderTotals, Statistics, UnfinishedCounts};
 use axis::TimeAxis;
 use chart::{Chart, Quantity, Series, provider_class};
 
 const NO_ATTEMPTS: &str = "No provider was called in this period.";
 
-/// Draws all charts.
+/// Draws the charts of the last hours.
 pub(super) fn render(statistics: &Statistics) -> Markup {
     html! { div.charts { @for chart in charts(statistics) { (chart.render()) } } }
+}
+
+/// Draws the charts of the last 7 days. Bounces would not be visible on the scale of deliveries.
+pub(super) fn render_deliveries(statistics: &DeliveryStatistics) -> Markup {
+    let (start, step, last) = (statistics.start, DeliveryStatistics::STEP, statistics.hours.len().saturating_sub(1));
+    let time = TimeAxis::new(start, step, last, statistics.now);
+    let series = |name: &'static str, class: &str, count: fn(&DeliveryCounts) -> u64| {
+        let mut series = counted(name, class, statistics.hours.iter().map(count));
+        let uncounted = ((statistics.counted_since - start) / step) as usize;
+        series.values.iter_mut().take(uncounted).for_each(|value| *value = None);
+        series
+    };
+    let delivered = vec![series("Delivered", "series-sent", |hour| hour.delivered)];
+    let failed = vec![
+        series("Bounced", "series-failed", |hour| hour.bounced),
+        series("Complained", "color-5 dash-1", |hour| hour.complained),
+    ];
+    let charts = [
+        ("Deliveries", delivered, "No delivery was reported."),
+        ("Bounces and complaints", failed, "No bounce and no complaint was reported."),
+    ]
+    .map(|(title, series, if_empty)| Chart { title, quantity: Quantity::Rate, if_empty, time, series });
+    html! { div.charts { @for chart in charts { (chart.render()) } } }
 }
 
 fn charts(statistics: &Statistics) -> [Chart<'_>; 6] {
@@ -40,9 +63,7 @@ fn charts(statistics: &Statistics) -> [Chart<'_>; 6] {
 }
 
 fn time_axis(statistics: &Statistics) -> TimeAxis {
-    let Statistics { start, step, now, .. } = *statistics;
-    let last = statistics.accepted.len().saturating_sub(1);
-    TimeAxis { start, step, last, elapsed: (now - start - step * last as u32) / step }
+    TimeAxis::new(statistics.start, statistics.step, statistics.accepted.len().saturating_sub(1), statistics.now)
 }
 
 fn throughput(statistics: &Statistics) -> Vec<Series<'_>> {

@@ -52,9 +52,9 @@ fn times_on_axes_are_round() {
         (empty(1, 1), "09:00 09:15 09:30 09:45 10:00"),
         (empty(6, 5), "04:00 06:00 08:00 10:00"),
         (empty(24, 20), "12:00 18:00 00:00 06:00"),
+        (empty(154, 60), "Mon Tue Wed Thu Fri Sat Sun"),
     ] {
-        let time = time_axis(&statistics);
-        assert_eq!(time.ticks().map(|nth| time.label(nth)).collect::<Vec<_>>().join(" "), expected);
+        assert_eq!(time_axis(&statistics).ticks().map(|(_, label)| label).collect::<Vec<_>>().join(" "), expected);
     }
 }
 

@@ -55,7 +55,7 @@ pub fn count_time(context: &PageContext, backlog: &Backlog) -> Markup {
 }
 
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
-    let (lanes, backlog) = (list(context).await?, context.console.backlog.get().await?);
+    let (lanes, backlog) = (list(context).await?, context.operator().backlog.get().await?);
     let body = html! {
         h1 { "Lanes" }
         p.muted {
@@ -127,7 +127,7 @@ async fn read(context: &PageContext) -> Result<(Lane, LaneMode), PageError> {
 }
 
 pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
-    let ((lane, mode), backlog) = (read(context).await?, context.console.backlog.get().await?);
+    let ((lane, mode), backlog) = (read(context).await?, context.operator().backlog.get().await?);
     let action = format!("{} the lane", format::capitalized(verb(mode)));
     let (class, effect) = match mode {
         LaneMode::Paused => ("danger", "Its messages are still accepted, but are not sent until somebody resumes it."),

@@ -3,6 +3,7 @@
 pub mod audit;
 pub mod bulk;
 pub mod content;
+mod deliveries;
 mod filter;
 pub mod lanes;
 pub mod message;
@@ -15,6 +16,7 @@ pub mod resend;
 pub mod sign_in;
 pub mod suppressed;
 pub mod suppressions;
+pub mod webhooks;
 
 /// The rows on one page of a list.
 const PAGE_SIZE: usize = 50;

@@ -1,8 +1,8 @@
-//! The overview: first what needs attention, then the messages by status and the charts.
+//! The overview: first what needs attention, then the last 7 days, the messages by status and the charts.
 
 use maud::{Markup, html};
 
-use super::{lanes, problems, providers};
+use super::{deliveries, lanes, problems, providers};
 use crate::{
     console::{
         charts,
@@ -21,17 +21,19 @@ const PERIODS: [(&str, u32); 3] = [("1", 1), ("6", 6), ("24", 24)];
 
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let (_, hours) = context.parameters().choice("hours", &PERIODS, |(word, _)| word)?.unwrap_or(PERIODS[0]);
-    let backlog = context.console.backlog.get().await?;
+    let backlog = context.operator().backlog.get().await?;
     let last_hour = context.store().statistics.read(1).await?;
     let providers = providers::list(context).await?;
     let problems = problems::find(context, &providers, &backlog, &last_hour).await?;
     let statistics = if hours == 1 { last_hour } else { context.store().statistics.read(hours).await? };
     let counts = context.outbox().counts().await?;
+    let week = context.operator().deliveries().await?;
     let body = html! {
         h1 { "Overview" }
         section #problems .stack data-live {
             (problems::list(context, &providers, &problems)) (lanes::count_time(context, &backlog))
         }
+        section #deliveries .stack data-live { (deliveries::section(&week, &backlog)) }
         section #statuses .stack data-live { (statuses(context, &counts, &backlog)) }
         div #activity .heading {
             h2 { "Activity" }
@@ -51,6 +53,10 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
 }
 
 fn statuses(context: &PageContext, counts: &[(Status, u64)], backlog: &Backlog) -> Markup {
+    // Wrong addresses alone are no reason for a color.
+    let is_ordinary = |status: Status| {
+        status == Status::FailedNotRetryable && backlog.failed.iter().all(|group| group.status != status)
+    };
     html! {
         div.heading {
             h2 { "Messages by status" }
@@ -65,7 +71,7 @@ fn statuses(context: &PageContext, counts: &[(Status, u64)], backlog: &Backlog) 
         }
         div.tiles {
             @for &(status, count) in counts {
-                @let severity = if count == 0 { Severity::Neutral } else { Severity::of(status) };
+                @let severity = if count == 0 || is_ordinary(status) { Severity::Neutral } else { Severity::of(status) };
                 a.card.(severity.class()) href=(link("messages", &[("status", status.as_str())])) {
                     strong { (format::number(count)) } " " (format::label(status.as_str()))
                 }

@@ -27,14 +27,17 @@ pub fn problem_text(context: &PageContext, problem: &ProviderProblem) -> String 
     }
 }
 
-/// The entries of a provider's card on when it last worked.
+/// The entries of a provider's card on when it last worked and reported.
 pub fn times(context: &PageContext, provider: &ProviderSummary) -> Markup {
     let time_or = |at: Option<_>, otherwise: &str| {
         at.map_or_else(|| html! { (otherwise) }, |at| format::time_and_age(at, context.now))
     };
+    let lacks_events = context.settings.providers.get(&provider.name).is_some_and(|known| known.events.is_none());
     html! {
         dt { "Last worked" } dd { (time_or(provider.assessment.worked_at, "Not known to have worked")) }
         dt { "Last email accepted" } dd { (time_or(provider.accepted_at, "Not used yet")) }
+        dt { "Last event" }
+        dd { (time_or(provider.last_event_at, if lacks_events { "Events are not set up" } else { "None recorded" })) }
         dt { "Last check" }
         dd {
             @if let Some((_, result)) = provider.check { (format::label(result.as_str())) ", " }

@@ -35,6 +35,8 @@ pub struct ProviderRecord {
     pub check_claimed_at: Option<OffsetDateTime>,
     /// When a process last claimed the regular test email.
     pub email_claimed_at: Option<OffsetDateTime>,
+    /// When its last delivery event was stored.
+    pub last_event_at: Option<OffsetDateTime>,
     /// Whether another process waits for a test of it.
     pub has_request: bool,
 }
@@ -240,6 +242,7 @@ struct RecordRow {
     failed_step: String,
     cleared_at: Option<OffsetDateTime>,
     accepted_at: Option<OffsetDateTime>,
+    last_event_at: Option<OffsetDateTime>,
     email_failed_at: Option<OffsetDateTime>,
     email_kind: Option<String>,
     email_cause: String,
@@ -279,7 +282,7 @@ impl RecordRow {
             cleared_at: self.cleared_at,
             account_changed_at: self.account_changed_at,
         };
-        let Self { failed_step, chains, check_claimed_at, email_claimed_at, has_request, .. } = self;
-        ProviderRecord { evidence, failed_step, chains, check_claimed_at, email_claimed_at, has_request }
+        let Self { failed_step, chains, check_claimed_at, email_claimed_at, last_event_at, has_request, .. } = self;
+        ProviderRecord { evidence, failed_step, chains, check_claimed_at, email_claimed_at, last_event_at, has_request }
     }
 }

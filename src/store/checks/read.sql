@@ -17,6 +17,7 @@ select
     coalesce(checks.failed_step, '') as "failed_step!",
     checks.cleared_at as "cleared_at?",
     traffic.accepted_at as "accepted_at?",
+    traffic.last_event_at as "last_event_at?",
     traffic.failed_at as "email_failed_at?",
     traffic.failure_kind as "email_kind?",
     coalesce(traffic.failure_cause, '') as "email_cause!",

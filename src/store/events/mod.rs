@@ -14,7 +14,7 @@ use std::{sync::Arc, time::Duration};
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::{Database, StoreError, error::unreadable};
+use super::{Database, StatisticsStore, StoreError, error::unreadable};
 use crate::{
     delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, ProviderName, RecordedEvent},
     message::{EmailAddress, MessageId, RecipientIndex},
@@ -56,6 +56,7 @@ impl EventRow {
 #[derive(Clone)]
 pub struct EventLog {
     pub(super) database: Arc<Database>,
+    pub(super) statistics: StatisticsStore,
     /// How long a subscription to status events lasts after it was last asked for.
     pub(super) subscription_length: Duration,
 }

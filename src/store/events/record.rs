@@ -14,7 +14,7 @@ use uuid::Uuid;
 use super::EventLog;
 use crate::{
     config::{self, ComplaintScope},
-    delivery::{DeliveryEvent, IncomingEvent, SuppressionReason, Verdict, one_line},
+    delivery::{DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName, SuppressionReason, Verdict, one_line},
     message::{EmailAddress, MessageId},
     store::{
         ERASED_ADDRESS, StoreError,
@@ -105,7 +105,10 @@ impl EventLog {
         sqlx::raw_sql(AssertSqlSafe(lock)).execute(&mut begun).await?;
         let stored = columns.insert(&mut begun, &suppressions).await?;
         begun.commit().await?;
-        for StoredCount { provider, kind, bounce_reason, count } in stored {
+        for StoredCount { provider, kind, bounce_reason, count, of_messages } in stored {
+            if let Some(kind) = DeliveryEventKind::parse(&kind) {
+                self.statistics.count_events(ProviderName::new(&provider), kind, of_messages.unsigned_abs());
+            }
             telemetry::count_delivery_events(provider, kind, bounce_reason, count.unsigned_abs());
         }
         Ok(())
@@ -247,6 +250,7 @@ struct StoredCount {
     kind: String,
     bounce_reason: Option<String>,
     count: i64,
+    of_messages: i64,
 }
 
 impl<'a> EventColumns<'a> {

@@ -1,4 +1,5 @@
--- Stores delivery events, and suppresses the addresses that they call for. Returns how many of each sort were stored.
+-- Stores delivery events, and suppresses the addresses that they call for. Returns how many of each sort were stored,
+-- and how many of these are about a stored message.
 --
 -- A repeated event changes nothing: an operator may have removed its address from the list meanwhile.
 --
@@ -30,7 +31,7 @@ stored as (
         provider, code, detail
     from incoming
     on conflict do nothing
-    returning message_id, fingerprint, kind, bounce_reason, provider, code, detail
+    returning message_id, fingerprint, kind, bounce_reason, client, provider, code, detail
 ),
 suppressed as (
     insert into suppression (address, client, reason, provider, message_id, code, detail)
@@ -56,6 +57,6 @@ suppressed as (
     where excluded.reason = 'COMPLAINT'
         and (suppression.reason = 'BOUNCE' or suppression.import_id is not null)
 )
-select provider, kind::text as "kind!", bounce_reason::text, count(*) as "count!"
+select provider, kind::text as "kind!", bounce_reason::text, count(*) as "count!", count(client) as "of_messages!"
 from stored
 group by provider, kind, bounce_reason

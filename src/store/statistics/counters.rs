@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 
-use super::{AttemptCounts, KEPT_MINUTES, StatisticsStore, minute_of, traffic::Traffic};
+use super::{AttemptCounts, DeliveryCounts, KEPT_MINUTES, StatisticsStore, minute_of, traffic::Traffic};
 use crate::{
-    delivery::{Attempt, OutcomeClass, ProviderName},
+    delivery::{Attempt, DeliveryEventKind, OutcomeClass, ProviderName},
     message::MessageId,
 };
 
@@ -16,7 +16,14 @@ pub(super) type Minutes = BTreeMap<i64, MinuteCounts>;
 #[derive(Default)]
 pub(super) struct MinuteCounts {
     pub(super) accepted: u64,
-    pub(super) providers: BTreeMap<ProviderName, (AttemptCounts, Traffic)>,
+    pub(super) providers: BTreeMap<ProviderName, ProviderCounts>,
+}
+
+#[derive(Default)]
+pub(super) struct ProviderCounts {
+    pub(super) attempts: AttemptCounts,
+    pub(super) deliveries: DeliveryCounts,
+    pub(super) traffic: Traffic,
 }
 
 /// Has an entry for each minute in which something happened, up to as many as the tables keep.
@@ -41,13 +48,26 @@ impl StatisticsStore {
     /// Counts an attempt at a provider, in the minute in which it ended. No statement.
     pub fn count_attempt(&self, message: MessageId, attempt: &Attempt) {
         let Some(provider) = &attempt.provider else { return };
+        let accepted =
+            attempt.outcome.verdicts.iter().filter(|(_, verdict)| verdict.class == OutcomeClass::Accepted).count();
         self.counters.update(minute_of(attempt.started_at + attempt.duration), |minute| {
-            let (counts, traffic) = minute.providers.entry(provider.clone()).or_default();
-            traffic.note(message, attempt);
-            match attempt.left_any(OutcomeClass::Accepted) {
-                true => counts.count_sent(attempt.duration),
-                false => counts.count_failure(attempt.duration),
+            let counts = minute.providers.entry(provider.clone()).or_default();
+            counts.traffic.note(message, attempt);
+            counts.deliveries.sent += accepted as u64;
+            match accepted {
+                0 => counts.attempts.count_failure(attempt.duration),
+                _ => counts.attempts.count_sent(attempt.duration),
             }
+        });
+    }
+
+    /// Notes that a provider has reported events of this kind, and counts those of them that are about stored messages.
+    pub(in crate::store) fn count_events(&self, provider: ProviderName, kind: DeliveryEventKind, of_messages: u64) {
+        let now = self.database.clock.now();
+        self.counters.update(minute_of(now), |minute| {
+            let counts = minute.providers.entry(provider).or_default();
+            counts.traffic.note_event(now);
+            counts.deliveries.count_events(kind, of_messages);
         });
     }
 

@@ -1,8 +1,10 @@
-//! What all processes accepted and sent in the last 24 hours, for the charts of the console. Each process counts in
-//! memory (`counters.rs`), and adds its counts to the tables every few seconds (`writer.rs`).
+//! What all processes accepted and sent in the last 24 hours, and what providers reported in the last 7 days
+//! (`deliveries.rs`). Each process counts in memory (`counters.rs`), and adds its counts to the tables every few seconds
+//! (`writer.rs`).
 
 mod attempts;
 mod counters;
+mod deliveries;
 mod traffic;
 mod writer;
 
@@ -13,6 +15,8 @@ use time::OffsetDateTime;
 use super::{Database, StoreError};
 pub use attempts::AttemptCounts;
 use counters::Counters;
+pub(super) use deliveries::first_day_of_week;
+pub use deliveries::{DeliveryCounts, DeliveryStatistics};
 pub use writer::StatisticsWriter;
 
 /// The lengths of intervals, in minutes.

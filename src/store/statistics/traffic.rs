@@ -1,4 +1,5 @@
-//! When a provider last accepted an email, and its last failed attempts. They are written with the statistics.
+//! When a provider last accepted an email and reported an event, and its last failed attempts. They are written with
+//! the statistics.
 
 use serde_json::{Value, json};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
@@ -10,10 +11,11 @@ use crate::{
     store::checks::FAILED_ATTEMPTS,
 };
 
-/// The latest attempts of one provider.
+/// The latest attempts and the latest event of one provider.
 #[derive(Default)]
 pub(super) struct Traffic {
     accepted_at: Option<OffsetDateTime>,
+    last_event_at: Option<OffsetDateTime>,
     failure: Option<(OffsetDateTime, FailureKind, Option<HealthCause>)>,
     /// Newest first.
     failed_messages: Vec<MessageId>,
@@ -37,9 +39,14 @@ impl Traffic {
         }
     }
 
-    /// Adds the attempts of a later minute.
+    pub(super) fn note_event(&mut self, at: OffsetDateTime) {
+        self.last_event_at = Some(at);
+    }
+
+    /// Adds the traffic of a later minute.
     pub(super) fn add(&mut self, later: &Self) {
         self.accepted_at = self.accepted_at.max(later.accepted_at);
+        self.last_event_at = self.last_event_at.max(later.last_event_at);
         self.failure = later.failure.clone().or(self.failure.take());
         self.failed_messages.splice(..0, later.failed_messages.iter().copied());
         self.failed_messages.truncate(FAILED_ATTEMPTS);
@@ -52,6 +59,7 @@ impl Traffic {
         json!({
             "provider": provider,
             "accepted_at": self.accepted_at.and_then(text),
+            "last_event_at": self.last_event_at.and_then(text),
             "failed_at": failure.and_then(|(at, ..)| text(*at)),
             "failure_kind": failure.map(|(_, kind, _)| kind.as_str()),
             "failure_cause": failure.map(|(.., cause)| cause.as_ref().map_or("no cause is known", HealthCause::as_str)),

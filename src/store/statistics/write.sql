@@ -9,6 +9,7 @@
 --  $11       how many intervals of each length are kept
 --  $12       how many minutes are kept in the other tables
 --  $13, $14  rows of provider_traffic as JSON, and how many failed messages a row keeps
+--  $15, $16  rows of statistics_delivery as JSON, and how many minutes it keeps
 with clock as (
     select floor(extract(epoch from now()) / 60)::bigint as minute
 ),
@@ -49,13 +50,16 @@ attempts as (
         )
 ),
 traffic as (
-    insert into provider_traffic as known (provider, accepted_at, failed_at, failure_kind, failure_cause, failed_messages)
-    select provider, accepted_at, failed_at, failure_kind, failure_cause, failed_messages
+    insert into provider_traffic as known (
+        provider, accepted_at, last_event_at, failed_at, failure_kind, failure_cause, failed_messages
+    )
+    select provider, accepted_at, last_event_at, failed_at, failure_kind, failure_cause, failed_messages
     from jsonb_populate_recordset(null::provider_traffic, $13)
     where exists (select from new_batch)
     order by provider
     on conflict (provider) do update
     set accepted_at = greatest(known.accepted_at, excluded.accepted_at),
+        last_event_at = greatest(known.last_event_at, excluded.last_event_at),
         failed_at = greatest(known.failed_at, excluded.failed_at),
         failure_kind = case
             when excluded.failed_at > coalesce(known.failed_at, '-infinity') then excluded.failure_kind
@@ -66,6 +70,29 @@ traffic as (
             else known.failure_cause
         end,
         failed_messages = (excluded.failed_messages || known.failed_messages)[:$14::integer]
+),
+deliveries as (
+    insert into statistics_delivery as known (minute, provider, sent, delivered, bounced, complained)
+    select minute, provider, sent, delivered, bounced, complained
+    from jsonb_populate_recordset(null::statistics_delivery, $15)
+    where exists (select from new_batch)
+        and minute > (select minute from clock) - $16::bigint
+    order by minute, provider
+    on conflict (minute, provider) do update
+    set sent = known.sent + excluded.sent,
+        delivered = known.delivered + excluded.delivered,
+        bounced = known.bounced + excluded.bounced,
+        complained = known.complained + excluded.complained
+),
+-- The newest of the old hours stays: it shows that the whole period was counted.
+old_deliveries as (
+    delete from statistics_delivery
+    where ctid = any (array(
+        select ctid
+        from statistics_delivery
+        where minute < (select max(minute) from statistics_delivery where minute < (select minute from clock) - $16)
+        for update skip locked
+    ))
 ),
 old_accepted as (
     delete from statistics_accepted

@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 use uuid::Uuid;
 
-use super::{AttemptCounts, KEPT_INTERVALS, KEPT_MINUTES, STEPS, StatisticsStore, counters::Minutes, traffic::Traffic};
+use super::{
+    AttemptCounts, DeliveryCounts, KEPT_INTERVALS, KEPT_MINUTES, STEPS, StatisticsStore, counters::Minutes, deliveries,
+    traffic::Traffic,
+};
 use crate::store::{StoreError, checks::FAILED_ATTEMPTS};
 
 /// Writes what this process has counted, in numbered batches.
@@ -37,7 +40,7 @@ impl StatisticsWriter {
         let accepted = self.unconfirmed.iter().map(|(minute, counts)| (*minute, counts.accepted.cast_signed()));
         let (minutes, accepted): (Vec<i64>, Vec<i64>) = accepted.filter(|(_, messages)| *messages > 0).unzip();
         let attempts = ProviderColumns::of(&self.unconfirmed);
-        let traffic = traffic_rows(&self.unconfirmed);
+        let (traffic, reported) = (traffic_rows(&self.unconfirmed), delivery_rows(&self.unconfirmed));
         let statement = || {
             sqlx::query_file!(
                 "src/store/statistics/write.sql",
@@ -54,7 +57,9 @@ impl StatisticsWriter {
                 KEPT_INTERVALS,
                 KEPT_MINUTES,
                 &traffic,
-                FAILED_ATTEMPTS as i32
+                FAILED_ATTEMPTS as i32,
+                &reported,
+                deliveries::KEPT_MINUTES
             )
             .execute(&self.statistics.database.general)
         };
@@ -67,10 +72,22 @@ impl StatisticsWriter {
 
 fn traffic_rows(minutes: &Minutes) -> serde_json::Value {
     let mut rows: BTreeMap<_, Traffic> = BTreeMap::new();
-    for (provider, (_, traffic)) in minutes.values().flat_map(|counts| &counts.providers) {
-        rows.entry(provider.as_str()).or_default().add(traffic);
+    for (provider, counts) in minutes.values().flat_map(|counts| &counts.providers) {
+        rows.entry(provider.as_str()).or_default().add(&counts.traffic);
     }
     rows.iter().map(|(provider, traffic)| traffic.row(provider)).collect()
+}
+
+fn delivery_rows(minutes: &Minutes) -> serde_json::Value {
+    let mut rows: BTreeMap<_, DeliveryCounts> = BTreeMap::new();
+    for (minute, counts) in minutes {
+        for (provider, counts) in &counts.providers {
+            let hour = minute / deliveries::STEP * deliveries::STEP;
+            rows.entry((hour, provider.as_str())).or_default().add(counts.deliveries);
+        }
+    }
+    rows.retain(|_, counts| *counts != DeliveryCounts::default());
+    rows.into_iter().map(|((hour, provider), counts)| counts.row(hour, provider)).collect()
 }
 
 #[derive(Default)]
@@ -88,12 +105,14 @@ impl ProviderColumns {
     fn of(minutes: &Minutes) -> Self {
         let mut rows: BTreeMap<_, AttemptCounts> = BTreeMap::new();
         for (minute, counts) in minutes {
-            for (provider, (attempts, _)) in &counts.providers {
+            for (provider, counts) in &counts.providers {
                 for step in STEPS {
-                    rows.entry((step, minute / step * step, provider)).or_default().add(attempts);
+                    rows.entry((step, minute / step * step, provider)).or_default().add(&counts.attempts);
                 }
             }
         }
+        // A provider may only have reported events.
+        rows.retain(|_, attempts| attempts.sent + attempts.failures > 0);
         let mut columns = Self::default();
         for ((step, minute, provider), attempts) in rows {
             let buckets: Vec<String> = attempts.latency.iter().map(u64::to_string).collect();

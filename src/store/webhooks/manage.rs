@@ -28,7 +28,53 @@ pub struct FailedWebhook {
     pub next_attempt_at: Option<OffsetDateTime>,
 }
 
+/// How many failed webhooks are counted at most. A dead endpoint can leave millions.
+const COUNT_LIMIT: i64 = 10_000;
+
+/// How many webhooks have failed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct FailedWebhookCount {
+    pub count: u64,
+    /// Whether the count has stopped at its limit.
+    pub has_more: bool,
+    /// Those of the counted ones that get no further attempt.
+    pub given_up: u64,
+    /// When the first of the counted ones was queued.
+    pub since: OffsetDateTime,
+}
+
 impl WebhookQueue {
+    /// Counts the failed webhooks of one client or of all; `None` if there is none. One statement.
+    pub(crate) async fn count_failed(
+        &self,
+        client: Option<&ClientId>,
+    ) -> Result<Option<FailedWebhookCount>, StoreError> {
+        let statement = || {
+            sqlx::query!(
+                r#"
+                select count(*) as "count!", count(*) - count(due_at) as "given_up!", min(queued_at) as "since?"
+                from (
+                    select due_at, queued_at
+                    from webhook_queue
+                    where last_error is not null
+                        and ($1::text is null or client = any (array[$1, status_log($1)]))
+                    limit $2
+                ) as failed
+                "#,
+                client.map(ClientId::as_str),
+                COUNT_LIMIT
+            )
+            .fetch_one(&self.database.general)
+        };
+        let row = self.database.general.repeat("webhook_list", statement).await?;
+        Ok(row.since.map(|since| FailedWebhookCount {
+            count: row.count.unsigned_abs(),
+            has_more: row.count == COUNT_LIMIT,
+            given_up: row.given_up.unsigned_abs(),
+            since,
+        }))
+    }
+
     /// Up to `limit` failed webhooks of one client or of all, ordered by client and position, that follow `after` in
     /// this order. One statement.
     pub async fn failed_webhooks(

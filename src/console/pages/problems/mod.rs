@@ -1,7 +1,8 @@
 //! Finds and lists what needs attention, for the overview.
 
+mod failed_messages;
+mod lane_problems;
 mod provider_problems;
-mod queue_problems;
 
 use maud::{Markup, html};
 use time::{Duration, OffsetDateTime};
@@ -9,18 +10,20 @@ use time::{Duration, OffsetDateTime};
 use super::{
     lanes,
     providers::{Availability, ProviderView},
+    webhooks,
 };
 use crate::{
     console::{
         error::PageError,
         format::{self, Severity},
         request::PageContext,
+        session::Access,
     },
     readiness::{DatabaseState, Readiness},
-    store::{Backlog, Dispatchers, ReloadFailure, Statistics},
+    store::{Backlog, Dispatchers, FailedWebhookCount, ReloadFailure, Statistics},
 };
 
-/// How many groups of messages, lanes and clients are named. The rest are counted.
+/// How many lanes, clients and groups of messages with one status are named. The rest are counted.
 const NAMED: usize = 5;
 
 /// A provider is slow if a message has been in process at it for longer.
@@ -74,7 +77,8 @@ pub fn list(context: &PageContext, providers: &[ProviderView], problems: &[Probl
     }
 }
 
-/// Causes come before their effects: the process, providers, lanes, messages, webhooks.
+/// Failures come before warnings. Within each, causes come before their effects: the process, providers, lanes,
+/// messages, webhooks.
 pub async fn find(
     context: &PageContext,
     providers: &[ProviderView],
@@ -95,13 +99,22 @@ pub async fn find(
         calls.clear();
     }
     problems.extend(provider_problems::find(context, providers, &lanes, &calls, last_hour).await?);
-    problems.extend(queue_problems::find(context, &lanes, backlog).await?);
-    if let Some(webhook) = context.store().webhooks.failed_webhooks(None, ("", 0), 1).await?.pop() {
-        let detail =
-            format!("For example those of client {}. “postrider webhooks” lists and retries them.", webhook.client);
-        problems.push(Problem { detail, ..Problem::new(Severity::Warning, "Webhooks have failed".to_owned()) });
-    }
+    problems.extend(lane_problems::find(context, &lanes, backlog));
+    problems.extend(failed_messages::find(context, backlog, last_hour).await?);
+    problems.extend(context.store().webhooks.count_failed(None).await?.map(|failed| failed_webhooks(context, &failed)));
+    problems.sort_by_key(|problem| problem.severity);
     Ok(problems)
+}
+
+fn failed_webhooks(context: &PageContext, failed: &FailedWebhookCount) -> Problem {
+    let (given_up, retried) = (format::number(failed.given_up), format::number(failed.count - failed.given_up));
+    Problem {
+        severity: Severity::Warning,
+        title: format!("{} failed", webhooks::counted(failed)),
+        detail: format!("{given_up} given up, {retried} still being retried."),
+        since: Some(failed.since),
+        buttons: html! { @if context.may(Access::Inspect) { a.button href="webhooks" { "Show webhooks" } } },
+    }
 }
 
 /// Replaces all but the first problems by one that counts them, and links to their list if there is one.

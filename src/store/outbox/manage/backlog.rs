@@ -1,4 +1,4 @@
-//! Counts the unfinished messages by lane, and the failed ones by cause, for the console.
+//! Counts the unfinished messages by lane, and the failed ones by cause, for the console and `ListLanes`.
 
 use std::{cmp::Reverse, collections::HashMap, sync::Arc, time::Duration};
 
@@ -10,7 +10,10 @@ use uuid::Uuid;
 use crate::{
     delivery::{OutcomeClass, ProviderName, Status},
     message::MessageId,
-    store::{Database, LaneId, Outbox, StoreError, error::unreadable, outbox::dispatch::history::read_provider},
+    store::{
+        Database, LaneId, Outbox, StoreError, day::Day, error::unreadable, outbox::dispatch::history::read_provider,
+        statistics::first_day_of_week,
+    },
 };
 
 /// With fewer unfinished messages than this, each page counts them anew.
@@ -29,8 +32,9 @@ pub(crate) struct Backlog {
     lanes: HashMap<LaneId, LaneBacklog>,
     /// By provider.
     pub calls: HashMap<String, CallsInProgress>,
-    /// The largest group first.
+    /// Without wrong addresses. The largest group first.
     pub failed: Vec<FailedGroup>,
+    pub wrong_addresses: Vec<WrongAddresses>,
 }
 
 /// The unfinished messages of one lane.
@@ -80,6 +84,20 @@ pub(crate) struct FailedGroup {
     pub latest: OffsetDateTime,
 }
 
+/// The messages of a client that have failed because their recipients were rejected or suppressed.
+#[derive(Debug)]
+pub(crate) struct WrongAddresses {
+    pub client: String,
+    /// The provider that rejected them; `None` if they were suppressed.
+    pub provider: Option<ProviderName>,
+    /// Those that failed in the last hour.
+    pub of_hour: u64,
+    /// Those that were accepted today or yesterday (UTC).
+    pub since_yesterday: u64,
+    /// Those that were accepted today or in the 6 days before.
+    pub of_week: u64,
+}
+
 struct BacklogRow {
     lane: i32,
     client: String,
@@ -92,6 +110,9 @@ struct BacklogRow {
     begun_at: Option<OffsetDateTime>,
     count: i64,
     retryable: i64,
+    of_hour: i64,
+    since_yesterday: i64,
+    of_week: i64,
     failed_at: Option<OffsetDateTime>,
     last_failed_at: Option<OffsetDateTime>,
     give_up_at: OffsetDateTime,
@@ -113,17 +134,21 @@ impl Backlog {
 
     fn add(&mut self, row: BacklogRow, longest_wait: Duration) {
         let (lane, count) = (self.lanes.entry(LaneId::new(row.lane)).or_default(), row.count.unsigned_abs());
-        if let Some((provider, since)) = row.called_provider.zip(row.begun_at) {
+        if let Some((provider, since)) = row.called_provider.clone().zip(row.begun_at) {
             let calls = self.calls.entry(provider).or_insert(CallsInProgress { count: 0, since });
             *calls = CallsInProgress { count: calls.count + count, since: calls.since.min(since) };
         }
         if let (Some(status), Some(since)) = (row.failed_status.as_deref().and_then(Status::parse), row.failed_at) {
             lane.failed += count;
+            let last_outcome = row.last_class.as_deref().and_then(OutcomeClass::parse);
+            if (status, last_outcome) == (Status::FailedNotRetryable, Some(OutcomeClass::RecipientRejected)) {
+                return self.add_wrong_addresses(row);
+            }
             self.add_failed(FailedGroup {
                 client: row.client,
                 status,
                 last_provider: read_provider(row.last_provider.as_deref()),
-                last_outcome: row.last_class.as_deref().and_then(OutcomeClass::parse),
+                last_outcome,
                 count,
                 retryable: row.retryable.unsigned_abs(),
                 since,
@@ -156,6 +181,21 @@ impl Backlog {
         last.retryable += group.retryable;
         last.since = last.since.min(group.since);
         last.latest = last.latest.max(group.latest);
+    }
+
+    /// The same for wrong addresses.
+    fn add_wrong_addresses(&mut self, row: BacklogRow) {
+        let (client, provider) = (row.client, read_provider(row.last_provider.as_deref()));
+        let [of_hour, since_yesterday, of_week] =
+            [row.of_hour, row.since_yesterday, row.of_week].map(i64::unsigned_abs);
+        let Some(last) =
+            self.wrong_addresses.last_mut().filter(|last| last.client == client && last.provider == provider)
+        else {
+            return self.wrong_addresses.push(WrongAddresses { client, provider, of_hour, since_yesterday, of_week });
+        };
+        last.of_hour += of_hour;
+        last.since_yesterday += since_yesterday;
+        last.of_week += of_week;
     }
 }
 
@@ -219,10 +259,17 @@ impl BacklogCache {
 
     async fn count(&self) -> Result<Backlog, StoreError> {
         let (Database { slow, clock, .. }, longest_wait) = (&*self.outbox.database, &self.outbox.longest_wait);
-        let statement = || sqlx::query_file_as!(BacklogRow, "src/store/outbox/manage/backlog.sql").fetch_all(slow);
+        let [yesterday, week] = [Day::of(clock.now()).plus(-1), first_day_of_week(clock.now())].map(Day::first_id);
+        let statement =
+            || sqlx::query_file_as!(BacklogRow, "src/store/outbox/manage/backlog.sql", yesterday, week).fetch_all(slow);
         let rows: Vec<BacklogRow> = slow.repeat("backlog", statement).await?;
-        let mut backlog =
-            Backlog { counted_at: clock.now(), lanes: HashMap::new(), calls: HashMap::new(), failed: Vec::new() };
+        let mut backlog = Backlog {
+            counted_at: clock.now(),
+            lanes: HashMap::new(),
+            calls: HashMap::new(),
+            failed: Vec::new(),
+            wrong_addresses: Vec::new(),
+        };
         rows.into_iter().for_each(|row| backlog.add(row, longest_wait.unwrap_or_default()));
         backlog.failed.sort_by_key(|group| Reverse(group.count));
         Ok(backlog)

@@ -1,0 +1,99 @@
+//! The part of the overview on the last 7 days: deliveries, bounces, complaints and wrong addresses.
+
+use maud::{Markup, html};
+
+use crate::{
+    console::{
+        charts,
+        format::{self, Severity},
+        parameters::{Parameters, link},
+    },
+    delivery::{DeliveryEventKind, OutcomeClass, Status},
+    operator::{Deliveries, DeliveryFigure},
+    store::Backlog,
+};
+
+/// The filter for messages whose recipients were all rejected by a provider or suppressed.
+pub fn wrong_address_filter() -> Parameters {
+    Parameters::of(&[
+        ("status", Status::FailedNotRetryable.as_str()),
+        ("last_outcome", OutcomeClass::RecipientRejected.as_str()),
+    ])
+}
+
+pub fn section(deliveries: &Deliveries, backlog: &Backlog) -> Markup {
+    let statistics = &deliveries.statistics;
+    html! {
+        div.heading {
+            h2 { "Last 7 days" }
+            @if deliveries.events_are_set_up && statistics.counted_since > statistics.start {
+                p.muted { "Events are counted since " (format::time(statistics.counted_since)) "." }
+            }
+        }
+        @if !deliveries.events_are_set_up {
+            p.notice.neutral { "Deliveries, bounces and complaints are unknown: no provider is set up to report them." }
+        } @else if !deliveries.has_events() {
+            p.notice.neutral {
+                "No delivery, bounce or complaint was counted. " a href="providers" { "See each provider’s last event" } "."
+            }
+        }
+        div.tiles.figures {
+            @if deliveries.has_events() { @for figure in deliveries.figures { (events(figure)) } }
+            (wrong_addresses(deliveries, backlog))
+        }
+        @if deliveries.has_events() { (charts::render_deliveries(statistics)) }
+    }
+}
+
+fn events(figure: DeliveryFigure) -> Markup {
+    let severity = match figure.kind {
+        DeliveryEventKind::Delivered if figure.count > 0 => Severity::Good,
+        _ => Severity::Neutral,
+    };
+    let label = format::label(figure.kind.as_str());
+    html! {
+        a.card.(severity.class()) href=(link("messages", &[("delivery", figure.kind.as_str())])) {
+            @if let Some(rate) = figure.rate() {
+                strong { (format::number(figure.count)) } " " (label) " "
+                small { (percent(rate)) " of " (format::count(figure.recipients, "recipient")) }
+            } @else {
+                strong { "Unknown" } " " (label) " " small { "The providers in use do not report it" }
+            }
+        }
+    }
+}
+
+fn wrong_addresses(deliveries: &Deliveries, backlog: &Backlog) -> Markup {
+    let (mut rejected, mut suppressed) = (0, 0);
+    for group in &backlog.wrong_addresses {
+        *(if group.provider.is_some() { &mut rejected } else { &mut suppressed }) += group.of_week;
+    }
+    let list = wrong_address_filter().with("accepted_after", &deliveries.statistics.start.date().to_string());
+    html! {
+        a.card.neutral href=(list.link("messages")) {
+            strong { (format::number(rejected + suppressed)) } " Wrong addresses "
+            small { (format::number(rejected)) " rejected, " (format::number(suppressed)) " suppressed" }
+        }
+    }
+}
+
+/// With two decimals below 1%: providers act on 0.1% of complaints.
+fn percent(rate: f64) -> String {
+    match rate * 100.0 {
+        0.0 => "0%".to_owned(),
+        ..0.01 => "Under 0.01%".to_owned(),
+        percent @ ..1.0 => format!("{percent:.2}%"),
+        percent => format!("{percent:.1}%"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_small_rate_is_not_rounded_to_zero() {
+        let rates = [0.0, 0.000_01, 0.001_2, 0.042_8, 1.0].map(percent);
+        assert_eq!(rates, ["0%", "Under 0.01%", "0.12%", "4.3%", "100.0%"]);
+    }
+}

@@ -1,0 +1,150 @@
+//! The webhooks that have failed, and retrying them.
+
+use http::StatusCode;
+use maud::{Markup, html};
+
+use super::PAGE_SIZE;
+use crate::{
+    console::{
+        error::PageError,
+        format::{self, Severity},
+        forms::{self, Fields},
+        layout::{Page, Reply},
+        parameters::{InvalidField, Parameters, link},
+        request::PageContext,
+        session::Access,
+    },
+    message::ClientId,
+    operator::input,
+    store::{EventId, FailedWebhook, FailedWebhookCount},
+};
+
+const TITLE: &str = "Failed webhooks";
+
+pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+    Ok(match results(context).await {
+        Ok(results) => Page::live(TITLE, html! { (form(context, None)) (results) }).into(),
+        Err(error) => {
+            Page::new(TITLE, form(context, Some(&error.into_field()?))).with_status(StatusCode::BAD_REQUEST).into()
+        }
+    })
+}
+
+/// "3 webhooks", or "At least 10,000 webhooks".
+pub fn counted(failed: &FailedWebhookCount) -> String {
+    format!("{}{}", if failed.has_more { "At least " } else { "" }, format::count(failed.count, "webhook"))
+}
+
+fn form(context: &PageContext, invalid: Option<&InvalidField>) -> Markup {
+    let fields = Fields { values: context.parameters(), invalid };
+    html! {
+        h1 { (TITLE) }
+        p.muted { "Events that the endpoint of a client has not accepted. Emails are sent as usual." }
+        form.card action="webhooks" {
+            (fields.error())
+            div.fields {
+                (fields.text("client", "Client"))
+                div.buttons { button { "Filter" } a.button href="webhooks" { "Clear" } }
+            }
+        }
+    }
+}
+
+async fn results(context: &PageContext) -> Result<Markup, PageError> {
+    let given = context.parameters();
+    given.allow_only(&["client", "page"])?;
+    let client = input::client("client", given.get("client"))?;
+    let page = context.operator().failed_webhooks(client.as_ref(), given.get("page"), Some(PAGE_SIZE)).await?;
+    Ok(html! {
+        div #webhooks .stack data-live {
+            @if page.entries.is_empty() { p.card { "There is no failed webhook." } }
+            @for failed in page.entries.chunk_by(|one, next| one.client == next.client) { (of_client(context, failed)) }
+            (forms::page_links("webhooks", given, page.next_token.clone()))
+        }
+    })
+}
+
+fn of_client(context: &PageContext, failed: &[FailedWebhook]) -> Markup {
+    let client = failed.first().map_or("", |first| first.client.as_str());
+    html! {
+        section.card {
+            div.heading {
+                h2 { "Client " (client) }
+                @if context.may(Access::Operate) {
+                    a.button href=(link("retry-webhooks", &[("client", client)])) { "Retry all…" }
+                }
+            }
+            table.rows {
+                thead { tr {
+                    th { "Message" } th { "Last error" } th.number { "Attempts" } th { "Last attempt" }
+                    th { "Next attempt" } th { span.visually-hidden { "Action" } }
+                } }
+                tbody { @for webhook in failed { (row(context, webhook)) } }
+            }
+        }
+    }
+}
+
+fn row(context: &PageContext, webhook: &FailedWebhook) -> Markup {
+    let hidden = Parameters::of(&[("client", &webhook.client), ("event", &webhook.event_id.to_string())]);
+    html! {
+        tr {
+            td data-label="Message" { (format::message_link(&webhook.event_id.message_id.to_string())) }
+            td data-label="Last error" { (webhook.last_error) }
+            td.number data-label="Attempts" { (webhook.attempts) }
+            td data-label="Last attempt" { @if let Some(at) = webhook.last_attempt_at { (format::time(at)) } }
+            td data-label="Next attempt" {
+                @match webhook.next_attempt_at {
+                    Some(at) => { (format::time(at)) }
+                    None => { (Severity::Warning.badge("Given up")) }
+                }
+            }
+            td.number {
+                @if context.may(Access::Operate) {
+                    (forms::post(&context.session, "retry-webhooks", &hidden, html! { button { "Retry" } }))
+                }
+            }
+        }
+    }
+}
+
+fn read_client(context: &PageContext) -> Result<ClientId, PageError> {
+    input::client("client", context.parameters().get("client"))?
+        .ok_or_else(|| PageError::invalid("client", "is missing"))
+}
+
+/// Asks before all failed webhooks of a client are retried.
+pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
+    context.parameters().allow_only(&["client"])?;
+    let client = read_client(context)?;
+    let Some(failed) = context.store().webhooks.count_failed(Some(&client)).await? else {
+        return Ok(Reply::notice("webhooks", Severity::Neutral, &format!("Client {client} has no failed webhook.")));
+    };
+    let action = format!("Retry {}", counted(&failed).to_lowercase());
+    let buttons = forms::confirm_buttons("primary", &action, "webhooks");
+    let body = html! {
+        p {
+            "All failed webhooks of client " (client) " are posted again, also those that were given up. Their attempts "
+            "and their time limit are counted from zero."
+        }
+        (forms::post(&context.session, "retry-webhooks", &Parameters::of(&[("client", client.as_str())]), buttons))
+    };
+    Ok(Page::dialog(&format!("{action}?"), body).into())
+}
+
+pub async fn retry(context: &PageContext) -> Result<Reply, PageError> {
+    let given = context.parameters();
+    given.allow_only(&["token", "client", "event"])?;
+    let client = read_client(context)?;
+    let read_event = |text| EventId::parse(text).ok_or_else(|| PageError::invalid("event", "is not an event ID"));
+    let event = given.all("event").next().map(read_event).transpose()?;
+    let (severity, text) = match context.operator().retry_webhooks(&context.session.actor(), &client, event).await? {
+        0 => {
+            (Severity::Warning, "Nothing was retried: it was accepted or retried meanwhile, or is being posted.".into())
+        }
+        count => {
+            (Severity::Good, format!("Queued {} of client {client} again.", format::count(count as u64, "webhook")))
+        }
+    };
+    Ok(Reply::notice("webhooks", severity, &text))
+}

@@ -1,0 +1,76 @@
+//! The deliveries, bounces and complaints of the last 7 days, with their rates.
+
+use std::collections::BTreeMap;
+
+use super::{Error, Operator};
+use crate::{
+    config,
+    delivery::DeliveryEventKind,
+    store::{DeliveryCounts, DeliveryStatistics},
+};
+
+/// What providers have reported in the last 7 days.
+pub(crate) struct Deliveries {
+    pub statistics: DeliveryStatistics,
+    /// Deliveries, bounces and complaints.
+    pub figures: [DeliveryFigure; 3],
+    /// `false` if no event was counted, and the settings have providers, but none with `events`.
+    pub events_are_set_up: bool,
+}
+
+/// The events of one kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct DeliveryFigure {
+    pub kind: DeliveryEventKind,
+    pub count: u64,
+    /// The recipients of the providers that report such events. The others would only lower the rate.
+    pub recipients: u64,
+}
+
+impl Deliveries {
+    /// Whether any event was counted.
+    pub fn has_events(&self) -> bool {
+        self.figures.iter().any(|figure| figure.count > 0)
+    }
+}
+
+impl DeliveryFigure {
+    /// From 0 to 1; `None` if no provider that reports such events has sent anything.
+    pub fn rate(self) -> Option<f64> {
+        (self.recipients > 0).then(|| self.count as f64 / self.recipients as f64)
+    }
+}
+
+impl Operator {
+    /// Its cost does not depend on the number of events.
+    pub(crate) async fn deliveries(&self) -> Result<Deliveries, Error> {
+        let (statistics, settings) = (self.store.statistics.deliveries().await?, self.settings());
+        let figures = figures(&statistics.providers, |name| settings.providers.get(name));
+        let is_in_settings =
+            settings.providers.is_empty() || settings.providers.values().any(|provider| provider.events.is_some());
+        let events_are_set_up = is_in_settings || figures.iter().any(|figure| figure.count > 0);
+        Ok(Deliveries { statistics, figures, events_are_set_up })
+    }
+}
+
+/// A provider reports a kind of events if its settings say so, or if it has done so: a process need not know them all.
+fn figures<'a>(
+    providers: &BTreeMap<String, DeliveryCounts>,
+    settings_of: impl Fn(&str) -> Option<&'a config::Provider>,
+) -> [DeliveryFigure; 3] {
+    let mut figures = [DeliveryEventKind::Delivered, DeliveryEventKind::Bounced, DeliveryEventKind::Complained]
+        .map(|kind| DeliveryFigure { kind, count: 0, recipients: 0 });
+    for (name, &DeliveryCounts { sent, delivered, bounced, complained }) in providers {
+        let settings = settings_of(name);
+        let reports_deliveries = delivered > 0 || settings.is_some_and(config::Provider::reports_deliveries);
+        let reports_any = delivered + bounced + complained > 0 || settings.is_some_and(|known| known.events.is_some());
+        // Events also arrive for emails that were sent before the period, or by a version that did not count them.
+        let recipients = sent.max(delivered + bounced).max(complained);
+        let counts = [(delivered, reports_deliveries), (bounced, reports_any), (complained, reports_any)];
+        for (figure, (count, is_reported)) in figures.iter_mut().zip(counts) {
+            figure.count += count;
+            figure.recipients += if is_reported { recipients } else { 0 };
+        }
+    }
+    figures
+}

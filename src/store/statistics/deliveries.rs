@@ -1,0 +1,116 @@
+//! What providers accepted and reported in the last 7 days, by the hour.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use serde_json::{Value, json};
+use time::OffsetDateTime;
+
+use super::{StatisticsStore, minute_of, unsigned};
+use crate::{
+    delivery::DeliveryEventKind,
+    store::{StoreError, day::Day},
+};
+
+/// The period is today (UTC) and the days before it.
+const DAYS: i64 = 7;
+
+/// The length of an interval, in minutes.
+pub(super) const STEP: i64 = 60;
+
+pub(super) const KEPT_MINUTES: i64 = DAYS * 24 * 60;
+
+/// Recipients that were accepted, and the events that were reported.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct DeliveryCounts {
+    /// Recipients that a provider accepted.
+    pub sent: u64,
+    /// Events of the kind `DELIVERED`.
+    pub delivered: u64,
+    /// Events of the kind `BOUNCED`.
+    pub bounced: u64,
+    /// Events of the kind `COMPLAINED`.
+    pub complained: u64,
+}
+
+/// The counts of today (UTC) and the 6 days before.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DeliveryStatistics {
+    /// When the period began.
+    pub start: OffsetDateTime,
+    /// The same, or a later hour if nothing was ever counted before it.
+    pub counted_since: OffsetDateTime,
+    /// When the counts were read.
+    pub now: OffsetDateTime,
+    /// The counts of all providers for each hour from `start`. The last hour is not over.
+    pub hours: Vec<DeliveryCounts>,
+    /// The totals of each provider.
+    pub providers: BTreeMap<String, DeliveryCounts>,
+}
+
+impl DeliveryStatistics {
+    /// The length of an interval of `hours`.
+    pub const STEP: Duration = Duration::from_mins(STEP.unsigned_abs());
+}
+
+impl DeliveryCounts {
+    pub(super) fn count_events(&mut self, kind: DeliveryEventKind, events: u64) {
+        match kind {
+            DeliveryEventKind::Delivered => self.delivered += events,
+            DeliveryEventKind::Bounced => self.bounced += events,
+            DeliveryEventKind::Complained => self.complained += events,
+            DeliveryEventKind::Delayed | DeliveryEventKind::Unsubscribed => {}
+        }
+    }
+
+    pub(super) fn add(&mut self, other: Self) {
+        self.sent += other.sent;
+        self.delivered += other.delivered;
+        self.bounced += other.bounced;
+        self.complained += other.complained;
+    }
+
+    /// A row of `statistics_delivery`, as `write.sql` reads it.
+    pub(super) fn row(self, minute: i64, provider: &str) -> Value {
+        json!({
+            "minute": minute,
+            "provider": provider,
+            "sent": self.sent,
+            "delivered": self.delivered,
+            "bounced": self.bounced,
+            "complained": self.complained,
+        })
+    }
+}
+
+impl StatisticsStore {
+    /// The deliveries of the last 7 days. One statement, which reads a row for each hour and provider.
+    pub async fn deliveries(&self) -> Result<DeliveryStatistics, StoreError> {
+        let now = self.database.clock.now();
+        let statement = || {
+            sqlx::query!(
+                "select minute, provider, sent, delivered, bounced, complained from statistics_delivery order by minute"
+            )
+            .fetch_all(&self.database.general)
+        };
+        let rows = self.database.general.repeat("statistics", statement).await?;
+        let start = first_day_of_week(now).start();
+        let (first, last) = (minute_of(start), minute_of(now) / STEP * STEP);
+        let counted_from = rows.first().map_or(last, |row| row.minute).clamp(first, last);
+        let mut hours = vec![DeliveryCounts::default(); ((last - first) / STEP) as usize + 1];
+        let mut providers: BTreeMap<String, DeliveryCounts> = BTreeMap::new();
+        for row in rows.into_iter().filter(|row| (first..=last).contains(&row.minute)) {
+            let [sent, delivered, bounced, complained] =
+                [row.sent, row.delivered, row.bounced, row.complained].map(unsigned);
+            let counts = DeliveryCounts { sent, delivered, bounced, complained };
+            hours[((row.minute - first) / STEP) as usize].add(counts);
+            providers.entry(row.provider).or_default().add(counts);
+        }
+        let counted_since = OffsetDateTime::UNIX_EPOCH + time::Duration::minutes(counted_from);
+        Ok(DeliveryStatistics { start, counted_since, now, hours, providers })
+    }
+}
+
+/// The first of the 7 days that end with today (UTC).
+pub(in crate::store) fn first_day_of_week(now: OffsetDateTime) -> Day {
+    Day::of(now).plus(1 - DAYS)
+}
