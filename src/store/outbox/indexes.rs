@@ -27,7 +27,7 @@ struct Index {
     definition: &'static str,
 }
 
-/// `list/look_up.sql` repeats these expressions and conditions. Each entry takes about 7 µs of the database's CPU to
+/// `list/look_up.sql` repeats these expressions and conditions. Each entry takes about 10 µs of the database's CPU to
 /// write, so a message gets none that it does not need.
 const INDEXES: [Index; 4] = [
     Index { parent: "message", name: "recipient", definition: "(hashtext(lower(recipients[1])), id)" },
