@@ -63,12 +63,14 @@ impl List {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut request = self.first_request()?;
         let mut client = self.service.connect_as_operator().await?;
-        let (mut table, mut left) = (Table::new(HEADS), self.limit);
+        let (mut table, mut left, mut shows_progress) = (Table::new(HEADS), self.limit, false);
         // A page may be short or empty although others follow.
         while left > 0 {
             request.page_size = i32::try_from(left.min(PAGE)).unwrap_or(i32::MAX);
             let page = client.list_messages(self.service.request(request.clone())).await;
-            output::progress("");
+            if shows_progress {
+                output::progress("");
+            }
             let page = page?.into_inner();
             if !page.search_applied && (self.search.is_some() || self.delivery.is_some()) {
                 return Err(CommandError::other("the service has a version without --search and --delivery"));
@@ -82,7 +84,8 @@ impl List {
             if is_last || is_closed {
                 return Ok(ExitStatus::Done);
             }
-            if left > 0 && page.searched_back_to.is_some() {
+            shows_progress = left > 0 && page.searched_back_to.is_some();
+            if shows_progress {
                 output::progress(&format!("searched back to {} …", time(page.searched_back_to)));
             }
         }
