@@ -1,4 +1,4 @@
-//! What a page returns, and the layout around it: head, navigation, the result of the last action, footer.
+//! What a page returns, and the layout around it: head, search box, navigation, the result of the last action, footer.
 
 use axum::{
     extract::Request,
@@ -24,7 +24,7 @@ use crate::telemetry::version;
 /// The links of the navigation: text, who sees it, and the pages that belong to it. It leads to the first one.
 const NAVIGATION: [(&str, Access, &[&str]); 6] = [
     ("Overview", Access::Monitor, &[""]),
-    ("Messages", Access::Monitor, &["messages", "message", "retry", "remove-and-retry", "resend", "cancel"]),
+    ("Messages", Access::Monitor, &["messages", "address", "message", "retry", "remove-and-retry", "resend", "cancel"]),
     ("Providers", Access::Monitor, &["providers", "provider-mode"]),
     ("Lanes", Access::Monitor, &["lanes", "lane-mode"]),
     ("Suppressions", Access::Inspect, &["suppressions", "add-suppression", "remove-suppression"]),
@@ -40,11 +40,13 @@ pub(super) struct Page {
     body: Markup,
     status: StatusCode,
     is_live: bool,
+    /// The text in the search box.
+    search: String,
 }
 
 impl Page {
     pub fn new(title: &str, body: Markup) -> Self {
-        Self { title: title.to_owned(), body, status: StatusCode::OK, is_live: false }
+        Self { title: title.to_owned(), body, status: StatusCode::OK, is_live: false, search: String::new() }
     }
 
     /// A page that the script keeps current: it updates each element that has `data-live` and an ID.
@@ -55,6 +57,10 @@ impl Page {
     /// A narrow page with one question or one statement.
     pub fn dialog(title: &str, body: Markup) -> Self {
         Self::new(title, html! { section.card.dialog { h1 { (title) } (body) } })
+    }
+
+    pub fn with_search(self, text: &str) -> Self {
+        Self { search: text.to_owned(), ..self }
     }
 
     pub fn with_status(self, status: StatusCode) -> Self {
@@ -162,7 +168,7 @@ impl Layout {
                     a.skip href="#main" { "Skip to the content" }
                     header.top {
                         a.brand href="./" { "Postrider" }
-                        @if let Some(session) = &self.session { (self.navigation(session)) }
+                        @if let Some(session) = &self.session { (search_box(session, page)) div.menu { (self.navigation(session)) } }
                     }
                     main #main tabindex="-1" {
                         p #outdated .notice.bad role="alert" hidden {}
@@ -200,6 +206,21 @@ impl Layout {
                 @if page.is_live {
                     label data-needs-script hidden { input #live type="checkbox" checked; " Update every 5 seconds" }
                 }
+            }
+        }
+    }
+}
+
+/// It is outside the parts that the script updates, so an update keeps what has been typed.
+fn search_box(session: &Session, page: &Page) -> Markup {
+    // A page with that status is loaded again every few seconds, and a search would fail too.
+    let is_offered = session.access >= Access::Inspect && page.status != StatusCode::SERVICE_UNAVAILABLE;
+    html! {
+        @if is_offered {
+            form.search action="messages" role="search" {
+                input name="search" type="search" value=(page.search) aria-label="Search messages"
+                    placeholder="Address, subject or ID" autocapitalize="none" spellcheck="false";
+                button { "Search" }
             }
         }
     }

@@ -148,7 +148,7 @@ async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let _permit = match context.input.page.as_str() {
         // They take `count_permit` if they need it.
         "retry" | "cancel" => None,
-        "messages" | "message" | "resend" | "preview" | "download" | "attachment" => {
+        "messages" | "address" | "message" | "resend" | "preview" | "download" | "attachment" => {
             context.console.message_permits.acquire().await.ok()
         }
         _ => context.console.page_permits.acquire().await.ok(),
@@ -162,6 +162,7 @@ async fn show(context: &PageContext) -> Result<Reply, PageError> {
         "message" => pages::message::show(context).await,
         "lanes" => pages::lanes::show(context).await,
         "audit" => pages::audit::show(context).await,
+        "address" => pages::address::show(inspect()?).await,
         "preview" => pages::content::preview(inspect()?).await,
         "download" => pages::content::download(inspect()?).await,
         "attachment" => pages::content::attachment(inspect()?).await,

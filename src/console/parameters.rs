@@ -11,15 +11,22 @@ use crate::message::MessageId;
 pub(super) struct InvalidField {
     pub name: String,
     pub cause: String,
+    /// What the form calls it. Without one, the error has the name.
+    label: Option<&'static str>,
 }
 
 impl InvalidField {
     pub fn new(name: &str, cause: impl Into<String>) -> Self {
-        Self { name: name.to_owned(), cause: cause.into() }
+        Self { name: name.to_owned(), cause: cause.into(), label: None }
+    }
+
+    /// Takes the field's label from the names and labels of a form.
+    pub fn labeled(self, labels: impl IntoIterator<Item = (&'static str, &'static str)>) -> Self {
+        Self { label: labels.into_iter().find(|(name, _)| *name == self.name).map(|(_, label)| label), ..self }
     }
 
     pub fn notice(&self) -> Markup {
-        html! { p #invalid .notice.bad role="alert" { (self.name) ": " (self.cause) } }
+        html! { p #invalid .notice.bad role="alert" { (self.label.unwrap_or(&self.name)) ": " (self.cause) } }
     }
 }
 

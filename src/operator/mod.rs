@@ -47,7 +47,7 @@ pub(crate) use suppressions::{AddressRemoval, EntryRemoval, ImportRequest, Remov
 const PAGE: usize = 50;
 
 /// The most entries of a page. That many of the largest entries stay below the 4 MB that gRPC clients accept.
-const PAGE_LIMIT: usize = 1_000;
+pub(crate) const PAGE_LIMIT: usize = 1_000;
 
 /// Carries out the requests of operators. Cheap to clone.
 #[derive(Clone)]

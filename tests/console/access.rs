@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use postrider::proto::v1::{Attachment, ProviderMode, SendEmailRequest, Status};
 
-use super::{KEY, System, column, hashes, short, sign_in, url};
+use super::{KEY, System, column, hashes, open_message, sign_in, url};
 use crate::support::{
     app::TestApp,
     browser::Browser,
@@ -16,7 +16,7 @@ use crate::support::{
 };
 
 /// A second process on the system's database, with a client for each scope. The key of each is its scope.
-async fn with_clients(system: &System) -> TestApp {
+pub async fn with_clients(system: &System) -> TestApp {
     let mut setup = system.setup.clone().unset("console.keys").set("process.roles", vec!["api"]);
     for (name, scope) in [("ada", "operate"), ("ines", "inspect"), ("mo", "monitor"), ("shop", "send")] {
         setup = setup.set(&format!("clients.{name}.keys"), hashes(scope));
@@ -195,7 +195,9 @@ async fn the_documented_nginx_block_serves_it_below_a_prefix_with_and_without_tl
         let cookie = browser.client.get_named_cookie("postrider-session").await.unwrap();
         assert_eq!((cookie.path(), cookie.secure()), (Some("/mail/console"), Some(tls.is_some())));
 
-        for name in ["Messages", &short(&ids[0]), "Retry…", "Retry 1 message"] {
+        browser.press("Messages").await;
+        open_message(&browser, &ids[0]).await;
+        for name in ["Retry…", "Retry 1 message"] {
             browser.press(name).await;
         }
         browser.sees("Retried 1 message.").await;

@@ -3,7 +3,7 @@
 use fantoccini::key::Key;
 use postrider::proto::v1::{ProviderMode, Status};
 
-use super::{KEY, System, short, url};
+use super::{KEY, System, url};
 use crate::support::{
     browser::{Browser, PHONE_WIDTH},
     caller::{email_to, emails, until},
@@ -29,6 +29,8 @@ async fn a_message_is_found_and_retried_and_a_provider_turned_off_by_keyboard_al
     browser.tab_to("Skip to the content").await;
     browser.type_keys(&Key::Enter).await;
     browser.wait("return document.activeElement.matches('main')", &[]).await;
+    browser.tab_to("Filters").await;
+    browser.type_keys(&Key::Enter).await;
     browser.tab_to("Client").await;
     browser.type_keys("shop").await;
     browser.enter().await;
@@ -72,18 +74,18 @@ async fn every_page_fits_a_phone_and_is_legible_in_light_and_dark_mode() {
     (email.subject, email.text) = ("W".repeat(200), "W".repeat(2_000));
     email.html = "<table width=2000><tr><td>Wide</table>".into();
     request.idempotency_key.clear();
-    let id =
-        system.refused("a_client_with_a_very_long_name_that_has_no_place_to_break_a_line", [request]).await.remove(0);
+    system.refused("a_client_with_a_very_long_name_that_has_no_place_to_break_a_line", [request]).await;
     system.sent(email_to("ada@example.net")).await;
     system.app.set_provider_mode("backup", ProviderMode::Off).await.unwrap();
 
     let browser = system.browser(Scripts::On, "add-suppression").await;
     browser.use_phone().await;
     browser.fill("Address", &address).await;
-    let message = short(&id);
+    let subject = "W".repeat(200);
     for (near, links) in [
-        ("", &["Suppress the address", "Remove…", "Go back", "Add an address…"][..]),
-        ("", &["Messages", &message, "Text", "Source", "Cancel…", "Audit log"]),
+        ("", &["Suppress the address", "Remove…", "Go back", &address][..]),
+        ("", &["Filter them", "Suppressions", "Add an address…"]),
+        ("", &["Messages", &subject, "Text", "Source", "Cancel…", "Audit log"]),
         ("", &["Providers", "Turn off…", "Lanes"]),
         ("a_client", &["Pause…"]),
         ("", &["Pause the lane", "Overview", "Retry…"]),

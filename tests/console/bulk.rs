@@ -44,7 +44,8 @@ async fn a_bulk_action_shows_its_count_first_and_changes_only_those_messages() {
     system.reach(&others, Status::Canceled).await;
     system.reach(&later, Status::FailedNotRetryable).await;
     browser.open("messages?client=billing").await;
-    browser.press("Cancel all that match…").await;
+    assert_eq!(browser.texts(".bulk").await, [""; 0], "finished messages have no buttons");
+    browser.open("cancel?all=1&client=billing").await;
     browser.sees_in("h1", "Nothing to cancel").await;
     browser.press("Audit log").await;
     assert_eq!(column(&browser, "Action").await, ["Cancel messages", "Retry messages", "Sign in"]);
@@ -86,8 +87,9 @@ async fn selected_messages_are_retried_and_canceled() {
     }
     let browser = system.browser(Scripts::Off, "").await;
     browser.press_near("And 1 more group", "Show all").await;
-    assert_eq!(column(&browser, "Message").await.len(), 11);
-    browser.press("Cancel selected…").await;
+    assert_eq!(column(&browser, "Subject").await.len(), 11);
+    assert_eq!(browser.texts(".bulk button").await, [""; 0], "nothing is selected");
+    browser.open("cancel").await;
     browser.sees("select at least one message").await;
     for (verb, selected, status) in
         [("Retry", &ids[..2], Status::SuccessSent), ("Cancel", &ids[2..4], Status::Canceled)]

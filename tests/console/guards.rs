@@ -132,8 +132,18 @@ async fn pages_need_a_session_and_allow_nothing_inline() {
     let system = System::start().await;
     let id = system.failed("shop", emails("a", 1)).await.remove(0);
     let (visitor, stranger) = (Visitor::signed_in(&system.app, KEY).await, Visitor::new(&system.app).await);
-    let pages =
-        ["", "messages", "providers", "lanes", "webhooks", "suppressions", "audit", "unknown"].map(str::to_owned);
+    let pages = [
+        "",
+        "messages",
+        "address?address=a@example.net",
+        "providers",
+        "lanes",
+        "webhooks",
+        "suppressions",
+        "audit",
+        "unknown",
+    ]
+    .map(str::to_owned);
     for page in
         pages.into_iter().chain(["message", "retry", "download", "preview"].map(|page| format!("{page}?id={id}")))
     {
@@ -158,14 +168,17 @@ async fn bad_input_is_named_and_changes_nothing() {
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     for (page, error) in [
         ("?hours=2", "hours: is not one of 1, 6, 24"),
-        ("messages?status=sent", "status: is not one of FAILED, QUEUED, NOT_YET_SENT"),
-        ("messages?recipient=ada", "recipient: has no"),
-        ("messages?accepted_after=today", "accepted_after: is not a time"),
-        ("messages?client=a&client=b", "client: is given more than once"),
+        ("messages?status=sent", "Status: is not one of FAILED, QUEUED, NOT_YET_SENT"),
+        ("messages?recipient=ada", "Recipient: has no"),
+        ("messages?accepted_after=today", "Accepted from (UTC): is not a time"),
+        ("messages?client=a&client=b", "Client: is given more than once"),
         ("messages?%3Cb%3E=1", "&lt;b&gt;: is not a filter"),
+        ("messages?delivery=lost", "Delivery: is not one of DELIVERED"),
+        ("messages?search=ada&search=bob", "Search: is given more than once"),
+        ("address?address=ada", "address: has no"),
         ("messages?page=2", "page: is "),
         ("message", "id: is missing"),
-        ("suppressions?domain=a+b", "domain: is not a domain name"),
+        ("suppressions?domain=a+b", "Domain: is not a domain name"),
         ("remove-suppression?address=ada@example.org&reason=BOUNCE", "reason: is not a field"),
         ("audit?client=%00", "client: contains a null character"),
     ] {
@@ -174,6 +187,8 @@ async fn bad_input_is_named_and_changes_nothing() {
     for (page, fields, error) in [
         ("cancel", "count=1", "selection: is empty"),
         ("cancel", "count=1&all=1&clinet=other", "clinet: is not a filter"),
+        ("cancel", "count=1&all=1&search=other", "Search: cannot be used to retry or cancel"),
+        ("retry", "count=1&all=1&delivery=BOUNCED", "Delivery: cannot be used to retry or cancel"),
         ("cancel", "count=1&all=0", "all: is not one of"),
         ("cancel", "count=1&id=01a231ab-bfb8-7e39-84bf-7aabb408eade&client=other", "client: is not a field"),
         ("add-suppression", "address=ada@example.org&for_client=shop", "for_client: is not a field"),
@@ -181,7 +196,7 @@ async fn bad_input_is_named_and_changes_nothing() {
         ("retry", "all=1", "count: is not a number"),
         ("provider-mode", "provider=other&mode=off", "provider: is not a provider"),
         ("provider-mode", "provider=primary", "mode: is missing"),
-        ("add-suppression", "address=ada", "address: has no"),
+        ("add-suppression", "address=ada", "Address: has no"),
     ] {
         visitor.post(page, fields).await.assert(400, error);
     }
@@ -207,7 +222,7 @@ async fn a_suppression_needs_a_known_client_and_its_removal_says_if_others_remai
     let setup = setup.set("clients.shop.keys", hashes(KEY)).set("clients.shop.scopes", vec!["operate"]);
     let app = TestApp::start_on(system.app.database.clone(), &setup).await;
     let mut visitor = Visitor::signed_in(&app, KEY).await;
-    visitor.post("add-suppression", "address=a@example.org&client=shpo").await.assert(400, "client: is not a client");
+    visitor.post("add-suppression", "address=a@example.org&client=shpo").await.assert(400, "Client: is not a client");
     visitor.post("add-suppression", "address=a@example.org&client=shop").await;
     visitor.post("add-suppression", "address=a@example.org").await;
     let removed = visitor.post("remove-suppression", "address=a@example.org&client=shop&at_providers=on").await;

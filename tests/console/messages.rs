@@ -2,7 +2,7 @@
 
 use postrider::proto::v1::SendEmailRequest;
 
-use super::{System, column, short};
+use super::{System, column};
 use crate::support::{
     app::TestApp,
     caller::{email_to, emails},
@@ -22,12 +22,14 @@ async fn each_filter_selects_its_messages_and_is_in_the_address_bar() {
     let id = system.failed("shop", [request]).await.remove(0);
     let browser = system.browser(Scripts::Off, "messages").await;
     let finds = async |parameter: &str, expected: &[&str]| {
-        browser.press("Search").await;
+        browser.press("Filter").await;
         assert_eq!(column(&browser, "To").await, expected, "{parameter}");
         assert!(browser.url().await.contains(parameter), "{parameter}");
+        browser.open_filters().await;
         browser.press("Clear").await;
-        browser.click("More filters").await;
+        browser.open_filters().await;
     };
+    browser.open_filters().await;
     let both = ["ada+1@example.net", "other@example.net"];
     finds("messages", &both).await;
     for (label, text, parameter, found) in [
@@ -51,12 +53,11 @@ async fn each_filter_selects_its_messages_and_is_in_the_address_bar() {
         finds(parameter, &both[..found]).await;
     }
 
-    browser.fill("Message ID", &short(&id)).await;
-    browser.press("Search").await;
-    browser.sees("Lists show only the end of an ID").await;
-    assert_eq!(browser.texts(".field:has([aria-invalid]) label").await, ["Message ID"]);
-    browser.fill("Message ID", &id).await;
-    browser.press("Search").await;
+    browser.fill("Recipient", "ada").await;
+    browser.press("Filter").await;
+    browser.sees_in("[role=alert]", "Recipient: has no").await;
+    assert_eq!(browser.texts(".field:has([aria-invalid]) label").await, ["Recipient"]);
+    browser.open(&format!("messages?id={id}")).await;
     browser.sees("ada+1@example.net Rejected primary 550 5.1.1").await;
     system.finish(browser).await;
 }
@@ -67,7 +68,7 @@ async fn a_million_messages_are_counted_listed_and_searched() {
     // The server's files are removed with it, and its long transaction disturbs no other test.
     let server = own_server().await;
     let mut system = System::start_on(Database::on(&server).await, |setup| setup).await;
-    let oldest = short(&system.failed("shop", emails("rare", 1)).await[0]);
+    system.failed("shop", emails("rare", 1)).await;
     let database = system.app.database.clone();
     system.app.finish().await;
     database.execute(include_str!("million.sql")).await;
@@ -77,21 +78,21 @@ async fn a_million_messages_are_counted_listed_and_searched() {
     for (link, newest) in [("1,000,000 Sent", 1_000_000), ("Next page", 999_950), ("First page", 1_000_000)] {
         browser.press(link).await;
         let expected: Vec<String> = (0..50).map(|nth| format!("…{:012}", newest - nth)).collect();
-        assert_eq!(column(&browser, "Message").await, expected, "{link}");
+        assert_eq!(browser.texts(".messages code").await, expected, "{link}");
     }
     for filter in ["status=FAILED&client=shop", "recipient=rare-0@example.net"] {
         browser.open(&format!("messages?{filter}")).await;
         // How far one page searches depends on the machine.
-        while column(&browser, "Message").await.is_empty() {
+        while column(&browser, "To").await.is_empty() {
             browser.sees("Older messages may match").await;
-            browser.press("Next page").await;
+            browser.press("Continue the search").await;
         }
-        assert_eq!(column(&browser, "Message").await, [oldest.as_str()], "{filter}");
+        assert_eq!(column(&browser, "To").await, ["rare-0@example.net"], "{filter}");
     }
 
     browser.press("Overview").await;
     browser.press_near("100,000 messages of client billing failed", "Show messages").await;
-    assert_eq!(column(&browser, "Message").await[0], format!("…{:012}", 100_000));
+    assert_eq!(browser.texts(".messages code").await[0], format!("…{:012}", 100_000));
     browser.press("Retry all that match…").await;
     browser.sees_in("h1", "Retry 100,000 messages?").await;
     system.finish(browser).await;

@@ -3,6 +3,7 @@
 
 mod access;
 mod accessibility;
+mod address;
 mod bulk;
 mod checks;
 mod database;
@@ -14,6 +15,8 @@ mod operations;
 mod preview;
 mod problems;
 mod proxy;
+mod search;
+mod task;
 pub mod visitor;
 mod webhooks;
 
@@ -24,13 +27,19 @@ use postrider::{
     proto::v1::{SendEmailRequest, Status},
     sandbox::{
         Inbox,
+        events::{EventEndpoint, random_secret},
         http::{HttpOptions, HttpServer},
         smtp::{SmtpOptions, SmtpServer},
     },
 };
 
 use crate::support::{
-    app::TestApp, browser::Browser, caller::until, chromium::Scripts, postgres::Database, setup::Setup,
+    app::TestApp,
+    browser::Browser,
+    caller::{email_to, until},
+    chromium::Scripts,
+    postgres::Database,
+    setup::Setup,
 };
 
 const KEY: &str = "k3y";
@@ -62,6 +71,17 @@ impl System {
         let passed = "insert into provider_check (provider, passed_at) values ('primary', now()), ('backup', now()) \
                       on conflict (provider) do update set passed_at = now()";
         system.app.database.execute(passed).await;
+        system
+    }
+
+    /// The first provider reports on each email. The address decides what: see `sandbox/events.rs`.
+    async fn start_with_events() -> Self {
+        let secret = random_secret();
+        let change = |setup: Setup| {
+            setup.set("events.listen", "127.0.0.1:0").set("providers.primary.events.secret", secret.as_str())
+        };
+        let system = Self::start_on(Database::new().await, change).await;
+        system.primary.report_to(EventEndpoint::new(system.app.events_address(), "primary", &secret).unwrap());
         system
     }
 
@@ -133,6 +153,15 @@ impl System {
         id
     }
 
+    /// Sends an email of the client "shop", and returns its ID when the provider has reported on it.
+    async fn reported(&self, address: &str, subject: &str) -> String {
+        let id = self.app.send_as("shop", email_about(address, subject)).await;
+        let events = format!("delivery_event where message_id = '{id}'");
+        until(&events, || async { self.count(&events).await > 0 }).await;
+        self.reach(std::slice::from_ref(&id), Status::SuccessSent).await;
+        id
+    }
+
     /// Waits until these messages, of whichever client, have that status.
     async fn reach(&self, ids: &[String], status: Status) {
         let status = status.as_str_name().trim_start_matches("STATUS_");
@@ -148,6 +177,12 @@ impl System {
         browser.finish().await;
         self.app.finish().await;
     }
+}
+
+fn email_about(address: &str, subject: &str) -> SendEmailRequest {
+    let mut request = SendEmailRequest { idempotency_key: String::new(), ..email_to(address) };
+    request.email.as_mut().unwrap().subject = subject.into();
+    request
 }
 
 fn hashes(key: &str) -> Vec<String> {
@@ -166,6 +201,11 @@ async fn sign_in(browser: &Browser, key: &str) {
 /// The text of a link to a message.
 fn short(id: &str) -> String {
     format!("…{}", &id[24..])
+}
+
+/// Follows the link to a message in a list.
+async fn open_message(browser: &Browser, id: &str) {
+    browser.press_link(&format!("message?id={id}")).await;
 }
 
 /// The cells of a table's column.

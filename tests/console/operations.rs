@@ -2,7 +2,7 @@
 
 use postrider::proto::v1::{ProviderMode, Status};
 
-use super::{OUTAGE, System, column, short};
+use super::{OUTAGE, System, column, open_message};
 use crate::support::{
     caller::{email_to, emails, until},
     chromium::Scripts,
@@ -78,7 +78,7 @@ async fn a_broken_provider_is_shown_with_its_cause_and_can_be_tried_at_once() {
         [(failed_over, "primary: Unavailable", "451 4.3.0"), (skipped, "primary: Skipped", "server error")]
     {
         browser.press_near("backup Available", "Messages last tried here").await;
-        browser.press(&short(&id)).await;
+        open_message(&browser, &id).await;
         assert_eq!(browser.texts(".timeline strong").await, ["Accepted by Postrider", step, "backup: Accepted"]);
         browser.sees_in(".timeline", cause).await;
         browser.press("Providers").await;
@@ -139,7 +139,7 @@ async fn a_suppressed_address_gets_no_email_until_it_is_removed() {
     browser.fill("Address", "ada").await;
     browser.fill("Note (optional)", "asked by <phone>").await;
     browser.press("Suppress the address").await;
-    browser.sees_in("[role=alert]", "address: ").await;
+    browser.sees_in("[role=alert]", "Address: ").await;
     browser.fill("Address", "Ada@example.net").await;
     browser.press("Suppress the address").await;
     browser.sees("ada@example.net All clients Manual asked by <phone>").await;
@@ -151,11 +151,11 @@ async fn a_suppressed_address_gets_no_email_until_it_is_removed() {
 
     browser.press("Clear").await;
     browser.choose("Reason", "Manual").await;
-    browser.press("Search").await;
+    browser.press("Filter").await;
     assert_eq!(column(&browser, "Address").await, ["ada@example.net"]);
     browser.press("Clear").await;
     browser.fill("Domain", "example.net").await;
-    for name in ["Search", "Remove…", "Remove the address"] {
+    for name in ["Filter", "Remove…", "Remove the address"] {
         browser.press(name).await;
     }
     browser.sees("Removed 1 suppression.").await;
@@ -190,10 +190,10 @@ async fn the_audit_log_shows_who_did_what_and_can_be_searched() {
     assert_eq!(column(&browser, "Who").await, ["default (gRPC)"; 3]);
     assert_eq!(column(&browser, "Target").await[2], "provider backup: off");
     browser.choose("Action", "Retry messages").await;
-    browser.press("Search").await;
+    browser.press("Filter").await;
     assert_eq!(column(&browser, "Result").await, ["1 retried"]);
     browser.fill("Who", "nobody").await;
-    browser.press("Search").await;
+    browser.press("Filter").await;
     browser.sees("No entry matches.").await;
     system.finish(browser).await;
 }

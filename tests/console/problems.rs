@@ -322,8 +322,9 @@ async fn the_filter_for_no_provider_lists_and_cancels_only_suppressed_recipients
     Visitor::signed_in(&system.app, KEY).await.post("add-suppression", suppress).await;
     let suppressed = system.failed("shop", emails("listed", 1)).await;
     let browser = system.browser(Scripts::Off, "messages?status=FAILED&provider=(none)").await;
+    browser.open_filters().await;
     browser.choose("Status", "Any").await;
-    browser.press("Search").await;
+    browser.press("Filter").await;
     assert_eq!(column(&browser, "To").await, ["listed-0@example.net"]);
     browser.open("cancel?all=1&provider=(none)").await;
     browser.press("Cancel 1 message").await;

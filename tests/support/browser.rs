@@ -94,12 +94,23 @@ impl Browser {
 
     /// The same in the row, list item or section that contains the text `near`.
     pub async fn press_near(&self, near: &str, name: &str) {
+        self.press_element("control(...arguments)", &[name, near]).await;
+    }
+
+    /// Clicks the first link to that relative URL, and waits for the next page.
+    pub async fn press_link(&self, url: &str) {
+        self.press_element("visible('a').find((link) => link.getAttribute('href') === arguments[0])", &[url]).await;
+    }
+
+    async fn press_element(&self, expression: &str, arguments: &[&str]) {
         self.mark_page().await;
         // The driver repeats a script that a navigation has interrupted, so the script must not click twice.
-        let script = "if (!document.isMarked) return document.readyState === 'complete';
-            if (!document.isClicked) click(control(...arguments));
-            document.isClicked = true";
-        self.wait(script, &[name, near]).await;
+        let script = format!(
+            "if (!document.isMarked) return document.readyState === 'complete';
+            if (!document.isClicked) click({expression});
+            document.isClicked = true"
+        );
+        self.wait(&script, arguments).await;
     }
 
     /// Clicks a control that leads to no other page, such as a checkbox.
@@ -111,6 +122,17 @@ impl Browser {
     pub async fn fill(&self, label: &str, text: &str) {
         self.run::<()>("const field = control(arguments[0]); field.focus(); field.select()", &[label]).await;
         self.devtools("Input.insertText", json!({ "text": text })).await;
+    }
+
+    /// Types into the console's search box, and presses Enter.
+    pub async fn search(&self, text: &str) {
+        self.fill("Search messages", text).await;
+        self.enter().await;
+    }
+
+    /// Unfolds the filters of the console's list of messages.
+    pub async fn open_filters(&self) {
+        self.run("click(document.querySelector('.filters > summary'))", &[]).await
     }
 
     /// Chooses an option by its text, or the value of a date picker.

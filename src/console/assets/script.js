@@ -1,4 +1,4 @@
-// Keeps the figures of a page current, and adds two conveniences to forms. Everything else works without it.
+// Keeps the figures of a page current, and adds a few conveniences. Everything else works without it.
 "use strict";
 
 const INTERVAL_MS = 5000;
@@ -47,6 +47,12 @@ async function keepCurrent() {
 if (live) setTimeout(keepCurrent, INTERVAL_MS);
 
 for (const control of document.querySelectorAll("[data-needs-script]")) control.hidden = false;
+
+// On a phone, a line of links scrolls sideways. The current link must be visible.
+for (const link of document.querySelectorAll(":is(.menu, .tabs) [aria-current]")) {
+  const line = link.closest(".menu, .tabs");
+  line.scrollLeft = link.getBoundingClientRect().right - line.getBoundingClientRect().right + 48;
+}
 
 document.getElementById("select-all")?.addEventListener("change", ({ target }) => {
   for (const box of target.form.querySelectorAll("[name=id]")) box.checked = target.checked;

@@ -18,6 +18,8 @@ use crate::{
 /// How many messages of an entry have a link.
 const LINKED: usize = 3;
 
+const LABELS: [(&str, &str); 3] = [("client", "Who"), ("action", "Action"), ("message", "Message ID")];
+
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     Ok(match results(context).await {
         Ok(results) => {
@@ -25,7 +27,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
             Page::live("Audit log", html! { (form(&fields)) (results) }).into()
         }
         Err(error) => {
-            let fields = Fields { values: context.parameters(), invalid: Some(&error.into_field()?) };
+            let fields = Fields { values: context.parameters(), invalid: Some(&error.into_field()?.labeled(LABELS)) };
             Page::new("Audit log", form(&fields)).with_status(StatusCode::BAD_REQUEST).into()
         }
     })
@@ -40,7 +42,7 @@ fn form(fields: &Fields<'_>) -> Markup {
                 (fields.text("client", "Who"))
                 (fields.select("action", "Action", &AuditAction::ALL.map(AuditAction::as_str)))
                 (fields.text("message", "Message ID"))
-                div.buttons { button.primary { "Search" } a.button href="audit" { "Clear" } }
+                div.buttons { button.primary { "Filter" } a.button href="audit" { "Clear" } }
             }
             @if fields.values.has("message") {
                 small { "Actions that selected this message by a filter are not listed." }

@@ -134,7 +134,7 @@ impl Plan {
         counted_at: OffsetDateTime,
     ) -> Result<Self, PageError> {
         let given = parameters.without(&["all", "include_unknown", "counted_at"]);
-        let filter = filter::read(context, &given).await?;
+        let filter = filter::read_for_action(context, &given).await?;
         let accepted_before = Some(filter.accepted_before.map_or(counted_at, |before| before.min(counted_at)));
         Ok(Self {
             action,

@@ -1,4 +1,4 @@
-//! A filter of messages as parameters of a page: reading it, its form, and its description.
+//! A search and a filter of messages as parameters of a page: reading them, their form, and their description.
 
 use maud::{Markup, html};
 use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc3339};
@@ -9,19 +9,21 @@ use crate::{
         error::PageError,
         format,
         forms::Fields,
-        parameters::{Parameters, choose},
+        parameters::{Parameters, choose, link},
         request::PageContext,
         session::Access,
     },
-    delivery::{OutcomeClass, Status},
+    delivery::{DeliveryEventKind, OutcomeClass, Status},
     operator::{self, FilterText},
     policy::{Violations, request::check_time},
-    store::{Filter, Lane, LastProvider},
+    store::{Filter, Lane, LastProvider, ListQuery, SearchText},
 };
 
 /// Name and label of each parameter, and who may use it. A search for an address would show whether it got email.
-const FIELDS: [(&str, &str, Access); 10] = [
+const FIELDS: [(&str, &str, Access); 12] = [
+    ("search", "Search", Access::Inspect),
     ("status", "Status", Access::Monitor),
+    ("delivery", "Delivery", Access::Monitor),
     ("recipient", "Recipient", Access::Inspect),
     ("client", "Client", Access::Monitor),
     ("provider", "Last provider", Access::Monitor),
@@ -33,8 +35,8 @@ const FIELDS: [(&str, &str, Access); 10] = [
     ("accepted_before", "Accepted before (UTC)", Access::Monitor),
 ];
 
-/// How many of the fields are shown before "More filters".
-const MAIN_FIELDS: usize = 4;
+/// The field that leads to a message, for those who have no search box.
+const ID_FIELD: (&str, &str) = ("id", "Message ID");
 
 /// Stands for the three statuses of failed messages.
 pub const FAILED: &str = "FAILED";
@@ -42,8 +44,31 @@ pub const FAILED: &str = "FAILED";
 /// Stands for the three statuses of messages that are still to be sent: waiting and scheduled ones.
 pub const QUEUED: &str = "QUEUED";
 
-/// Reads a filter. Any other parameter is an error: a misspelled one would select too many messages.
-pub async fn read(context: &PageContext, given: &Parameters) -> Result<Filter, PageError> {
+/// The name and label of each field, for errors.
+pub fn labels() -> impl Iterator<Item = (&'static str, &'static str)> {
+    FIELDS.into_iter().map(|(name, label, _)| (name, label)).chain([ID_FIELD])
+}
+
+/// Reads what a list is to show.
+pub async fn read_query(context: &PageContext, given: &Parameters) -> Result<ListQuery, PageError> {
+    let filter = read(context, given).await?;
+    let search = given.all("search").next().map(SearchText::read).transpose();
+    let search = search.map_err(|cause| PageError::invalid("search", cause))?;
+    let delivery = given.choice("delivery", &DeliveryEventKind::ALL, DeliveryEventKind::as_str)?;
+    Ok(ListQuery { filter, search, delivery })
+}
+
+/// Reads which messages to retry or cancel. Ignoring a search or a delivery state would select too many.
+pub async fn read_for_action(context: &PageContext, given: &Parameters) -> Result<Filter, PageError> {
+    let filter = match ["search", "delivery"].into_iter().find(|name| given.has(name)) {
+        Some(name) => Err(PageError::invalid(name, "cannot be used to retry or cancel. Select messages in the list")),
+        None => read(context, given).await,
+    };
+    filter.map_err(|error| error.into_field().map_or_else(|other| other, |field| field.labeled(labels()).into()))
+}
+
+/// Refuses unknown parameters, since a misspelled one would select too many messages, and those of a higher scope.
+fn check_names(context: &PageContext, given: &Parameters) -> Result<(), PageError> {
     for (name, value) in given.pairs().filter(|(name, _)| *name != "lane") {
         let (name, _, access) = FIELDS
             .into_iter()
@@ -54,6 +79,11 @@ pub async fn read(context: &PageContext, given: &Parameters) -> Result<Filter, P
             return Err(PageError::invalid(name, "is given more than once"));
         }
     }
+    Ok(())
+}
+
+async fn read(context: &PageContext, given: &Parameters) -> Result<Filter, PageError> {
+    check_names(context, given)?;
     let last_outcome = given.choice("last_outcome", &OutcomeClass::ALL, OutcomeClass::as_str)?;
     let statuses = statuses(given)?;
     let (after, before) = (time(given, "accepted_after")?, time(given, "accepted_before")?);
@@ -122,9 +152,12 @@ pub fn write_time(time: OffsetDateTime) -> String {
     time.truncate_to_millisecond().format(&Rfc3339).unwrap_or_default().replace('Z', "")
 }
 
+/// The form is folded, and says which filters are set. It keeps the search, which has its box in the layout.
 pub fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
     let field = |&(name, label, access): &(&str, &str, Access)| match name {
         _ if !context.may(access) => Markup::default(),
+        "search" => Markup::default(),
+        "delivery" => fields.select(name, label, &DeliveryEventKind::ALL.map(DeliveryEventKind::as_str)),
         "status" => fields.select(name, label, &status_words()),
         "last_outcome" => fields.select(name, label, &OutcomeClass::ALL.map(OutcomeClass::as_str)),
         "accepted_after" | "accepted_before" => match time(fields.values, name) {
@@ -133,17 +166,40 @@ pub fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
         },
         _ => fields.text(name, label),
     };
-    let (main, more) = FIELDS.split_at(MAIN_FIELDS);
+    let kept = || fields.values.pairs().filter(|(name, _)| ["search", "lane"].contains(name));
+    let cleared = link("messages", &[("search", fields.values.get("search"))]);
     html! {
-        form.card action="messages" role="search" {
-            (fields.error())
-            @for lane in fields.values.all("lane") { input type="hidden" name="lane" value=(lane); }
-            div.fields { @for each in main { (field(each)) } (fields.text("id", "Message ID")) }
-            details open[more.iter().any(|(name, ..)| fields.values.has(name))] {
-                summary { "More filters" }
-                div.fields { @for each in more { (field(each)) } }
+        (fields.error())
+        details.card.filters open[fields.invalid.is_some_and(|invalid| invalid.name != "search")] {
+            summary { "Filters" (set_filters(fields.values)) }
+            form.stack action="messages" {
+                @for (name, value) in kept() { input type="hidden" name=(name) value=(value); }
+                div.fields {
+                    @for each in &FIELDS { (field(each)) }
+                    @if !context.may(Access::Inspect) { (fields.text(ID_FIELD.0, ID_FIELD.1)) }
+                }
+                div.buttons { button.primary { "Filter" } a.button href=(cleared) { "Clear" } }
             }
-            div.buttons { button.primary { "Search" } a.button href="messages" { "Clear" } }
+        }
+    }
+}
+
+fn set_filters(given: &Parameters) -> Markup {
+    html! {
+        @for (name, label, _) in FIELDS.into_iter().filter(|(name, ..)| *name != "search" && given.has(name)) {
+            " " span.chip { (label) ": " (value_text(given, name)) }
+        }
+    }
+}
+
+/// The value of a parameter as the form shows it.
+fn value_text(given: &Parameters, name: &str) -> Markup {
+    let value = given.all(name).collect::<Vec<_>>().join(",");
+    html! {
+        @match (name, parse_time(&value)) {
+            ("status" | "delivery" | "last_outcome", _) => (format::label(&value)),
+            ("accepted_after" | "accepted_before", Some(time)) => (format::time(time)),
+            _ => (value),
         }
     }
 }
@@ -154,12 +210,10 @@ pub fn describe(given: &Parameters, lane: Option<&Lane>) -> Markup {
         dl {
             (format::dl_item("Lane", &format::capitalized(&lane.map(lanes::name).unwrap_or_default())))
             @for (name, label, _) in FIELDS {
-                @let value = given.all(name).collect::<Vec<_>>().join(",");
-                @match (name, parse_time(&value)) {
-                    ("status" | "last_outcome", _) => (format::dl_item(label, &format::label(&value))),
-                    ("accepted_after" | "accepted_before", Some(time)) => { dt { (label) } dd { (format::time(time)) } }
-                    ("client", _) if value.is_empty() && lane.is_none() => (format::dl_item(label, "All clients")),
-                    _ => (format::dl_item(label, &value)),
+                @if given.has(name) {
+                    dt { (label) } dd { (value_text(given, name)) }
+                } @else if name == "client" && lane.is_none() {
+                    (format::dl_item(label, "All clients"))
                 }
             }
         }

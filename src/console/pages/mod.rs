@@ -1,5 +1,6 @@
 //! The pages. Each file has one page, or one part of a page, with the actions that belong to it.
 
+pub mod address;
 pub mod audit;
 pub mod bulk;
 pub mod content;
@@ -7,6 +8,7 @@ mod deliveries;
 mod filter;
 pub mod lanes;
 pub mod message;
+mod message_list;
 pub mod messages;
 pub mod overview;
 mod problems;

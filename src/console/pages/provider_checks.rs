@@ -103,7 +103,7 @@ pub async fn test(context: &PageContext) -> Result<Reply, PageError> {
             Ok(Page::dialog("Result of the test", body).into())
         }
         Err(error) => {
-            let invalid = PageError::from(error).into_field()?;
+            let invalid = PageError::from(error).into_field()?.labeled([("from", "From"), ("to", "To")]);
             Ok(test_form(context, Some(&invalid)).with_status(StatusCode::BAD_REQUEST).into())
         }
     }

@@ -3,13 +3,14 @@
 use http::StatusCode;
 use maud::{Markup, html};
 
+use super::address;
 use crate::{
     console::{
         error::PageError,
         format::{self, Severity, dl_item},
         forms::{self, Fields},
         layout::{Page, Reply},
-        parameters::{InvalidField, Parameters, link},
+        parameters::{InvalidField, Parameters, link, safe_return_url},
         request::PageContext,
         session::Access,
     },
@@ -19,10 +20,13 @@ use crate::{
     store::SuppressionFilter,
 };
 
+const LABELS: [(&str, &str); 5] =
+    [("address", "Address"), ("domain", "Domain"), ("client", "Client"), ("reason", "Reason"), ("detail", "Note")];
+
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let (status, invalid, results) = match search(context).await {
         Ok(found) => (StatusCode::OK, None, table(context, found)),
-        Err(error) => (StatusCode::BAD_REQUEST, Some(error.into_field()?), Markup::default()),
+        Err(error) => (StatusCode::BAD_REQUEST, Some(error.into_field()?.labeled(LABELS)), Markup::default()),
     };
     let fields = Fields { values: context.parameters(), invalid: invalid.as_ref() };
     let body = html! {
@@ -37,7 +41,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
                 (fields.text("domain", "Domain"))
                 (fields.text("client", "Client"))
                 (fields.select("reason", "Reason", &SuppressionReason::ALL.map(SuppressionReason::as_str)))
-                div.buttons { button.primary { "Search" } a.button href="suppressions" { "Clear" } }
+                div.buttons { button.primary { "Filter" } a.button href="suppressions" { "Clear" } }
             }
         }
         (results)
@@ -59,11 +63,15 @@ fn table(context: &PageContext, found: ListPage<SuppressionEntry>) -> Markup {
                 p { "No suppressed address matches." }
             } @else {
                 table.rows {
-                    thead { tr {
-                        th { "Address" } th { "Client" } th { "Reason" } th { "Since" } th { "Message" }
-                        th { span.visually-hidden { "Action" } }
-                    } }
-                    tbody { @for entry in &found.entries { (row(context, entry)) } }
+                    thead { tr { th { "Address" } (headings()) } }
+                    tbody {
+                        @for entry in &found.entries {
+                            tr {
+                                td data-label="Address" { (address::link_to(&entry.address)) }
+                                (cells(context, entry, ""))
+                            }
+                        }
+                    }
                 }
             }
             (forms::page_links("suppressions", context.parameters(), found.next_token))
@@ -71,22 +79,34 @@ fn table(context: &PageContext, found: ListPage<SuppressionEntry>) -> Markup {
     }
 }
 
-fn row(context: &PageContext, entry: &SuppressionEntry) -> Markup {
-    let provider = entry.provider.as_ref().map_or("", ProviderName::as_str);
-    let remove = link("remove-suppression", &[("address", &entry.address), ("client", client_name(entry))]);
+/// The entries of one address, for its page. A removal leads back there.
+pub fn table_of_address(context: &PageContext, entries: &[SuppressionEntry]) -> Markup {
     html! {
-        tr {
-            td data-label="Address" { (entry.address) }
-            td data-label="Client" { (client(entry)) }
-            td data-label="Reason" {
-                (reason(entry))
-                @if !provider.is_empty() { " at " (provider) }
-                small { (entry.code) " " (entry.detail) }
-            }
-            td data-label="Since" { (format::time(entry.created_at)) }
-            td data-label="Message" { @if let Some(id) = entry.message_id { (format::message_link(&id.to_string())) } }
-            td.number { @if context.may(Access::Operate) { a.button href=(remove) { "Remove…" } } }
+        table.rows {
+            thead { tr { (headings()) } }
+            tbody { @for entry in entries { tr { (cells(context, entry, &address::url(&entry.address))) } } }
         }
+    }
+}
+
+fn headings() -> Markup {
+    html! { th { "Client" } th { "Reason" } th { "Since" } th { "Message" } th { span.visually-hidden { "Action" } } }
+}
+
+fn cells(context: &PageContext, entry: &SuppressionEntry, back: &str) -> Markup {
+    let provider = entry.provider.as_ref().map_or("", ProviderName::as_str);
+    let remove =
+        link("remove-suppression", &[("address", &entry.address), ("client", client_name(entry)), ("back", back)]);
+    html! {
+        td data-label="Client" { (client(entry)) }
+        td data-label="Reason" {
+            (reason(entry))
+            @if !provider.is_empty() { " at " (provider) }
+            small { (entry.code) " " (entry.detail) }
+        }
+        td data-label="Since" { (format::time(entry.created_at)) }
+        td data-label="Message" { @if let Some(id) = entry.message_id { (format::message_link(&id.to_string())) } }
+        td.number { @if context.may(Access::Operate) { a.button href=(remove) { "Remove…" } } }
     }
 }
 
@@ -126,7 +146,9 @@ pub async fn add(context: &PageContext) -> Result<Reply, PageError> {
     Ok(match add_entry(context).await {
         Ok(true) => Reply::notice(&list, Severity::Good, "The address is suppressed."),
         Ok(false) => Reply::notice(&list, Severity::Neutral, "The address was already suppressed."),
-        Err(error) => add_form(context, Some(&error.into_field()?)).with_status(StatusCode::BAD_REQUEST).into(),
+        Err(error) => {
+            add_form(context, Some(&error.into_field()?.labeled(LABELS))).with_status(StatusCode::BAD_REQUEST).into()
+        }
     })
 }
 
@@ -146,7 +168,7 @@ async fn add_entry(context: &PageContext) -> Result<bool, PageError> {
 
 /// Shows the entries that would be removed: that of one client or, without a client, all of the address.
 pub async fn confirm_removal(context: &PageContext) -> Result<Reply, PageError> {
-    context.parameters().allow_only(&["address", "client"])?;
+    context.parameters().allow_only(&["address", "client", "back"])?;
     let (address, only) = (context.parameters().get("address"), context.parameters().get("client"));
     let mut entries = search(context).await?.entries;
     entries.retain(|entry| only.is_empty() || client_name(entry) == only);
@@ -158,10 +180,10 @@ pub async fn confirm_removal(context: &PageContext) -> Result<Reply, PageError> 
             p { "These entries of " strong { (address) } " are removed:" }
             dl { @for entry in &entries { (dl_item(client(entry), &reason(entry))) } }
             (removal_options())
-            (forms::confirm_buttons("danger", "Remove the address", "suppressions"))
+            (forms::confirm_buttons("danger", "Remove the address", &return_url(context.parameters(), "suppressions")))
         }
     };
-    let hidden = Parameters::of(&[("address", address), ("client", only)]);
+    let hidden = Parameters::of(&[("address", address), ("client", only), ("back", context.parameters().get("back"))]);
     Ok(Page::dialog("Remove the address?", forms::post(&context.session, "remove-suppression", &hidden, controls))
         .into())
 }
@@ -186,7 +208,7 @@ pub(super) fn removal_warnings(removed: &RemovedAddress) -> String {
 
 pub async fn remove(context: &PageContext) -> Result<Reply, PageError> {
     let given = context.parameters();
-    given.allow_only(&["token", "address", "client", "at_providers"])?;
+    given.allow_only(&["token", "address", "client", "at_providers", "back"])?;
     let request = AddressRemoval {
         address: input::address("address", given.get("address"))?,
         client: input::client("client", given.get("client"))?,
@@ -197,5 +219,10 @@ pub async fn remove(context: &PageContext) -> Result<Reply, PageError> {
     let warnings = removal_warnings(&removed);
     let severity = if warnings.is_empty() { Severity::Good } else { Severity::Warning };
     let text = format!("Removed {}.{warnings}", format::count(removed.count, "suppression"));
-    Ok(Reply::notice(&link("suppressions", &[("address", given.get("address"))]), severity, &text))
+    let list = link("suppressions", &[("address", given.get("address"))]);
+    Ok(Reply::notice(&return_url(given, &list), severity, &text))
+}
+
+fn return_url(given: &Parameters, default: &str) -> String {
+    given.all("back").next().map_or_else(|| default.to_owned(), safe_return_url)
 }

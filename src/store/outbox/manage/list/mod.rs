@@ -66,6 +66,8 @@ pub struct Page {
     pub next: Option<PageCursor>,
     /// All newer matches are on this page or an earlier one. `None` at the end, and while exact matches are listed.
     pub searched_back_to: Option<OffsetDateTime>,
+    /// Whether it begins with exact matches of a search.
+    pub has_exact_matches: bool,
 }
 
 impl Outbox {
@@ -116,11 +118,11 @@ impl Outbox {
                 let bounds = Bounds { least: least.max(first), below: below.min(next), size: limit + 1 };
                 let lookup = lookup.filter(|_| !without_indexes.contains(&day));
                 if let ControlFlow::Break(next) = self.fill(&mut page, criteria, lookup, bounds).await? {
-                    return Ok(Page { messages: page.messages, next: Some(next), searched_back_to: next.time() });
+                    return Ok(page.finish(Some(next)));
                 }
             }
         }
-        Ok(Page { messages: page.messages, next: None, searched_back_to: None })
+        Ok(page.finish(None))
     }
 
     /// Adds the matches of one day to the page. Breaks with where to continue if the page ends.
@@ -199,6 +201,7 @@ struct PageBuilder {
     messages: Vec<Summary>,
     /// The position after the last of them.
     end: Option<PageCursor>,
+    has_exact_matches: bool,
     limit: usize,
     bytes: usize,
     /// In the unit of [`WINDOW`].
@@ -208,7 +211,15 @@ struct PageBuilder {
 
 impl PageBuilder {
     fn new(limit: usize) -> Self {
-        Self { messages: Vec::new(), end: None, limit: limit.max(1), bytes: 0, work: 0, began: Instant::now() }
+        Self {
+            messages: Vec::new(),
+            end: None,
+            has_exact_matches: false,
+            limit: limit.max(1),
+            bytes: 0,
+            work: 0,
+            began: Instant::now(),
+        }
     }
 
     /// Adds a message, or breaks with where to continue if the page is full.
@@ -218,8 +229,14 @@ impl PageBuilder {
         }
         self.bytes += message.recipients.iter().chain(&message.subject).map(String::len).sum::<usize>();
         self.end = Some(PageCursor { phase, below: message.id.as_uuid() });
+        self.has_exact_matches |= phase == Phase::Exact;
         self.messages.push(message);
         ControlFlow::Continue(())
+    }
+
+    fn finish(self, next: Option<PageCursor>) -> Page {
+        let Self { messages, has_exact_matches, .. } = self;
+        Page { messages, next, searched_back_to: next.and_then(PageCursor::time), has_exact_matches }
     }
 
     /// Whether the page may not examine any more messages.

@@ -1,0 +1,98 @@
+//! One address: whether it is suppressed, and its emails.
+
+use maud::{Markup, html};
+
+use super::{
+    message_list::{MessageList, Rows},
+    suppressions,
+};
+use crate::{
+    console::{
+        error::PageError,
+        format::Severity,
+        layout::{Page, Reply},
+        parameters::link,
+        request::PageContext,
+        session::Access,
+    },
+    delivery::SuppressionEntry,
+    message::EmailAddress,
+    operator::{PAGE_LIMIT, input},
+    store::{ERASED_ADDRESS, Filter, ListQuery, SuppressionFilter},
+};
+
+pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+    context.parameters().allow_only(&["address", "page"])?;
+    let address = input::address("address", context.parameters().get("address"))?;
+    let (entries, text) = (entries(context, &address).await?, address.as_str());
+    let filter = Filter { recipient: Some(text.to_owned()), ..Filter::default() };
+    let list = MessageList::find(context, &ListQuery { filter, search: None, delivery: None }).await?;
+    let body = html! {
+        div.heading {
+            div.buttons {
+                h1 { (text) }
+                @if entries.is_empty() {
+                    (Severity::Good.badge("Not suppressed"))
+                } @else {
+                    (Severity::Bad.badge("Suppressed"))
+                }
+            }
+            @if context.may(Access::Operate) && entries.iter().all(|entry| entry.client.is_some()) {
+                a.button href=(link("add-suppression", &[("address", text)])) { "Suppress…" }
+            }
+        }
+        @if !entries.is_empty() {
+            section.card {
+                h2 { "Suppressed for " (clients(&entries)) }
+                (suppressions::table_of_address(context, &entries))
+            }
+        }
+        section.card {
+            div.heading {
+                h2 { "Emails to this address" }
+                a href=(link("messages", &[("recipient", text)])) { "Filter them" }
+            }
+            (list.render(context, Rows::Plain))
+        }
+    };
+    Ok(Page::new(text, body).into())
+}
+
+/// Says whether an address is suppressed, and links to its page.
+pub async fn summary(context: &PageContext, address: &EmailAddress) -> Result<Markup, PageError> {
+    let entries = entries(context, address).await?;
+    let severity = if entries.is_empty() { Severity::Neutral } else { Severity::Bad };
+    Ok(html! {
+        p.notice.(severity.class()) {
+            (address.as_str())
+            @if entries.is_empty() { " is not suppressed. " } @else { " is suppressed for " (clients(&entries)) ". " }
+            a href=(url(address.as_str())) { "Show the address" }
+        }
+    })
+}
+
+/// The relative URL of the page of an address.
+pub fn url(address: &str) -> String {
+    link("address", &[("address", address)])
+}
+
+/// An address as a link to its page. An erased or invalid address has no page.
+pub fn link_to(address: &str) -> Markup {
+    let has_page = address != ERASED_ADDRESS && EmailAddress::parse(address).is_ok();
+    html! { @if has_page { a.address href=(url(address)) { (address) } } @else { (address) } }
+}
+
+async fn entries(context: &PageContext, address: &EmailAddress) -> Result<Vec<SuppressionEntry>, PageError> {
+    let filter = SuppressionFilter { address: Some(address.clone()), ..SuppressionFilter::default() };
+    Ok(context.operator().list_suppressions(&filter, "", Some(PAGE_LIMIT)).await?.entries)
+}
+
+/// Whose emails these entries stop.
+fn clients(entries: &[SuppressionEntry]) -> String {
+    let names: Option<Vec<&str>> = entries.iter().map(|entry| Some(entry.client.as_ref()?.as_str())).collect();
+    match names.as_deref() {
+        None => "all clients".to_owned(),
+        Some([name]) => format!("client {name}"),
+        Some(names) => format!("the clients {}", names.join(", ")),
+    }
+}

@@ -1,0 +1,176 @@
+//! One page of a list of messages: finding them, and their table. The pages Messages and Address show it.
+
+use std::time::Duration;
+
+use maud::{Markup, html};
+use time::OffsetDateTime;
+use tokio::time::Instant;
+
+use super::{PAGE_SIZE, address};
+use crate::{
+    console::{error::PageError, format, forms, parameters::link, request::PageContext, session::Access},
+    delivery::Status,
+    store::{ListQuery, PageCursor, Summary},
+};
+
+/// How long a page looks for more messages that match. The call that is running then has the rest of 2 s.
+const SEARCH_TIME: Duration = Duration::from_millis(1_200);
+
+/// The messages of one page.
+pub struct MessageList {
+    messages: Vec<Summary>,
+    next: Option<PageCursor>,
+    searched_back_to: Option<OffsetDateTime>,
+}
+
+impl MessageList {
+    /// Finds the messages of the page that the parameter `page` names.
+    pub async fn find(context: &PageContext, query: &ListQuery) -> Result<Self, PageError> {
+        let (began, mut has_exact_matches) = (Instant::now(), false);
+        let mut list = Self { messages: Vec::new(), next: cursor(context)?, searched_back_to: None };
+        loop {
+            let wanted = PAGE_SIZE - list.messages.len();
+            let part = context.operator().list_messages(query, list.next, Some(wanted)).await?;
+            list.messages.extend(part.messages);
+            (list.next, list.searched_back_to) = (part.next, part.searched_back_to);
+            has_exact_matches |= part.has_exact_matches;
+            // Exact matches are shown as soon as all of them are found. The search for others can be continued.
+            let is_answered = has_exact_matches && list.searched_back_to.is_some();
+            if !list.is_incomplete() || is_answered || began.elapsed() > SEARCH_TIME {
+                return Ok(list);
+            }
+        }
+    }
+
+    /// Whether the search has stopped before the page was full.
+    fn is_incomplete(&self) -> bool {
+        self.next.is_some() && self.messages.len() < PAGE_SIZE
+    }
+
+    pub fn has_unfinished(&self) -> bool {
+        self.messages.iter().any(is_unfinished)
+    }
+
+    pub fn has_next_page(&self) -> bool {
+        self.next.is_some()
+    }
+
+    /// The table, and the links to other pages. With `Rows::Selectable`, it belongs in a form.
+    pub fn render(&self, context: &PageContext, rows: Rows) -> Markup {
+        let (page, given) = (context.input.page.as_str(), context.parameters());
+        let next = self.next.map(PageCursor::token);
+        html! {
+            @if !self.messages.is_empty() {
+                (self.table(context, rows))
+            } @else if next.is_none() {
+                p { @if given.has("page") { "No further message matches." } @else { "No message matches." } }
+            }
+            @if self.is_incomplete() {
+                div.heading.notice.neutral {
+                    p {
+                        @match self.searched_back_to {
+                            Some(time) => { "Searched back to " (format::time(time)) ". Older messages may match." }
+                            None => "More messages may match.",
+                        }
+                    }
+                    @let more = given.without(&["page"]).with("page", next.as_deref().unwrap_or_default());
+                    a.button rel="next" href=(more.link(page)) { "Continue the search" }
+                }
+            }
+            (forms::page_links(page, given, next.filter(|_| !self.is_incomplete())))
+        }
+    }
+
+    fn table(&self, context: &PageContext, rows: Rows) -> Markup {
+        html! {
+            table.messages {
+                thead { tr {
+                    @if rows == Rows::Selectable { th { span.visually-hidden { "Select" } } }
+                    th { "State" }
+                    @if context.may(Access::Inspect) { th { "Subject" } th { "To" } } @else { th { "Message" } }
+                    th { "Client" } th { "Accepted" } th { "Last attempt" }
+                } }
+                tbody { @for message in &self.messages { (row(context, message, rows)) } }
+            }
+        }
+    }
+}
+
+/// Whether the rows of unfinished messages have a checkbox.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Rows {
+    Plain,
+    Selectable,
+}
+
+fn cursor(context: &PageContext) -> Result<Option<PageCursor>, PageError> {
+    let read = |text| PageCursor::parse(text).ok_or_else(|| PageError::invalid("page", "is not a page of this list"));
+    context.parameters().all("page").next().map(read).transpose()
+}
+
+fn is_unfinished(message: &Summary) -> bool {
+    message.status.is_some_and(|status| !status.is_finished())
+}
+
+fn row(context: &PageContext, message: &Summary, rows: Rows) -> Markup {
+    let id = message.id.to_string();
+    let due_later = message.due_at.filter(|due| *due > context.now && message.status != Some(Status::InProcess));
+    html! {
+        tr {
+            @if rows == Rows::Selectable {
+                td.select {
+                    @if is_unfinished(message) {
+                        input type="checkbox" name="id" value=(id) aria-label={ "Select " (id) };
+                    }
+                }
+            }
+            td data-label="State" { (format::state(message.status, message.delivery)) }
+            @if context.may(Access::Inspect) {
+                td data-label="Subject" { (subject(&id, message.subject.as_deref())) }
+                td data-label="To" { (recipients(&message.recipients)) }
+            } @else {
+                td data-label="Message" { (format::message_link(&id)) }
+            }
+            td data-label="Client" {
+                (message.client)
+                @if let Some(kind) = &message.document_type { small { (context.hide_if_address(kind)) } }
+            }
+            td data-label="Accepted" {
+                (format::time(message.accepted_at))
+                @if let Some(due) = due_later { small { "due in " (format::age(due, context.now)) } }
+            }
+            td data-label="Last attempt" { (last_attempt(context, message)) }
+        }
+    }
+}
+
+/// The link to a message. Without a subject, it shows the end of the ID.
+fn subject(id: &str, subject: Option<&str>) -> Markup {
+    html! {
+        @match subject.map(str::trim) {
+            None => { (format::message_link(id)) " " small { "Content removed" } }
+            Some("") => { (format::message_link(id)) " " small { "No subject" } }
+            Some(subject) => a.subject href=(link("message", &[("id", id)])) { (subject) },
+        }
+    }
+}
+
+fn recipients(recipients: &[String]) -> Markup {
+    html! {
+        @if let [first, others @ ..] = recipients {
+            (address::link_to(first))
+            @if !others.is_empty() { " " small { "and " (others.len()) " more" } }
+        }
+    }
+}
+
+fn last_attempt(context: &PageContext, message: &Summary) -> Markup {
+    html! {
+        @if let Some(outcome) = message.last_outcome {
+            @if let Some(provider) = &message.last_provider { (provider) ": " }
+            (format::label(outcome.as_str()))
+            @if let Some(code) = &message.last_code { " " span.code { (context.hide_if_address(code)) } }
+            @if message.attempts > 1 { small { (message.attempts) " attempts" } }
+        }
+    }
+}
