@@ -72,7 +72,7 @@ impl System {
     /// Waits until the message is sent, and returns its envelope recipients and its MIME.
     async fn received(&self, id: &str) -> (Vec<String>, String) {
         self.app.wait_for(id, Status::SuccessSent).await;
-        let mail = self.relay.inbox().all().into_iter().find(|mail| mail.postrider_id == id).expect("it has arrived");
+        let mail = self.relay.inbox().all().into_iter().find(|mail| mail.id() == id).expect("it has arrived");
         (mail.recipients.clone(), String::from_utf8(mail.content.bytes().unwrap().to_vec()).unwrap())
     }
 

@@ -44,7 +44,8 @@ impl ResendPlan {
             warnings.push("the first message stays failed, and a retry sends it too".to_owned());
         }
         if reached.iter().any(|recipient| is_to(recipient.address)) {
-            warnings.push("the first message was sent and has not bounced, so the email may arrive twice".to_owned());
+            warnings
+                .push("the email may arrive twice: the first did not bounce for a recipient of the copy".to_owned());
         }
         Self {
             recipients: to.map_or_else(|| first.recipients.clone(), |to| vec![to.clone()]),
