@@ -53,11 +53,14 @@ impl Operator {
         Ok(self.statuses.find(id, None).await?.ok_or_else(|| self.statuses.not_found(id, OWNER))?)
     }
 
-    /// How the message with this ID was accepted, with the idempotency key that its client chose.
-    pub(crate) async fn acceptance(&self, id: MessageId) -> Result<Acceptance, Error> {
-        let mut found = self.store.outbox.acceptance(id).await?.ok_or_else(|| self.statuses.not_found(id, OWNER))?;
-        // A derived key is a hash of the email, against which one could test guesses of a sensitive body.
-        found.idempotency_key.take_if(|key| found.is_submitted && key.starts_with(DERIVED_KEY_PREFIX));
+    /// How a message was accepted, with the idempotency key that its client chose.
+    pub(crate) async fn acceptance(&self, message: &MessageStatus) -> Result<Acceptance, Error> {
+        let found = self.store.outbox.acceptance(message.id).await?;
+        let mut found = found.ok_or_else(|| self.statuses.not_found(message.id, OWNER))?;
+        // Postrider makes the key of a copy, and may derive that of a submitted email. The latter is a hash of the
+        // email, against which one could test guesses of a sensitive body.
+        let is_derived = |key: &str| found.is_submitted && key.starts_with(DERIVED_KEY_PREFIX);
+        found.idempotency_key.take_if(|key| message.copy_of.is_some() || is_derived(key));
         Ok(found)
     }
 

@@ -1,4 +1,4 @@
-//! Finds the entries of the suppression list that would make the retry of a failed message fail, and removes them.
+//! Finds the entries of the suppression list that keep a retry or a copy from its recipients, and removes them.
 
 use super::{AddressRemoval, EntryRemoval, Error, Operator, PAGE_LIMIT, suppressions::RemovedAddress};
 use crate::{
@@ -24,26 +24,34 @@ impl Operator {
         // As in `retry.sql`: if no recipient is open, the rejected ones are tried again.
         let has_open = all.iter().any(|recipient| recipient.state == RecipientState::Open);
         let retried = if has_open { RecipientState::Open } else { RecipientState::Rejected };
-        let addresses: Vec<&EmailAddress> =
-            all.iter().filter(|each| each.state == retried).map(|each| each.address).collect();
+        let addresses: Vec<EmailAddress> =
+            all.iter().filter(|each| each.state == retried).map(|each| each.address.clone()).collect();
         if !message.status.is_failed() || addresses.is_empty() {
             return Ok(SuppressedOnRetry::default());
         }
-        let keys = addresses.iter().map(|address| SuppressionEntry::key(address)).collect();
-        let filter =
-            SuppressionFilter { addresses: Some(keys), client: Some(message.client.clone()), ..Default::default() };
-        let entries = self.store.suppressions.list(&filter, &SuppressionCursor::default(), 2 * addresses.len()).await?;
+        let entries = self.suppressions_of(&message.client, &addresses).await?;
         // A message with a suppressed recipient does not ignore the list, so its content need not be read.
         if entries.is_empty() || (!all.iter().any(Recipient::is_suppressed) && self.ignores_list(message).await?) {
             return Ok(SuppressedOnRetry::default());
         }
-        let with_entries = addresses.iter().filter_map(|&address| {
+        let with_entries = addresses.iter().filter_map(|address| {
             let key = SuppressionEntry::key(address);
             let own: Vec<_> = entries.iter().filter(|entry| entry.address == key).cloned().collect();
             (!own.is_empty()).then(|| (address.clone(), own))
         });
         let recipients: Vec<_> = with_entries.collect();
         Ok(SuppressedOnRetry { has_others: recipients.len() < addresses.len(), recipients })
+    }
+
+    /// The entries of the suppression list that keep this client's emails from these addresses.
+    pub(crate) async fn suppressions_of(
+        &self,
+        client: &ClientId,
+        addresses: &[EmailAddress],
+    ) -> Result<Vec<SuppressionEntry>, Error> {
+        let addresses = Some(addresses.iter().map(SuppressionEntry::key).collect());
+        let filter = SuppressionFilter { addresses, client: Some(client.clone()), ..SuppressionFilter::default() };
+        Ok(self.store.suppressions.list(&filter, &SuppressionCursor::default(), PAGE_LIMIT).await?)
     }
 
     /// Lets a client write to an address again: removes its own entry and that for all clients. The entries of other

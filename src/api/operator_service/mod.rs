@@ -74,7 +74,7 @@ impl OperatorService for OperatorApi {
         };
         let (request, mime) =
             content.map(|Content { message, mime }| (messages::original_request(message), mime)).unzip();
-        let (acceptance, now) = (self.operator().acceptance(found.id).await?, self.context.store.outbox.clock().now());
+        let (acceptance, now) = (self.operator().acceptance(&found).await?, self.context.store.outbox.clock().now());
         Ok(Response::new(pb::GetMessageResponse {
             summary: self.operator().statuses.summary(&found, now, Disclosure::Full),
             idempotency_key: acceptance.idempotency_key.unwrap_or_default(),

@@ -22,7 +22,7 @@ use crate::{
 
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let message = context.operator().message(content::message_id(context)?).await?;
-    let acceptance = context.operator().acceptance(message.id).await?;
+    let acceptance = context.operator().acceptance(&message).await?;
     let (id, addressees) = (message.id.to_string(), status::recipients(&message));
     let suppressed = suppressed::notice(context, &message).await?;
     // The script updates neither title nor email: the content can be large, and the audit log records each reading.
@@ -30,10 +30,19 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
         true => None,
         false => Some(content::read(context, message.id).await),
     };
+    let may_be_copied = match &content {
+        Some(Ok(content)) => !content.message.sensitive,
+        Some(Err(PageError::NotFound(_))) => false,
+        // An update changes only the parts that the page already has.
+        _ => true,
+    };
     let body = html! {
         div.heading {
             (title(context, content.as_ref().and_then(|read| read.as_ref().ok()), &addressees))
-            div #actions .buttons data-live { (actions(context, &id, message.status)) }
+            div.buttons {
+                @if may_be_copied { div #resend .buttons data-live { (resend_link(context, &id, message.status)) } }
+                div #actions .buttons data-live { (actions(context, &id, message.status)) }
+            }
         }
         div #state .stack data-live {
             (summary(context, &message, &addressees))
@@ -94,12 +103,17 @@ fn summary(context: &PageContext, message: &MessageStatus, recipients: &[Recipie
     }
 }
 
-fn actions(context: &PageContext, id: &str, status: Status) -> Markup {
-    let include_unknown = if status == Status::FailedOutcomeUnknown { "1" } else { "" };
+fn resend_link(context: &PageContext, id: &str, status: Status) -> Markup {
     html! {
         @if context.may(Access::Support) && !status.is_queued() {
             a.button href=(link("resend", &[("id", id)])) { "Send again…" }
         }
+    }
+}
+
+fn actions(context: &PageContext, id: &str, status: Status) -> Markup {
+    let include_unknown = if status == Status::FailedOutcomeUnknown { "1" } else { "" };
+    html! {
         @if context.may(Access::Support) && !status.is_finished() {
             @if status.is_failed() {
                 a.button href=(link("retry", &[("id", id), ("include_unknown", include_unknown)])) { "Retry…" }
@@ -113,8 +127,7 @@ fn actions(context: &PageContext, id: &str, status: Status) -> Markup {
 
 fn details(context: &PageContext, message: &MessageStatus, acceptance: &Acceptance) -> Markup {
     let (id, client) = (message.id.to_string(), message.client.as_str());
-    // The key of a copy is not the client's.
-    let key = acceptance.idempotency_key.as_deref().filter(|_| message.copy_of.is_none()).unwrap_or_default();
+    let key = acceptance.idempotency_key.as_deref().unwrap_or_default();
     let times = [
         ("Accepted", Some(message.accepted_at)),
         ("Next attempt", message.due_at.filter(|_| message.status.is_queued())),
@@ -248,6 +261,8 @@ fn answer(context: &PageContext, code: &str, detail: &str) -> Markup {
 
 fn recipients(context: &PageContext, recipients: &[Recipient<'_>]) -> Markup {
     let state = |recipient: &Recipient<'_>| match recipient.state {
+        // What the provider has reported since then has the color.
+        RecipientState::Accepted if recipient.delivery.is_some() => Severity::Neutral.badge("Accepted"),
         RecipientState::Accepted => Severity::Good.badge("Accepted"),
         RecipientState::Rejected if recipient.is_suppressed() => Severity::Bad.badge("Suppressed"),
         RecipientState::Rejected => Severity::Bad.badge("Rejected"),

@@ -5,17 +5,14 @@
 mod plan;
 mod refusal;
 
-use super::{Error, Operator, PAGE_LIMIT, audit::target};
+use super::{Error, Operator, audit::target};
 use crate::{
     config::ClientScope,
     delivery::SuppressionEntry,
     intake::{CheckedCopy, Submitted, copy_key},
     message::{ClientId, EmailAddress, MessageId},
     policy::request::{MAX_IDEMPOTENCY_KEY, is_idempotency_key},
-    store::{
-        Accepted, Actor, AuditAction, AuditTarget, IdempotencyKey, MessageStatus, StoreError, SuppressionCursor,
-        SuppressionFilter,
-    },
+    store::{Accepted, Actor, AuditAction, AuditTarget, IdempotencyKey, MessageStatus, StoreError},
 };
 pub(crate) use plan::ResendPlan;
 pub(crate) use refusal::ResendRefusal;
@@ -65,17 +62,6 @@ impl Operator {
         // In a task of its own, so that a caller who stops waiting does not leave the first message to a retry.
         let task = tokio::spawn(async move { Box::pin(operator.resend_once(&actor, &request)).await });
         task.await.map_err(|_| Error::panicked())?
-    }
-
-    /// The entries of the suppression list that keep this client's emails from these addresses.
-    pub(crate) async fn suppressions_of(
-        &self,
-        client: &ClientId,
-        addresses: &[EmailAddress],
-    ) -> Result<Vec<SuppressionEntry>, Error> {
-        let addresses = Some(addresses.iter().map(SuppressionEntry::key).collect());
-        let filter = SuppressionFilter { addresses, client: Some(client.clone()), ..SuppressionFilter::default() };
-        Ok(self.store.suppressions.list(&filter, &SuppressionCursor::default(), PAGE_LIMIT).await?)
     }
 
     async fn resend_once(&self, actor: &Actor, request: &ResendRequest) -> Result<Resent, Error> {

@@ -163,7 +163,7 @@ impl Outbox {
     /// twice.
     async fn insert(&self, rows: &[NewRow<'_>], terms: InsertOptions) -> sqlx::Result<StoredMessages> {
         let stored = match rows {
-            [row] if row.new.idempotency.is_none() => self.insert_one(row, terms).await?,
+            [row] if row.new.idempotency.is_none() && !row.new.message.sensitive => self.insert_one(row, terms).await?,
             _ => self.insert_many(rows, terms).await?,
         };
         self.statistics.count_accepted(stored.values().filter(|row| row.is_inserted).count());
@@ -346,8 +346,8 @@ pub(super) fn lines<'a>(list: impl Iterator<Item = &'a str>) -> String {
 }
 
 impl Outbox {
-    /// Inserts one message without an idempotency key, by a simpler statement. Returns its id if it was stored.
-    /// Repeating it stores nothing twice.
+    /// Inserts one message that has no idempotency key and is not sensitive, by a simpler statement. Returns its id if
+    /// it was stored. Repeating it stores nothing twice.
     async fn insert_one(&self, row: &NewRow<'_>, terms: InsertOptions) -> sqlx::Result<StoredMessages> {
         let new = row.new;
         let message = &*new.message;
@@ -378,8 +378,7 @@ impl Outbox {
             provider,
             interval(terms.lease),
             interval(terms.slack),
-            new.give_up_at,
-            message.sensitive
+            new.give_up_at
         )
         .fetch_optional(&self.database.frequent.for_bytes(row.content.len()))
         .await?;

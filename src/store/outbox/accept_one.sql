@@ -7,7 +7,6 @@
 --  $21        the length of the lease
 --  $22        how far `accepted_at` may be from now
 --  $23        when its longest wait ends
---  $24        whether it is sensitive
 with timely as materialized (
     select $1::uuid as id
     where $3::timestamptz between now() - $22::interval and now() + $22::interval
@@ -30,13 +29,6 @@ stored as (
     from timely
     on conflict do nothing
     returning id, size_bytes
-),
-sensitive as (
-    insert into sensitive_message (id, size_bytes)
-    select id, size_bytes
-    from stored
-    where $24::boolean
-    on conflict do nothing
 ),
 queued as (
     insert into pending (id, lane, status, due_at, expire_at, give_up_at, hold, size_bytes, token, provider, begun_at)
