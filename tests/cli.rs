@@ -11,6 +11,7 @@ mod refusals;
 mod selection;
 mod send;
 mod settings;
+mod show;
 mod status;
 mod terminal;
 mod version;

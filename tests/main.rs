@@ -31,6 +31,7 @@ mod reload;
 mod resend;
 mod routing;
 mod sandbox;
+mod sensitive;
 mod smtp;
 mod sql_intake;
 mod submission;

@@ -141,7 +141,7 @@ fn skip_text(skip: &Skip) -> String {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use time::macros::datetime;
 
     use super::*;
@@ -154,7 +154,7 @@ mod tests {
     const OPEN: &str = "circuit of provider primary is open until 2026-12-01T12:00:30Z";
     const LATER: OffsetDateTime = datetime!(2026-12-01 12:05:00.4 UTC);
 
-    fn message(status: Status, due_at: OffsetDateTime, provider: Option<&str>) -> MessageStatus {
+    pub fn message(status: Status, due_at: OffsetDateTime, provider: Option<&str>) -> MessageStatus {
         MessageStatus {
             due_at: Some(due_at),
             rounds: 1,

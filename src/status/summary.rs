@@ -179,3 +179,6 @@ impl Disclosure {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

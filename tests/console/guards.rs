@@ -178,6 +178,7 @@ async fn bad_input_is_named_and_changes_nothing() {
         ("address?address=ada", "address: has no"),
         ("messages?page=2", "page: is "),
         ("message", "id: is missing"),
+        ("remove-and-retry?address=ada@example.org", "address: is not a field"),
         ("suppressions?domain=a+b", "Domain: is not a domain name"),
         ("remove-suppression?address=ada@example.org&reason=BOUNCE", "reason: is not a field"),
         ("audit?client=%00", "client: contains a null character"),

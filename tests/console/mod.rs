@@ -10,6 +10,7 @@ mod database;
 mod guards;
 mod inbox;
 mod live;
+mod message;
 mod messages;
 mod operations;
 mod preview;

@@ -6,7 +6,7 @@ use postrider::{
     config::{Client, Settings},
     message::ClientId,
     proto::v1::{RecipientState, Status},
-    store::StreamSelection,
+    store::{ContentPurge, StreamSelection},
 };
 use serde_json::{Value, json};
 
@@ -114,6 +114,19 @@ async fn a_request_over_the_quota_keeps_its_key_and_is_sent_by_a_retry() {
     assert_eq!(sent.recipients[0].state(), RecipientState::Accepted);
     app.finish().await;
     assert_eq!(inbox.count(), 1);
+}
+
+#[tokio::test]
+async fn a_sensitive_request_over_the_quota_loses_its_body_when_it_is_canceled() {
+    let database = Database::new().await;
+    let settings = with_client(Client { messages_per_day: Some(0), ..Client::default() });
+    let request = called_now(with("reset", "sensitive", json!(true)));
+    accept_with(&database, &settings, std::slice::from_ref(&request)).await;
+    let purge = ContentPurge::new(database.outbox.clone(), 10);
+    assert_eq!(purge.drop_sensitive().await.unwrap(), 0);
+    database.outbox.cancel(&[request.id], None).await.unwrap();
+    assert_eq!(purge.drop_sensitive().await.unwrap(), 1);
+    assert_eq!(database.places_of("Enclosed.").await, [""; 0]);
 }
 
 #[tokio::test]
