@@ -18,7 +18,9 @@ use crate::support::{
 /// A second process on the system's database, with a client for each scope. The key of each is its scope.
 pub async fn with_clients(system: &System) -> TestApp {
     let mut setup = system.setup.clone().unset("console.keys").set("process.roles", vec!["api"]);
-    for (name, scope) in [("ada", "operate"), ("ines", "inspect"), ("mo", "monitor"), ("shop", "send")] {
+    for (name, scope) in
+        [("ada", "operate"), ("sam", "support"), ("ines", "inspect"), ("mo", "monitor"), ("shop", "send")]
+    {
         setup = setup.set(&format!("clients.{name}.keys"), hashes(scope));
         setup = setup.set(&format!("clients.{name}.scopes"), vec![scope]);
     }

@@ -1,18 +1,23 @@
 //! The page of an address.
 
+use postrider::proto::v1::Mailbox;
+
 use super::{KEY, System, access::with_clients, email_about, visitor::Visitor};
 
 #[tokio::test]
 async fn an_address_has_its_emails_and_its_suppressions_which_an_operator_removes_there() {
     let system = System::start().await;
-    system.sent(email_about("Ada+1@example.net", "Welcome")).await;
+    let mut to_both = email_about("first@example.net", "Welcome");
+    to_both.email.as_mut().unwrap().cc.push(Mailbox { address: "Ada+1@example.net".into(), name: String::new() });
+    system.sent(to_both).await;
     system.sent(email_about("nada+1@example.net", "Somebody else")).await;
     let api = with_clients(&system).await;
     let (operator, reader) = (Visitor::signed_in(&system.app, KEY).await, Visitor::signed_in(&api, "inspect").await);
     let (address, page) = ("address=ada%2B1%40example.net", "address?address=ada%2B1%40example.net");
     let shown = operator.get(page).await;
     shown.assert(200, "ada+1@example.net Not suppressed");
-    assert!(shown.text().contains("Welcome") && !shown.text().contains("Somebody else"), "{}", shown.text());
+    shown.assert(200, "Welcome Ada+1@example.net and 1 more");
+    assert!(!shown.text().contains("Somebody else"), "{}", shown.text());
 
     for (fields, clients) in [("client=shop&detail=by+phone", "client shop"), ("client=", "all clients")] {
         operator.post("add-suppression", &format!("{address}&{fields}")).await;

@@ -71,7 +71,7 @@ async fn failed_webhooks_are_shown_by_scope_and_bad_input_retries_none() {
     let list = reader.get("webhooks").await.text();
     assert!(list.matches("HTTP 500 1 20").count() == 3 && !list.contains("Retry"), "{list}");
     reader.get("webhooks?client=shop").await.assert(200, "There is no failed webhook.");
-    reader.get("webhooks?client=a+b").await.assert(400, "client: is not the name of a client");
+    reader.get("webhooks?client=a+b").await.assert(400, "Client: is not the name of a client");
 
     let operator = Visitor::signed_in(&system.app, KEY).await;
     for (fields, error) in [

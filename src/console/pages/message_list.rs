@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::{PAGE_SIZE, address};
 use crate::{
     console::{error::PageError, format, forms, parameters::link, request::PageContext, session::Access},
-    delivery::Status,
+    delivery::{OutcomeClass, Status},
     store::{ListQuery, PageCursor, Summary},
 };
 
@@ -127,7 +127,7 @@ fn row(context: &PageContext, message: &Summary, rows: Rows) -> Markup {
             td data-label="State" { (format::state(message.status, message.delivery)) }
             @if context.may(Access::Inspect) {
                 td data-label="Subject" { (subject(&id, message.subject.as_deref())) }
-                td data-label="To" { (recipients(&message.recipients)) }
+                td data-label="To" { (recipients(context, &message.recipients)) }
             } @else {
                 td data-label="Message" { (format::message_link(&id)) }
             }
@@ -155,11 +155,15 @@ fn subject(id: &str, subject: Option<&str>) -> Markup {
     }
 }
 
-fn recipients(recipients: &[String]) -> Markup {
+/// The recipient that was searched for, else the first.
+fn recipients(context: &PageContext, recipients: &[String]) -> Markup {
+    let wanted = ["address", "recipient", "search"].into_iter().find_map(|name| context.parameters().all(name).next());
+    let wanted = wanted.unwrap_or_default().to_lowercase();
+    let shown = recipients.iter().find(|each| each.to_lowercase().contains(&wanted)).or(recipients.first());
     html! {
-        @if let [first, others @ ..] = recipients {
-            (address::link_to(first))
-            @if !others.is_empty() { " " small { "and " (others.len()) " more" } }
+        @if let Some(shown) = shown {
+            (address::link_to(shown))
+            @if recipients.len() > 1 { " " small { "and " (recipients.len() - 1) " more" } }
         }
     }
 }
@@ -169,7 +173,9 @@ fn last_attempt(context: &PageContext, message: &Summary) -> Markup {
         @if let Some(outcome) = message.last_outcome {
             @if let Some(provider) = &message.last_provider { (provider) ": " }
             (format::label(outcome.as_str()))
-            @if let Some(code) = &message.last_code { " " span.code { (context.hide_if_address(code)) } }
+            @if let Some(code) = message.last_code.as_deref().filter(|_| outcome != OutcomeClass::Accepted) {
+                " " span.code { (context.hide_if_address(code)) }
+            }
             @if message.attempts > 1 { small { (message.attempts) " attempts" } }
         }
     }

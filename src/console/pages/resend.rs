@@ -26,6 +26,8 @@ use crate::{
 /// The value of `recipient` for all recipients.
 const ALL: &str = "all";
 
+const LABELS: [(&str, &str); 2] = [("recipient", "Send to"), ("to", "Another address")];
+
 /// The form, as it is shown.
 struct ResendForm<'a> {
     context: &'a PageContext,
@@ -73,7 +75,7 @@ pub async fn send(context: &PageContext) -> Result<Reply, PageError> {
             return Err(PageError::ScopeMissing(Access::Operate));
         }
         Err(operator::Error::Resend(refusal)) => (StatusCode::CONFLICT, Problem::Refused(refusal)),
-        Err(error) => (StatusCode::BAD_REQUEST, Problem::Invalid(PageError::from(error).into_field()?)),
+        Err(error) => (StatusCode::BAD_REQUEST, Problem::Invalid(PageError::from(error).into_field()?.labeled(LABELS))),
     };
     Ok(page(context, Some(problem)).await?.with_status(status).into())
 }

@@ -24,9 +24,9 @@ const TITLE: &str = "Failed webhooks";
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     Ok(match results(context).await {
         Ok(results) => Page::live(TITLE, html! { (form(context, None)) (results) }).into(),
-        Err(error) => {
-            Page::new(TITLE, form(context, Some(&error.into_field()?))).with_status(StatusCode::BAD_REQUEST).into()
-        }
+        Err(error) => Page::new(TITLE, form(context, Some(&error.into_field()?.labeled([("client", "Client")]))))
+            .with_status(StatusCode::BAD_REQUEST)
+            .into(),
     })
 }
 
