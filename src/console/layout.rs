@@ -23,7 +23,7 @@ use crate::telemetry::version;
 
 /// The links of the navigation: text, who sees it, and the pages that belong to it. It leads to the first one.
 const NAVIGATION: [(&str, Access, &[&str]); 6] = [
-    ("Overview", Access::Monitor, &[""]),
+    ("Overview", Access::Monitor, &["", "webhooks", "retry-webhooks"]),
     ("Messages", Access::Monitor, &["messages", "address", "message", "retry", "remove-and-retry", "resend", "cancel"]),
     ("Providers", Access::Monitor, &["providers", "provider-mode"]),
     ("Lanes", Access::Monitor, &["lanes", "lane-mode"]),
