@@ -53,7 +53,7 @@ async fn copy_arrives(system: &System, browser: &Browser, address: &str) {
     system.reach(std::slice::from_ref(&copy), Status::SuccessSent).await;
     until("the provider has the copy", || async { system.inbox.count() == 4 }).await;
     let mail = system.inbox.get(3).unwrap();
-    assert_eq!((&*mail.subject, &mail.recipients, &mail.postrider_id), (INVOICE, &vec![address.to_owned()], &copy));
+    assert_eq!((&*mail.subject, &mail.recipients, mail.id()), (INVOICE, &vec![address.to_owned()], &*copy));
     assert_eq!(system.count("outbox where client = 'shop'").await, 4);
 }
 
