@@ -1,6 +1,8 @@
 //! Erases the messages of a person: their content and that person's address are removed, and the record of each message
 //! stays.
 
+use std::collections::BTreeSet;
+
 use uuid::Uuid;
 
 use crate::{
@@ -59,11 +61,30 @@ struct ErasureCandidates {
     last: Option<Uuid>,
     to_be_sent: u64,
     rest: Vec<Uuid>,
+    /// Messages of any day that have the content of one in `rest`, because it was sent again to another address.
+    linked: BTreeSet<Uuid>,
+}
+
+impl ErasureCandidates {
+    /// A message counts as still to be sent if one that is linked to it is, so that a later erasure finds both.
+    async fn add_linked(&mut self, begun: &mut Tx, address: &EmailAddress) -> sqlx::Result<()> {
+        if self.rest.is_empty() {
+            return Ok(());
+        }
+        let rows = sqlx::query_file!("src/store/outbox/manage/erase_linked.sql", &self.rest, address.as_str());
+        let rows = rows.fetch_all(begun).await?;
+        let waiting: BTreeSet<Uuid> = rows.iter().filter(|row| row.is_to_be_sent).map(|row| row.origin).collect();
+        self.linked = rows.iter().filter(|row| !waiting.contains(&row.origin)).map(|row| row.id).collect();
+        self.rest.retain(|id| !waiting.contains(id));
+        self.to_be_sent += waiting.len() as u64;
+        Ok(())
+    }
 }
 
 impl Outbox {
     /// Erases the messages that contain an address as sender, recipient or Reply-To, in upper or lower case; submitted
-    /// ones also if it is their envelope sender or in another header. It handles a limited part of the outbox, from the
+    /// ones also if it is their envelope sender or in another header. Messages that share their content by being sent again are erased
+    /// with them. It handles a limited part of the outbox, from the
     /// newest message or from the cursor on.
     ///
     /// An erased message remains as a record: the address, the content and the answers of providers are removed. The
@@ -90,7 +111,10 @@ impl Outbox {
             to_be_sent: candidates.to_be_sent,
             next: Some(PageCursor { phase: Phase::Rest, below: end }),
         };
-        for ids in candidates.rest.chunks(BATCH) {
+        // The linked ones first: they are found only as long as the others contain the address.
+        let linked = candidates.linked.iter().map(|id| (Day::of_id(*id), std::slice::from_ref(id)));
+        let batches: Vec<(Day, &[Uuid])> = linked.chain(candidates.rest.chunks(BATCH).map(|ids| (day, ids))).collect();
+        for (day, ids) in batches {
             let (count, to_be_sent) = match erasure {
                 ErasureMode::DryRun => (ids.len() as u64, 0),
                 ErasureMode::Erase => {
@@ -135,7 +159,6 @@ impl Outbox {
         )
         .fetch_all(&mut begun)
         .await?;
-        begun.commit().await?;
         let mut candidates = ErasureCandidates::default();
         for row in rows {
             (candidates.examined, candidates.last) = (usize::try_from(row.examined).unwrap_or(0), row.last);
@@ -144,6 +167,8 @@ impl Outbox {
                 id => candidates.rest.extend(id),
             }
         }
+        candidates.add_linked(&mut begun, address).await?;
+        begun.commit().await?;
         Ok(candidates)
     }
 

@@ -1,0 +1,43 @@
+-- The messages that have the same content as the given ones but not their address: copies that went to another address,
+-- the messages that those were made of, and so on. Those without content are left out.
+--
+--  $1  the messages that contain the address
+--  $2  the address
+with recursive linked (origin, id) as (
+    select id, id
+    from unnest($1::uuid[]) as given (id)
+    union
+    select linked.origin, other.id
+    from linked
+    cross join lateral (
+        select idempotency.message_id
+        from copy_link
+        join idempotency
+            on idempotency.client = copy_link.client
+            and idempotency.key = copy_link.idempotency_key
+        where copy_link.first_id = linked.id
+        union all
+        select copy_link.first_id
+        from message
+        join copy_link using (client, idempotency_key)
+        where message.id = linked.id
+    ) as other (id)
+)
+select
+    linked.origin as "origin!", linked.id as "id!",
+    exists (
+        select
+        from pending
+        where pending.id = linked.id
+            and pending.due_at is not null
+    ) as "is_to_be_sent!"
+from linked
+cross join lateral (
+    select
+    from message
+    where message.id = linked.id
+        and octet_length(message.content) > 0
+        and lower($2) not in (select lower(unnest(message.recipients || message.sender)))
+    limit 1
+) as stored
+where linked.id <> all ($1)
