@@ -1,6 +1,9 @@
 //! `postrider list`.
 
-use std::ops::ControlFlow;
+use std::{
+    ops::ControlFlow,
+    time::{Duration, Instant},
+};
 
 use clap::Args;
 use serde_json::{Value, json};
@@ -43,6 +46,9 @@ pub(super) struct List {
     /// Letter case does not matter. Messages with that whole address, key or ID come first.
     #[arg(long, value_name = "TEXT", value_parser = not_blank)]
     search: Option<String>,
+    /// How long to look for partial matches of --search.
+    #[arg(long, default_value = "5s", value_name = "DURATION", value_parser = humantime::parse_duration)]
+    search_time: Duration,
     /// Only those reported last as this, such as `bounced`.
     ///
     /// One of `delivered`, `delayed`, `bounced`, `complained` and `unsubscribed`.
@@ -64,6 +70,7 @@ impl List {
         let mut request = self.first_request()?;
         let mut client = self.service.connect_as_operator().await?;
         let (mut table, mut left, mut shows_progress) = (Table::new(HEADS), self.limit, false);
+        let began = Instant::now();
         // A page may be short or empty although others follow.
         while left > 0 {
             request.page_size = i32::try_from(left.min(PAGE)).unwrap_or(i32::MAX);
@@ -85,6 +92,11 @@ impl List {
                 return Ok(ExitStatus::Done);
             }
             shows_progress = left > 0 && page.searched_back_to.is_some();
+            if shows_progress && self.search.is_some() && began.elapsed() > self.search_time {
+                let back_to = time(page.searched_back_to);
+                let advice = "older partial matches need a longer --search-time, or --before";
+                return output::print_note(&format!("searched back to {back_to}: {advice}")).map(|()| ExitStatus::Done);
+            }
             if shows_progress {
                 output::progress(&format!("searched back to {} …", time(page.searched_back_to)));
             }

@@ -188,6 +188,41 @@ async fn exact_matches_come_first_and_pages_have_no_gaps_or_repeats() {
 }
 
 #[tokio::test]
+async fn pages_continue_across_days_with_and_without_indexes() {
+    let service = service().await;
+    let id = send(&service, email(&["bob@x.example"], "Hello")).await;
+    let today = uuid::Uuid::parse_str(&id).unwrap().as_u128();
+    let (mut exact, mut partial) = (Vec::new(), Vec::new());
+    for days in 1..=3 {
+        let time = time::OffsetDateTime::from_unix_timestamp((today >> 80) as i64 / 1_000 - days * 86_400).unwrap();
+        service.database.outbox.create_partitions_of(time.date()).await.unwrap();
+        for (nth, address, list) in [(0, "ada@x.example", &mut exact), (1, "nevada@x.example", &mut partial)] {
+            let older = uuid::Uuid::from_u128(today - ((days as u128 * 86_400_000) << 80) - nth);
+            let sql = format!(
+                "create temporary table older as select * from message where id = '{id}';
+                update older set id = '{older}', recipients = '{{{address}}}';
+                insert into message select * from older;
+                drop table older;
+                insert into tally (day, status, n) values (day_of('{older}'), 'SUCCESS_SENT', 1)"
+            );
+            service.database.execute(&sql).await;
+            list.push(older.to_string());
+        }
+        if days == 2 {
+            let day = time.date().to_string().replace('-', "");
+            service.database.execute(&format!("drop index message_{day}_recipient")).await;
+        }
+    }
+    for page_size in 1..=4 {
+        let (messages, _) = all_pages(&service, ListMessagesRequest { page_size, ..search("ada@x.example") }).await;
+        assert_eq!(ids(&messages), [&exact[..], &partial[..]].concat(), "pages of {page_size}");
+    }
+    for id in &exact {
+        assert_finds(&service, &[(id, &[id])]).await;
+    }
+}
+
+#[tokio::test]
 async fn an_old_address_is_found_at_once_and_other_searches_go_on_page_by_page() {
     let service = service().await;
     let id = send(&service, email(&["new@x.example"], "Hello")).await;

@@ -38,6 +38,9 @@ use crate::{
 /// The most messages that are examined for one page. If few of them match, the page is short.
 const EXAMINED: usize = 20_000;
 
+/// A search of one day's indexes counts as so many messages.
+const LOOK_UP_WORK: usize = 50;
+
 /// After this time a page ends with the window that it is at, once it has examined as many messages as one can have.
 /// So a small outbox is searched in one call, also on a busy machine.
 const PAGE_TIME: Duration = Duration::from_millis(300);
@@ -104,19 +107,28 @@ impl Outbox {
         let without_indexes = if has_lookup { self.days_without_indexes().await? } else { BTreeSet::new() };
         let days = self.days_holding(&query.filter).await?;
         let from = from.unwrap_or(PageCursor { phase: Phase::Exact, below: Uuid::max() });
-        let phases = [
-            (Phase::Exact, Some(&exact), query.search.is_some() && from.phase == Phase::Exact),
-            // Who has a message's ID does not wait for a search of all subjects.
-            (Phase::Rest, of_filter.as_ref(), exact.ids.is_empty()),
-        ];
+        let mut phases = Vec::new();
+        if query.search.is_some() && from.phase == Phase::Exact {
+            phases.push((Phase::Exact, Some(&exact)));
+        }
+        // Who has a message's ID does not wait for a search of all subjects.
+        let named = exact.ids.first();
+        if named.is_none() {
+            phases.push((Phase::Rest, of_filter.as_ref()));
+        }
         let (least, below) = query.filter.ids();
-        for (phase, lookup, _) in phases.into_iter().filter(|(.., is_needed)| *is_needed) {
+        for (phase, lookup) in phases {
             let criteria = Criteria { query, phase, exact: &exact, subjects };
             let below = if phase == from.phase { below.min(from.below) } else { below };
             for &day in &days {
-                let (first, next) = day.ids();
-                let bounds = Bounds { least: least.max(first), below: below.min(next), size: limit + 1 };
                 let lookup = lookup.filter(|_| !without_indexes.contains(&day));
+                let (first, next) = match (named, lookup) {
+                    // Nor for a scan of a day that lacks its indexes.
+                    (Some(id), None) if Day::of_id(*id) == day => (*id, Uuid::from_u128(id.as_u128() + 1)),
+                    (Some(_), None) => continue,
+                    _ => day.ids(),
+                };
+                let bounds = Bounds { least: least.max(first), below: below.min(next), size: limit + 1 };
                 if let ControlFlow::Break(next) = self.fill(&mut page, criteria, lookup, bounds).await? {
                     return Ok(page.finish(Some(next)));
                 }
@@ -147,10 +159,10 @@ impl Outbox {
                 Some(window) => window,
                 None => self.scan(&criteria.query.filter, bounds).await?,
             };
-            page.work += window.work;
             // One more, to know whether there is a next page.
             let wanted = page.limit + 1 - page.messages.len();
-            let matches = self.examine(criteria, &window.ids, wanted).await?;
+            let (matches, window) = self.examine(criteria, window, wanted).await?;
+            page.work += window.ids.len() + window.reading + if lookup.is_some() { LOOK_UP_WORK } else { 0 };
             let added = matches.into_iter().try_for_each(|message| page.add(criteria.phase, message));
             match window.ids.last() {
                 Some(&last) if added.is_continue() && !window.is_last => bounds.below = last,

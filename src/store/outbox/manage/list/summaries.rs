@@ -1,13 +1,13 @@
 //! Examines the messages of a window, and reads the summaries of those that match.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
     LastProvider, ListQuery, Phase, texts,
-    window::{Lookup, count},
+    window::{Lookup, Window, count},
 };
 use crate::{
     delivery::{DeliveryEventKind, OutcomeClass, ProviderName, Status},
@@ -94,35 +94,42 @@ struct SummaryRow {
 }
 
 impl Outbox {
-    /// Up to `wanted` of these messages that match, newest first. At most one transaction.
+    /// Up to `wanted` messages of the window that match, newest first, and the part of it that was examined. At most one
+    /// transaction.
     pub(super) async fn examine(
         &self,
         criteria: Criteria<'_>,
-        ids: &[Uuid],
+        window: Window,
         wanted: usize,
-    ) -> Result<Vec<Summary>, StoreError> {
-        if ids.is_empty() {
-            return Ok(Vec::new());
+    ) -> Result<(Vec<Summary>, Window), StoreError> {
+        if window.ids.is_empty() {
+            return Ok((Vec::new(), window));
         }
         let statement = || async {
             let mut begun = self.database.slow.begin(BY_INDEX).await?;
-            let (mut ids, mut read) = (ids.to_vec(), Vec::new());
+            let (mut window, mut read) = (window.clone(), Vec::new());
+            let mut ids = window.ids.clone();
             if let (Some(search), Phase::Rest) = (&criteria.query.search, criteria.phase) {
-                read = texts::read(&mut begun, ids).await?;
+                window.limit_reading(|_| true);
+                read = texts::read(&mut begun, window.ids.clone()).await?;
                 read.retain(|message| search.matches(message));
                 ids = read.iter().map(|message| message.id).collect();
                 ids.sort_unstable_by(|one, other| other.cmp(one));
             }
-            let rows = matching(&mut begun, criteria, &ids, wanted).await?;
+            let mut rows = matching(&mut begun, criteria, &ids, wanted).await?;
             if read.is_empty() && criteria.subjects == Subjects::Read {
+                let matched: HashSet<Uuid> = rows.iter().map(|row| row.id).collect();
+                window.limit_reading(|id| matched.contains(id));
+                rows.retain(|row| window.ids.last().is_some_and(|oldest| row.id >= *oldest));
                 read = texts::read(&mut begun, rows.iter().map(|row| row.id).collect()).await?;
             }
-            begun.commit().await.map(|()| (rows, read))
+            begun.commit().await.map(|()| (rows, read, window))
         };
-        let (rows, read) = self.database.slow.repeat("examine", statement).await?;
+        let (rows, read, examined) = self.database.slow.repeat("examine", statement).await?;
         let mut subjects: HashMap<Uuid, String> =
             read.into_iter().filter_map(|message| Some((message.id, message.subject?))).collect();
-        rows.into_iter().map(|row| row.into_summary(&mut subjects)).collect()
+        let summaries = rows.into_iter().map(|row| row.into_summary(&mut subjects)).collect::<Result<_, _>>()?;
+        Ok((summaries, examined))
     }
 }
 

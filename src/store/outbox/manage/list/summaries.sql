@@ -5,7 +5,8 @@
 --  $4        how many are returned at most
 --  $5 … $16  what they have to match; null: anything
 --  $17       whether they have to be exact matches of a search, or must not be; null without a search
---  $18 …     what an exact match has, as in `look_up.sql`
+--  $18 …     what an exact match has, as in `look_up.sql`. A match that only this statement took for an exact one
+--            would be missing from both parts of a search
 select
     examined.id as "id!", message.client as "client!", message.accepted_at as "accepted_at!",
     message.recipients as "recipients!", message.correlation_id as "correlation_id!",

@@ -58,26 +58,32 @@ pub(super) struct Bounds {
 }
 
 /// The messages that are examined together.
+#[derive(Clone)]
 pub(super) struct Window {
     /// Newest first.
     pub ids: Vec<Uuid>,
-    /// In the unit of [`WINDOW`].
-    pub work: usize,
+    /// Of their contents.
+    sizes: Vec<i64>,
+    /// The work for the contents that are read, in the unit of [`WINDOW`].
+    pub reading: usize,
     /// Whether no more follow within the bounds.
     pub is_last: bool,
 }
 
 impl Window {
-    /// As many of these messages as the sizes of their contents allow, and at least one.
-    fn new(mut ids: Vec<Uuid>, sizes: &[i64], bounds: Bounds) -> Self {
-        let (mut taken, mut work) = (0, 0);
-        while let Some(size) = sizes.get(taken).filter(|_| work < WINDOW) {
-            work += 1 + usize::try_from(size / BYTES_PER_MESSAGE).unwrap_or(0);
-            taken += 1;
+    fn new(ids: Vec<Uuid>, sizes: Vec<i64>, bounds: Bounds) -> Self {
+        Self { is_last: ids.len() < bounds.size, ids, sizes, reading: 0 }
+    }
+
+    /// Counts the work of reading the contents of some messages. The window ends with the one that makes it too much.
+    pub fn limit_reading(&mut self, is_read: impl Fn(&Uuid) -> bool) {
+        let mut kept = 0;
+        while let Some((id, size)) = self.ids.get(kept).zip(self.sizes.get(kept)).filter(|_| self.reading < WINDOW) {
+            self.reading += if is_read(id) { usize::try_from(size / BYTES_PER_MESSAGE).unwrap_or(0) } else { 0 };
+            kept += 1;
         }
-        let is_last = taken == ids.len() && ids.len() < bounds.size;
-        ids.truncate(taken);
-        Self { ids, work, is_last }
+        self.is_last &= kept == self.ids.len();
+        self.ids.truncate(kept);
     }
 }
 
@@ -108,7 +114,7 @@ impl Outbox {
                 found => found?,
             };
             begun.commit().await?;
-            Ok(is_complete.then(|| Window::new(ids, &sizes, bounds)))
+            Ok(is_complete.then(|| Window::new(ids, sizes, bounds)))
         };
         self.database.slow.repeat("examine", statement).await
     }
@@ -130,7 +136,7 @@ impl Outbox {
             .fetch_one(&mut begun)
             .await?;
             begun.commit().await?;
-            Ok(Window::new(found.ids, &found.sizes, bounds))
+            Ok(Window::new(found.ids, found.sizes, bounds))
         };
         self.database.slow.repeat("examine", statement).await
     }
