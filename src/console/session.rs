@@ -199,9 +199,10 @@ impl Sessions {
             return Ok(());
         }
         self.store.end_session(&session.hash()).await?;
-        let recorded = self.audit.record(&session.actor(), AuditAction::SignOut, None).await;
+        let actor = session.actor();
+        let recorded = self.audit.record(&actor, AuditAction::SignOut, None).await;
         recorded.inspect_err(|error| {
-            tracing::warn!(client = session.client.as_str(), %error, "a sign-out was not recorded in the audit log");
+            tracing::warn!(client = actor.name_for_logs(), %error, "a sign-out was not recorded in the audit log");
         })
     }
 

@@ -45,7 +45,9 @@ pub(super) fn summary(message: &MessageStatus, waiting_for: &str, disclosure: Di
     };
     let has_unmatched_bounce = (message.delivery_events.iter())
         .any(|recorded| recorded.recipient_index.is_none() && recorded.event.kind == DeliveryEventKind::Bounced);
-    format!("{text}{}.", if has_unmatched_bounce { "; a bounce was reported for an unknown recipient" } else { "" })
+    let bounce = if has_unmatched_bounce { "; a bounce was reported for an unknown recipient" } else { "" };
+    let copy = if message.copies.is_empty() { "" } else { "; it was sent again as a separate message" };
+    format!("{text}{bounce}{copy}.")
 }
 
 fn sent_to_one(recipient: &Recipient<'_>, disclosure: Disclosure) -> String {

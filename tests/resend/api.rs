@@ -217,3 +217,46 @@ async fn support_retries_one_message_by_its_id_and_no_more() {
     assert_eq!(system.app.status(&ids[1]).await.status(), Status::FailedNotRetryable);
     tokio::join!(system.app.finish(), app.finish());
 }
+
+#[tokio::test]
+async fn an_erasure_follows_copies_to_other_addresses_in_both_directions() {
+    let system = System::start().await;
+    let erase = async |address: &str| {
+        let request = EraseMessagesRequest { address: address.into(), ..Default::default() };
+        let erased = operator(&system.app).erase_messages(request).await.unwrap().into_inner();
+        (erased.count, erased.still_on_their_way)
+    };
+    for (erased, kept) in [(ADA, 0), (OTHER, 0), (BOB, 0), (HIDDEN, 3)] {
+        let first = system.sent(SendEmailRequest { idempotency_key: String::new(), ..email_to(ADA) }).await;
+        let mut last = first.clone();
+        for to in [OTHER, BOB] {
+            last = resend(&system.app, "", again(&last, to)).await.unwrap().message_id;
+            system.received(&last).await;
+        }
+        assert_eq!([erase(erased).await, erase(erased).await], [(3 - kept, 0), (0, 0)], "{erased}");
+        assert_eq!(system.count("message where content <> ''").await, kept as i64, "{erased}");
+    }
+
+    let first = system.sent(SendEmailRequest { idempotency_key: String::new(), ..email_to(HIDDEN) }).await;
+    let api = system.with_clients(|setup| setup).await;
+    system.app.finish().await;
+    resend(&api, "operate", again(&first, OTHER)).await.unwrap();
+    let request = EraseMessagesRequest { address: HIDDEN.into(), ..Default::default() };
+    let erased = operator(&api).erase_messages(with_key(request, "operate")).await.unwrap().into_inner();
+    assert_eq!((erased.count, erased.still_on_their_way), (0, 1));
+    api.finish().await;
+}
+
+#[tokio::test]
+async fn a_second_copy_gets_a_warning_and_the_first_message_says_that_it_was_sent_again() {
+    let system = System::start().await;
+    let first = system.failed(email_to(ADA)).await;
+    let copy = resend(&system.app, "", again(&first, "")).await.unwrap();
+    assert!(copy.first_canceled && copy.warnings.is_empty(), "{copy:?}");
+    let second = resend(&system.app, "", again(&first, "")).await.unwrap();
+    assert_eq!(second.warnings, [format!("it was sent again before, as message {}", copy.message_id)]);
+    let request = GetMessageRequest { message_id: first, ..Default::default() };
+    let summary = operator(&system.app).get_message(request).await.unwrap().into_inner().summary;
+    assert_eq!(summary, "Canceled before it was sent; it was sent again as a separate message.");
+    system.app.finish().await;
+}

@@ -268,7 +268,8 @@ impl OperatorService for OperatorApi {
 
     async fn list_lanes(&self, _: Request<pb::ListLanesRequest>) -> Reply<pb::ListLanesResponse> {
         let seen = self.context.store.outbox.list_lanes().await?;
-        let backlog = timeout(LANE_COUNT_WAIT, self.operator().backlog.get()).await.ok().transpose()?;
+        // Without counts, the lanes can still be paused.
+        let backlog = timeout(LANE_COUNT_WAIT, self.operator().backlog.get()).await.ok().and_then(Result::ok);
         let lanes = to_proto::lanes(seen, backlog.as_deref(), self.context.store.outbox.clock().now());
         Ok(Response::new(pb::ListLanesResponse { lanes }))
     }

@@ -146,7 +146,7 @@ fn details(context: &PageContext, message: &MessageStatus, acceptance: &Acceptan
                 }
             }
             (dl_item("Rounds", &message.rounds.to_string()))
-            (dl_item("Idempotency key", context.hide_if_address(key)))
+            (dl_item("Idempotency key", context.hide_from_monitor(key)))
             (dl_item("Correlation ID", context.hide_if_address(&message.correlation_id)))
             (dl_item("Document type", context.hide_if_address(message.document_type.as_deref().unwrap_or_default())))
         }

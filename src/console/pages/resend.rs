@@ -270,6 +270,8 @@ impl ResendForm<'_> {
         html! {
             @if has_entries && !may_operate {
                 p { "Somebody with the scope operate can remove it from the list, or send to another address." }
+            } @else if has_entries {
+                p.muted { "Removing it also takes it off the lists of the providers, unless another client has an entry." }
             }
             div.buttons {
                 // The key Enter presses the first button, which must not remove anything.
@@ -295,6 +297,7 @@ fn suppression(entry: &SuppressionEntry) -> Markup {
             p {
                 strong { (entry.address) } " is on the "
                 a href=(link("suppressions", &[("address", &entry.address)])) { "suppression list" }
+                @match &entry.client { Some(client) => { " for client " (client) } None => { " for all clients" } }
                 " and gets no email."
             }
             p {

@@ -90,7 +90,7 @@ async fn record_read<T>(actor: &Actor, action: AuditAction, write: impl Future<O
         Ok(Err(error)) => error.to_string(),
         Err(_) => "the database did not answer in time".to_owned(),
     };
-    let (client, action) = (actor.client.as_str(), action.as_str());
+    let (client, action) = (actor.name_for_logs(), action.as_str());
     tracing::warn!(target: LOG_TARGET, client, action, error, "a reading call was not recorded in the audit log");
 }
 

@@ -8,7 +8,7 @@ mod refusal;
 use super::{Error, Operator, audit::target};
 use crate::{
     config::ClientScope,
-    delivery::SuppressionEntry,
+    delivery::{Status, SuppressionEntry},
     intake::{CheckedCopy, Submitted, copy_key},
     message::{ClientId, EmailAddress, MessageId},
     policy::request::{MAX_IDEMPOTENCY_KEY, is_idempotency_key},
@@ -77,6 +77,8 @@ impl Operator {
         let prepared = self.prepare_copy(&first, request, &plan).await;
         // After the checks: a copy that was sent meanwhile may have bounced, and put its address on the list.
         if let Some(copy) = self.earlier_copy(&first.client, &key).await? {
+            // The warnings are about a further copy.
+            let plan = ResendPlan { warnings: Vec::new(), ..plan };
             let plan = if request.dry_run { plan } else { self.cancel_replaced(first.id, plan).await };
             let (subject, suppressions) = Default::default();
             return Ok(Resent { copy: Some(copy), is_repeat: true, plan, subject, suppressions });
@@ -174,13 +176,22 @@ impl Operator {
 
     /// Cancels the first message if the plan says so. The copy is stored, so a failure is only a warning.
     async fn cancel_replaced(&self, first: MessageId, mut plan: ResendPlan) -> ResendPlan {
-        if plan.cancels_first
-            && let Err(error) = self.store.outbox.cancel_many(&[first]).await
-        {
-            tracing::warn!(message_id = %first, %error, "a message that was sent again could not be canceled");
-            plan.cancels_first = false;
-            plan.warnings.push("the first message could not be canceled, and a retry sends it too".to_owned());
+        if !plan.cancels_first {
+            return plan;
         }
+        let warning = match self.store.outbox.cancel(&[first], None).await.map(|mut statuses| statuses.pop().flatten())
+        {
+            Ok(Some(Status::Canceled)) => return plan,
+            // It counts as sent once a recipient has it.
+            Ok(Some(Status::SuccessSent)) if plan.is_partly_sent => return plan,
+            Ok(_) => "the first message was retried meanwhile, so the email may arrive twice",
+            Err(error) => {
+                tracing::warn!(message_id = %first, %error, "a message that was sent again could not be canceled");
+                "the first message could not be canceled, and a retry sends it too"
+            }
+        };
+        plan.cancels_first = false;
+        plan.warnings.push(warning.to_owned());
         plan
     }
 }

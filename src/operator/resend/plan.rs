@@ -17,6 +17,8 @@ pub(crate) struct ResendPlan {
     /// Whether the first message has failed and the copy takes its place. It is then canceled, so that no retry sends
     /// it too.
     pub cancels_first: bool,
+    /// Whether a provider has accepted the first message for some recipient.
+    pub is_partly_sent: bool,
     /// What the operator should know. Each is a sentence without its full stop.
     pub warnings: Vec<String>,
 }
@@ -47,7 +49,16 @@ impl ResendPlan {
             warnings
                 .push("the email may arrive twice: the first did not bounce for a recipient of the copy".to_owned());
         }
+        match (first.copies.last(), first.status) {
+            (Some(copy), _) => warnings.push(format!("it was sent again before, as message {copy}")),
+            (None, Status::Canceled) => warnings.push("the first message had been canceled".to_owned()),
+            (None, Status::Expired) => {
+                warnings.push("the first message had expired, and may be out of date".to_owned())
+            }
+            (None, _) => {}
+        }
         Self {
+            is_partly_sent: reached.iter().chain(&missed).any(|each| each.state == RecipientState::Accepted),
             recipients: to.map_or_else(|| first.recipients.clone(), |to| vec![to.clone()]),
             is_to_another_address,
             not_reached: missed.iter().map(|recipient| recipient.address.clone()).collect(),

@@ -71,10 +71,17 @@ named_enum! {
 /// Who acts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Actor {
-    /// The client.
+    /// The client, or `PROXY:USER` for the user of a trusted proxy.
     pub client: ClientId,
     /// How it reached the service.
     pub source: AuditSource,
+}
+
+impl Actor {
+    /// The client, without the user that a proxy has named: that may be an address.
+    pub(crate) fn name_for_logs(&self) -> &str {
+        self.client.as_str().split(':').next().unwrap_or_default()
+    }
 }
 
 /// What an action applies to. No `Debug`, since it may contain an address.
