@@ -13,7 +13,7 @@ use super::{
     connection::ConnectionOptions,
     filter::{FilterArgs, not_blank, read_word},
     output::{self, Format, Table, cell},
-    status::{or_null, strip, time, word},
+    status::{or_null, strip, time, time_cell, word},
 };
 use crate::proto::v1::{DeliveryEventKind, ListMessagesRequest, MessageSummary};
 
@@ -168,7 +168,7 @@ fn summary_row(message: &MessageSummary) -> [String; 11] {
     [
         message.message_id.clone(),
         word(message.status).to_owned(),
-        time(message.accepted_at),
+        time_cell(message.accepted_at),
         message.client.clone(),
         message.attempts.to_string(),
         cell(&message.last_provider),

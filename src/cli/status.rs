@@ -193,13 +193,7 @@ fn event_cells(event: &v1::Event) -> [String; 7] {
         None => strip(event.outcome().as_str_name(), "OUTCOME_CLASS_").to_owned(),
     };
     let took = event.duration.as_ref().map_or(String::new(), |d| format!("{:.3} s", seconds(d)));
-    let at = time(event.started_at);
-    // Always with three decimals, so that the times stand below each other.
-    let at = match at.strip_suffix('Z').map(|at| at.split_once('.').unwrap_or((at, ""))) {
-        Some((seconds, fraction)) => format!("{seconds}.{fraction:0<3}Z"),
-        None => String::new(),
-    };
-    [at, kind, event.provider.clone(), outcome, event.code.clone(), took, event.detail.clone()]
+    [time_cell(event.started_at), kind, event.provider.clone(), outcome, event.code.clone(), took, event.detail.clone()]
 }
 
 /// An event that is printed when it happens.
@@ -247,6 +241,14 @@ pub(super) fn time(timestamp: Option<prost_types::Timestamp>) -> String {
         OffsetDateTime::from_unix_timestamp(at.seconds).ok()?.replace_nanosecond(at.nanos.try_into().ok()?).ok()
     });
     time.and_then(|time| time.truncate_to_millisecond().format(&Rfc3339).ok()).unwrap_or_default()
+}
+
+/// The same with always three decimals, so that the times of a column have one width.
+pub(super) fn time_cell(timestamp: Option<prost_types::Timestamp>) -> String {
+    match time(timestamp).strip_suffix('Z').map(|at| at.split_once('.').unwrap_or((at, ""))) {
+        Some((seconds, fraction)) => format!("{seconds}.{fraction:0<3}Z"),
+        None => String::new(),
+    }
 }
 
 /// A text as JSON; null if it is empty.

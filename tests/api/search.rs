@@ -116,6 +116,8 @@ async fn one_text_finds_addresses_subjects_keys_and_ids_with_and_without_indexes
         ("BÜCH", &[second]),
         ("xn--bcher-kva", &[second]),
         ("GROSSE rechnung", &[first]),
+        ("\"Ihre Rechnung\"", &[first]),
+        ("ada.lovelace@example.com.", &[first]),
         ("fu\u{308}r", &[first]),
         ("rechnung peak", &[]),
         ("istanbul счёт", &[third]),
@@ -313,10 +315,15 @@ async fn a_list_shows_and_filters_by_the_worst_of_the_latest_events() {
     send(&service, request()).await;
     assert_eq!(page(&service, ListMessagesRequest::default()).await.messages[0].delivery(), Unspecified);
     for (id, (_, kind)) in sent.iter().zip(cases) {
-        for text in ["", "bob@x.example", "hello"] {
+        for text in ["", "ob@x.example", "hello"] {
             let found = page(&service, ListMessagesRequest { delivery: kind.into(), ..search(text) }).await.messages;
             assert_eq!((ids(&found), found[0].delivery()), (vec![id.as_str()], kind));
         }
+    }
+    let filter = Some(MessageFilter { recipient: "BOB@x.example".into(), ..Default::default() });
+    for request in [search("bob@x.example"), ListMessagesRequest { filter, ..Default::default() }] {
+        let of_bob: Vec<_> = page(&service, request).await.messages.iter().map(MessageSummary::delivery).collect();
+        assert_eq!(of_bob, [Delayed, Delivered, Delivered, Unspecified], "only his own events count");
     }
 }
 

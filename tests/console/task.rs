@@ -99,7 +99,7 @@ async fn on_a_phone_a_bounced_invoice_is_found_and_sent_to_the_corrected_address
     user.press("Send again…").await;
     browser.sees("is on the suppression list").await;
     check_page(&browser).await;
-    user.fill("Send to another address instead (optional)", "accounts@customer.example").await;
+    user.fill("Send to another address instead", "accounts@customer.example").await;
     user.press("Send to the other address").await;
 
     copy_arrives(&system, &browser, "accounts@customer.example").await;

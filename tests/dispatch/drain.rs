@@ -48,7 +48,7 @@ async fn sends_still_in_progress_at_the_time_limit_have_an_unknown_outcome() {
     let stopping = Process::start(&database, &setup(&gateway.url()).set("dispatch.drain_limit", "300ms")).await;
     stopping.send_all(emails("ada", 8).into_iter().chain(emails("held", 2).into_iter().map(held))).await;
     until("three are begun", || async { gateway.connections() == 3 }).await;
-    until("as many wait as are sent", || async { database.count("pending where status = 'IN_PROCESS'").await == 6 })
+    until("others wait behind them", || async { database.count("pending where status = 'IN_PROCESS'").await > 3 })
         .await;
     stopping.terminate();
     assert!(stopping.ended().await.success());

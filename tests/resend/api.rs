@@ -226,14 +226,16 @@ async fn an_erasure_follows_copies_to_other_addresses_in_both_directions() {
         let erased = operator(&system.app).erase_messages(request).await.unwrap().into_inner();
         (erased.count, erased.still_on_their_way)
     };
-    for (erased, kept) in [(ADA, 0), (OTHER, 0), (BOB, 0), (HIDDEN, 3)] {
-        let first = system.sent(SendEmailRequest { idempotency_key: String::new(), ..email_to(ADA) }).await;
-        let mut last = first.clone();
-        for to in [OTHER, BOB] {
-            last = resend(&system.app, "", again(&last, to)).await.unwrap().message_id;
+    for (name, kept) in [("first", 0), ("second", 0), ("third", 0), ("nobody", 3)] {
+        let address = |of: &str| format!("{of}@{name}.example");
+        let mut last =
+            system.sent(SendEmailRequest { idempotency_key: String::new(), ..email_to(&address("first")) }).await;
+        for to in ["second", "third"] {
+            last = resend(&system.app, "", again(&last, &address(to))).await.unwrap().message_id;
             system.received(&last).await;
         }
-        assert_eq!([erase(erased).await, erase(erased).await], [(3 - kept, 0), (0, 0)], "{erased}");
+        let erased = address(name);
+        assert_eq!([erase(&erased).await, erase(&erased).await], [(3 - kept, 0), (0, 0)], "{erased}");
         assert_eq!(system.count("message where content <> ''").await, kept as i64, "{erased}");
     }
 

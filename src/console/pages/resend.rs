@@ -172,7 +172,7 @@ impl ResendForm<'_> {
                 @for entry in &self.suppressions { (suppression(entry)) }
                 @if self.context.may(Access::Operate) {
                     div {
-                        (fields.text("to", "Send to another address instead (optional)"))
+                        (fields.text("to", "Send to another address instead"))
                         small { "That address alone gets the whole email, with its attachments." }
                     }
                 }
@@ -253,7 +253,7 @@ impl ResendForm<'_> {
                     Status::Canceled => "The first message was canceled.",
                     Status::Expired => "The first message has expired, so its content may be out of date.",
                     status if status.is_failed() => {
-                        "If it takes the place of the failed message, that is canceled, so that no retry sends it too."
+                        "The failed message is canceled, unless it still has other recipients to reach."
                     }
                     _ => "",
                 }
@@ -271,7 +271,7 @@ impl ResendForm<'_> {
             @if has_entries && !may_operate {
                 p { "Somebody with the scope operate can remove it from the list, or send to another address." }
             } @else if has_entries {
-                p.muted { "Removing it also takes it off the lists of the providers, unless another client has an entry." }
+                p.muted { "A removed address also leaves the lists of the providers, unless another client has an entry for it." }
             }
             div.buttons {
                 // The key Enter presses the first button, which must not remove anything.

@@ -45,9 +45,9 @@ impl ResendPlan {
         } else if first.status.is_failed() && !cancels_first {
             warnings.push("the first message stays failed, and a retry sends it too".to_owned());
         }
-        if reached.iter().any(|recipient| is_to(recipient.address)) {
-            warnings
-                .push("the email may arrive twice: the first did not bounce for a recipient of the copy".to_owned());
+        if let Some(Recipient { address, .. }) = reached.iter().find(|recipient| is_to(recipient.address)) {
+            let address = address.as_str();
+            warnings.push(format!("the email may arrive twice: it was sent to {address} before, and did not bounce"));
         }
         match (first.copies.last(), first.status) {
             (Some(copy), _) => warnings.push(format!("it was sent again before, as message {copy}")),

@@ -37,12 +37,16 @@ impl SearchText {
         if whole.contains('\0') {
             return Err("contains a null character".to_owned());
         }
-        let folded = fold(whole);
+        let unquoted = whole.strip_prefix(['"', '“', '„']).and_then(|rest| rest.strip_suffix(['"', '”', '“']));
+        let text = unquoted.filter(|text| !text.trim().is_empty()).unwrap_or(whole);
+        let folded = fold(text);
         if folded.trim().is_empty() {
             return Err("is empty".to_owned());
         }
-        let inner = whole.strip_suffix('>').and_then(|rest| rest.rsplit_once('<')).map(|(_, inner)| inner.trim());
-        let bare = inner.or_else(|| whole.strip_prefix("mailto:")).filter(|bare| !bare.is_empty()).unwrap_or(whole);
+        // An address that was copied from a sentence or a list.
+        let text = if text.contains('@') { text.trim_end_matches(['.', ',', ';']) } else { text };
+        let inner = text.strip_suffix('>').and_then(|rest| rest.rsplit_once('<')).map(|(_, inner)| inner.trim());
+        let bare = inner.or_else(|| text.strip_prefix("mailto:")).filter(|bare| !bare.is_empty()).unwrap_or(text);
         Ok(Self { whole: whole.into(), bare: bare.into(), folded, folded_bare: fold(bare), id_end: id_end(whole) })
     }
 

@@ -54,7 +54,8 @@ pub struct Summary {
     pub recipients: Vec<String>,
     /// `None` if the content is gone.
     pub subject: Option<String>,
-    /// What providers have reported last. With several recipients, it is the worst of their latest events.
+    /// What providers have reported last. With several recipients, it is the worst of their latest events, unless
+    /// the list is for one of them.
     pub delivery: Option<DeliveryEventKind>,
 }
 

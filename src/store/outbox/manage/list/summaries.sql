@@ -29,6 +29,21 @@ cross join lateral (
             from delivery_event
             where message_id = examined.id
                 and recipient_index is not null
+                -- In a list for one of its recipients, the others do not count.
+                and (
+                    coalesce($9::text, $18::text) is null
+                    or exists (
+                        select
+                        from message
+                        where message.id = examined.id
+                            and message.id >= $2
+                            and message.id <= $3
+                            and (
+                                lower(recipients[recipient_index + 1]) = lower(coalesce($9, $18))
+                                or lower(coalesce($9, $18)) not in (select lower(unnest(recipients)))
+                            )
+                    )
+                )
             order by
                 recipient_index,
                 kind in ('COMPLAINED', 'UNSUBSCRIBED') desc,
