@@ -100,9 +100,9 @@ async fn a_reader_is_offered_no_action_and_cannot_retry_with_a_form_of_their_own
             assert!(posts == 0 && !page.contains("…</"), "{key} is offered an action at {url}: {page}");
         }
         browser.open(&format!("retry?id={id}")).await;
-        browser.sees("This needs a key with the scope operate.").await;
+        browser.sees("This needs a key with the scope support.").await;
         post_retry().await;
-        browser.sees("This needs a key with the scope operate.").await;
+        browser.sees("This needs a key with the scope support.").await;
         browser.press("Sign out").await;
     }
     assert_eq!(system.count("event where kind = 'RETRIED'").await, 0);

@@ -146,7 +146,7 @@ async fn a_suppressed_address_gets_no_email_until_it_is_removed() {
     let id = system.app.send(email_to("ada@example.net")).await;
     assert_eq!(system.app.wait_for(&id, Status::FailedNotRetryable).await.recipients[0].code, "SUPPRESSED");
     browser.press("Overview").await;
-    browser.sees("The recipients were on the suppression list.").await;
+    browser.sees("Wrong addresses 0 rejected, 1 suppressed").await;
     browser.press("Suppressions").await;
 
     browser.press("Clear").await;

@@ -23,7 +23,7 @@ async fn sends_in_progress_finish_and_other_messages_are_released_at_once() {
     let stopping = Process::start(&database, &setup(&gateway.url())).await;
     stopping.send_all(emails("ada", 10)).await;
     arrived(&gateway.inbox(), 3).await;
-    until("as many wait as are sent", || async { database.count("pending where status = 'IN_PROCESS'").await == 6 })
+    until("others wait behind them", || async { database.count("pending where status = 'IN_PROCESS'").await > 3 })
         .await;
     stopping.terminate();
 

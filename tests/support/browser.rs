@@ -26,7 +26,11 @@ pub struct Browser(Chromium);
 
 impl Browser {
     pub async fn start(scripts: Scripts) -> Self {
-        Self(Chromium::start(scripts).await)
+        let browser = Self(Chromium::start(scripts).await);
+        // The window of a kiosk is 800 pixels wide, which gets the narrow layout.
+        let screen = json!({ "width": 1280, "height": 900, "deviceScaleFactor": 1, "mobile": false });
+        browser.devtools("Emulation.setDeviceMetricsOverride", screen).await;
+        browser
     }
 
     pub async fn use_phone(&self) {

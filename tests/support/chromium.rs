@@ -26,7 +26,6 @@ const SUPERVISOR: &str = r#"
 
 const FLAGS: &[&str] = &[
     "--headless",
-    "--window-size=1280,900",
     "--disable-gpu",
     "--disable-dev-shm-usage",
     "--no-first-run",
