@@ -100,6 +100,8 @@ async fn one_text_finds_addresses_subjects_keys_and_ids_with_and_without_indexes
     let alias = "01a231ab-bfb8-7e39-84bf-7aabb408eade";
     let sql = format!(
         "update event set provider_message_id = '<aB3.Xy@Relay.example>';
+        update message set correlation_id = repeat('ab', 16), traceparent = '00-' || repeat('ab', 16) || '-1-01'
+            where id = '{third}';
         insert into message_alias values ('{alias}', '{second}')"
     );
     service.database.execute(&sql).await;
@@ -132,6 +134,7 @@ async fn one_text_finds_addresses_subjects_keys_and_ids_with_and_without_indexes
         ("KEY-8", &[second]),
         ("Order/S", &[]),
         ("checkout-77", &[first]),
+        ("ABababababababababababababababab", &[third]),
         ("invoice", &[first]),
         ("MONTHLY", &[first]),
         ("<aB3.Xy@Relay.example>", &[first]),
@@ -145,6 +148,8 @@ async fn one_text_finds_addresses_subjects_keys_and_ids_with_and_without_indexes
         ("billing@example.com", &[]),
     ];
     assert_finds(&service, cases).await;
+    let filter = Some(MessageFilter { correlation_id: "ab".repeat(16), ..Default::default() });
+    assert_eq!(ids(&page(&service, ListMessagesRequest { filter, ..Default::default() }).await.messages), [third]);
     drop_indexes(&service).await;
     assert_finds(&service, cases).await;
     // Two processes at once. One that gives way leaves the rest to the next run.

@@ -41,8 +41,9 @@ const INDEXES: [Index; 4] = [
     Index {
         parent: "message",
         name: "correlation_id",
-        // A message without a correlation ID has its own ID there.
-        definition: r#"(hashtext(lower(correlation_id collate "C")), id) where correlation_id <> id::text"#,
+        // A message whose caller gave none has the ID of its trace there, or its own.
+        definition: "(hashtext(lower(correlation_id collate \"C\")), id) \
+                     where correlation_id <> substr(traceparent, 4, 32) and correlation_id <> id::text",
     },
     Index {
         parent: "event",

@@ -77,6 +77,7 @@ candidate (id) as (
         from MESSAGES
         where (hashtext(lower(correlation_id collate "C")), id) < (hashtext(name), $2)
             and hashtext(lower(correlation_id collate "C")) >= hashtext(name)
+            and correlation_id <> substr(traceparent, 4, 32)
             and correlation_id <> id::text
         order by hashtext(lower(correlation_id collate "C")) desc, id desc
         limit $3

@@ -72,7 +72,9 @@ cross join lateral (
             $17::boolean is null
             or $17 = coalesce(
                 lower($18::text) in (select lower(unnest(recipients)))
-                or lower(correlation_id collate "C") = any ($19::text[]) and correlation_id <> message.id::text
+                or lower(correlation_id collate "C") = any ($19::text[])
+                    and correlation_id <> substr(traceparent, 4, 32)
+                    and correlation_id <> message.id::text
                 or idempotency_key = any ($20::text[])
                 or message.id = any ($21::uuid[])
                 or (

@@ -16,7 +16,7 @@ const HEAD_LENGTH: u32 = 14;
 pub(super) struct MessageTexts {
     pub id: Uuid,
     pub recipients: Vec<String>,
-    /// Its tags, document type and idempotency key.
+    /// Its tags, document type, idempotency key and correlation ID.
     pub labels: Vec<String>,
     /// `None` if the content is gone.
     pub subject: Option<String>,
@@ -34,7 +34,7 @@ pub(super) async fn read(begun: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec
             cross join lateral (
                 select
                     recipients,
-                    array_remove(tags || array[document_type, idempotency_key], null) as labels,
+                    array_remove(tags || array[document_type, idempotency_key, correlation_id], null) as labels,
                     substring(content for $4::integer) as head
                 from message
                 where message.id = wanted.id

@@ -16,6 +16,8 @@ pub(super) const WINDOW: usize = 2_000;
 /// of it.
 const BYTES_PER_MESSAGE: i64 = 32 * 1024;
 
+const TRACE_ID_DIGITS: usize = 32;
+
 /// From so many matches of a day that an index gives without an order, it is faster to read the day in order.
 const TOO_MANY_UNORDERED: i64 = 5_000;
 
@@ -41,7 +43,8 @@ impl Lookup {
     pub fn of(filter: &Filter) -> Option<Self> {
         let by_recipient = filter.recipient.clone().map(|address| Self { address: Some(address), ..Self::default() });
         by_recipient.or_else(|| {
-            let name = filter.correlation_id.as_ref()?;
+            // The ID of a trace is not in the index.
+            let name = filter.correlation_id.as_ref().filter(|name| name.len() != TRACE_ID_DIGITS)?;
             let ids = Uuid::parse_str(name).into_iter().collect();
             Some(Self { names: vec![name.to_ascii_lowercase()], ids, ..Self::default() })
         })
