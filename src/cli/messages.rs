@@ -142,7 +142,7 @@ fn summary_json(message: &MessageSummary) -> Value {
         "correlation_id": or_null(message.correlation_id.clone()),
         "document_type": or_null(message.document_type.clone()),
         "recipients": message.recipients,
-        "subject": message.subject,
+        "subject": or_null(message.subject.clone()),
         "delivery": Some(delivery(message)).filter(|kind| *kind != "-"),
     })
 }
@@ -161,7 +161,7 @@ fn summary_row(message: &MessageSummary) -> [String; 11] {
         [only] => only.clone(),
         [first, others @ ..] => format!("{first} +{}", others.len()),
     };
-    let mut subject = cell(message.subject());
+    let mut subject = cell(&message.subject);
     if let Some((end, _)) = subject.char_indices().nth(SUBJECT_WIDTH) {
         subject.replace_range(end.., "…");
     }

@@ -265,12 +265,12 @@ async fn subjects_are_read_after_many_recipients_and_from_large_contents() {
     large.email.as_mut().unwrap().attachments = vec![report];
     let id = send(&service, large).await;
     let found = page(&service, search("LAST")).await.messages;
-    assert_eq!((found[0].subject(), &found[0].recipients), (subject.as_str(), &recipients));
+    assert_eq!((found[0].subject.as_str(), &found[0].recipients), (subject.as_str(), &recipients));
 
     // Together their addresses and subjects are more than a gRPC client accepts.
     add_older(&service, &id, 800, "recipients").await;
     let (messages, pages) = all_pages(&service, ListMessagesRequest { page_size: 1_000, ..Default::default() }).await;
-    assert!(pages > 1 && messages.len() == 801 && messages.iter().all(|message| message.subject() == subject));
+    assert!(pages > 1 && messages.len() == 801 && messages.iter().all(|message| message.subject == subject));
     assert!(ids(&messages).is_sorted_by(|newer, older| newer > older));
 }
 
@@ -291,7 +291,7 @@ async fn erasure_and_the_removal_of_content_take_the_subject_from_lists_and_sear
     ContentPurge::new(service.database.outbox.clone(), 10).drop_sent().await.unwrap();
     assert_finds(&service, &[("diagnosis", &[]), ("bob@x.example", &[bob])]).await;
     let listed = page(&service, ListMessagesRequest::default()).await.messages;
-    assert_eq!(listed.iter().map(|message| message.subject.as_deref()).collect::<Vec<_>>(), [None, None]);
+    assert_eq!(listed.iter().map(|message| message.subject.as_str()).collect::<Vec<_>>(), ["", ""]);
     assert!(service.database.places_of("diagnosis").await.is_empty());
 }
 

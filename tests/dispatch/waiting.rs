@@ -141,7 +141,7 @@ async fn a_message_that_waited_too_long_for_its_chain_gets_one_more_wait_only() 
     let (database, gateway) = (Database::new().await, gateway().await);
     let setup = Setup::new().http("gateway", &gateway.url()).set("retry.longest_wait", "2s");
     // One round only: a message whose wait ends during a round is given up without the log line.
-    let process = Process::start(&database, &setup.set("retry.pause", "1h")).await;
+    let process = Process::start(&database, &setup.set("retry.pause", "2s")).await;
     process.set_provider_mode("gateway", ProviderMode::Off).await.unwrap();
     let id = process.send(email_to("ada@example.net")).await;
     let over = "pending where give_up_at < now() - interval '2 seconds' and status = 'NOT_YET_SENT'";

@@ -44,7 +44,7 @@ pub(super) fn summary(message: Summary) -> pb::MessageSummary {
         correlation_id: message.correlation_id,
         document_type: message.document_type.unwrap_or_default(),
         recipients: message.recipients,
-        subject: message.subject,
+        subject: message.subject.unwrap_or_default(),
         delivery: message.delivery.map_or(pb::DeliveryEventKind::Unspecified, to_proto::delivery_kind).into(),
     }
 }

@@ -47,7 +47,7 @@ async fn a_submitted_email_is_found_by_its_subject_its_recipients_and_its_derive
         let request = ListMessagesRequest { search: search.to_owned(), ..Default::default() };
         let found = system.operator().list_messages(request).await.unwrap().into_inner().messages;
         assert_eq!(
-            found.into_iter().map(|message| (message.message_id, message.subject)).collect::<Vec<_>>(),
+            found.into_iter().map(|message| (message.message_id, Some(message.subject))).collect::<Vec<_>>(),
             expected
         );
     }
