@@ -3,7 +3,7 @@
 import json
 
 # Texts for people: there has to be one, in any words. Names of enum values and errors are no such texts.
-WORDING = {"waitingFor", "waiting_for", "reason", "description", "message"}
+WORDING = {"waitingFor", "waiting_for", "reason", "description", "message", "summary"}
 
 
 def compare(subject, expected, actual):
@@ -37,7 +37,7 @@ def differences_of_objects(expected, actual, path):
         elif name == "oldest_due_seconds":
             # Ages depend on the time of the check.
             yield from differences(sorted(value), sorted(actual[name]), here)
-        elif name in WORDING and isinstance(value, str) and not value.isupper():
+        elif name == "warnings" or (name in WORDING and isinstance(value, str) and not value.isupper()):
             if value and not actual[name]:
                 yield f"{here} is empty, it was {shorten(value)}"
         else:

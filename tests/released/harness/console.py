@@ -52,12 +52,12 @@ class Page:
 class Browser:
     """Keeps cookies, and follows no redirect."""
 
-    def __init__(self, program: Program, cookies: dict[str, str] | None = None) -> None:
-        self.program, self.cookies = program, dict(cookies or {})
+    def __init__(self, program: Program, cookies: dict[str, str] | None = None, headers: Json | None = None) -> None:
+        self.program, self.cookies, self.headers = program, dict(cookies or {}), headers or {}
 
     def open(self, path: str, form: dict[str, str] | None = None) -> Page:
         """Gets `/console` + `path`, or posts a form to it."""
-        headers = {"Cookie": "; ".join(f"{name}={value}" for name, value in self.cookies.items())}
+        headers = self.headers | {"Cookie": "; ".join(f"{name}={value}" for name, value in self.cookies.items())}
         if form:
             headers["Content-Type"] = "application/x-www-form-urlencoded"
         connection = http.client.HTTPConnection("127.0.0.1", self.program.ports["web"], timeout=120)

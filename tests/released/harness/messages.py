@@ -36,6 +36,10 @@ class StoredMessages:
             return {"refused": self.to_recorded(failed.details)}
         if "csv" in answer:
             answer["csv"] = base64.b64decode(answer["csv"]).decode()
+        # Ages depend on the time of the check, and a lane is counted only if that is quick.
+        answer.pop("oldestDue", None)
+        for lane in answer.get("lanes", []):
+            lane.pop("counts", None)
         return self.to_recorded(answer)
 
     def answers(self, clients):

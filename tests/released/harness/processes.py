@@ -149,8 +149,9 @@ class Postgres:
             # This time identifies a subscription in stored cursors, so it must not move.
             self.sql("outbox", f"update postrider.status_subscription set since = since - interval '{dates.days} days'")
         tables = "select tablename from pg_tables where schemaname = 'postrider' and tablename like 'statistics%'"
-        minutes = dates.statistics_minutes()
         for table in self.sql("outbox", tables).split():
+            # Deliveries are counted by the hour and shown for a week, so they move with the messages.
+            minutes = dates.days * 24 * 60 if table == "statistics_delivery" else dates.statistics_minutes()
             # In two steps, so that no row takes a key that another still has.
             update = f"update postrider.{table} set minute ="
             self.sql("outbox", f"{update} -minute; {update} {minutes} - minute")
