@@ -552,6 +552,35 @@ groups:
             and personal data is kept longer than the settings allow.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercleanupbehind
 
+  - name: postrider-content-store
+    rules:
+      # A postponed message is not due, so PostriderMailLate does not see it. It is counted again after each
+      # `retry.pause`, one minute by default: keep the window longer than that pause, and `for` longer than the window.
+      - alert: PostriderContentNotRead
+        expr: sum by (job) (increase(postrider_content_store_missed_total{action="postponed"}[3m])) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Emails wait for the content store
+          description: For minutes, emails have been postponed because their bodies cannot be read.
+          runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercontentnotread
+
+      # The second condition covers a store that passes its checks while some uploads fail. Refused emails also trigger
+      # PostriderCallsFail.
+      - alert: PostriderContentStoreFails
+        expr: |
+          min by (job) (postrider_content_store_up) == 0
+          or
+          sum by (job) (increase(postrider_content_store_missed_total{action!="postponed"}[3m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The content store fails
+          description: For minutes, the content store has failed its check, or uploads to it have failed.
+          runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercontentstorefails
+
   - name: postrider-sources
     rules:
       - alert: PostriderSlotBroken

@@ -41,6 +41,13 @@ tests:
         values: 0+60x180
       - series: 'postrider_outbox_dispatchers{job="postrider"}'
         values: 2x60 1 2 1 2x118
+      # The content store restarts.
+      - series: 'postrider_content_store_up{job="postrider", instance="a:9464"}'
+        values: 1x90 0 1x89
+      - series: 'postrider_content_store_missed_total{job="postrider", action="kept_in_database"}'
+        values: 0x90 40 70x89
+      - series: 'postrider_content_store_missed_total{job="postrider", action="postponed"}'
+        values: 0x90 5 8x89
       - series: 'postrider_outbox_messages{job="postrider", status="FAILED_NOT_RETRYABLE"}'
         values: 500+2x180
       - series: 'postrider_outbox_messages{job="postrider", status="FAILED_RETRIES_EXHAUSTED"}'
@@ -1192,3 +1199,67 @@ tests:
               runbook_url: https://runbooks.example.com/postrider/runbook.md#postridersourcenotread
       - alertname: PostriderSourceNotRead
         eval_time: 25m
+
+  # The store works, but one object is missing until its message is canceled.
+  - name: PostriderContentNotRead
+    interval: 1m
+    input_series:
+      - series: 'postrider_content_store_up{job="postrider", instance="a"}'
+        values: 1x40
+      - series: 'postrider_content_store_missed_total{job="postrider", action="postponed"}'
+        values: 0x10 1+1x15 16x14
+    alert_rule_test:
+      - alertname: PostriderContentNotRead
+        eval_time: 14m
+      - alertname: PostriderContentNotRead
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels:
+              job: postrider
+              severity: critical
+            exp_annotations:
+              summary: Emails wait for the content store
+              description: For minutes, emails have been postponed because their bodies cannot be read.
+              runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercontentnotread
+      - alertname: PostriderContentStoreFails
+        eval_time: 20m
+      - alertname: PostriderContentNotRead
+        eval_time: 35m
+
+  # One process cannot reach the store. Later every check passes, but some uploads fail.
+  - name: PostriderContentStoreFails
+    interval: 1m
+    input_series:
+      - series: 'postrider_content_store_up{job="postrider", instance="a"}'
+        values: 1x50
+      - series: 'postrider_content_store_up{job="postrider", instance="b"}'
+        values: 1x5 0x10 1x33
+      - series: 'postrider_content_store_missed_total{job="postrider", action="kept_in_database"}'
+        values: 0x30 3+3x19
+    alert_rule_test:
+      - alertname: PostriderContentStoreFails
+        eval_time: 9m
+      - alertname: PostriderContentStoreFails
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels:
+              job: postrider
+              severity: warning
+            exp_annotations:
+              summary: The content store fails
+              description: For minutes, the content store has failed its check, or uploads to it have failed.
+              runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercontentstorefails
+      - alertname: PostriderContentStoreFails
+        eval_time: 25m
+      - alertname: PostriderContentStoreFails
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels:
+              job: postrider
+              severity: warning
+            exp_annotations:
+              summary: The content store fails
+              description: For minutes, the content store has failed its check, or uploads to it have failed.
+              runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercontentstorefails
+      - alertname: PostriderContentNotRead
+        eval_time: 40m
