@@ -29,8 +29,9 @@
 //! | [`policy`] | validation: what may be sent | message |
 //! | [`eml`] | reads emails of RFC 5322: .eml files and submitted emails, with their repairs and their conversion to fields | policy, message |
 //! | [`provider_health`] | the health of providers, shared between processes, and the division of account limits | delivery |
-//! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | message, delivery, provider_health |
 //! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | eml, message, delivery |
+//! | [`content_store`] | the object store for the bodies of emails: encryption, uploads, reads, its check | provider, delivery, message |
+//! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | content_store, message, delivery, provider_health |
 //! | [`suppression_csv`] | the suppression list as CSV | provider, delivery, message |
 //! | [`chain`] | failover between providers, circuit breakers, rate and concurrency limits | provider, eml, delivery, message, provider_health |
 //! | [`checks`] | checks providers and sends test emails, regularly and on request; reports the results | store, chain, provider, policy, delivery, message, provider_health |
@@ -51,7 +52,7 @@
 //! | [`web`] | the HTTP port for metrics, health checks and the console | readiness, console |
 //! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery |
 //! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net |
-//! | [`app`] | assembles the service; startup and shutdown order | net, checks, operator, clients, status, readiness, message, delivery, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver |
+//! | [`app`] | assembles the service; startup and shutdown order | content_store, net, checks, operator, clients, status, readiness, message, delivery, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver |
 //! | [`bench`] | load tests, baselines with SQL of their own, the table of results | app, sql_intake, sandbox, message, delivery, store, provider, provider_health |
 //! | [`cli`] | the commands and their output | contract, app, sql_intake, web, sandbox, bench, suppression_csv, provider, eml, policy, delivery, message |
 //!
@@ -73,6 +74,7 @@ pub mod cli;
 pub mod clients;
 pub mod config;
 pub mod console;
+pub mod content_store;
 pub mod contract;
 pub mod delivery;
 pub mod dispatcher;

@@ -67,17 +67,20 @@ pub struct Readiness {
     pub providers: bool,
     /// The most serious problem of a source of the SQL intake.
     pub sql_intake: Option<&'static str>,
+    /// The content store works, or there is none.
+    pub content_store: bool,
 }
 
 impl Readiness {
     /// All problems in words, that of the database first.
     pub fn problems(self) -> Vec<String> {
-        let Self { database, has_partition, has_partitions_ahead, providers, sql_intake } = self;
+        let Self { database, has_partition, has_partitions_ahead, providers, sql_intake, content_store } = self;
         let reasons = [
             (database == DatabaseState::Healthy, database.to_string()),
             (has_partition, "there is no table for today, so no email is accepted: run `postrider migrate`".to_owned()),
             (has_partitions_ahead || !has_partition, "tables for the coming days are missing".to_owned()),
             (providers, "a chain has no available provider: its messages wait".to_owned()),
+            (content_store, "the content store fails its check: messages whose bodies it has may wait".to_owned()),
             (sql_intake.is_none(), format!("SQL intake: {}", sql_intake.unwrap_or_default())),
         ];
         reasons.into_iter().filter(|(is_well, _)| !is_well).map(|(_, reason)| reason).collect()

@@ -18,6 +18,7 @@ pub(crate) mod reason {
     pub(crate) const SCOPE_MISSING: &str = "SCOPE_MISSING";
     pub(crate) const IDEMPOTENCY_KEY_REUSED: &str = "IDEMPOTENCY_KEY_REUSED";
     pub(crate) const DATABASE_UNAVAILABLE: &str = "DATABASE_UNAVAILABLE";
+    pub(crate) const CONTENT_STORE_UNAVAILABLE: &str = "CONTENT_STORE_UNAVAILABLE";
     pub(crate) const OVERLOADED: &str = "OVERLOADED";
     pub(crate) const RATE_LIMITED: &str = "RATE_LIMITED";
     pub(crate) const QUOTA_USED_UP: &str = "QUOTA_USED_UP";
@@ -52,6 +53,8 @@ pub(crate) enum Refusal {
     DeadlinePassed,
     #[error("{}", operator::Error::DatabaseUnavailable)]
     DatabaseUnavailable,
+    #[error("{}", operator::Error::ContentStoreUnavailable)]
+    ContentStoreUnavailable,
     /// The cause has been logged.
     #[error("{0}")]
     Internal(String),
@@ -71,6 +74,7 @@ impl Refusal {
             Self::QueueFull { .. } | Self::MemoryFull => reason::OVERLOADED,
             Self::DeadlinePassed => reason::DEADLINE_PASSED,
             Self::DatabaseUnavailable => reason::DATABASE_UNAVAILABLE,
+            Self::ContentStoreUnavailable => reason::CONTENT_STORE_UNAVAILABLE,
             Self::Internal(_) => reason::INTERNAL_ERROR,
         }
     }
@@ -88,6 +92,7 @@ impl From<intake::Error> for Refusal {
             intake::Error::Overloaded { retry_after } => Self::QueueFull { retry_after },
             intake::Error::Outbox(error) => match operator::Error::from(error) {
                 operator::Error::DatabaseUnavailable => Self::DatabaseUnavailable,
+                operator::Error::ContentStoreUnavailable => Self::ContentStoreUnavailable,
                 error => Self::Internal(error.to_string()),
             },
             intake::Error::Panicked => Self::Internal(operator::Error::panicked().to_string()),

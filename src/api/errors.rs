@@ -44,6 +44,7 @@ const RESEND_REFUSED: ErrorReason = ErrorReason("RESEND_REFUSED", Code::FailedPr
 const RECIPIENT_SUPPRESSED: ErrorReason = ErrorReason("RECIPIENT_SUPPRESSED", Code::FailedPrecondition);
 const CURSOR_EXPIRED: ErrorReason = ErrorReason("CURSOR_EXPIRED", Code::OutOfRange);
 const DATABASE_UNAVAILABLE: ErrorReason = ErrorReason(reason::DATABASE_UNAVAILABLE, Code::Unavailable);
+const CONTENT_STORE_UNAVAILABLE: ErrorReason = ErrorReason(reason::CONTENT_STORE_UNAVAILABLE, Code::Unavailable);
 const OVERLOADED: ErrorReason = ErrorReason(reason::OVERLOADED, Code::ResourceExhausted);
 const RATE_LIMITED: ErrorReason = ErrorReason(reason::RATE_LIMITED, Code::ResourceExhausted);
 const QUOTA_USED_UP: ErrorReason = ErrorReason(reason::QUOTA_USED_UP, Code::ResourceExhausted);
@@ -55,7 +56,7 @@ const INTERNAL_ERROR: ErrorReason = ErrorReason(reason::INTERNAL_ERROR, Code::In
 
 impl ErrorReason {
     /// All reasons.
-    pub const ALL: [ErrorReason; 24] = [
+    pub const ALL: [ErrorReason; 25] = [
         INVALID_REQUEST,
         REQUEST_TOO_LARGE,
         CREDENTIALS_MISSING,
@@ -72,6 +73,7 @@ impl ErrorReason {
         RECIPIENT_SUPPRESSED,
         CURSOR_EXPIRED,
         DATABASE_UNAVAILABLE,
+        CONTENT_STORE_UNAVAILABLE,
         OVERLOADED,
         RATE_LIMITED,
         QUOTA_USED_UP,
@@ -137,6 +139,7 @@ impl From<Refusal> for Status {
             Refusal::MemoryFull => OVERLOADED.retryable(&message),
             Refusal::DeadlinePassed => DEADLINE_PASSED.status(&message),
             Refusal::DatabaseUnavailable => DATABASE_UNAVAILABLE.retryable(&message),
+            Refusal::ContentStoreUnavailable => CONTENT_STORE_UNAVAILABLE.retryable(&message),
             Refusal::Internal(_) => INTERNAL_ERROR.status(&message),
         }
     }
@@ -263,6 +266,7 @@ impl From<operator::Error> for Status {
             operator::Error::NotFound(missing) => missing.into(),
             operator::Error::Resend(refusal) => refusal.into(),
             operator::Error::DatabaseUnavailable => DATABASE_UNAVAILABLE.retryable(&error.to_string()),
+            operator::Error::ContentStoreUnavailable => CONTENT_STORE_UNAVAILABLE.retryable(&error.to_string()),
             operator::Error::Internal(message) => INTERNAL_ERROR.status(&message),
         }
     }

@@ -57,13 +57,14 @@ impl GrpcHealth {
             has_partitions_ahead: works,
             providers: works,
             sql_intake,
+            content_store: works,
         })
         .await;
     }
 
     /// Sets each answer to SERVING if what it depends on works.
     pub async fn set(&self, readiness: Readiness) {
-        let Readiness { database, has_partition, has_partitions_ahead, providers, sql_intake } = readiness;
+        let Readiness { database, has_partition, has_partitions_ahead, providers, sql_intake, .. } = readiness;
         for name in self.names() {
             let is_serving = match name {
                 EMAIL => database == DatabaseState::Healthy && has_partition,

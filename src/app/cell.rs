@@ -22,6 +22,7 @@ use crate::{
     api::ApiContext,
     checks::Checker,
     config::{Role, Settings},
+    content_store::ContentStore,
     delivery::RetryPolicy,
     dispatcher::{Dispatcher, ExpressPath, ExpressReceiver},
     intake::Intake,
@@ -32,7 +33,7 @@ use crate::{
     sql_intake::Readers,
     status::StatusLookup,
     store::{Notifier, PartitionStatus, Store, StoreError},
-    telemetry::OutboxGauges,
+    telemetry::{self, OutboxGauges},
 };
 
 /// One database, with its store, providers and chains.
@@ -49,6 +50,8 @@ pub(super) struct Cell<'a> {
     chains_ready: watch::Sender<bool>,
     /// The most serious problem of a source of the SQL intake.
     source_warning: watch::Sender<Option<&'static str>>,
+    /// Whether the content store has passed its last check, or there is none.
+    content_store_ready: watch::Sender<bool>,
     gauges: OutboxGauges,
 }
 
@@ -71,6 +74,7 @@ pub(super) async fn connect(settings: &Settings) -> Result<Store, StartError> {
 impl<'a> Cell<'a> {
     /// Connects to the database, whose tables must be up to date, and builds the parts that a reload replaces.
     pub(super) async fn open(settings: &'a Settings) -> Result<Self, StartError> {
+        let content_store = ContentStore::new(&settings.content_store).map_err(StartError::ContentStore)?;
         let mut store = connect(settings).await?;
         match store.database.missing_migrations().await? {
             0 => {}
@@ -81,7 +85,11 @@ impl<'a> Cell<'a> {
         if let Err(error) = store.outbox.fold_tally().await {
             tracing::warn!(%error, "the tally could not be folded; maintenance does it later");
         }
-        store.outbox = store.outbox.with_longest_wait(settings.retry.longest_wait);
+        store.outbox =
+            store.outbox.with_longest_wait(settings.retry.longest_wait).with_compression(settings.database.compression);
+        if let Some(content_store) = content_store {
+            store.outbox = store.outbox.with_content_store(content_store).await?;
+        }
         store.set_subscription_length(settings.events.retention);
         store.database.observe_connections();
         let registry = ProviderRegistry::default();
@@ -96,6 +104,7 @@ impl<'a> Cell<'a> {
             claiming: watch::Sender::new(None),
             chains_ready: watch::Sender::new(true),
             source_warning: watch::Sender::new(None),
+            content_store_ready: watch::Sender::new(true),
             gauges: OutboxGauges::exported(),
         };
         if cell.has(Role::Dispatch) {
@@ -154,6 +163,16 @@ impl<'a> Cell<'a> {
         self.has(Role::Dispatch).then(checker)
     }
 
+    /// Checks the content store, if there is one. Returns the part that repeats the check.
+    pub(super) async fn watch_content_store(&self) -> BoxFuture<'static, ()> {
+        let store = self.store.outbox.content_store().cloned();
+        let observed = store.clone();
+        telemetry::observe_content_store(move || observed.as_ref().map(|store| store.is_up()));
+        let (Some(store), is_ready) = (store, self.content_store_ready.clone()) else { return async {}.boxed() };
+        store.check_and_report(&is_ready).await;
+        async move { store.watch(is_ready).await }.boxed()
+    }
+
     /// This process as a member of the cluster.
     pub(super) fn membership(&self) -> ClusterMember {
         let sends = self.has(Role::Dispatch);
@@ -206,6 +225,7 @@ impl<'a> Cell<'a> {
             partitions: maintenance.partitions.subscribe(),
             chains: self.chains_ready.subscribe(),
             sql_intake: self.source_warning.subscribe(),
+            content_store: self.content_store_ready.subscribe(),
         }
     }
 

@@ -225,6 +225,7 @@ impl ClusterMember {
             return false;
         };
         self.notifier.set_others(membership.others);
+        self.outbox.set_common_version(membership.content_version);
         self.gauges.set_dispatchers(membership.others + usize::from(self.sends));
         let Some(providers) = &self.providers else { return true };
         log_and_continue("read the state of providers", providers.apply_membership(&membership).await).is_some()

@@ -1,4 +1,4 @@
-//! Tests the database and the providers of the settings, without starting a process or changing the database.
+//! Tests the database, the content store and the providers of the settings, without starting a process or changing the database.
 
 use futures_util::future::join_all;
 use time::OffsetDateTime;
@@ -7,20 +7,24 @@ use super::StartError;
 use crate::{
     checks::{test_message, test_unrecorded},
     config::Settings,
+    content_store::ContentStore,
     delivery::{CheckStep, StepResult, TestAddresses},
     provider::registry,
     store::{Store, StoreError},
 };
 
-/// The steps of testing the database, and those of each provider.
+/// The steps of testing the database, the content store and each provider.
 pub struct ConnectionTests {
     /// The steps for the database.
     pub database: Vec<CheckStep>,
+    /// The steps for the content store; none if there is no store.
+    pub content_store: Vec<CheckStep>,
     /// The name and the steps of each provider.
     pub providers: Vec<(String, Vec<CheckStep>)>,
 }
 
-/// Tests the database, then all providers at once. With a sender and a recipient, each provider also gets a test email.
+/// Tests the database and the content store, then all providers at once.
+/// With a sender and a recipient, each provider also gets a test email.
 /// Fails if they are invalid or not allowed, with the field `from` or `to` in the text.
 pub async fn test_connections(settings: &Settings, email: Option<(String, String)>) -> Result<ConnectionTests, String> {
     let addresses = email.map(|(from, to)| TestAddresses { from, to });
@@ -42,6 +46,11 @@ pub async fn test_connections(settings: &Settings, email: Option<(String, String
     if let Some(store) = store {
         store.close().await;
     }
+    let content_store = match ContentStore::new(&settings.content_store) {
+        Ok(Some(content_store)) => content_store.check().await,
+        Ok(None) => Vec::new(),
+        Err(error) => vec![CheckStep::new("settings", StepResult::Failed, error.to_string())],
+    };
     let test = async |name: &String, provider| {
         let email = message(name).ok().flatten().filter(|_| is_suppressed.is_some());
         let mut steps = match registry::build(name, provider) {
@@ -54,7 +63,7 @@ pub async fn test_connections(settings: &Settings, email: Option<(String, String
         (name.clone(), steps)
     };
     let providers = join_all(settings.providers.iter().map(|(name, provider)| test(name, provider))).await;
-    Ok(ConnectionTests { database, providers })
+    Ok(ConnectionTests { database, content_store, providers })
 }
 
 /// Why the regular test email cannot be sent, if its addresses are invalid or not allowed.

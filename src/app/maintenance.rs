@@ -172,6 +172,9 @@ impl Maintenance {
                 tracing::info!(messages = removed.finished, "messages past their retention were removed");
             }
             self.log_failure("remove old delivery events", events.run_once()).await;
+            if let Some(objects @ 1..) = self.log_failure("sweep the content store", retention.sweep()).await {
+                tracing::info!(objects, "objects that no message needs were deleted from the content store");
+            }
         }
     }
 

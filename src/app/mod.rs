@@ -31,7 +31,7 @@ use crate::{
     delivery::ProviderName,
     dispatcher::LAST_WRITES,
     intake::Intake,
-    provider::registry::BuildError,
+    provider::{SettingsError, registry::BuildError},
     provider_health::registry::ProviderRegistry,
     sql_intake::SetupError,
     store::{Outbox, Store, StoreError},
@@ -61,6 +61,9 @@ pub enum StartError {
     /// A provider cannot be built from its settings.
     #[error("{0}")]
     Provider(#[from] BuildError),
+    /// The content store cannot be built from its settings.
+    #[error("content_store.{0}")]
+    ContentStore(SettingsError),
     /// A webhook cannot be built from its settings.
     #[error("{0}")]
     Webhook(#[from] WebhookSettingsError),
@@ -167,6 +170,7 @@ impl App {
         maintenance.check_partitions().await;
         let mut monitor = cell.database_monitor(&maintenance);
         monitor.check().await;
+        let watching_content = cell.watch_content_store().await;
         let mut inputs = cell.readiness(&monitor, &maintenance);
         readiness::observe_database(inputs.clone());
         let intake = cell.intake(express);
@@ -179,7 +183,8 @@ impl App {
         let api = context.map_or_else(Api::of_health, Api::new);
         lifecycle.set_running(inputs.current());
         let readiness = readiness::report(inputs, api.readiness(), lifecycle.clone());
-        let watching = stop.clone().run_until_cancelled_owned(async { tokio::join!(monitor.run(), readiness) });
+        let watching = async { tokio::join!(monitor.run(), readiness, watching_content) };
+        let watching = stop.clone().run_until_cancelled_owned(watching);
         let api = serve_api(api, listener, cell.parts.clone(), stop.clone());
         let failed = CancellationToken::new();
         Ok(Self {

@@ -4,9 +4,11 @@
 
 use time::OffsetDateTime;
 
+use super::StartError;
 use crate::{
     chain::{ConfiguredProvider, ManagedProviders},
     config::{self, ApiProvider, ApiService, Changes, ProviderKind, Settings},
+    content_store::ContentStore,
     delivery::ProviderName,
     message::Clock,
     provider::{self, registry::BuildError},
@@ -48,7 +50,7 @@ pub(super) async fn read_modes(providers: &mut [ConfiguredProvider], in_use: &Ma
     }
 }
 
-/// Why `serve` could not build providers: the errors, then the warnings. The variables of an AWS role exist only where
+/// Why `serve` could not build providers or the content store: the errors, then the warnings. The variables of an AWS role exist only where
 /// its service runs, so their absence is a warning. Opens no connection.
 pub fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>) {
     let (mut errors, mut warnings) = (Vec::new(), Vec::from_iter(super::connections::test_email_warning(settings)));
@@ -60,6 +62,10 @@ pub fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>) {
             }
             _ => errors.push(error.to_string()),
         }
+    }
+    if let Err(error) = ContentStore::new(&settings.content_store) {
+        let problems = if settings.content_store.role.is_some() { &mut warnings } else { &mut errors };
+        problems.push(StartError::ContentStore(error).to_string());
     }
     (errors, warnings)
 }

@@ -30,6 +30,8 @@ pub(super) struct ReadinessInputs {
     pub(super) chains: watch::Receiver<bool>,
     /// The most serious problem of a source of the SQL intake.
     pub(super) sql_intake: watch::Receiver<Option<&'static str>>,
+    /// Whether the content store works, or there is none.
+    pub(super) content_store: watch::Receiver<bool>,
 }
 
 impl ReadinessInputs {
@@ -41,6 +43,7 @@ impl ReadinessInputs {
             has_partitions_ahead: partitions.ahead >= FEW_PARTITIONS,
             providers: *self.chains.borrow_and_update(),
             sql_intake: *self.sql_intake.borrow_and_update(),
+            content_store: *self.content_store.borrow_and_update(),
         }
     }
 }
@@ -57,6 +60,7 @@ pub(super) async fn report(mut inputs: ReadinessInputs, grpc: GrpcHealth, web: L
             // The chains do not change once the process has stopped sending.
             Ok(()) = inputs.chains.changed() => {}
             Ok(()) = inputs.sql_intake.changed() => {}
+            Ok(()) = inputs.content_store.changed() => {}
         }
     }
 }

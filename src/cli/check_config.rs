@@ -26,7 +26,7 @@ Examples:
 pub(super) struct CheckConfig {
     #[command(flatten)]
     file: ConfigFile,
-    /// Also test the database and each provider. Exits with 1 if a step fails.
+    /// Also test the database, the content store and each provider. Exits with 1 if a step fails.
     ///
     /// The steps are printed to standard error. The database is not changed.
     #[arg(long)]
@@ -60,7 +60,8 @@ impl CheckConfig {
     async fn test_connections(&self, settings: &Settings) -> Result<ExitStatus, CommandError> {
         let tests = app::test_connections(settings, self.email.addresses()).await.map_err(CommandError::Usage)?;
         let providers = tests.providers.into_iter().map(|(name, steps)| (format!("provider {name}"), steps));
-        let tests: Vec<_> = [("database".to_owned(), tests.database)].into_iter().chain(providers).collect();
+        let stores = [("database".to_owned(), tests.database), ("content store".to_owned(), tests.content_store)];
+        let tests: Vec<_> = stores.into_iter().chain(providers).collect();
         let rows = tests.iter().flat_map(|(what, steps)| {
             steps
                 .iter()

@@ -28,6 +28,8 @@ section! {
         /// `session` for a direct connection or a pooler in session mode; `transaction` for a pooler in transaction
         /// mode, such as PgBouncer.
         pooling: Pooling = Pooling::Session => any,
+        /// Whether content is compressed, as soon as every running process can read that.
+        compression: bool = true => any,
     }
 }
 

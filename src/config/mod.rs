@@ -13,6 +13,7 @@ mod chains;
 mod checks;
 mod clients;
 mod console;
+mod content_store;
 mod credentials;
 mod database;
 mod database_url;
@@ -42,6 +43,7 @@ pub use chains::{Chain, Position, Route};
 pub use checks::Checks;
 pub use clients::{Client, ClientScope, PROXY_KEY_HEADER, is_client_name};
 pub use console::ConsoleSettings;
+pub use content_store::{ContentStoreSettings, WhenUnavailable};
 pub use credentials::{
     CertificateError, KeyHash, read_authorities, read_certificates, read_identity, read_pem, read_private_key,
     trusted_roots,
@@ -89,6 +91,8 @@ section! {
         clients: BTreeMap<String, Client> => sections(Client::default),
         /// The Postgres database.
         database: Database => section,
+        /// The object store for the bodies of emails.
+        content_store: ContentStoreSettings => section,
         /// How messages are claimed and sent.
         dispatch: Dispatch => section,
         /// How often and how long sending is retried.
@@ -153,6 +157,7 @@ impl Settings {
         console::check(self, problems);
         webhook::check(self, problems);
         database::check(self, problems);
+        content_store::check(self, problems);
         sql_intake::check(self, problems);
         dispatch::check(self, problems);
         policy::check(self, problems);

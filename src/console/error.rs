@@ -16,6 +16,7 @@ pub(super) enum PageError {
     CsrfCheckFailed,
     MethodNotAllowed,
     DatabaseUnavailable,
+    ContentStoreUnavailable,
     TooSlow,
     /// The cause has been logged.
     Internal,
@@ -56,6 +57,10 @@ impl PageError {
             }
             Self::MethodNotAllowed => {
                 (StatusCode::METHOD_NOT_ALLOWED, "The request is invalid", paragraph("use GET, HEAD or POST"))
+            }
+            Self::ContentStoreUnavailable => {
+                let text = "it has the body and the attachments of this email. Nothing was sent. Try again later";
+                (StatusCode::SERVICE_UNAVAILABLE, "The content store is not available", paragraph(text))
             }
             Self::TooSlow => {
                 let text = "nothing was changed. Try again. With a filter, a shorter range of time helps";
@@ -100,6 +105,7 @@ impl From<operator::Error> for PageError {
             operator::Error::NotFound(missing) => Self::NotFound(missing.to_string()),
             operator::Error::Resend(refusal) => Self::invalid("id", refusal.to_string()),
             operator::Error::DatabaseUnavailable => Self::DatabaseUnavailable,
+            operator::Error::ContentStoreUnavailable => Self::ContentStoreUnavailable,
             operator::Error::Internal(_) => Self::Internal,
         }
     }

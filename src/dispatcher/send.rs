@@ -1,10 +1,6 @@
 //! Sends claimed messages: reads their content, offers each to its chain, and hands the result to the settler.
 
-use std::{
-    collections::{BTreeMap, VecDeque},
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use time::OffsetDateTime;
 use tokio::time::Instant;
@@ -23,7 +19,7 @@ use crate::{
     config::Reloadable,
     delivery::{self, Attempt, DeliveryState, Next, RetryPolicy, Round, Status, SuppressedRecipients},
     message::{Message, MessageId, Priority, RecipientIndex, UnknownOutcome},
-    store::{ClaimedMessage, Outbox, Settlement, StatisticsStore, StoreError, SuppressionList},
+    store::{ClaimedMessage, MessageRead, Outbox, Settlement, StatisticsStore, StoreError, SuppressionList},
     telemetry,
 };
 
@@ -110,8 +106,8 @@ impl Sender {
 
     async fn send_batch(self: &Arc<Self>, batch: Vec<(SendJob, ContentMemoryPermit)>) {
         let ids: Vec<MessageId> = batch.iter().map(|(job, _)| job.claimed.lease.id).collect();
-        let mut contents: BTreeMap<MessageId, _> = match self.outbox.contents_to_send(&ids).await {
-            Ok(contents) => contents.into_iter().collect(),
+        let contents = match self.outbox.contents_to_send(&ids).await {
+            Ok(contents) => contents,
             Err(error) => {
                 tracing::warn!(
                     %error, messages = ids.len(),
@@ -120,21 +116,20 @@ impl Sender {
                 return self.release(batch.into_iter().map(|(job, _)| job)).await;
             }
         };
-        for (job, memory) in batch {
-            match contents.remove(&job.claimed.lease.id) {
-                Some(Ok((message, suppressed))) => {
-                    let sender = self.clone();
-                    self.tasks.spawn(async move {
-                        sender.send(job, Arc::new(message), suppressed).await;
-                        drop(memory);
-                    });
-                }
-                Some(Err(error @ StoreError::NewerVersion { .. })) => {
-                    self.postpone_for_newer_version(&job.claimed, &error).await;
-                }
-                Some(Err(error)) => self.give_up_unreadable(&job.claimed, &error.to_string()).await,
-                None => self.give_up_unreadable(&job.claimed, "the content is missing").await,
-            }
+        for ((job, memory), content) in batch.into_iter().zip(contents) {
+            let sender = self.clone();
+            self.tasks.spawn(async move {
+                sender.read_and_send(job, content).await;
+                drop(memory);
+            });
+        }
+    }
+
+    async fn read_and_send(&self, job: SendJob, content: MessageRead) {
+        match self.stop.run_until_cancelled(content).await {
+            Some(Ok((message, suppressed))) => self.send(job, Arc::new(message), suppressed).await,
+            Some(Err(error)) => self.handle_unread(&job.claimed, &error).await,
+            None => self.release([job]).await,
         }
     }
 
@@ -251,26 +246,31 @@ impl Sender {
         }
     }
 
-    /// During a rolling upgrade, processes of the newer version can read messages that this one cannot.
-    async fn postpone_for_newer_version(&self, claimed: &ClaimedMessage, error: &StoreError) {
-        tracing::warn!(
-            message_id = %claimed.lease.id, %error,
-            "the message needs a newer version of Postrider; it is postponed"
-        );
-        if let Err(error) = self.outbox.postpone(&[claimed.lease], self.retry.pause).await {
-            tracing::warn!(
-                message_id = %claimed.lease.id, %error,
-                "the message cannot be postponed; it is reclaimed when its lease expires"
-            );
+    /// Postpones a message that can be read later or by another process, without a round. A damaged one fails.
+    async fn handle_unread(&self, claimed: &ClaimedMessage, error: &StoreError) {
+        let message_id = claimed.lease.id;
+        match error {
+            StoreError::NewerVersion { .. } => {
+                tracing::warn!(%message_id, %error, "the message needs a newer version of Postrider; it is postponed");
+            }
+            StoreError::ContentMissing(_) => {
+                telemetry::count_content_missed("postponed");
+                tracing::warn!(%message_id, %error, "the content of a message was not found; it is postponed");
+            }
+            // The store logs its failures, and not once for each message.
+            StoreError::ContentStoreUnavailable(_) => {
+                telemetry::count_content_missed("postponed");
+                tracing::debug!(%message_id, %error, "the content of a message was not read; it is postponed");
+            }
+            _ => {
+                tracing::error!(%message_id, %error, "the content of a message cannot be read; the message fails");
+                let open = claimed.open.clone().unwrap_or_default();
+                return self.fail(claimed, Status::FailedNotRetryable, open).await;
+            }
         }
-    }
-
-    async fn give_up_unreadable(&self, claimed: &ClaimedMessage, error: &str) {
-        tracing::error!(
-            message_id = %claimed.lease.id, error,
-            "the content of a message cannot be read; the message fails"
-        );
-        self.fail(claimed, Status::FailedNotRetryable, claimed.open.clone().unwrap_or_default()).await;
+        if let Err(error) = self.outbox.postpone(&[claimed.lease], self.retry.pause).await {
+            tracing::warn!(%message_id, %error, "the message cannot be postponed; it is reclaimed when its lease expires");
+        }
     }
 
     /// Fails a message without a round, since it would otherwise be claimed again and again.

@@ -1,9 +1,17 @@
 //! The commit queue: messages of many callers are committed in groups, and each caller is answered after the commit.
 //!
 //! No timer delays anything: a flush begins as soon as fewer than two are running, with all that waits by then. So the
-//! message of a single caller is committed at once, and the groups grow with the number of callers.
+//! message of a single caller is committed at once, and the groups grow with the number of callers. A body that belongs
+//! in the content store is uploaded first.
 
-use std::{collections::VecDeque, sync::Arc, time::Duration};
+use std::{
+    collections::VecDeque,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot};
@@ -13,7 +21,7 @@ use super::Error;
 use crate::{
     dispatcher::ExpressPath,
     message::MessageId,
-    store::{Accepted, NewMessage, Notifier, Outbox, StoreError, encode_content},
+    store::{Accepted, NewMessage, Notifier, Outbox, RowContent, StoreError, encode_content},
 };
 
 /// How many flushes run at most: while one is being committed, the next is being sent to the database. More
@@ -64,6 +72,8 @@ pub(super) struct Shared {
     /// Notified of messages that are stored without a claim.
     pub(super) notifier: Notifier,
     waiting_bytes: usize,
+    /// The bytes of all messages that wait or are being stored, before compression.
+    reserved_bytes: Arc<AtomicUsize>,
     queue: Mutex<Queue>,
     large: Arc<Semaphore>,
     tasks: TaskTracker,
@@ -72,8 +82,6 @@ pub(super) struct Shared {
 #[derive(Default)]
 struct Queue {
     entries: VecDeque<PendingCommit>,
-    /// The bytes of all messages that wait or are being stored.
-    bytes: usize,
     flushes: usize,
 }
 
@@ -89,7 +97,8 @@ pub(super) enum IdOrigin {
 pub(super) struct PendingCommit {
     pub(super) origin: IdOrigin,
     pub(super) new: NewMessage,
-    pub(super) content: Vec<u8>,
+    pub(super) content: RowContent,
+    pub(super) reserved: ReservedBytes,
     pub(super) answer: oneshot::Sender<Result<Receipt, StoreError>>,
 }
 
@@ -102,6 +111,7 @@ impl CommitQueue {
             express,
             notifier,
             waiting_bytes,
+            reserved_bytes: Arc::default(),
             queue: Mutex::default(),
             large: Arc::new(Semaphore::new(LARGE_FLUSHES)),
             tasks: TaskTracker::new(),
@@ -120,13 +130,25 @@ impl CommitQueue {
 
     /// Like [`accept`](Self::accept). A message whose assigned id is stored already is a duplicate of itself.
     pub(super) async fn commit(&self, new: NewMessage, origin: IdOrigin) -> Result<Receipt, Error> {
-        let content = encode_content(&new.message);
+        let plain = encode_content(&new.message);
+        let reserved = self.shared.reserve(plain.bytes.len())?;
+        let content = match self.shared.outbox.pack(new.message.id, plain).await {
+            Ok(content) => content,
+            Err(error) => return Ok(self.find_earlier(&new).await?.ok_or(error)?),
+        };
         let (answer, answered) = oneshot::channel();
-        self.shared.admit(PendingCommit { origin, new, content, answer })?;
+        self.shared.admit(PendingCommit { origin, new, content, reserved, answer })?;
         match answered.await {
             Ok(answer) => Ok(answer?),
             Err(_) => Err(StoreError::Unavailable("the process is stopping".into()).into()),
         }
+    }
+
+    /// What the message repeats, if anything. For one that is refused, since a repeat gets the first answer.
+    pub(super) async fn find_earlier(&self, new: &NewMessage) -> Result<Option<Receipt>, StoreError> {
+        let Some(key) = &new.idempotency else { return Ok(None) };
+        let earlier = self.shared.outbox.find_by_key(&new.message.client, &[key]).await?.into_iter().next().flatten();
+        Ok(earlier.map(|accepted| Receipt { id: new.message.id, accepted }))
     }
 
     /// Waits until nothing is being stored any more, not even for callers that have gone. Nothing may be accepted
@@ -138,17 +160,23 @@ impl CommitQueue {
 }
 
 impl Shared {
+    /// Counts content as waiting. Content that exceeds the limit by itself is accepted if nothing else waits.
+    fn reserve(&self, bytes: usize) -> Result<ReservedBytes, Error> {
+        let add =
+            |reserved: usize| (reserved == 0 || reserved + bytes <= self.waiting_bytes).then_some(reserved + bytes);
+        match self.reserved_bytes.fetch_update(Relaxed, Relaxed, add) {
+            Ok(_) => Ok(ReservedBytes { of_all: self.reserved_bytes.clone(), bytes }),
+            Err(_) => Err(Error::Overloaded { retry_after: RETRY_AFTER }),
+        }
+    }
+
     /// Adds a message to the queue, and starts a flush if another one may run.
     fn admit(self: &Arc<Self>, entry: PendingCommit) -> Result<(), Error> {
-        let size = entry.content.len();
         let mut queue = self.queue.lock();
-        // A message that exceeds the limit by itself is accepted if nothing else waits.
-        let is_full = queue.bytes > 0 && queue.bytes + size > self.waiting_bytes;
-        if is_full || queue.entries.len() >= WAITING_MESSAGES {
+        if queue.entries.len() >= WAITING_MESSAGES {
             return Err(Error::Overloaded { retry_after: RETRY_AFTER });
         }
-        queue.bytes += size;
-        if size > LARGE_BYTES {
+        if entry.content.row_bytes() > LARGE_BYTES {
             drop(queue);
             self.tasks.spawn(self.clone().flush_large(entry));
             return Ok(());
@@ -186,7 +214,7 @@ impl Shared {
         let mut bytes = 0;
         let mut group = Vec::new();
         while let Some(entry) = queue.entries.front() {
-            bytes += entry.content.len();
+            bytes += entry.content.row_bytes();
             if group.len() >= FLUSH_ROWS || (bytes > FLUSH_BYTES && !group.is_empty()) {
                 break;
             }
@@ -221,14 +249,14 @@ impl Drop for FlushGuard {
     }
 }
 
-/// The bytes of a group. They count as waiting until its flush has ended, however it ends.
+/// The bytes of a message. They count as waiting until it is answered or dropped.
 pub(super) struct ReservedBytes {
-    pub(super) shared: Arc<Shared>,
-    pub(super) bytes: usize,
+    of_all: Arc<AtomicUsize>,
+    bytes: usize,
 }
 
 impl Drop for ReservedBytes {
     fn drop(&mut self) {
-        self.shared.queue.lock().bytes -= self.bytes;
+        self.of_all.fetch_sub(self.bytes, Relaxed);
     }
 }

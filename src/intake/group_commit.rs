@@ -3,17 +3,18 @@
 
 use std::{sync::Arc, time::Duration};
 
+use futures_util::future::join_all;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::commit_queue::{IdOrigin, PendingCommit, Receipt, ReservedBytes, Shared};
+use super::commit_queue::{IdOrigin, PendingCommit, Receipt, Shared};
 use crate::{
     delivery::{DeliveryState, ProviderName, SuppressedRecipients},
     dispatcher::{ExpressPath, ExpressSlot},
     message::{MessageId, UnknownOutcome},
     store::{
         Accepted, ClaimedMessage, CommitError, LaneId, Lease, NewMessage, NewRow, StoreError, StoredMessages,
-        read_suppressed,
+        encode_content, read_suppressed,
     },
     telemetry,
 };
@@ -46,8 +47,6 @@ struct ExpressClaim {
 impl Shared {
     /// Stores a group, answers its callers, and passes on what can be sent at once.
     pub(super) async fn flush(self: &Arc<Self>, group: Vec<PendingCommit>) {
-        let bytes = group.iter().map(|entry| entry.content.len()).sum();
-        let _held = ReservedBytes { shared: self.clone(), bytes };
         // Messages whose callers have gone are not stored.
         let group: Vec<PendingCommit> = group.into_iter().filter(|entry| !entry.answer.is_closed()).collect();
         if !group.is_empty() {
@@ -185,7 +184,9 @@ impl Shared {
     /// dispatchers are notified.
     async fn answer(&self, member: GroupMember, suppressed: Option<SuppressedRecipients>, began: time::OffsetDateTime) {
         let GroupMember { entry, lane, claim, .. } = member;
-        let PendingCommit { new, answer, content, .. } = entry;
+        let PendingCommit { new, answer, content, reserved, .. } = entry;
+        // Before the caller can send the next one.
+        drop(reserved);
         let receipt = Receipt { id: new.message.id, accepted: Accepted::New };
         // The caller may have gone.
         drop(answer.send(Ok(receipt)));
@@ -193,7 +194,7 @@ impl Shared {
             return self.notifier.accepted(lane, new.send_at);
         };
         // Counted from before the statement, so that it never ends later than the lease in the database.
-        let claimed = claimed(&new, lane, content.len(), token, &slot.provider, began + self.lease());
+        let claimed = claimed(&new, lane, content.size_bytes, token, &slot.provider, began + self.lease());
         if let Err(lease) = slot.deliver(claimed, new.message, suppressed)
             && let Err(error) = self.outbox.release(&[lease]).await
         {
@@ -246,7 +247,26 @@ impl Shared {
                 member.claim = None;
             }
         }
-        Some(again)
+        self.with_content_of_their_day(again).await
+    }
+
+    /// Uploads the bodies of members again whose ids have moved to another day.
+    async fn with_content_of_their_day(&self, members: Vec<GroupMember>) -> Option<Vec<GroupMember>> {
+        let upload = |mut member: GroupMember| async move {
+            let message = &member.entry.new.message;
+            if !member.entry.content.suits(message.id) {
+                match self.outbox.pack(message.id, encode_content(message)).await {
+                    Ok(content) => member.entry.content = content,
+                    Err(error) => {
+                        fail_all([member.entry], &error);
+                        return None;
+                    }
+                }
+            }
+            Some(member)
+        };
+        let members: Vec<GroupMember> = join_all(members.into_iter().map(upload)).await.into_iter().flatten().collect();
+        Some(members).filter(|members| !members.is_empty())
     }
 }
 

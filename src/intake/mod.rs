@@ -216,7 +216,8 @@ impl Intake {
         let client = message.message.client.clone();
         let quotas = self.rules.get().quotas.clone();
         let receipt = match quotas.count(&client, &self.outbox).await {
-            Err(refusal) => self.find_earlier(message).await?.ok_or(refusal)?,
+            // Repeated requests do not count against the quota.
+            Err(refusal) => self.queue.find_earlier(&message).await?.ok_or(refusal)?,
             Ok(()) => {
                 let receipt = self.queue.commit(message, origin).await;
                 if !matches!(receipt, Ok(Receipt { accepted: Accepted::New, .. })) {
@@ -232,13 +233,6 @@ impl Intake {
         };
         span.record("messaging.message.id", tracing::field::display(id));
         answer
-    }
-
-    /// What the message repeats, if anything. Repeated requests do not count against the quota.
-    async fn find_earlier(&self, new: NewMessage) -> Result<Option<Receipt>, StoreError> {
-        let Some(key) = &new.idempotency else { return Ok(None) };
-        let earlier = self.outbox.find_by_key(&new.message.client, &[key]).await?.into_iter().next().flatten();
-        Ok(earlier.map(|accepted| Receipt { id: new.message.id, accepted }))
     }
 
     /// Answers requests that are not to be stored, or that repeat a stored one. Returns those whose idempotency key is

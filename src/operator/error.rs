@@ -22,6 +22,8 @@ pub(crate) enum Error {
     Resend(#[from] ResendRefusal),
     #[error("the database is not available; repeat the call")]
     DatabaseUnavailable,
+    #[error("the content store is not available; repeat the call")]
+    ContentStoreUnavailable,
     /// The cause has been logged.
     #[error("{0}")]
     Internal(String),
@@ -46,6 +48,14 @@ impl From<StoreError> for Error {
             StoreError::Unavailable(_) | StoreError::NotSetUp(_) => {
                 tracing::debug!(target: LOG_TARGET, %error, "a call was refused: the database is not available");
                 Self::DatabaseUnavailable
+            }
+            StoreError::ContentStoreUnavailable(_) => {
+                tracing::debug!(target: LOG_TARGET, %error, "a call was refused: the content store is not available");
+                Self::ContentStoreUnavailable
+            }
+            StoreError::ContentMissing(_) => {
+                tracing::warn!(target: LOG_TARGET, %error, "a call failed: the content of a message was not found");
+                Self::Internal(error.to_string())
             }
             StoreError::Unencodable => {
                 tracing::error!(target: LOG_TARGET, %error, "a call failed with an internal error");

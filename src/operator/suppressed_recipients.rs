@@ -82,7 +82,6 @@ impl Operator {
     }
 
     async fn ignores_list(&self, message: &MessageStatus) -> Result<bool, Error> {
-        let contents = self.store.outbox.contents(&[message.id]).await?;
-        Ok(contents.into_iter().any(|(_, read)| read.is_ok_and(|message| message.ignores_suppression)))
+        Ok(self.store.outbox.ignores_suppression(message.id).await?)
     }
 }

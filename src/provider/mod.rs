@@ -27,6 +27,7 @@ pub(crate) use http_api::{
     client::{RequestFailure, http_client_builder},
     response::ApiResponse,
 };
+pub(crate) use ses::AwsKeys;
 pub use suppression_lists::ProviderLists;
 
 use std::{fmt::Display, sync::Arc};
@@ -75,7 +76,7 @@ pub trait Provider: Send + Sync {
 pub struct SettingsError(String);
 
 impl SettingsError {
-    fn new(setting: impl Display, reason: impl Display) -> Self {
+    pub(crate) fn new(setting: impl Display, reason: impl Display) -> Self {
         Self(format!("{setting}: {reason}"))
     }
 }

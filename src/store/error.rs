@@ -7,7 +7,7 @@ use sqlx::{
     postgres::{PgDatabaseError, PgSeverity, types::PgInterval},
 };
 
-use crate::message::Priority;
+use crate::{content_store::RequestError, message::Priority};
 
 /// What is wrong with the database: a kind for programs, and a reason for people.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -56,9 +56,13 @@ impl StoreError {
     pub fn database_fault(&self) -> Option<FaultKind> {
         match self {
             Self::Unavailable(fault) | Self::NotSetUp(fault) => Some(fault.kind),
-            Self::Refused(_) | Self::Unencodable | Self::Unreadable(_) | Self::Erased | Self::NewerVersion { .. } => {
-                None
-            }
+            Self::Refused(_)
+            | Self::Unencodable
+            | Self::Unreadable(_)
+            | Self::Erased
+            | Self::NewerVersion { .. }
+            | Self::ContentStoreUnavailable(_)
+            | Self::ContentMissing(_) => None,
         }
     }
 
@@ -87,6 +91,12 @@ impl From<sqlx::Error> for StoreError {
             }
             _ => Self::Refused(error.to_string()),
         }
+    }
+}
+
+impl From<RequestError> for StoreError {
+    fn from(error: RequestError) -> Self {
+        Self::ContentStoreUnavailable(error)
     }
 }
 
@@ -235,6 +245,12 @@ pub enum StoreError {
         /// The newest version that this program reads.
         reads: i16,
     },
+    /// A request to the content store has failed: the same call may be repeated.
+    #[error("the content store is not available: {0}")]
+    ContentStoreUnavailable(RequestError),
+    /// The body belongs in a content store, but is not in that of this process. Other settings or a restore may help.
+    #[error("the body of the message was not found in the content store: {0}")]
+    ContentMissing(String),
 }
 
 const UNTRANSLATABLE_CHARACTER: &str = "22P05";

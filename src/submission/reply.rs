@@ -83,7 +83,10 @@ impl ErrorReply {
 impl From<Refusal> for ErrorReply {
     fn from(refusal: Refusal) -> Self {
         let codes = match &refusal {
-            Refusal::DatabaseUnavailable | Refusal::DeadlinePassed | Refusal::Internal(_) => "451 4.3.0",
+            Refusal::DatabaseUnavailable
+            | Refusal::ContentStoreUnavailable
+            | Refusal::DeadlinePassed
+            | Refusal::Internal(_) => "451 4.3.0",
             Refusal::RateLimited(_) | Refusal::QuotaUsedUp { .. } => "451 4.7.1",
             Refusal::QueueFull { .. } | Refusal::MemoryFull => "452 4.3.1",
             Refusal::CredentialsUnknown | Refusal::ScopeMissing(_) => "535 5.7.8",

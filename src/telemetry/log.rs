@@ -223,6 +223,11 @@ pub(super) fn exported() -> Targets {
     Targets::new().with_target("postrider", Level::INFO)
 }
 
+/// Leaves out the line that the client of the content store logs for each retry. A request that fails is logged once.
+pub(super) fn without_retries() -> Targets {
+    Targets::new().with_default(Level::TRACE).with_target("object_store", Level::WARN)
+}
+
 /// Lets one of the exporter's own warnings and errors through per interval, and nothing below that level. Leaves out the
 /// warning that an export failed, since the error that follows it has the cause.
 #[derive(Default)]

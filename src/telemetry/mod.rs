@@ -45,7 +45,7 @@ use tracing_subscriber::{
 use self::{
     export::{Exporters, Pipeline},
     export_settings::ExportSettings,
-    log::{LogFormatter, RateLimitFilter, SpanFields, exported},
+    log::{LogFormatter, RateLimitFilter, SpanFields, exported, without_retries},
 };
 use crate::config::{self, LogFormat};
 pub use export::{TelemetryGuard, has_readers};
@@ -60,6 +60,7 @@ pub use metrics::{
     SourceGauges, count_intake_refusal, count_unsigned_requests, observe_intake_refusals, observe_sources,
 };
 pub use metrics::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
+pub use metrics::{count_content_missed, note_content_request, observe_content_store};
 pub use metrics::{count_reload, note_provider_added, note_provider_removed, observe_reloads, start_circuit_changes};
 pub use metrics::{count_submission_reply, observe_submission_sessions};
 pub use metrics::{count_suppressed_message, count_suppressed_recipient, observe_suppression};
@@ -136,7 +137,10 @@ fn init_with(
     let is_exported = traces.is_some();
     let (filter, level) = reload::Layer::new(filter);
     tracing_subscriber::registry()
-        .with(lines(settings.log_format, output).with_filter(filter.and(RateLimitFilter::default())))
+        .with(
+            lines(settings.log_format, output)
+                .with_filter(filter.and(RateLimitFilter::default()).and(without_retries())),
+        )
         .with(traces)
         .try_init()
         .map_err(|_| InitError::AlreadyDone)?;

@@ -183,6 +183,7 @@ mod tests {
         has_partitions_ahead: true,
         providers: true,
         sql_intake: None,
+        content_store: true,
     };
 
     #[test]

@@ -281,18 +281,30 @@ fn check_ses(path: &str, ses: &SesAccount, problems: &mut Problems) {
     let at = |key: &str| format!("{path}.{key}");
     let what = "expected the name of an AWS region, such as \"eu-central-1\"";
     problems.require(is_region(&ses.region), &[&at("region")], &ses.region, what);
-    check_secret(&at("session_token"), ses.session_token.as_ref(), problems);
     if let Some(id) = &ses.access_key_id {
         let is_id = !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_alphanumeric());
         problems.require(is_id, &[&at("access_key_id")], id, "expected letters and digits");
     }
-    match &ses.role {
+    check_aws_keys(path, ses.access_key_id.as_ref(), ses.session_token.as_ref(), ses.role, problems);
+}
+
+/// Checks that a table has either an access key or a role.
+pub(in crate::config) fn check_aws_keys(
+    path: &str,
+    access_key_id: Option<&String>,
+    session_token: Option<&SecretString>,
+    role: Option<AwsRole>,
+    problems: &mut Problems,
+) {
+    let at = |key: &str| format!("{path}.{key}");
+    check_secret(&at("session_token"), session_token, problems);
+    match &role {
         None if !problems.is_given(&at("access_key_id")) => {
             let what = "missing, expected the id of the access key, or a role in place of the key";
             problems.add(&at("access_key_id"), None, what);
         }
         None => {
-            let is_temporary = ses.access_key_id.as_ref().is_some_and(|id| id.starts_with("ASIA"));
+            let is_temporary = access_key_id.is_some_and(|id| id.starts_with("ASIA"));
             if is_temporary && !problems.has_secret(&at("session_token")) {
                 let what = "missing, since an access key whose id begins with ASIA is temporary";
                 problems.add(&at("session_token"), None, what);

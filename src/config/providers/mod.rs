@@ -25,6 +25,7 @@ pub use aws_partition::AwsPartition;
 pub use events::ProviderEvents;
 pub use http::{ApiProvider, HttpProvider};
 use kinds::Kind;
+pub(super) use kinds::check_aws_keys;
 pub use kinds::{ApiService, AwsRole, GraphAccount, MailgunRegion, ProviderKind, SendgridRegion, SesAccount};
 pub use oauth::OAuth;
 pub use proxy::Proxy;
@@ -219,14 +220,14 @@ fn check_api(path: &str, api: &ApiProvider, problems: &mut Problems) {
 }
 
 /// Checks a secret that is sent in a header.
-fn check_secret(path: &str, secret: Option<&SecretString>, problems: &mut Problems) {
+pub(super) fn check_secret(path: &str, secret: Option<&SecretString>, problems: &mut Problems) {
     let is_sendable = |secret: &SecretString| secret.expose_secret().chars().all(|c| c.is_ascii_graphic());
     if !secret.is_none_or(is_sendable) {
         problems.add(path, None, "expected printable ASCII without spaces, as it goes into a header");
     }
 }
 
-fn is_region(name: &str) -> bool {
+pub(super) fn is_region(name: &str) -> bool {
     name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-')
 }
 

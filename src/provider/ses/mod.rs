@@ -4,11 +4,12 @@
 //! With MIME the envelope is separate, and the content is the same as over SMTP. SES replaces our Message-ID.
 
 mod aws_endpoint;
+mod aws_keys;
 mod aws_role;
 pub(super) mod events;
 mod sns;
 
-use std::{sync::Arc, time::SystemTime};
+use std::time::SystemTime;
 
 use aws_credential_types::Credentials;
 use aws_sigv4::{
@@ -17,13 +18,10 @@ use aws_sigv4::{
 };
 use futures_util::future::BoxFuture;
 use reqwest::header::{HeaderName, HeaderValue};
-use secrecy::ExposeSecret;
 use serde_json::{Value, json};
 
-use self::{
-    aws_endpoint::{AwsService, environment},
-    aws_role::RoleKeys,
-};
+use self::aws_endpoint::{AwsService, environment};
+pub(crate) use self::aws_keys::AwsKeys;
 use super::{
     AttachmentNames, Capabilities, RepeatedHeaders, SettingsError, Submission,
     check::Finding,
@@ -32,7 +30,7 @@ use super::{
         Unsupported, classify, fields, request_context,
     },
     proxy::require_https,
-    temporary_credentials::{NotIssued, Renewed},
+    temporary_credentials::NotIssued,
 };
 use crate::{
     config::{ApiProvider, SesAccount},
@@ -112,20 +110,8 @@ const SINGLE_HEADERS: &[&str] = &[
 pub(super) struct Ses {
     endpoint: Endpoint,
     region: String,
-    keys: Keys,
+    keys: AwsKeys,
     configuration_set: Option<String>,
-}
-
-enum Keys {
-    Fixed(Arc<Credentials>),
-    OfRole(Arc<Renewed<RoleKeys>>),
-}
-
-/// The access key in the settings.
-fn fixed_keys(settings: &ApiProvider, account: &SesAccount) -> Result<Credentials, SettingsError> {
-    let id = account.access_key_id.as_deref().ok_or_else(|| SettingsError::new("access_key_id", "is missing"))?;
-    let session = account.session_token.as_ref().map(|token| token.expose_secret().to_owned());
-    Ok(Credentials::new(id, fields::key(settings)?.expose_secret(), session, None, "settings"))
 }
 
 impl Ses {
@@ -135,13 +121,7 @@ impl Ses {
         account: &SesAccount,
     ) -> Result<Self, SettingsError> {
         let region = &account.region;
-        let keys = match account.role {
-            Some(role) => {
-                let keys = RoleKeys::new(role, region, &settings.into(), environment)?;
-                Keys::OfRole(Renewed::new(name.clone(), keys))
-            }
-            None => Keys::Fixed(Arc::new(fixed_keys(settings, account)?)),
-        };
+        let keys = AwsKeys::of_ses(name, settings, account)?;
         let url = match &settings.url {
             Some(url) => fields::parse_url(url)?,
             None => AwsService::Ses.url(region, environment)?,
@@ -182,13 +162,6 @@ impl Ses {
         }
         Ok(request)
     }
-
-    async fn keys(&self) -> Result<Arc<Credentials>, NotIssued> {
-        match &self.keys {
-            Keys::Fixed(keys) => Ok(keys.clone()),
-            Keys::OfRole(keys) => keys.get().await,
-        }
-    }
 }
 
 impl Api for Ses {
@@ -221,7 +194,7 @@ impl Api for Ses {
     }
 
     fn authorize(&self, request: Request) -> BoxFuture<'_, Result<Request, NotIssued>> {
-        Box::pin(async move { self.sign(request, &*self.keys().await?) })
+        Box::pin(async move { self.sign(request, &*self.keys.get().await?) })
     }
 
     /// Classifies a response by the type of Amazon's error.
@@ -237,9 +210,7 @@ impl Api for Ses {
     }
 
     fn forget_credentials(&self) {
-        if let Keys::OfRole(keys) = &self.keys {
-            keys.forget_all();
-        }
+        self.keys.forget();
     }
 
     /// The state of the account.

@@ -59,6 +59,11 @@ impl NotIssued {
         Self { signal, cause }
     }
 
+    /// Who refused the credential and why, without secrets.
+    pub(crate) fn cause(&self) -> &str {
+        self.cause.as_str()
+    }
+
     pub(super) fn verdict(&self) -> Verdict {
         let (class, scope) = match self.signal {
             ProviderSignal::Misconfigured => (OutcomeClass::Misconfigured, OutcomeScope::Account),

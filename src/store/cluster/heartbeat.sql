@@ -6,9 +6,12 @@
 --  $7       how long a process counts as running after its last heartbeat
 --  $8       after how long it is deleted
 --  $9, $10  why and when a reload of its settings has failed; null if none has
+--  $11      the highest version of content that it reads
 with registered as (
-    insert into dispatcher (id, started_at, seen_at, version, roles, chains, providers, reload_error, reload_failed_at)
-    values ($1, now(), now(), $2, $3::text[], $4, $5::text[], $9, $10)
+    insert into dispatcher (
+        id, started_at, seen_at, version, roles, chains, providers, reload_error, reload_failed_at, content_version
+    )
+    values ($1, now(), now(), $2, $3::text[], $4, $5::text[], $9, $10, $11)
     on conflict (id) do update
     set seen_at = excluded.seen_at,
         chains = excluded.chains,
@@ -53,4 +56,10 @@ select
     (select count(*) from others) as "others!",
     array(select total from senders order by nth) as "senders!",
     array(select before from senders order by nth) as "before!",
-    (select coalesce(sum(version), 0)::bigint from provider_state) as "states!"
+    (select coalesce(sum(version), 0)::bigint from provider_state) as "states!",
+    (
+        -- Every version reads the first.
+        select least(min(coalesce(content_version, 1::smallint)), $11)
+        from dispatcher
+        where seen_at > now() - $7::interval
+    ) as "content_version!"

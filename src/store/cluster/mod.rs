@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, iter::zip, sync::Arc, time::Duration};
 
 use uuid::Uuid;
 
-use super::{Database, StoreError, error::interval};
+use super::{Database, StoreError, error::interval, outbox::NEWEST_VERSION};
 use crate::{
     config::{Role, Roles},
     delivery::ProviderName,
@@ -54,6 +54,8 @@ pub struct Membership {
     pub shares: BTreeMap<ProviderName, LimitShare>,
     /// Changes whenever the state of a provider changes: see [`Cluster::provider_states`].
     pub states_version: i64,
+    /// The highest version of content that this process and all others read.
+    pub content_version: i16,
 }
 
 /// Whether any process sends.
@@ -128,7 +130,8 @@ impl Cluster {
                 interval(FORGOTTEN_AFTER),
                 // Postgres refuses a text with NUL, which the name of an unknown setting may have.
                 member.reload_failure().map(|failure| failure.error.replace('\0', "")),
-                member.reload_failure().map(|failure| failure.at)
+                member.reload_failure().map(|failure| failure.at),
+                NEWEST_VERSION
             )
             .fetch_one(&self.database.general)
         };
@@ -136,7 +139,12 @@ impl Cluster {
         let count = |n: &i64| usize::try_from(*n).unwrap_or(0);
         let shares = zip(&row.before, &row.senders).map(|(rank, others)| LimitShare::new(count(rank), count(others)));
         let shares = member.providers.iter().map(|provider| ProviderName::new(provider)).zip(shares).collect();
-        Ok(Membership { others: count(&row.others), shares, states_version: row.states })
+        Ok(Membership {
+            others: count(&row.others),
+            shares,
+            states_version: row.states,
+            content_version: row.content_version,
+        })
     }
 
     /// Whether any process with the role `dispatch` is running. One statement.

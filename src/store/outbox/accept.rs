@@ -5,12 +5,13 @@ use std::{
     time::Duration,
 };
 
+use futures_util::future::try_join_all;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
     Outbox,
-    content::{self, unknown_outcome_word},
+    content::{self, RowContent, unknown_outcome_word},
     dispatch::{Accepted, IdempotencyKey},
 };
 use crate::{
@@ -36,7 +37,7 @@ const SLACK: Duration = Duration::from_secs(15 * 60);
 #[derive(Clone, Copy)]
 pub(crate) struct NewRow<'a> {
     pub(crate) new: &'a NewMessage,
-    pub(crate) content: &'a [u8],
+    pub(crate) content: &'a RowContent,
     pub(crate) lane: LaneId,
     /// For a message that is stored under a lease: the lease token, and the provider to try first.
     pub(crate) claim: Option<(i64, &'a ProviderName)>,
@@ -80,7 +81,8 @@ impl Outbox {
         if messages.is_empty() {
             return Ok(Vec::new());
         }
-        let contents: Vec<Vec<u8>> = messages.iter().map(|new| content::encode_message(&new.message)).collect();
+        let pack = |new: &NewMessage| self.pack(new.message.id, content::encode_message(&new.message));
+        let contents = try_join_all(messages.iter().map(pack)).await?;
         let lanes = self.lanes.ids(&self.database.general, messages).await?;
         let row = |i: usize| NewRow { new: &messages[i], content: &contents[i], lane: lanes[i], claim: None };
         let mut answers: Vec<Option<Accepted>> = vec![None; messages.len()];
@@ -171,7 +173,7 @@ impl Outbox {
     }
 
     async fn insert_many(&self, rows: &[NewRow<'_>], terms: InsertOptions) -> sqlx::Result<StoredMessages> {
-        let bytes = rows.iter().map(|row| row.content.len()).sum();
+        let bytes = rows.iter().map(|row| row.content.bytes.len()).sum();
         let mut columns = MessageColumns::default();
         for row in rows {
             columns.push(row);
@@ -204,7 +206,8 @@ impl Outbox {
             &columns.provider as _,
             interval(terms.lease),
             interval(terms.slack),
-            &columns.sensitive_ids
+            &columns.sensitive_ids,
+            &columns.size_bytes
         )
         .fetch_all(&self.database.frequent.for_bytes(bytes))
         .await?;
@@ -299,6 +302,7 @@ struct MessageColumns<'a> {
     fingerprint: Vec<Option<&'a [u8]>>,
     content: Vec<&'a [u8]>,
     content_version: Vec<i16>,
+    size_bytes: Vec<i64>,
     lane: Vec<i32>,
     send_at: Vec<OffsetDateTime>,
     expire_at: Vec<Option<OffsetDateTime>>,
@@ -327,8 +331,9 @@ impl<'a> MessageColumns<'a> {
         self.tracestate.push(&message.trace.tracestate);
         self.key.push(new.idempotency.as_ref().map(|key| key.key.as_str()));
         self.fingerprint.push(new.idempotency.as_ref().map(|key| key.fingerprint.as_slice()));
-        self.content.push(row.content);
-        self.content_version.push(content::version(message));
+        self.content.push(&row.content.bytes);
+        self.content_version.push(row.content.version);
+        self.size_bytes.push(row.content.size_bytes as i64);
         self.lane.push(row.lane.as_i32());
         self.send_at.push(new.send_at);
         self.expire_at.push(new.expire_at);
@@ -369,18 +374,19 @@ impl Outbox {
             &message.correlation_id,
             &message.trace.traceparent,
             &message.trace.tracestate,
-            row.content,
+            &row.content.bytes,
             row.lane.as_i32(),
             new.send_at,
             new.expire_at,
-            content::version(message),
+            row.content.version,
             token,
             provider,
             interval(terms.lease),
             interval(terms.slack),
-            new.give_up_at
+            new.give_up_at,
+            row.content.size_bytes as i64
         )
-        .fetch_optional(&self.database.frequent.for_bytes(row.content.len()))
+        .fetch_optional(&self.database.frequent.for_bytes(row.content.bytes.len()))
         .await?;
         Ok(stored.into_iter().map(|row| (row.id, row)).collect())
     }

@@ -13,6 +13,7 @@
 --  $24        the length of their leases
 --  $25        how far `accepted_at` may be from now
 --  $26        the ids of the sensitive ones
+--  $27        the size of each content before it was packed
 with input as materialized (
     select
         nth, id, client, accepted_at, chain,
@@ -60,14 +61,12 @@ stored as (
         input.id, input.client, input.accepted_at, input.chain, input.priority, input.unknown_outcome, input.sender,
         input.recipients, input.tags, input.document_type, input.correlation_id, input.traceparent, input.tracestate,
         input.key,
-        length(body.content),
-        input.content_version, body.content
+        ($27::bigint[])[input.nth],
+        input.content_version,
+        -- Taken from the array at the end, so that no content is copied between the steps.
+        ($16::bytea[])[input.nth]
     from input
     join to_store on to_store.id = input.id
-    -- Taken from the array at the end, so that no content is copied between the steps.
-    cross join lateral (
-        select ($16::bytea[])[input.nth] as content
-    ) as body
     on conflict do nothing
     returning id, size_bytes
 ),

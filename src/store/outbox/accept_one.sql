@@ -7,6 +7,7 @@
 --  $21        the length of the lease
 --  $22        how far `accepted_at` may be from now
 --  $23        when its longest wait ends
+--  $24        the size of the content before it was packed
 with timely as materialized (
     select $1::uuid as id
     where $3::timestamptz between now() - $22::interval and now() + $22::interval
@@ -24,8 +25,7 @@ stored as (
         string_to_array($8::text, E'\n'),
         string_to_array($9::text, E'\n'),
         $10::text, $11::text, $12::text, $13::text,
-        length($14::bytea),
-        $18::smallint, $14::bytea
+        $24::bigint, $18::smallint, $14::bytea
     from timely
     on conflict do nothing
     returning id, size_bytes

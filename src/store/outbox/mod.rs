@@ -20,12 +20,14 @@ use std::{sync::Arc, time::Duration};
 
 use super::{Database, EventLog, StatisticsStore};
 use crate::message::Clock;
+use content::Packing;
 use dispatch::{overdue::Overdue, unconfirmed::UnconfirmedClaims};
 use lanes::LaneCache;
 use write_probe::WriteHealth;
 
 pub(crate) use accept::{CommitError, NewRow, StoredMessages};
-pub(crate) use content::encode_message as encode_content;
+pub(super) use content::NEWEST_VERSION;
+pub(crate) use content::{MessageRead, RowContent, encode_message as encode_content};
 pub(super) use dispatch::history::{VerdictColumns, read_provider};
 pub use dispatch::obstacles::Unblocked;
 pub use dispatch::{Accepted, IdempotencyKey, Lane, LaneId};
@@ -54,6 +56,7 @@ pub struct Outbox {
     events: EventLog,
     statistics: StatisticsStore,
     lanes: Arc<LaneCache>,
+    packing: Packing,
     write_health: WriteHealth,
     /// How long a message that was never tried may wait once more after its time has passed; `None`: it may not.
     longest_wait: Option<Duration>,
@@ -68,6 +71,7 @@ impl Outbox {
             events,
             statistics,
             lanes: Arc::default(),
+            packing: Packing::default(),
             write_health: WriteHealth::default(),
             longest_wait: None,
             overdue: Overdue::default(),

@@ -3,7 +3,7 @@
 use super::{
     Outbox,
     accept::lines,
-    content::{self, unknown_outcome_word},
+    content::{self, Kind, unknown_outcome_word},
 };
 use crate::{
     config::DEFAULT_CHAIN,
@@ -45,7 +45,9 @@ impl Outbox {
         let lanes =
             self.lanes.ids_of_keys(&self.database.general, &[(chain.to_owned(), priority, client.clone())]).await?;
         let key = retryable.and_then(|new| new.idempotency.as_ref());
-        let content = retryable.map(|new| content::encode_message(&new.message)).unwrap_or_default();
+        // Refused requests are few, so their content is not packed.
+        let plain = retryable.map(|new| content::encode_message(&new.message));
+        let (kind, content) = plain.map_or((Kind::Fields, Vec::new()), |plain| (plain.kind, plain.bytes));
         let database = self.database.general.for_bytes(content.len());
         let statement = || {
             sqlx::query_file!(
@@ -62,7 +64,7 @@ impl Outbox {
                 fields.correlation_id.clone().unwrap_or_else(|| id.to_string()),
                 key.map(|key| key.key.as_str()),
                 key.map(|key| key.fingerprint.as_slice()),
-                retryable.map_or(content::FIELDS_VERSION, |new| content::version(&new.message)),
+                kind.plain_version(),
                 &content,
                 lanes[0].as_i32(),
                 retryable.and_then(|new| new.expire_at),

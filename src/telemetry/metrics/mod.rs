@@ -10,6 +10,7 @@
 //! `delivery.rs`: calls, sends, providers. `outbox.rs`: outbox, statements, connections.
 
 mod checks;
+mod content_store;
 mod delivery;
 mod events;
 mod outbox;
@@ -35,6 +36,7 @@ use prometheus::{Registry, TextEncoder};
 use rustix::param::{clock_ticks_per_second, page_size};
 
 pub use checks::{CheckGauges, observe_checks};
+pub use content_store::{count_content_missed, note_content_request, observe_content_store};
 pub use delivery::{
     CallTimer, ProviderGauges, count_circuit_change, count_claim, count_failover, count_flush, count_late_outcome,
     count_lease_lost, count_sent, count_settle, note_attempt, observe_providers, observe_send_slots,

@@ -2,7 +2,7 @@
 
 use crate::{
     message::{MessageId, Priority},
-    store::{Outbox, StoreError, error::read_priority, outbox::content::ORIGINAL_VERSION},
+    store::{Outbox, StoreError, error::read_priority, outbox::content::Kind},
 };
 
 /// How a message was accepted. No `Debug`, since the key may contain an address.
@@ -31,7 +31,7 @@ impl Outbox {
         Ok(Some(Acceptance {
             idempotency_key: row.idempotency_key,
             priority: read_priority(&row.priority)?,
-            is_submitted: row.content_version == ORIGINAL_VERSION,
+            is_submitted: Kind::of_version(row.content_version) == Kind::Submitted,
         }))
     }
 }

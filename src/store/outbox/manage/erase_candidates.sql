@@ -3,7 +3,8 @@
 --
 -- The address may be the sender, a recipient, or in the header Reply-To. That header is only in the content, in the part
 -- before the subject, as a field of its own: a longer address does not match. A submitted email has such fields for its
--- envelope sender and for all other addresses in its headers too. Its content begins with the length of that part.
+-- envelope sender and for all other addresses in its headers too. Its content, like all packed content,
+-- begins with the length of that part.
 --
 --  $1, $2  the first id, and the first that is too new; both of one day
 --  $3      how many are examined
@@ -33,7 +34,7 @@ with examined as materialized (
         select substring(
             content for case
                 -- For content that was removed, this is 0.
-                when content_version = 2 then ('x' || encode(substring(content from 3 for 4), 'hex'))::bit(32)::integer
+                when content_version >= 2 then ('x' || encode(substring(content from 3 for 4), 'hex'))::bit(32)::integer
                 else (cardinality(recipients) + $8::integer) * $7::integer
             end
         ) as bytes

@@ -1,9 +1,10 @@
 //! Retention: removes what was kept long enough. First failed messages that nobody dealt with, then the messages of
-//! days past retention, their idempotency keys, aliases and links to copies, and their partitions.
+//! days past retention, their idempotency keys, aliases and links to copies, their partitions, and their objects.
 
 mod expire_day;
 pub(super) mod purge;
 mod sensitive;
+mod sweep;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,6 +29,8 @@ pub struct RetentionJob {
     settings: config::Retention,
     /// The days from which everything past retention was removed, and the `kept_since` that applied.
     ended: BTreeMap<Day, Day>,
+    /// The same for the days whose objects were swept.
+    swept: BTreeMap<Day, Day>,
     /// What was logged, so that it is logged once.
     postponed: BTreeSet<Day>,
     held_up: BTreeSet<Day>,
@@ -67,8 +70,8 @@ impl Outbox {
 impl RetentionJob {
     /// A job with these settings.
     pub fn new(outbox: Outbox, settings: config::Retention) -> Self {
-        let (ended, postponed, held_up, oldest) = Default::default();
-        Self { outbox, settings, ended, postponed, held_up, oldest }
+        let (ended, swept, postponed, held_up, oldest) = Default::default();
+        Self { outbox, settings, ended, swept, postponed, held_up, oldest }
     }
 
     /// Removes what is past retention by now. Days that others use are left to the next run.

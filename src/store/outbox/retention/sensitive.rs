@@ -43,10 +43,16 @@ impl Outbox {
         let rows = sqlx::query_file!("src/store/outbox/retention/sensitive_take.sql", ids, least, greatest)
             .fetch_all(&mut begun)
             .await?;
-        let (found, contents): (Vec<Uuid>, Vec<Vec<u8>>) =
+        let (found, (versions, contents)): (Vec<Uuid>, (Vec<i16>, Vec<Vec<u8>>)) =
             rows.into_iter().map(|row| (row.id, content::remove_body(row.content_version, row.content))).unzip();
-        let replace =
-            sqlx::query_file!("src/store/outbox/retention/sensitive_replace.sql", &found, &contents, least, greatest);
+        let replace = sqlx::query_file!(
+            "src/store/outbox/retention/sensitive_replace.sql",
+            &found,
+            &contents,
+            least,
+            greatest,
+            &versions
+        );
         let removed = replace.execute(&mut begun).await?.rows_affected();
         begun.commit().await?;
         Ok(removed)

@@ -1,0 +1,17 @@
+-- Content that is compressed, or whose body is in an object store. It is written only while every running process
+-- reads it.
+--
+-- Safe while an older version runs: it reads neither the column nor the table, and leaves the column null.
+
+-- The highest `message.content_version` that the process reads.
+alter table dispatcher add column content_version smallint;
+
+-- The name of this outbox's folder in an object store. With a folder each, no outbox deletes the objects of another.
+create table outbox_identity (
+    id uuid not null
+);
+
+create unique index outbox_identity_has_one_row on outbox_identity ((true));
+
+insert into outbox_identity (id)
+values (gen_random_uuid());

@@ -1,0 +1,123 @@
+//! Settings of the object store that holds the bodies of emails.
+
+use std::{path::PathBuf, time::Duration};
+
+use secrecy::SecretString;
+
+use super::{
+    AwsRole, Settings,
+    addresses::check_url,
+    credentials::{check_file, read_authorities},
+    providers::{check_aws_keys, check_secret, is_region},
+    reader::{EnumValue, MINUTE, Problems, SECOND, millis, section},
+};
+
+section! {
+    /// An S3-compatible object store for the bodies of emails.
+    #[derive(Clone, Debug)]
+    pub struct ContentStoreSettings {
+        /// The bucket. Without it there is no store.
+        bucket: Option<String> => optional,
+        /// The region of the bucket. Required unless there is a URL.
+        region: Option<String> => optional,
+        /// The address of the store; by default Amazon S3 in the region.
+        url: Option<String> => optional,
+        /// The folder in the bucket.
+        prefix: String = "postrider".into() => any,
+        /// The id of the access key whose secret is `key`. Required unless there is a role.
+        access_key_id: Option<String> => optional,
+        /// The secret of the access key. Secret.
+        key: Option<SecretString> => secret,
+        /// The session token of a temporary access key. Secret.
+        session_token: Option<SecretString> => secret,
+        /// The source of a role that is used instead of an access key.
+        role: Option<AwsRole> => optional,
+        /// Certificates that are trusted in addition to the public ones.
+        ca_file: Option<PathBuf> => optional,
+        /// Whether content is written to the store. It is read in any case.
+        write: bool = false => any,
+        /// Smaller content stays in the database. The size is that before compression.
+        min_bytes: usize = 2048 => within(0..=1024 * 1024 * 1024),
+        /// The most uploads of one process at once.
+        concurrency: usize = 4 => within(1..=256),
+        /// The longest time for a request with its retries. Each megabyte adds a second.
+        timeout: Duration = 5 * SECOND => within(millis(100)..=5 * MINUTE),
+        /// What happens to an email while uploads fail.
+        when_unavailable: WhenUnavailable = WhenUnavailable::Database => any,
+    }
+}
+
+/// What happens to an email whose content cannot be uploaded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd)]
+pub enum WhenUnavailable {
+    /// Its content is stored in the database.
+    Database,
+    /// It is refused, and the caller repeats it.
+    Refuse,
+}
+
+impl EnumValue for WhenUnavailable {
+    const WORDS: &'static [(Self, &'static str)] = &[(Self::Database, "database"), (Self::Refuse, "refuse")];
+}
+
+pub(super) fn check(settings: &Settings, problems: &mut Problems) {
+    let store = &settings.content_store;
+    let Some(bucket) = &store.bucket else {
+        let given = ["region", "url", "access_key_id", "role"].map(at).into_iter().find(|path| problems.is_given(path));
+        if let Some(given) = given.or(store.write.then(|| at("write")))
+            && !problems.is_given(&at("bucket"))
+        {
+            problems.add_missing(&at("bucket"), &given);
+        }
+        return;
+    };
+    let what = "expected only the name of a bucket: letters, digits, dots, hyphens and underscores";
+    problems.require(is_name(bucket), &[&at("bucket")], bucket, what);
+    let what = "expected names of letters, digits, dots, hyphens and underscores, with / between them";
+    problems.require(store.prefix.trim_matches('/').split('/').all(is_name), &[&at("prefix")], &store.prefix, what);
+    let what = "expected false while database.compression is false, since content in the store is compressed";
+    problems.require(!store.write || settings.database.compression, &[&at("write")], &store.write, what);
+    check_address(store, problems);
+    if store.role.is_none() && !problems.has_secret(&at("key")) {
+        problems.add(&at("key"), None, "missing, expected the secret of the access key, here or in key_file");
+    }
+    check_secret(&at("key"), store.key.as_ref(), problems);
+    check_aws_keys("content_store", store.access_key_id.as_ref(), store.session_token.as_ref(), store.role, problems);
+    if let Some(id) = &store.access_key_id {
+        // The id is part of a header, in which these characters separate values.
+        let is_id = !id.is_empty() && id.chars().all(|c| c.is_ascii_graphic() && !"/,=".contains(c));
+        let what = "expected printable ASCII without spaces, slashes, commas and equals signs";
+        problems.require(is_id, &[&at("access_key_id")], id, what);
+    }
+}
+
+fn check_address(store: &ContentStoreSettings, problems: &mut Problems) {
+    match &store.region {
+        Some(region) => {
+            let what = "expected the name of a region, such as \"eu-central-1\"";
+            problems.require(is_region(region), &[&at("region")], region, what);
+        }
+        None if !problems.is_given(&at("url")) && !problems.is_given(&at("region")) => {
+            problems.add(
+                &at("region"),
+                None,
+                "missing, expected the region of the bucket, or the url of another store",
+            );
+        }
+        None => {}
+    }
+    if let Some(url) = &store.url {
+        check_url(&at("url"), url, "key", problems);
+        problems.require(!url.contains(['?', '#']), &[&at("url")], url, "expected no query and no fragment");
+    }
+    check_file(&at("ca_file"), store.ca_file.as_deref(), read_authorities, problems);
+}
+
+fn at(key: &str) -> String {
+    format!("content_store.{key}")
+}
+
+/// Whether the text is a part of a path that needs no escaping.
+fn is_name(text: &str) -> bool {
+    !text.trim_matches('.').is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || ".-_".contains(c))
+}

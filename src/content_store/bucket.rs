@@ -1,0 +1,231 @@
+//! The requests to a bucket, each with a time limit and metrics.
+
+use std::{error::Error, fmt, ops::Range, sync::Arc, time::Duration};
+
+use bytes::Bytes;
+use futures_util::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
+use object_store::{
+    BackoffConfig, ClientOptions, CredentialProvider, ObjectStore as _, ObjectStoreExt as _, PutPayload, RetryConfig,
+    aws::{AmazonS3, AmazonS3Builder, AwsCredential},
+    client::{HttpClient, HttpConnector},
+    list::{PaginatedListOptions, PaginatedListStore as _},
+    path::Path,
+};
+use tokio::time::{Instant, timeout};
+use url::Url;
+
+use super::{RequestError, RequestErrorKind};
+use crate::{
+    config::{AwsPartition, ContentStoreSettings},
+    provider::{AwsKeys, SettingsError, http_client_builder},
+    telemetry,
+};
+
+/// The region in signatures if the settings name none. Stores without regions expect it.
+const DEFAULT_REGION: &str = "us-east-1";
+
+/// Retries are few and quick, since a caller or a send slot waits.
+const RETRIES: usize = 3;
+const BACKOFF: BackoffConfig =
+    BackoffConfig { init_backoff: Duration::from_millis(50), max_backoff: Duration::from_millis(400), base: 2.0 };
+
+const REASON_CHARS: usize = 300;
+
+pub(super) struct Bucket {
+    client: AmazonS3,
+    timeout: Duration,
+}
+
+impl Bucket {
+    pub(super) fn new(name: &str, settings: &ContentStoreSettings) -> Result<Self, SettingsError> {
+        let region = settings.region.as_deref().unwrap_or(DEFAULT_REGION);
+        let http = http_client_builder(settings.ca_file.as_deref())?.build();
+        let http = http.map_err(|error| SettingsError::new("url", error))?;
+        let (endpoint, has_bucket) = endpoint(name, region, settings.url.as_deref())?;
+        let client = AmazonS3Builder::new()
+            .with_bucket_name(name)
+            .with_region(region)
+            .with_endpoint(endpoint)
+            .with_virtual_hosted_style_request(has_bucket)
+            // Without them the client would ask the instance metadata.
+            .with_credentials(Arc::new(Credentials(AwsKeys::of_content_store(settings, region)?)))
+            .with_http_connector(Connector(HttpClient::new(http)))
+            .with_retry(RetryConfig { backoff: BACKOFF, max_retries: RETRIES, retry_timeout: settings.timeout })
+            .build();
+        Ok(Self { client: client.map_err(|error| SettingsError::new("url", error))?, timeout: settings.timeout })
+    }
+
+    /// The signature covers the bytes, so the store refuses an object that was damaged on its way.
+    pub(super) async fn write(&self, path: &Path, parts: PutPayload) -> Result<(), RequestError> {
+        self.request("write", parts.content_length() as u64, self.client.put(path, parts)).await.map(drop)
+    }
+
+    pub(super) async fn read(&self, path: &Path, range: Range<u64>) -> Result<Bytes, RequestError> {
+        let length = range.end - range.start;
+        let bytes = self.request("read", length, self.client.get_range(path, range)).await?;
+        let too_short = || RequestError { kind: RequestErrorKind::NotFound, reason: "the object is too short".into() };
+        Some(bytes).filter(|bytes| bytes.len() as u64 == length).ok_or_else(too_short)
+    }
+
+    /// The folders in a folder.
+    pub(super) async fn folders(&self, folder: &Path) -> Result<Vec<Path>, RequestError> {
+        Ok(self.request("list", 0, self.client.list_with_delimiter(Some(folder))).await?.common_prefixes)
+    }
+
+    /// A page of at most 1,000 files below a folder, and the token of the next page.
+    pub(super) async fn files(
+        &self,
+        folder: &Path,
+        page_token: Option<String>,
+    ) -> Result<(Vec<Path>, Option<String>), RequestError> {
+        let (prefix, options) = (format!("{folder}/"), PaginatedListOptions { page_token, ..Default::default() });
+        let page = self.request("list", 0, self.client.list_paginated(Some(&prefix), options)).await?;
+        let files = page.result.objects.into_iter().map(|object| object.location).collect();
+        Ok((files, page.page_token.filter(|token| !token.is_empty())))
+    }
+
+    /// Deletes by few enough files at a time that a slow store answers within the time limit.
+    pub(super) async fn delete(&self, paths: Vec<Path>) -> Result<(), RequestError> {
+        for chunk in paths.chunks(100) {
+            let paths: Vec<object_store::Result<Path>> = chunk.iter().cloned().map(Ok).collect();
+            let deleted = self.client.delete_stream(stream::iter(paths).boxed());
+            self.request("delete", 0, deleted.try_collect::<Vec<Path>>()).await?;
+        }
+        Ok(())
+    }
+
+    async fn request<T>(
+        &self,
+        operation: &'static str,
+        bytes: u64,
+        request: impl Future<Output = object_store::Result<T>>,
+    ) -> Result<T, RequestError> {
+        let (began, limit) = (Instant::now(), self.timeout + Duration::from_secs(bytes / 1_000_000));
+        let result = match timeout(limit, Box::pin(request)).await {
+            Ok(result) => result.map_err(RequestError::from),
+            Err(_) => {
+                let reason = format!("no answer within {}", humantime::format_duration(limit));
+                Err(RequestError { kind: RequestErrorKind::Timeout, reason })
+            }
+        };
+        let outcome = result.as_ref().map(|_| bytes).map_err(|error| error.kind.as_str());
+        telemetry::note_content_request(operation, began.elapsed(), outcome);
+        result
+    }
+}
+
+/// The address of the store, and whether it has the name of the bucket.
+fn endpoint(bucket: &str, region: &str, url: Option<&str>) -> Result<(String, bool), SettingsError> {
+    let domain = AwsPartition::of(region).domain;
+    let (url, has_bucket) = match url {
+        Some(url) => (url.to_owned(), false),
+        // The certificate of Amazon S3 does not cover a name with dots.
+        None if bucket.contains('.') => (format!("https://s3.{region}.{domain}"), false),
+        None => (format!("https://{bucket}.s3.{region}.{domain}"), true),
+    };
+    // The client signs the address as it is given, so it has to be in the form in which it is sent.
+    let url = Url::parse(&url).map_err(|error| SettingsError::new("url", error))?;
+    http::Uri::try_from(url.as_str()).map_err(|error| SettingsError::new("url", error))?;
+    Ok((url.as_str().trim_end_matches('/').to_owned(), has_bucket))
+}
+
+impl RequestErrorKind {
+    fn as_str(self) -> &'static str {
+        match self {
+            Self::Timeout => "timeout",
+            Self::NotFound => "not_found",
+            Self::Denied => "denied",
+            Self::Other => "_OTHER",
+        }
+    }
+}
+
+impl From<object_store::Error> for RequestError {
+    fn from(error: object_store::Error) -> Self {
+        let causes = std::iter::successors(Some(&error as &dyn Error), |&error| error.source());
+        let reason = without_document(&causes.last().map(ToString::to_string).unwrap_or_default());
+        let kind = match error {
+            object_store::Error::NotFound { .. } => RequestErrorKind::NotFound,
+            object_store::Error::PermissionDenied { .. } | object_store::Error::Unauthenticated { .. } => {
+                RequestErrorKind::Denied
+            }
+            // The client does not classify the errors of a list.
+            _ if reason.contains("403 Forbidden") => RequestErrorKind::Denied,
+            _ => RequestErrorKind::Other,
+        };
+        Self { kind, reason }
+    }
+}
+
+/// Keeps only the code of an error document. The rest may quote the request, with its session token.
+fn without_document(text: &str) -> String {
+    let text = text.trim_start_matches("Server returned non-2xx status code: ");
+    let (status, document) = text.split_once('<').unwrap_or((text, ""));
+    let code = document.split_once("Code>").and_then(|(_, rest)| rest.split('<').next()).unwrap_or_default();
+    let reason: String = status.chars().chain(code.chars()).filter(|c| !c.is_control()).take(REASON_CHARS).collect();
+    reason.trim_end_matches([':', ' ']).to_owned()
+}
+
+/// Gives the client the same TLS and the same rules for proxies and redirects as providers have.
+#[derive(Debug)]
+struct Connector(HttpClient);
+
+impl HttpConnector for Connector {
+    fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
+        Ok(self.0.clone())
+    }
+}
+
+struct Credentials(AwsKeys);
+
+impl fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Credentials").finish_non_exhaustive()
+    }
+}
+
+impl CredentialProvider for Credentials {
+    type Credential = AwsCredential;
+
+    fn get_credential<'this: 'future, 'future>(
+        &'this self,
+    ) -> BoxFuture<'future, object_store::Result<Arc<AwsCredential>>> {
+        async {
+            let keys = self.0.get().await.map_err(|error| object_store::Error::Unauthenticated {
+                path: String::new(),
+                source: error.cause().into(),
+            })?;
+            Ok(Arc::new(AwsCredential {
+                key_id: keys.access_key_id().to_owned(),
+                secret_key: keys.secret_access_key().to_owned(),
+                token: keys.session_token().map(str::to_owned),
+            }))
+        }
+        .boxed()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_host_has_the_bucket_only_at_amazon_and_without_dots() {
+        for (bucket, region, url, expected, has_bucket) in [
+            ("mail", "eu-central-1", None, "https://mail.s3.eu-central-1.amazonaws.com", true),
+            ("mail.shop", "cn-north-1", None, "https://s3.cn-north-1.amazonaws.com.cn", false),
+            ("mail", "us-east-1", Some("HTTPS://Store.example:443/"), "https://store.example", false),
+        ] {
+            assert_eq!(endpoint(bucket, region, url).ok(), Some((expected.to_owned(), has_bucket)));
+        }
+    }
+
+    #[test]
+    fn of_an_error_document_only_the_code_is_kept() {
+        let text = "Server returned non-2xx status code: 403 Forbidden: <?xml version=\"1.0\"?>\n<Error>\
+                    <Code>SignatureDoesNotMatch</Code><CanonicalRequest>x-amz-security-token:secret</CanonicalRequest>";
+        assert_eq!(without_document(text), "403 Forbidden: SignatureDoesNotMatch");
+        assert_eq!(without_document("502 Bad Gateway: <html>away</html>"), "502 Bad Gateway");
+        assert_eq!(without_document("Connection refused"), "Connection refused");
+    }
+}

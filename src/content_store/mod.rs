@@ -1,0 +1,237 @@
+//! An S3-compatible object store for the bodies of emails.
+//!
+//! A part is the body of one message, encrypted with a key that only the message's row has. So emptying the row erases
+//! the part, and no object is ever rewritten. An object is parts one after another, without a header. Its name is
+//! `PREFIX/OUTBOX/YYYYMMDD/UUID`, with the day of the ids of its messages.
+//!
+//! `bucket.rs` makes the requests, `uploads.rs` collects parts into objects, and `health.rs` pauses requests while they
+//! fail and checks the store.
+
+mod bucket;
+mod health;
+mod uploads;
+
+use std::{
+    collections::{HashMap, HashSet},
+    ops::Range,
+    sync::Arc,
+};
+
+use bytes::Bytes;
+use futures_util::{FutureExt as _, future::BoxFuture};
+use object_store::{OBJECT_STORE_COALESCE_DEFAULT, coalesce_ranges, path::Path};
+use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
+use time::{Date, OffsetDateTime, format_description::BorrowedFormatItem, macros::format_description};
+use uuid::Uuid;
+
+use crate::{
+    config::{ContentStoreSettings, WhenUnavailable},
+    message::{Clock, MessageId},
+    provider::SettingsError,
+    telemetry,
+};
+use bucket::Bucket;
+use health::Health;
+use uploads::UploadQueue;
+
+const DAY_FOLDER: &[BorrowedFormatItem<'_>] = format_description!("[year][month][day]");
+
+/// The store of one outbox.
+pub struct ContentStore {
+    settings: ContentStoreSettings,
+    bucket: Bucket,
+    /// The name of the outbox's folder.
+    outbox: Uuid,
+    clock: Clock,
+    uploads: UploadQueue,
+    health: Health,
+}
+
+/// Why a request to the store has failed. The text has no secret.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{reason}")]
+pub struct RequestError {
+    /// The kind.
+    pub kind: RequestErrorKind,
+    reason: String,
+}
+
+/// The kinds of failed requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RequestErrorKind {
+    /// The store did not answer in time.
+    Timeout,
+    /// The bucket, the object or the end of the object is missing.
+    NotFound,
+    /// The store refuses the key, or the key lacks a permission.
+    Denied,
+    /// Anything else.
+    Other,
+}
+
+/// Where a part is. No `Debug`: it has the key.
+#[derive(Clone)]
+pub(crate) struct Location {
+    pub day: Date,
+    pub object: Uuid,
+    pub range: Range<u64>,
+    pub key: PartKey,
+}
+
+pub(crate) type PartKey = [u8; 32];
+
+/// An encrypted part, with its key.
+pub(crate) struct SealedPart {
+    bytes: Bytes,
+    key: PartKey,
+}
+
+/// The read of one part. It begins when it is polled.
+pub(crate) type PartRead = BoxFuture<'static, Result<SealedPart, RequestError>>;
+
+impl SealedPart {
+    /// Encrypts with a random key. That is used only once, so the nonce is zero.
+    pub fn seal(mut bytes: Vec<u8>) -> Self {
+        let key: PartKey = rand::random();
+        let sealed = cipher(&key).seal_in_place_append_tag(zero_nonce(), Aad::empty(), &mut bytes);
+        sealed.expect("an email is far below the 64 GB that AES-GCM takes");
+        Self { bytes: bytes.into(), key }
+    }
+
+    /// `None` if the part is damaged.
+    pub fn open(self) -> Option<Vec<u8>> {
+        let mut bytes = Vec::from(self.bytes);
+        let length = cipher(&self.key).open_in_place(zero_nonce(), Aad::empty(), &mut bytes).ok()?.len();
+        bytes.truncate(length);
+        Some(bytes)
+    }
+}
+
+impl ContentStore {
+    /// The store of the settings, if they name a bucket. Opens no connection.
+    pub fn new(settings: &ContentStoreSettings) -> Result<Option<Self>, SettingsError> {
+        let Some(bucket) = &settings.bucket else { return Ok(None) };
+        Ok(Some(Self {
+            bucket: Bucket::new(bucket, settings)?,
+            outbox: Uuid::nil(),
+            clock: Clock::default(),
+            uploads: UploadQueue::new(settings.concurrency),
+            health: Health::default(),
+            settings: settings.clone(),
+        }))
+    }
+
+    /// The same store for the outbox with this identity and clock.
+    pub(crate) fn of_outbox(self, outbox: Uuid, clock: Clock) -> Self {
+        Self { outbox, clock, ..self }
+    }
+
+    /// Whether content of this size belongs in the store.
+    pub(crate) fn takes(&self, size_bytes: usize) -> bool {
+        self.settings.write && size_bytes >= self.settings.min_bytes
+    }
+
+    /// Counts an email whose content was not uploaded. Returns the error if the email is to be refused.
+    pub(crate) fn note_not_uploaded(&self, error: RequestError) -> Result<(), RequestError> {
+        let is_refused = self.settings.when_unavailable == WhenUnavailable::Refuse;
+        telemetry::count_content_missed(if is_refused { "refused" } else { "kept_in_database" });
+        if is_refused { Err(error) } else { Ok(()) }
+    }
+
+    /// A read for each location, in their order. Those of one object share their requests.
+    pub(crate) fn read(self: &Arc<Self>, locations: &[Location]) -> Vec<PartRead> {
+        let mut ranges: HashMap<(Date, Uuid), Vec<Range<u64>>> = HashMap::new();
+        let mut add = |location: &Location| {
+            let of_object = ranges.entry((location.day, location.object)).or_default();
+            of_object.push(location.range.clone());
+            of_object.len() - 1
+        };
+        let positions: Vec<usize> = locations.iter().map(&mut add).collect();
+        let read_object = |((day, object), ranges)| {
+            ((day, object), self.clone().read_ranges(self.path_of(day, object), ranges).boxed().shared())
+        };
+        let objects: HashMap<_, _> = ranges.into_iter().map(read_object).collect();
+        let read_part = |(location, nth): (&Location, usize)| {
+            let (parts, key) = (objects[&(location.day, location.object)].clone(), location.key);
+            async move { Ok(SealedPart { bytes: parts.await?[nth].clone(), key }) }.boxed()
+        };
+        locations.iter().zip(positions).map(read_part).collect()
+    }
+
+    async fn read_ranges(self: Arc<Self>, path: Path, ranges: Vec<Range<u64>>) -> Result<Arc<[Bytes]>, RequestError> {
+        let request = coalesce_ranges(&ranges, |range| self.bucket.read(&path, range), OBJECT_STORE_COALESCE_DEFAULT);
+        Ok(self.health.read(request).await?.into())
+    }
+
+    /// The days that have a folder.
+    pub(crate) async fn days(&self) -> Result<Vec<Date>, RequestError> {
+        let folders = self.bucket.folders(&self.folder()).await?;
+        Ok(folders.iter().filter_map(|folder| Date::parse(folder.filename()?, DAY_FOLDER).ok()).collect())
+    }
+
+    /// Deletes the objects of a day that were uploaded before that time and are not needed; returns how many. Other
+    /// files in the folder stay.
+    pub(crate) async fn delete_unneeded(
+        &self,
+        day: Date,
+        needed: &HashSet<Uuid>,
+        before: OffsetDateTime,
+    ) -> Result<u64, RequestError> {
+        let is_unneeded = |path: &Path| {
+            let object = path.filename().and_then(|name| Uuid::try_parse(name).ok());
+            let object = object.filter(|object| *path == self.path_of(day, *object) && !needed.contains(object));
+            object.and_then(|object| MessageId::from_uuid(object).ok()).is_some_and(|id| id.time() < before)
+        };
+        let (folder, mut page, mut deleted) = (self.folder_of(day), None, 0);
+        loop {
+            let (mut files, next) = self.bucket.files(&folder, page).await?;
+            files.retain(is_unneeded);
+            deleted += files.len() as u64;
+            self.bucket.delete(files).await?;
+            page = next;
+            if page.is_none() {
+                return Ok(deleted);
+            }
+        }
+    }
+
+    /// A name for an object. Like the id of a message, it begins with the time.
+    fn new_object(&self) -> Uuid {
+        MessageId::new_at(self.clock.now()).as_uuid()
+    }
+
+    fn folder(&self) -> Path {
+        Path::from(format!("{}/{}", self.settings.prefix, self.outbox))
+    }
+
+    fn folder_of(&self, day: Date) -> Path {
+        self.folder().join(day.format(DAY_FOLDER).expect("a date has year, month and day"))
+    }
+
+    fn path_of(&self, day: Date, object: Uuid) -> Path {
+        self.folder_of(day).join(object.to_string())
+    }
+}
+
+fn cipher(key: &PartKey) -> LessSafeKey {
+    LessSafeKey::new(UnboundKey::new(&AES_256_GCM, key).expect("the key has 256 bits"))
+}
+
+fn zero_nonce() -> Nonce {
+    Nonce::assume_unique_for_key([0; NONCE_LEN])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_part_opens_only_unchanged_and_with_its_own_key() {
+        let seal = || SealedPart::seal(b"the body".to_vec());
+        assert_eq!(seal().open().as_deref(), Some(&b"the body"[..]));
+        assert_ne!(seal().bytes, seal().bytes);
+        assert_eq!(SealedPart { key: seal().key, ..seal() }.open(), None);
+        let part = seal();
+        assert_eq!(SealedPart { bytes: part.bytes.slice(1..), ..part }.open(), None);
+    }
+}

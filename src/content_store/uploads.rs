@@ -1,0 +1,113 @@
+//! The upload queue: the parts of concurrent callers are written as one object.
+//!
+//! No timer delays anything: an upload begins as soon as one may run, with all that waits by then. The callers of an
+//! object are answered together, so their rows are committed together too.
+
+use std::{collections::VecDeque, ops::Range, sync::Arc};
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use time::Date;
+use tokio::sync::{Semaphore, oneshot};
+use uuid::Uuid;
+
+use super::{ContentStore, Location, RequestError, RequestErrorKind, SealedPart};
+
+/// The limits of an object. A larger part is an object by itself.
+const OBJECT_PARTS: usize = 128;
+const OBJECT_BYTES: usize = 4 * 1024 * 1024;
+
+/// The parts that wait. Their callers limit how much that is.
+pub(super) struct UploadQueue {
+    waiting: Mutex<VecDeque<Upload>>,
+    running: Semaphore,
+}
+
+struct Upload {
+    day: Date,
+    bytes: Bytes,
+    answer: oneshot::Sender<Result<(Uuid, Range<u64>), RequestError>>,
+}
+
+impl UploadQueue {
+    pub(super) fn new(concurrency: usize) -> Self {
+        Self { waiting: Mutex::default(), running: Semaphore::new(concurrency) }
+    }
+
+    /// The parts of the next object, which are all of one day. Those whose callers have gone are dropped.
+    fn next_object(&self) -> Vec<Upload> {
+        let mut waiting = self.waiting.lock();
+        let (mut parts, mut bytes): (Vec<Upload>, usize) = (Vec::new(), 0);
+        while let Some(next) = waiting.pop_front() {
+            let fits = |first: &Upload| {
+                first.day == next.day && parts.len() < OBJECT_PARTS && bytes + next.bytes.len() <= OBJECT_BYTES
+            };
+            if !parts.first().is_none_or(fits) {
+                waiting.push_front(next);
+                break;
+            }
+            if !next.answer.is_closed() {
+                bytes += next.bytes.len();
+                parts.push(next);
+            }
+        }
+        parts
+    }
+}
+
+impl ContentStore {
+    /// Writes the part of a message of that day. When it returns a location, the store has confirmed the object.
+    pub(crate) async fn upload(self: &Arc<Self>, day: Date, part: SealedPart) -> Result<Location, RequestError> {
+        let (answer, answered) = oneshot::channel();
+        self.uploads.waiting.lock().push_back(Upload { day, bytes: part.bytes, answer });
+        // Each part brings a task, and each task takes at least one part if any waits. So none is left behind.
+        tokio::spawn(self.clone().upload_next());
+        let aborted = |_| RequestError { kind: RequestErrorKind::Other, reason: "the upload was aborted".into() };
+        let (object, range) = answered.await.map_err(aborted)??;
+        Ok(Location { day, object, range, key: part.key })
+    }
+
+    async fn upload_next(self: Arc<Self>) {
+        let _running = self.uploads.running.acquire().await;
+        if self.uploads.waiting.lock().is_empty() {
+            return;
+        }
+        // Calls that have arrived but were not processed yet can still join the object.
+        tokio::task::yield_now().await;
+        let parts = self.uploads.next_object();
+        let Some(first) = parts.first() else { return };
+        let object = self.new_object();
+        let (path, payload) = (self.path_of(first.day, object), parts.iter().map(|part| part.bytes.clone()).collect());
+        let written = self.health.write(self.bucket.write(&path, payload)).await;
+        let mut offset = 0;
+        for Upload { bytes, answer, .. } in parts {
+            let range = offset..offset + bytes.len() as u64;
+            offset = range.end;
+            // The caller may have gone.
+            drop(answer.send(written.clone().map(|()| (object, range))));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use time::macros::date;
+
+    use super::*;
+
+    #[test]
+    fn an_object_has_limited_parts_and_bytes_of_one_day() {
+        let (queue, mut callers) = (UploadQueue::new(1), Vec::new());
+        let (today, tomorrow) = (date!(2026 - 12 - 01), date!(2026 - 12 - 02));
+        let small = std::iter::repeat_n((today, 1), OBJECT_PARTS + 2);
+        for (day, size) in small.chain([(tomorrow, 1), (tomorrow, OBJECT_BYTES + 1), (tomorrow, 1), (tomorrow, 1)]) {
+            let (answer, answered) = oneshot::channel();
+            queue.waiting.lock().push_back(Upload { day, bytes: vec![0; size].into(), answer });
+            callers.push(answered);
+        }
+        // The last caller has gone.
+        callers.pop();
+        let objects: [usize; 6] = std::array::from_fn(|_| queue.next_object().len());
+        assert_eq!(objects, [OBJECT_PARTS, 2, 1, 1, 1, 0]);
+    }
+}

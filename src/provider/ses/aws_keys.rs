@@ -1,0 +1,76 @@
+//! The keys that sign requests to AWS: those in the settings, or the temporary ones of a role.
+
+use std::sync::Arc;
+
+use aws_credential_types::Credentials;
+use secrecy::{ExposeSecret as _, SecretString};
+
+use super::{aws_endpoint::environment, aws_role::RoleKeys};
+use crate::{
+    config::{ApiProvider, ContentStoreSettings, SesAccount},
+    delivery::ProviderName,
+    provider::{
+        SettingsError,
+        http_api::{ClientOptions, fields},
+        temporary_credentials::{NotIssued, Renewed},
+    },
+};
+
+/// The keys of an account at Amazon SES, or of the content store.
+pub(crate) struct AwsKeys(Keys);
+
+enum Keys {
+    Fixed(Arc<Credentials>),
+    OfRole(Arc<Renewed<RoleKeys>>),
+}
+
+impl AwsKeys {
+    pub(super) fn of_ses(
+        name: &ProviderName,
+        settings: &ApiProvider,
+        account: &SesAccount,
+    ) -> Result<Self, SettingsError> {
+        let Some(role) = account.role else {
+            return Self::fixed(
+                account.access_key_id.as_deref(),
+                fields::key(settings)?,
+                account.session_token.as_ref(),
+            );
+        };
+        let keys = RoleKeys::new(role, &account.region, &settings.into(), environment)?;
+        Ok(Self(Keys::OfRole(Renewed::new(name.clone(), keys))))
+    }
+
+    pub(crate) fn of_content_store(settings: &ContentStoreSettings, region: &str) -> Result<Self, SettingsError> {
+        let ContentStoreSettings { access_key_id, key, session_token, role, timeout, ca_file, .. } = settings;
+        let Some(role) = role else {
+            let key = key.as_ref().ok_or_else(|| SettingsError::new("key", "is missing"))?;
+            return Self::fixed(access_key_id.as_deref(), key, session_token.as_ref());
+        };
+        let options =
+            ClientOptions { connect_timeout: *timeout, timeout: *timeout, ca_file: ca_file.as_deref(), proxy: None };
+        let keys = RoleKeys::new(*role, region, &options, environment)?;
+        Ok(Self(Keys::OfRole(Renewed::new(ProviderName::new("content_store"), keys))))
+    }
+
+    fn fixed(id: Option<&str>, key: &SecretString, token: Option<&SecretString>) -> Result<Self, SettingsError> {
+        let id = id.ok_or_else(|| SettingsError::new("access_key_id", "is missing"))?;
+        let token = token.map(|token| token.expose_secret().to_owned());
+        Ok(Self(Keys::Fixed(Arc::new(Credentials::new(id, key.expose_secret(), token, None, "settings")))))
+    }
+
+    /// The keys to use. Those of a role are requested and renewed as needed.
+    pub(crate) async fn get(&self) -> Result<Arc<Credentials>, NotIssued> {
+        match &self.0 {
+            Keys::Fixed(keys) => Ok(keys.clone()),
+            Keys::OfRole(keys) => keys.get().await,
+        }
+    }
+
+    /// Stops using the current keys of a role.
+    pub(super) fn forget(&self) {
+        if let Keys::OfRole(keys) = &self.0 {
+            keys.forget_all();
+        }
+    }
+}

@@ -1,0 +1,234 @@
+//! Converts between an email and its content in the format `stored::Content`.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use prost::{Message as _, encode_length_delimiter, length_delimiter_len};
+
+use super::{Kind, NEWEST_VERSION};
+use crate::{
+    message::{
+        Attachment, EMAIL_TYPE, Email, EmailAddress, EmailHeader, Mailbox, Message, Origin, Original, Requirement,
+    },
+    proto::stored,
+    store::{StoreError, error::unreadable},
+};
+
+/// The first byte of the fields `text` and `html` of [`stored::Content`]: the field number, and the wire type of strings.
+const TEXT_KEY: u8 = 7 << 3 | 2;
+const HTML_KEY: u8 = 8 << 3 | 2;
+
+/// The field `head_length`: its key, its length, and four bytes for its value. Statements read these.
+const HEAD_LENGTH_FIELD: [u8; 6] = [14 << 3 | 2, 4, 0, 0, 0, 0];
+
+/// Content that is not packed.
+pub(crate) struct PlainContent {
+    pub(in crate::store::outbox) kind: Kind,
+    pub(crate) bytes: Vec<u8>,
+    /// Where the head is. The body follows it.
+    pub(super) head: Range<usize>,
+}
+
+impl PlainContent {
+    pub(super) fn body(&self) -> &[u8] {
+        &self.bytes[self.head.end..]
+    }
+}
+
+/// Encodes the content of a message.
+pub(crate) fn encode_message(message: &Message) -> PlainContent {
+    let Message { ignores_suppression, sensitive, .. } = *message;
+    encode(&message.email, stored::Content { ignores_suppression, sensitive, ..Default::default() })
+}
+
+/// The version and the content of a sensitive email without its body. It is plain, so that search and erasure of every
+/// version read it. Content that cannot be read is removed as a whole.
+pub(in crate::store::outbox) fn remove_body(version: i16, content: Vec<u8>) -> (i16, Vec<u8>) {
+    let content = parse(content.into()).ok().filter(|_| version <= NEWEST_VERSION);
+    let email = content.and_then(|content| into_email_without_body(content, Kind::of_version(version), None).ok());
+    let Some(email) = email else { return (version, Vec::new()) };
+    let plain = encode(&email, stored::Content { sensitive: true, is_body_removed: true, ..Default::default() });
+    (plain.kind.plain_version(), plain.bytes)
+}
+
+/// Encodes an email with the flags of its message. The document type has a column of its own.
+pub(super) fn encode(email: &Email, flags: stored::Content) -> PlainContent {
+    let head = head_of(email, flags);
+    let body = stored::Content {
+        attachments: email.attachments.iter().map(from_attachment).collect(),
+        headers: email.headers.iter().map(from_header).collect(),
+        metadata: email.metadata.clone().into_iter().collect(),
+        original: email.original().map(|original| original.mime.clone()).unwrap_or_default(),
+        ..Default::default()
+    };
+    // The generated type would need copies of the texts. Protobuf allows fields in any order, so they are appended.
+    let texts = [(TEXT_KEY, &email.text), (HTML_KEY, &email.html)];
+    let texts = texts.into_iter().filter_map(|(key, text)| Some((key, text.as_ref()?)));
+    let text_bytes: usize = texts.clone().map(|(_, text)| 1 + length_delimiter_len(text.len()) + text.len()).sum();
+    let (head_bytes, body_bytes) = (head.encoded_len(), body.encoded_len() + text_bytes);
+    let (kind, mut bytes) = match email.original() {
+        Some(_) => (Kind::Submitted, with_head_length(head_bytes, body_bytes)),
+        None => (Kind::Fields, Vec::with_capacity(head_bytes + body_bytes)),
+    };
+    let start = bytes.len();
+    for fields in [head, body] {
+        fields.encode(&mut bytes).expect("a vector grows as needed");
+    }
+    for (key, text) in texts {
+        bytes.push(key);
+        encode_length_delimiter(text.len(), &mut bytes).expect("a vector grows as needed");
+        bytes.extend_from_slice(text.as_bytes());
+    }
+    PlainContent { kind, bytes, head: start..start + head_bytes }
+}
+
+/// All addresses, and all else that [`Email::without_body`] keeps.
+fn head_of(email: &Email, flags: stored::Content) -> stored::Content {
+    let mailboxes = |list: &[Mailbox]| list.iter().map(from_mailbox).collect();
+    let head = stored::Content {
+        from: Some(from_mailbox(&email.from)),
+        to: mailboxes(&email.to),
+        cc: mailboxes(&email.cc),
+        bcc: mailboxes(&email.bcc),
+        reply_to: mailboxes(&email.reply_to),
+        subject: email.subject.clone(),
+        tags: email.tags.clone(),
+        ..flags
+    };
+    let Some(original) = email.original() else { return head };
+    stored::Content {
+        other_addresses: original.other_addresses.iter().map(from_address).collect(),
+        mail_from: original.mail_from.as_ref().map(from_address),
+        requirement: from_requirement(original.requirement).into(),
+        ..head
+    }
+}
+
+/// A buffer with the field `head_length`, and room for a head and a body of these sizes.
+pub(super) fn with_head_length(head_bytes: usize, body_bytes: usize) -> Vec<u8> {
+    let head_length = HEAD_LENGTH_FIELD.len() + head_bytes;
+    let mut bytes = Vec::with_capacity(head_length + body_bytes);
+    bytes.extend(HEAD_LENGTH_FIELD);
+    bytes[2..].copy_from_slice(&i32::try_from(head_length).unwrap_or(i32::MAX).to_be_bytes());
+    bytes
+}
+
+/// The bytes of an address in encoded content: a tag, which is a line feed, the length, and the address. In plain text
+/// they would be a line that begins with a stray character and that address.
+pub(in crate::store::outbox) fn address_field(address: &EmailAddress) -> Vec<u8> {
+    from_address(address).encode_to_vec()
+}
+
+pub(in crate::store::outbox) fn parse(bytes: Bytes) -> Result<stored::Content, StoreError> {
+    stored::Content::decode(bytes).map_err(unreadable)
+}
+
+pub(super) fn into_email(mut content: stored::Content, document_type: Option<String>) -> Result<Email, StoreError> {
+    let origin = take_origin(&mut content)?;
+    let from = content.from.ok_or_else(|| unreadable("it has no sender"))?;
+    Ok(Email {
+        from: into_mailbox(from)?,
+        to: into_mailboxes(content.to)?,
+        cc: into_mailboxes(content.cc)?,
+        bcc: into_mailboxes(content.bcc)?,
+        reply_to: into_mailboxes(content.reply_to)?,
+        subject: content.subject,
+        text: content.text,
+        html: content.html,
+        attachments: content.attachments.into_iter().map(into_attachment).collect(),
+        headers: content.headers.into_iter().map(into_header).collect(),
+        tags: content.tags,
+        metadata: content.metadata.into_iter().collect(),
+        document_type,
+        origin,
+    })
+}
+
+/// The email of a head, [without its body](Email::without_body).
+pub(super) fn into_email_without_body(
+    mut content: stored::Content,
+    kind: Kind,
+    document_type: Option<String>,
+) -> Result<Email, StoreError> {
+    if kind == Kind::Submitted {
+        content.original = Bytes::from_static(b"\r\n");
+    }
+    into_email(content, document_type).map(Email::without_body)
+}
+
+fn take_origin(content: &mut stored::Content) -> Result<Origin, StoreError> {
+    if content.original.is_empty() {
+        return Ok(Origin::Fields);
+    }
+    let into_address = |mailbox| into_mailbox(mailbox).map(|mailbox| mailbox.address);
+    Ok(Origin::Submitted(Box::new(Original {
+        requirement: into_requirement(content.requirement())?,
+        mime: std::mem::take(&mut content.original),
+        mail_from: content.mail_from.take().map(into_address).transpose()?,
+        other_addresses: content.other_addresses.drain(..).map(into_address).collect::<Result<_, _>>()?,
+    })))
+}
+
+fn from_requirement(requirement: Requirement) -> stored::Requirement {
+    match requirement {
+        Requirement::SevenBit => stored::Requirement::SevenBit,
+        Requirement::EightBitBody => stored::Requirement::EightBitBody,
+        Requirement::Utf8Headers => stored::Requirement::Utf8Headers,
+        Requirement::Conversion => stored::Requirement::Conversion,
+    }
+}
+
+fn into_requirement(requirement: stored::Requirement) -> Result<Requirement, StoreError> {
+    match requirement {
+        stored::Requirement::Unspecified => Err(unreadable("the requirement of its original is unknown")),
+        stored::Requirement::SevenBit => Ok(Requirement::SevenBit),
+        stored::Requirement::EightBitBody => Ok(Requirement::EightBitBody),
+        stored::Requirement::Utf8Headers => Ok(Requirement::Utf8Headers),
+        stored::Requirement::Conversion => Ok(Requirement::Conversion),
+    }
+}
+
+fn from_address(address: &EmailAddress) -> stored::Mailbox {
+    stored::Mailbox { address: address.as_str().to_owned(), name: None }
+}
+
+fn from_mailbox(mailbox: &Mailbox) -> stored::Mailbox {
+    stored::Mailbox { address: mailbox.address.as_str().to_owned(), name: mailbox.name.clone() }
+}
+
+fn into_mailbox(mailbox: stored::Mailbox) -> Result<Mailbox, StoreError> {
+    let address = EmailAddress::parse(&mailbox.address).map_err(|e| unreadable(format_args!("an address {e}")))?;
+    Ok(Mailbox { name: mailbox.name, address })
+}
+
+fn into_mailboxes(mailboxes: Vec<stored::Mailbox>) -> Result<Vec<Mailbox>, StoreError> {
+    mailboxes.into_iter().map(into_mailbox).collect()
+}
+
+fn from_attachment(attachment: &Attachment) -> stored::Attachment {
+    let is_email = attachment.content_type.starts_with(EMAIL_TYPE);
+    stored::Attachment {
+        filename: attachment.filename.clone(),
+        content_type: if is_email { "application/octet-stream".to_owned() } else { attachment.content_type.clone() },
+        content: attachment.content.clone(),
+        content_id: attachment.content_id.clone(),
+        is_email,
+    }
+}
+
+fn into_attachment(attachment: stored::Attachment) -> Attachment {
+    Attachment {
+        filename: attachment.filename,
+        content_type: if attachment.is_email { EMAIL_TYPE.to_owned() } else { attachment.content_type },
+        content: attachment.content,
+        content_id: attachment.content_id,
+    }
+}
+
+fn from_header(header: &EmailHeader) -> stored::Header {
+    stored::Header { name: header.name.clone(), value: header.value.clone() }
+}
+
+fn into_header(header: stored::Header) -> EmailHeader {
+    EmailHeader { name: header.name, value: header.value }
+}

@@ -1,0 +1,301 @@
+//! The content of messages: its versions, and how messages are read back as they were accepted.
+//!
+//! Content is a head and a body. The head has all that statements search or maintenance keeps, and is always in the row
+//! as it is. `encoding.rs` converts between an email and both. `packing.rs` compresses the body, and may move it to the
+//! content store.
+
+mod encoding;
+mod packing;
+
+use std::collections::HashMap;
+
+use bytes::Bytes;
+use futures_util::{
+    FutureExt as _,
+    future::{BoxFuture, join_all},
+};
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use super::Outbox;
+use crate::{
+    content_store::{Location, PartRead, RequestErrorKind},
+    delivery::SuppressedRecipients,
+    message::{ClientId, Message, MessageId, TraceContext, UnknownOutcome},
+    proto::stored,
+    store::{
+        StoreError,
+        day::{Day, id_range},
+        error::{read_priority, unreadable},
+        read_suppressed,
+    },
+};
+pub(crate) use encoding::encode_message;
+pub(super) use encoding::{address_field, parse, remove_body};
+pub(crate) use packing::RowContent;
+pub(super) use packing::{Packing, into_location};
+
+/// The newest version of content that can be read. Fields may be added within a version; a row has a later version only
+/// if an older reader would send something else than what was accepted.
+pub(in crate::store) const NEWEST_VERSION: i16 = Kind::Submitted.packed_version();
+
+/// The most bytes of an encoded mailbox: an address of 254 bytes, a name of 256 characters, and their tags.
+pub(super) const MAILBOX_AT_MOST: i32 = 1_500;
+
+/// The most mailboxes besides the recipients: the sender and those in Reply-To.
+pub(super) const OTHER_MAILBOXES_AT_MOST: i32 = 30;
+
+/// How an email came in. The version of its content tells that even after an erasure.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Fields,
+    Submitted,
+}
+
+impl Kind {
+    pub(super) const fn plain_version(self) -> i16 {
+        match self {
+            Self::Fields => 1,
+            Self::Submitted => 2,
+        }
+    }
+
+    pub(super) const fn packed_version(self) -> i16 {
+        self.plain_version() + 2
+    }
+
+    pub(super) fn of_version(version: i16) -> Self {
+        let of_submitted = [Self::Submitted.plain_version(), Self::Submitted.packed_version()];
+        if of_submitted.contains(&version) { Self::Submitted } else { Self::Fields }
+    }
+}
+
+struct ContentRow {
+    id: Uuid,
+    client: String,
+    accepted_at: OffsetDateTime,
+    priority: String,
+    unknown_outcome: String,
+    document_type: Option<String>,
+    correlation_id: String,
+    traceparent: String,
+    tracestate: String,
+    size_bytes: i64,
+    content_version: i16,
+    content: Vec<u8>,
+    suppression_reasons: Vec<String>,
+}
+
+/// A message with its suppressed recipients, as [`read_suppressed`] returns them.
+type MessageToSend = (Message, Option<SuppressedRecipients>);
+
+/// The rest of a read: it fetches and unpacks the body of one message, and needs no database.
+pub(crate) type MessageRead = BoxFuture<'static, Result<MessageToSend, StoreError>>;
+
+/// Who gets a message that is read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reader {
+    Provider,
+    Person,
+    /// Code that needs only the head.
+    Program,
+}
+
+/// A row whose content was parsed.
+struct ParsedRow {
+    row: ContentRow,
+    content: stored::Content,
+    body: Body,
+}
+
+/// Where the body of a row is.
+enum Body {
+    NotWanted,
+    Plain,
+    Compressed(Bytes),
+    InStore(Location),
+}
+
+impl Outbox {
+    /// Reads messages, with a result for each id: one that cannot be read does not affect the others. A sensitive email
+    /// is returned [without its body](crate::message::Email::without_body).
+    pub async fn contents(
+        &self,
+        ids: &[MessageId],
+    ) -> Result<Vec<(MessageId, Result<Message, StoreError>)>, StoreError> {
+        let read = join_all(self.read_contents(ids, Reader::Person).await?).await.into_iter();
+        Ok(ids.iter().copied().zip(read.map(|result| result.map(|(message, _)| message))).collect())
+    }
+
+    /// Whether the message is also sent to suppressed recipients; `false` if its content is gone. One statement.
+    pub(crate) async fn ignores_suppression(&self, id: MessageId) -> Result<bool, StoreError> {
+        let read = join_all(self.read_contents(&[id], Reader::Program).await?).await;
+        Ok(read.into_iter().flatten().any(|(message, _)| message.ignores_suppression))
+    }
+
+    /// Reads whole messages in the order of their ids, and looks up their recipients in the suppression list. One
+    /// statement. Each message is completed by itself, so none waits for the content store because of another.
+    pub(crate) async fn contents_to_send(&self, ids: &[MessageId]) -> Result<Vec<MessageRead>, StoreError> {
+        self.read_contents(ids, Reader::Provider).await
+    }
+
+    async fn read_contents(&self, ids: &[MessageId], reader: Reader) -> Result<Vec<MessageRead>, StoreError> {
+        let mut found: HashMap<Uuid, ContentRow> = self.rows(ids).await?.into_iter().map(|row| (row.id, row)).collect();
+        let parse = |id: &MessageId| {
+            found.remove(&id.as_uuid()).ok_or_else(|| unreadable("no content is stored for it"))?.parse(reader)
+        };
+        let rows: Vec<Result<ParsedRow, StoreError>> = ids.iter().map(parse).collect();
+        let locations: Vec<Location> = rows.iter().flatten().filter_map(ParsedRow::location).cloned().collect();
+        let mut parts = self.content_store().map(|store| store.read(&locations)).unwrap_or_default().into_iter();
+        let complete = |(&id, row): (&MessageId, Result<ParsedRow, StoreError>)| {
+            let part = row.as_ref().ok().and_then(ParsedRow::location).and_then(|_| parts.next());
+            async move { row?.complete(id, part).await }.boxed()
+        };
+        Ok(ids.iter().zip(rows).map(complete).collect())
+    }
+
+    async fn rows(&self, ids: &[MessageId]) -> sqlx::Result<Vec<ContentRow>> {
+        let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
+        let (least, greatest) = id_range(&uuids);
+        let statement = || async {
+            sqlx::query_as!(
+                ContentRow,
+                r#"
+                select
+                    message.id as "id!", message.client as "client!", message.accepted_at as "accepted_at!",
+                    message.priority::text as "priority!",
+                    message.unknown_outcome::text as "unknown_outcome!",
+                    message.document_type, message.correlation_id as "correlation_id!",
+                    message.traceparent as "traceparent!", message.tracestate as "tracestate!",
+                    message.size_bytes as "size_bytes!",
+                    message.content_version as "content_version!", message.content as "content!",
+                    array(select reason from suppression_reasons(message.client, message.recipients))
+                        as "suppression_reasons!"
+                from unnest($1::uuid[]) as wanted (id)
+                cross join lateral (
+                    select
+                        id, client, accepted_at, priority, unknown_outcome, recipients, document_type, correlation_id,
+                        traceparent, tracestate, size_bytes, content_version, content
+                    from message
+                    where message.id = wanted.id
+                        and message.id >= $2
+                        and message.id <= $3
+                    limit 1
+                ) as message
+                "#,
+                &uuids,
+                least,
+                greatest
+            )
+            .fetch_all(&self.database.general)
+            .await
+        };
+        self.database.general.repeat("content", statement).await
+    }
+}
+
+impl ContentRow {
+    fn parse(mut self, reader: Reader) -> Result<ParsedRow, StoreError> {
+        if self.content.is_empty() {
+            return Err(StoreError::Erased);
+        }
+        if self.content_version > NEWEST_VERSION {
+            return Err(StoreError::NewerVersion { stored: self.content_version, reads: NEWEST_VERSION });
+        }
+        let mut content = parse(std::mem::take(&mut self.content).into())?;
+        if content.is_body_removed && reader == Reader::Provider {
+            return Err(StoreError::Erased);
+        }
+        let is_packed = self.content_version == Kind::of_version(self.content_version).packed_version();
+        let frame = std::mem::take(&mut content.compressed_body);
+        let body = match (is_packed, &content.location, frame.is_empty()) {
+            _ if reader == Reader::Program || (reader == Reader::Person && content.sensitive) => Body::NotWanted,
+            (false, None, true) => Body::Plain,
+            (true, None, false) => Body::Compressed(frame),
+            (true, Some(location), true) => Body::InStore(into_location(location, Day::of_id(self.id))?),
+            _ => return Err(unreadable("its body does not match its version")),
+        };
+        Ok(ParsedRow { row: self, content, body })
+    }
+}
+
+impl ParsedRow {
+    fn location(&self) -> Option<&Location> {
+        if let Body::InStore(location) = &self.body { Some(location) } else { None }
+    }
+
+    /// `part` is the read of its location, if it has one and the process has a store.
+    async fn complete(self, id: MessageId, part: Option<PartRead>) -> Result<MessageToSend, StoreError> {
+        let part = match part {
+            Some(part) => Some(part.await.map_err(|error| match error.kind {
+                RequestErrorKind::NotFound => StoreError::ContentMissing(error.to_string()),
+                _ => error.into(),
+            })?),
+            None => None,
+        };
+        let size_bytes = usize::try_from(self.row.size_bytes).unwrap_or(0);
+        let Self { row, mut content, body } = self;
+        packing::compute(size_bytes, move || {
+            match (&body, part) {
+                (Body::NotWanted | Body::Plain, _) => {}
+                (Body::Compressed(frame), _) => packing::add_body(&mut content, frame, size_bytes)?,
+                (Body::InStore(_), Some(part)) => {
+                    let frame = part.open().ok_or_else(|| unreadable("its body in the content store is damaged"))?;
+                    packing::add_body(&mut content, &frame, size_bytes)?;
+                }
+                (Body::InStore(_), None) => {
+                    return Err(StoreError::ContentMissing("content_store.bucket is not set".into()));
+                }
+            }
+            row.into_message(id, content, &body)
+        })
+        .await
+    }
+}
+
+impl ContentRow {
+    fn into_message(self, id: MessageId, content: stored::Content, body: &Body) -> Result<MessageToSend, StoreError> {
+        let (ignores_suppression, sensitive) = (content.ignores_suppression, content.sensitive);
+        let kind = Kind::of_version(self.content_version);
+        let email = match body {
+            Body::NotWanted => encoding::into_email_without_body(content, kind, self.document_type)?,
+            _ if kind == Kind::Submitted && content.original.is_empty() => {
+                return Err(unreadable("it has no original"));
+            }
+            _ => encoding::into_email(content, self.document_type)?,
+        };
+        let message = Message {
+            id,
+            client: ClientId::new(&self.client),
+            accepted_at: self.accepted_at,
+            correlation_id: self.correlation_id,
+            trace: TraceContext { traceparent: self.traceparent, tracestate: self.tracestate },
+            priority: read_priority(&self.priority)?,
+            unknown_outcome: parse_unknown_outcome(&self.unknown_outcome)?,
+            ignores_suppression,
+            sensitive,
+            email,
+        };
+        let suppressed = read_suppressed(&message, &self.suppression_reasons);
+        Ok((message, suppressed))
+    }
+}
+
+pub(super) fn unknown_outcome_word(policy: UnknownOutcome) -> &'static str {
+    match policy {
+        UnknownOutcome::Resend => "RESEND",
+        UnknownOutcome::Hold => "HOLD",
+    }
+}
+
+fn parse_unknown_outcome(word: &str) -> Result<UnknownOutcome, StoreError> {
+    match word {
+        "RESEND" => Ok(UnknownOutcome::Resend),
+        "HOLD" => Ok(UnknownOutcome::Hold),
+        other => Err(unreadable(format_args!("unknown policy {other}"))),
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests;

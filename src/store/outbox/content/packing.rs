@@ -1,0 +1,219 @@
+//! Packs the body of encoded content: compresses it, and leaves it in the row or uploads it to the content store.
+
+use std::{
+    cell::RefCell,
+    sync::{
+        Arc,
+        atomic::{AtomicI16, Ordering},
+    },
+};
+
+use bytes::Bytes;
+use prost::Message as _;
+use time::Date;
+use uuid::Uuid;
+use zstd::bulk::{Compressor, Decompressor};
+
+use super::{
+    MAILBOX_AT_MOST, NEWEST_VERSION, OTHER_MAILBOXES_AT_MOST,
+    encoding::{PlainContent, with_head_length},
+};
+use crate::{
+    content_store::{ContentStore, Location, RequestError, SealedPart},
+    message::MessageId,
+    proto::stored,
+    store::{Outbox, StoreError, day::Day, error::unreadable},
+};
+
+const ZSTD_LEVEL: i32 = 1;
+
+/// Smaller content is not compressed. Postgres keeps it in its row as it is.
+const SMALLEST_COMPRESSED: usize = 2048;
+
+/// Content that shrinks by less than one part in this many stays as it is.
+const LEAST_GAIN: usize = 50;
+
+/// Larger content is packed and unpacked on a blocking thread, so that it does not delay other tasks.
+const BLOCKING_BYTES: usize = 1024 * 1024;
+
+/// The erasure of a version that knows no packed content searches this many bytes of it. Content with a longer head
+/// stays as it is, so that no address is missed after a return to that version.
+const LONGEST_HEAD: usize = ((1 + OTHER_MAILBOXES_AT_MOST) * MAILBOX_AT_MOST) as usize;
+
+thread_local! {
+    // To create a context takes longer than to compress a short email.
+    static COMPRESSOR: RefCell<Compressor<'static>> =
+        RefCell::new(Compressor::new(ZSTD_LEVEL).expect("zstd has this level"));
+    static DECOMPRESSOR: RefCell<Decompressor<'static>> = RefCell::default();
+}
+
+/// How an outbox stores content. Clones share the version.
+#[derive(Clone, Default)]
+pub(in crate::store::outbox) struct Packing {
+    is_off: bool,
+    /// The highest version that every running process reads; 0 before the first heartbeat.
+    common_version: Arc<AtomicI16>,
+    store: Option<Arc<ContentStore>>,
+}
+
+/// Content as it is written to a row.
+pub(crate) struct RowContent {
+    pub(in crate::store::outbox) version: i16,
+    pub(in crate::store::outbox) bytes: Vec<u8>,
+    /// The size before it was packed, which says how much memory a send needs.
+    pub(crate) size_bytes: usize,
+    /// The day of the folder that has the body, if it was uploaded.
+    uploaded_for: Option<Day>,
+}
+
+impl RowContent {
+    /// How many bytes the database gets.
+    pub(crate) fn row_bytes(&self) -> usize {
+        self.bytes.len()
+    }
+
+    /// Whether a message with this id may have the content. Retention looks for objects in the folder of the id's day.
+    pub(crate) fn suits(&self, id: MessageId) -> bool {
+        self.uploaded_for.is_none_or(|day| day == Day::of(id.time()))
+    }
+}
+
+impl Outbox {
+    /// Turns the compression of content on or off. Without it nothing is uploaded either.
+    pub fn with_compression(mut self, is_on: bool) -> Self {
+        self.packing.is_off = !is_on;
+        self
+    }
+
+    /// Reads bodies from this store, and writes them to it if its settings say so. One statement.
+    pub async fn with_content_store(mut self, store: ContentStore) -> Result<Self, StoreError> {
+        let statement = || sqlx::query_scalar!("select id from outbox_identity").fetch_one(&self.database.general);
+        let identity = self.database.general.repeat("query", statement).await?;
+        self.packing.store = Some(Arc::new(store.of_outbox(identity, self.clock().clone())));
+        Ok(self)
+    }
+
+    /// The content store, if there is one.
+    pub fn content_store(&self) -> Option<&Arc<ContentStore>> {
+        self.packing.store.as_ref()
+    }
+
+    /// Sets the highest version of content that every running process reads. Content is packed only if all can read
+    /// that.
+    pub fn set_common_version(&self, version: i16) {
+        let before = self.packing.common_version.swap(version, Ordering::Relaxed);
+        match (before, version) {
+            _ if self.packing.is_off => {}
+            (0 | NEWEST_VERSION.., ..NEWEST_VERSION) => {
+                tracing::info!("an older version of Postrider is running; content is not compressed or uploaded");
+            }
+            (1..NEWEST_VERSION, NEWEST_VERSION..) => tracing::info!("all running processes read compressed content"),
+            _ => {}
+        }
+    }
+
+    /// Prepares content for the row of that message. If its body belongs in the content store, it is there afterwards,
+    /// or in the row if the store fails and the settings allow that.
+    pub(crate) async fn pack(&self, id: MessageId, mut plain: PlainContent) -> Result<RowContent, StoreError> {
+        let Packing { is_off, common_version, store } = &self.packing;
+        let size_bytes = plain.bytes.len();
+        if *is_off || common_version.load(Ordering::Relaxed) < NEWEST_VERSION || plain.head.end > LONGEST_HEAD {
+            return Ok(plain.into());
+        }
+        if let Some(store) = store.as_ref().filter(|store| store.takes(size_bytes)) {
+            let day = Day::of(id.time());
+            let uploaded;
+            (plain, uploaded) = upload(store, day.date(), plain).await;
+            match uploaded {
+                Ok(location) => {
+                    let body = stored::Content { location: Some(from_location(&location)), ..Default::default() };
+                    return Ok(RowContent { uploaded_for: Some(day), ..plain.with_body(&body) });
+                }
+                Err(error) => store.note_not_uploaded(error)?,
+            }
+        }
+        match size_bytes {
+            ..SMALLEST_COMPRESSED => Ok(plain.into()),
+            _ => Ok(compute(size_bytes, || plain.compressed()).await),
+        }
+    }
+}
+
+impl PlainContent {
+    pub(super) fn compressed(self) -> RowContent {
+        let frame = compress(self.body());
+        if frame.len() + self.bytes.len() / LEAST_GAIN >= self.body().len() {
+            return self.into();
+        }
+        self.with_body(&stored::Content { compressed_body: frame.into(), ..Default::default() })
+    }
+
+    /// Packed content: the head, and these fields in place of the body.
+    fn with_body(&self, body: &stored::Content) -> RowContent {
+        let head = &self.bytes[self.head.clone()];
+        let mut bytes = with_head_length(head.len(), body.encoded_len());
+        bytes.extend_from_slice(head);
+        body.encode(&mut bytes).expect("a vector grows as needed");
+        RowContent { version: self.kind.packed_version(), bytes, size_bytes: self.bytes.len(), uploaded_for: None }
+    }
+}
+
+impl From<PlainContent> for RowContent {
+    fn from(PlainContent { kind, bytes, .. }: PlainContent) -> Self {
+        Self { version: kind.plain_version(), size_bytes: bytes.len(), bytes, uploaded_for: None }
+    }
+}
+
+async fn upload(
+    store: &Arc<ContentStore>,
+    day: Date,
+    plain: PlainContent,
+) -> (PlainContent, Result<Location, RequestError>) {
+    if let Err(paused) = store.check_uploads() {
+        return (plain, Err(paused));
+    }
+    let (part, plain) = compute(plain.bytes.len(), || (SealedPart::seal(compress(plain.body())), plain)).await;
+    (plain, store.upload(day, part).await)
+}
+
+fn compress(body: &[u8]) -> Vec<u8> {
+    COMPRESSOR.with_borrow_mut(|compressor| compressor.compress(body)).expect("the buffer has room for any frame")
+}
+
+/// Adds the fields of a compressed body to its head. The body has at most `size_bytes`.
+pub(super) fn add_body(head: &mut stored::Content, frame: &[u8], size_bytes: usize) -> Result<(), StoreError> {
+    let body = DECOMPRESSOR.with_borrow_mut(|decompressor| decompressor.decompress(frame, size_bytes));
+    head.merge(Bytes::from(body.map_err(unreadable)?)).map_err(unreadable)
+}
+
+/// Runs work on content of that size.
+pub(super) async fn compute<T: Send + 'static>(size_bytes: usize, work: impl FnOnce() -> T + Send + 'static) -> T {
+    if size_bytes <= BLOCKING_BYTES {
+        return work();
+    }
+    match tokio::task::spawn_blocking(work).await.map_err(tokio::task::JoinError::try_into_panic) {
+        Ok(result) => result,
+        Err(Ok(panic)) => std::panic::resume_unwind(panic),
+        // The runtime is shutting down, and drops this task too.
+        Err(Err(_)) => std::future::pending().await,
+    }
+}
+
+fn from_location(Location { object, range, key, .. }: &Location) -> stored::Location {
+    stored::Location {
+        object: Bytes::copy_from_slice(object.as_bytes()),
+        offset: range.start,
+        length: range.end - range.start,
+        key: Bytes::copy_from_slice(key),
+    }
+}
+
+/// The location in the content of a message of that day.
+pub(in crate::store::outbox) fn into_location(location: &stored::Location, day: Day) -> Result<Location, StoreError> {
+    let stored::Location { object, offset, length, key } = location;
+    let end = offset.checked_add(*length).filter(|end| end > offset);
+    match (Uuid::from_slice(object), end, key.as_ref().try_into()) {
+        (Ok(object), Some(end), Ok(key)) => Ok(Location { day: day.date(), object, range: *offset..end, key }),
+        _ => Err(unreadable("the location of its body is invalid")),
+    }
+}

@@ -1,0 +1,70 @@
+//! Deletes the objects in the content store that no message needs any more.
+
+use std::collections::HashSet;
+
+use uuid::Uuid;
+
+use super::RetentionJob;
+use crate::store::{
+    Outbox, StoreError,
+    day::Day,
+    outbox::content::{self, Kind, NEWEST_VERSION},
+};
+
+/// A younger object stays: the rows of its messages may not be committed yet.
+const YOUNGEST: time::Duration = time::Duration::DAY;
+
+impl RetentionJob {
+    /// Deletes unneeded objects of the days that [`run_once`](Self::run_once) has emptied; returns how many. It looks at
+    /// each such day once a day, since its failed messages are removed later.
+    pub async fn sweep(&mut self) -> Result<u64, StoreError> {
+        let Some(store) = self.outbox.content_store().cloned() else { return Ok(0) };
+        let now = self.outbox.database.clock.now();
+        let kept_since = Day::of(now - self.settings.finished);
+        self.swept.retain(|_, until| *until == kept_since);
+        let days = store.days().await?.into_iter().map(Day::from);
+        let days: Vec<Day> = days.filter(|day| *day < kept_since && !self.swept.contains_key(day)).collect();
+        if days.is_empty() {
+            return Ok(0);
+        }
+        let (tables, mut deleted) = (self.outbox.day_tables().await?, 0);
+        for day in days {
+            // Any other day is still full, or its tables are being detached, so that its rows cannot be seen.
+            if self.ended.contains_key(&day) || tables.iter().all(|table| table.day != day) {
+                let needed = self.outbox.objects_of(day, self.settings.batch).await?;
+                deleted += store.delete_unneeded(day.date(), &needed, now - YOUNGEST).await?;
+                self.swept.insert(day, kept_since);
+            }
+        }
+        Ok(deleted)
+    }
+}
+
+impl Outbox {
+    /// The objects that the messages of a day name, read in batches. Fails if that is not known of each message.
+    async fn objects_of(&self, day: Day, batch: u32) -> Result<HashSet<Uuid>, StoreError> {
+        let ((mut from, to), mut objects) = (day.ids(), HashSet::new());
+        loop {
+            let statement = || async {
+                // While a day is being emptied, the rows that are put back cannot be seen.
+                let mut begun = self.begin_on_contents_of([day]).await?;
+                let packed = Kind::Fields.packed_version();
+                let rows =
+                    sqlx::query_file!("src/store/outbox/retention/locations.sql", from, to, packed, i64::from(batch));
+                let rows = rows.fetch_all(&mut begun).await?;
+                begun.commit().await.map(|()| rows)
+            };
+            let rows = self.database.slow.repeat("remove", statement).await?;
+            let Some(last) = rows.last() else { return Ok(objects) };
+            from = Uuid::from_u128(last.id.as_u128() + 1);
+            for row in rows {
+                if row.content_version > NEWEST_VERSION {
+                    return Err(StoreError::NewerVersion { stored: row.content_version, reads: NEWEST_VERSION });
+                }
+                if let Some(location) = content::parse(row.location.into())?.location {
+                    objects.insert(content::into_location(&location, day)?.object);
+                }
+            }
+        }
+    }
+}
