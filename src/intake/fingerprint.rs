@@ -12,7 +12,7 @@
 //! The fields of a submitted email have numbers from 100 and those of a copy from 200, so neither equals a request of
 //! the API.
 
-use sha2::{Digest, Sha256};
+use ring::digest::{Context, SHA256};
 use time::OffsetDateTime;
 
 use crate::{
@@ -156,9 +156,15 @@ fn write_email(form: &mut FieldHasher, email: &Draft) {
 
 /// Hashes fields. Groups end with a number that no field has, so that a field cannot move into the next group
 /// unnoticed.
-#[derive(Default)]
 struct FieldHasher {
-    hash: Sha256,
+    /// That of `ring`: it uses vector instructions on processors that have none for SHA, and `sha2` does not.
+    hash: Context,
+}
+
+impl Default for FieldHasher {
+    fn default() -> Self {
+        Self { hash: Context::new(&SHA256) }
+    }
 }
 
 impl FieldHasher {
@@ -169,8 +175,8 @@ impl FieldHasher {
         if bytes.is_empty() {
             return;
         }
-        self.hash.update(number.to_be_bytes());
-        self.hash.update((bytes.len() as u64).to_be_bytes());
+        self.hash.update(&number.to_be_bytes());
+        self.hash.update(&(bytes.len() as u64).to_be_bytes());
         self.hash.update(bytes);
     }
 
@@ -181,14 +187,14 @@ impl FieldHasher {
     }
 
     fn finish(self) -> Vec<u8> {
-        [&[VERSION][..], &self.hash.finalize()].concat()
+        [&[VERSION][..], self.hash.finish().as_ref()].concat()
     }
 
     /// Adds a field that has fields itself.
     fn nested(&mut self, number: u32, write: impl FnOnce(&mut Self)) {
-        self.hash.update(number.to_be_bytes());
+        self.hash.update(&number.to_be_bytes());
         write(self);
-        self.hash.update(Self::END.to_be_bytes());
+        self.hash.update(&Self::END.to_be_bytes());
     }
 }
 

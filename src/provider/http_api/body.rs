@@ -17,8 +17,8 @@ use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use memchr::memmem;
 use reqwest::header::HeaderValue;
+use ring::digest::{Context, SHA256};
 use serde::Serialize;
-use sha2::{Digest, Sha256};
 
 pub(in crate::provider) struct MultipartForm {
     boundary: String,
@@ -127,11 +127,11 @@ impl RequestBody {
     /// The SHA-256 of the encoded body, in hexadecimal digits.
     pub(in crate::provider) fn sha256(&self) -> String {
         let mut copy = Self { pieces: self.pieces.clone(), begun: Begun::default() };
-        let mut hash = Sha256::new();
+        let mut hash = Context::new(&SHA256);
         while let Some(chunk) = copy.next_chunk() {
             hash.update(&chunk);
         }
-        hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
+        hex::encode(hash.finish())
     }
 
     /// Tells whether any byte was taken, after the body was given to the client.

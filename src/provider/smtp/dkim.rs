@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use memchr::{memchr, memchr2, memmem};
+use ring::digest::{Context, SHA256, digest};
 use rustls::{
     SignatureAlgorithm, SignatureScheme,
     crypto::ring::sign::any_supported_type,
     sign::{Signer, SigningKey},
 };
-use sha2::{Digest, Sha256};
 use time::OffsetDateTime;
 
 use crate::{
@@ -87,7 +87,7 @@ fn collapse<'a>(text: impl Iterator<Item = &'a u8>, out: &mut Vec<u8>) {
 
 /// The SHA-256 of the body in canonical form.
 fn body_hash(body: &[u8]) -> [u8; 32] {
-    let mut hash = Sha256::new();
+    let mut hash = Context::new(&SHA256);
     // Empty lines at the end do not count, so they are added only before another line.
     let mut empty_lines = 0;
     let mut relaxed = Vec::new();
@@ -108,7 +108,7 @@ fn body_hash(body: &[u8]) -> [u8; 32] {
         hash.update(line);
         hash.update(b"\r\n");
     }
-    hash.finalize().into()
+    hash.finish().as_ref().try_into().expect("SHA-256 has 32 bytes")
 }
 
 /// The line in canonical form. Most lines need no copy.
@@ -214,7 +214,7 @@ impl Key {
         let signature = match self.algorithm {
             Algorithm::RsaSha256 => self.signer.sign(&hashed),
             // Ed25519 signs the hash (RFC 8463, section 3).
-            Algorithm::Ed25519Sha256 => self.signer.sign(&Sha256::digest(&hashed)),
+            Algorithm::Ed25519Sha256 => self.signer.sign(digest(&SHA256, &hashed).as_ref()),
         };
         let signature = BASE64_STANDARD.encode(signature?);
         Ok(format!("{unsigned}{}\r\n", fold_text(&signature)))

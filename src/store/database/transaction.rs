@@ -157,9 +157,14 @@ const SESSION_LEVEL: (&str, &str) = ("default_transaction_isolation", "\"read co
 
 pub(super) const BEGIN: &str = "begin isolation level read committed;";
 
+/// Makes the server's process keep up to 8 MB of freed memory. Otherwise it gives the copies of a large email back to the
+/// kernel after each statement, and spends a quarter of its time getting them again. glibc keeps twice the size of the
+/// largest block that it has freed (`M_MMAP_THRESHOLD` in mallopt(3)), so this allocates one. It returns no row.
+const KEEP_MEMORY: &str = " select where octet_length(repeat(repeat('x', 1024), 4096)) = 0;";
+
 /// The settings that a session begins with, each statement ended by a semicolon.
 pub(super) fn session_begins(settings: &config::Database, plans: Plans) -> String {
-    statements("set", settings, &[plans.settings(), &[SESSION_LEVEL]].concat())
+    statements("set", settings, &[plans.settings(), &[SESSION_LEVEL]].concat()) + KEEP_MEMORY
 }
 
 /// The settings that each transaction begins with behind a pooler in transaction mode.
