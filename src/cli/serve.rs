@@ -115,6 +115,7 @@ impl From<StartError> for CommandError {
             _ if error.is_unavailable() => Self::Unavailable(error.to_string()),
             StartError::NoDatabase
             | StartError::Provider(_)
+            | StartError::ContentStore(_)
             | StartError::Webhook(_)
             | StartError::SqlIntake(_)
             | StartError::Chain(_)

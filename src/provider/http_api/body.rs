@@ -17,7 +17,7 @@ use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use memchr::memmem;
 use reqwest::header::HeaderValue;
-use ring::digest::{Context, SHA256};
+use ring::digest;
 use serde::Serialize;
 
 pub(in crate::provider) struct MultipartForm {
@@ -127,7 +127,7 @@ impl RequestBody {
     /// The SHA-256 of the encoded body, in hexadecimal digits.
     pub(in crate::provider) fn sha256(&self) -> String {
         let mut copy = Self { pieces: self.pieces.clone(), begun: Begun::default() };
-        let mut hash = Context::new(&SHA256);
+        let mut hash = digest::Context::new(&digest::SHA256);
         while let Some(chunk) = copy.next_chunk() {
             hash.update(&chunk);
         }

@@ -2,6 +2,8 @@ use std::path::Path;
 
 use rustls_pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
 
+use sha2::{Digest as _, Sha256};
+
 use super::*;
 
 const CONTENT: &[u8] =

@@ -154,7 +154,7 @@ impl Outbox {
         Ok(ids.iter().zip(rows).map(complete).collect())
     }
 
-    async fn rows(&self, ids: &[MessageId]) -> sqlx::Result<Vec<ContentRow>> {
+    async fn rows(&self, ids: &[MessageId]) -> Result<Vec<ContentRow>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let (least, greatest) = id_range(&uuids);
         let statement = || async {
