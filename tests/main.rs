@@ -11,6 +11,7 @@ mod cli;
 mod config;
 mod connect;
 mod console;
+mod content;
 mod database;
 mod deploy;
 mod dispatch;

@@ -271,7 +271,7 @@ async fn listener_and_log_reader_connect_in_the_same_way_as_the_rest() {
     ] {
         let (server, ..) = server(rules).await;
         let (url, file) = (server.url(parameters), server.file("postrider.toml", ""));
-        let setup = reading_by("log").set("process.roles", vec!["api", "dispatch"]);
+        let setup = reading_by("log").set("process.roles", vec!["api", "dispatch"]).set("database.compression", false);
         setup.write(&url, file.as_ref());
         run(postrider(["intake", "install", "--config", &file])).await.well();
         let process = Process::start_at(&url, &setup).await;

@@ -109,7 +109,7 @@ pub async fn send(test_bed: &TestBed, request: &SendEmailRequest, failed_calls: 
 }
 
 /// Whether the service says so, or the connection was lost before an answer.
-fn may_be_repeated(status: &tonic::Status) -> bool {
+pub fn may_be_repeated(status: &tonic::Status) -> bool {
     let broke = std::error::Error::source(status).is_some();
     broke || matches!(status.code(), Code::Unavailable | Code::DeadlineExceeded | Code::ResourceExhausted)
 }

@@ -4,6 +4,7 @@
 //! Each test has a short form, and a long one for `POSTRIDER_TEST_ENDURANCE=long` (`make endurance`), which prints its
 //! counts.
 
+mod content;
 mod failovers;
 mod fleet;
 mod follower;

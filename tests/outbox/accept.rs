@@ -187,7 +187,7 @@ async fn content_of_a_newer_version_is_not_decoded() {
     let ids = Draft::default().accept(&db.outbox, 2).await;
     db.execute(&format!("update message set content_version = 99 where id = '{}'", ids[0])).await;
     let read = db.outbox.contents(&ids).await.unwrap();
-    assert!(matches!(read[0].1, Err(StoreError::NewerVersion { stored: 99, reads: 2 })), "it is not damaged");
+    assert!(matches!(read[0].1, Err(StoreError::NewerVersion { stored: 99, reads: 4 })), "it is not damaged");
     assert!(read[1].1.is_ok(), "the others can still be read");
 }
 

@@ -123,7 +123,7 @@ fn filled_in(query: &str) -> String {
 #[ignore = "needs prometheus"]
 async fn every_query_of_the_dashboards_gives_data_and_an_alert_fires() {
     // Messages on the express path are never claimed.
-    let traffic = Traffic::start(|setup| setup.set("dispatch.express", false)).await;
+    let traffic = Traffic::with_content_store(|setup| setup.set("dispatch.express", false)).await;
     let prometheus = Prometheus::start(traffic.web.url.trim_start_matches("http://")).await;
     // An alert on growth needs an earlier value.
     let before = r#"postrider_outbox_messages{status="FAILED_OUTCOME_UNKNOWN"} == 0"#;

@@ -12,6 +12,7 @@ use serde_json::json;
 
 use crate::support::{
     caller::{email_to, held},
+    http_peer::{Behaviour, HttpPeer, response},
     postgres::Database,
     process::Process,
     setup::Setup,
@@ -30,6 +31,7 @@ pub struct Traffic {
     pub web: WebPort,
     events: EventEndpoint,
     _spare: HttpServer,
+    _content_store: Option<HttpPeer>,
 }
 
 impl Traffic {
@@ -51,7 +53,22 @@ impl Traffic {
         // A message that the database refuses.
         database.execute("alter table message add constraint refused check (sender <> 'refused@shop.example')").await;
         let events = EventEndpoint::new(service.events_address().await, "primary", &key).expect("a valid secret");
-        Self { database, primary, backup, service, web, events, _spare: spare }
+        Self { database, primary, backup, service, web, events, _spare: spare, _content_store: None }
+    }
+
+    /// The same with a content store that gives one answer to all requests, so its checks write an object and fail to
+    /// read it. The emails are too small for the store.
+    pub async fn with_content_store(more: impl FnOnce(Setup) -> Setup) -> Self {
+        let answer = response(200, "etag: \"1\"\r\n", "<ListBucketResult></ListBucketResult>");
+        let store = HttpPeer::start(&[Behaviour::Answer(answer)]).await;
+        let with_store = |mut setup: Setup| {
+            for (name, value) in [("bucket", "mail"), ("access_key_id", "writer"), ("key", "k3y"), ("timeout", "1m")] {
+                setup = setup.set(&format!("content_store.{name}"), value);
+            }
+            more(setup.set("content_store.url", store.base()).set("content_store.write", true))
+        };
+        let traffic = Self::start(with_store).await;
+        Self { _content_store: Some(store), ..traffic }
     }
 
     /// One message is sent and reported on, one fails over, one is refused, one has an unknown outcome, and one cannot

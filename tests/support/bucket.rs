@@ -1,0 +1,109 @@
+//! A test's own prefix in a bucket of SeaweedFS: the settings that lead to it, and direct access to its objects.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use futures_util::TryStreamExt as _;
+use object_store::{
+    ClientOptions, ObjectStore as _, ObjectStoreExt as _, RetryConfig,
+    aws::{AmazonS3, AmazonS3Builder},
+    client::{HttpClient, HttpConnector},
+    path::Path,
+};
+use postrider::{content_store::ContentStore, store::Outbox};
+use uuid::Uuid;
+
+use super::{
+    caller::until,
+    postgres::Database,
+    seaweed::{ADMIN, Seaweed, WRITER},
+    setup::Setup,
+};
+
+const NAME: &str = "mail";
+
+/// Objects are named without the prefix.
+pub struct Bucket {
+    pub server: Arc<Seaweed>,
+    prefix: String,
+    client: AmazonS3,
+}
+
+impl Bucket {
+    /// In the store that tests share.
+    pub async fn new() -> Self {
+        Self::at(Seaweed::shared().await).await
+    }
+
+    /// In that store. Returns when it takes objects.
+    pub async fn at(server: Arc<Seaweed>) -> Self {
+        let client = AmazonS3Builder::new()
+            .with_endpoint(format!("http://{}", server.address()))
+            .with_bucket_name(NAME)
+            .with_access_key_id(ADMIN.0)
+            .with_secret_access_key(ADMIN.1)
+            .with_retry(RetryConfig { max_retries: 0, ..RetryConfig::default() })
+            .with_http_connector(WithoutProxy)
+            .build()
+            .expect("a client");
+        let prefix = format!("test-{}", Uuid::now_v7());
+        // The first object creates the bucket. It lies beside the prefix.
+        let first = Path::from(format!("{prefix}.txt"));
+        until("the store takes objects", || async { client.put(&first, "first".into()).await.is_ok() }).await;
+        Self { server, prefix, client }
+    }
+
+    /// Adds the settings with which content goes here. No request times out because the machine is busy.
+    pub fn add_to(&self, setup: Setup) -> Setup {
+        setup
+            .set("content_store.url", format!("http://{}", self.server.address()))
+            .set("content_store.bucket", NAME)
+            .set("content_store.prefix", self.prefix.as_str())
+            .set("content_store.access_key_id", WRITER.0)
+            .set("content_store.key", WRITER.1)
+            .set("content_store.write", true)
+            .set("content_store.timeout", "1m")
+    }
+
+    /// An outbox with this store, as another process has it after its first heartbeat.
+    pub async fn outbox(&self, database: &Database) -> Outbox {
+        let settings = self.add_to(Setup::new().http("nobody", "http://127.0.0.1:1/")).settings(database);
+        let store = ContentStore::new(&settings.content_store).expect("valid settings").expect("a store");
+        let outbox = database.another_process().await.outbox.with_content_store(store).await.expect("its identity");
+        outbox.set_common_version(4);
+        outbox
+    }
+
+    pub async fn objects(&self) -> BTreeSet<String> {
+        let listed = self.client.list(Some(&Path::from(self.prefix.as_str())));
+        let names = listed.map_ok(|object| object.location.as_ref()[self.prefix.len() + 1..].to_owned());
+        names.try_collect().await.expect("the objects are listed")
+    }
+
+    pub async fn read(&self, name: &str) -> Vec<u8> {
+        let object = self.client.get(&self.path(name)).await.expect("the object exists");
+        object.bytes().await.expect("the object is read").into()
+    }
+
+    pub async fn write(&self, name: &str, bytes: impl Into<Vec<u8>>) {
+        let bytes: Vec<u8> = bytes.into();
+        self.client.put(&self.path(name), bytes.into()).await.expect("the object is written");
+    }
+
+    pub async fn delete(&self, name: &str) {
+        self.client.delete(&self.path(name)).await.expect("the object is deleted");
+    }
+
+    fn path(&self, name: &str) -> Path {
+        Path::from(format!("{}/{name}", self.prefix))
+    }
+}
+
+/// Connects directly, whatever proxy the environment names.
+#[derive(Debug)]
+struct WithoutProxy;
+
+impl HttpConnector for WithoutProxy {
+    fn connect(&self, _: &ClientOptions) -> object_store::Result<HttpClient> {
+        Ok(HttpClient::new(reqwest::Client::builder().no_proxy().build().expect("a client")))
+    }
+}

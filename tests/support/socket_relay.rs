@@ -1,0 +1,155 @@
+//! A relay from a port to a Unix socket. It can refuse connections. Its connections can stop passing data without being
+//! closed, like those through a firewall that dropped them, or to a host that failed.
+
+use std::{
+    io,
+    net::{Shutdown, SocketAddr},
+    os::fd::{AsFd as _, OwnedFd},
+    path::PathBuf,
+};
+
+use tokio::{
+    io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt},
+    net::{TcpListener, TcpSocket, TcpStream, UnixStream},
+    sync::watch,
+    task::{AbortHandle, JoinSet},
+};
+
+/// A relay on a port of its own. It ends, and its connections with it, when it is dropped.
+pub struct SocketRelay {
+    port: ReservedPort,
+    socket: PathBuf,
+    state: watch::Sender<State>,
+    /// The task that serves, and a copy of its listener.
+    serving: Option<(AbortHandle, OwnedFd)>,
+}
+
+/// A port of loopback that the system gives to nobody else. A server that sets `SO_REUSEADDR` can listen on it.
+pub struct ReservedPort {
+    pub address: SocketAddr,
+    _socket: TcpSocket,
+}
+
+#[derive(Clone, Copy, Default)]
+struct State {
+    /// Connections before this one are blocked.
+    frozen_before: u64,
+    connections: u64,
+}
+
+impl SocketRelay {
+    /// Starts a relay to that socket.
+    pub fn to(socket: PathBuf) -> Self {
+        let mut relay = Self { port: ReservedPort::any(), socket, state: watch::Sender::default(), serving: None };
+        relay.open();
+        relay
+    }
+
+    pub fn address(&self) -> SocketAddr {
+        self.port.address
+    }
+
+    /// Blocks the present connections, in both directions. Later ones work.
+    pub fn freeze_connections(&self) {
+        self.state.send_modify(|state| state.frozen_before = state.connections);
+    }
+
+    /// Blocks all connections, in both directions, including later ones.
+    pub fn freeze_all(&self) {
+        self.state.send_modify(|state| state.frozen_before = u64::MAX);
+    }
+
+    /// Unblocks all connections, and passes on what was held back.
+    pub fn thaw(&self) {
+        self.state.send_modify(|state| state.frozen_before = 0);
+    }
+
+    /// Closes its connections, and refuses further ones until [`SocketRelay::open`].
+    pub fn close(&mut self) {
+        if let Some((task, listener)) = self.serving.take() {
+            task.abort();
+            // Otherwise the port stays open until the last copy is dropped, which a child process may have.
+            drop(std::net::TcpStream::from(listener).shutdown(Shutdown::Both));
+        }
+    }
+
+    /// Accepts connections.
+    pub fn open(&mut self) {
+        if self.serving.is_none() {
+            let listener = bind(self.address()).listen(1024).expect("the port is reserved");
+            let copy = listener.as_fd().try_clone_to_owned().expect("a copy");
+            let task = tokio::spawn(serve(listener, self.socket.clone(), self.state.clone()));
+            self.serving = Some((task.abort_handle(), copy));
+        }
+    }
+}
+
+impl Drop for SocketRelay {
+    fn drop(&mut self) {
+        self.close();
+    }
+}
+
+impl ReservedPort {
+    pub fn any() -> Self {
+        let socket = bind(SocketAddr::from(([127, 0, 0, 1], 0)));
+        Self { address: socket.local_addr().expect("an address"), _socket: socket }
+    }
+}
+
+fn bind(address: SocketAddr) -> TcpSocket {
+    let socket = TcpSocket::new_v4().expect("a socket");
+    socket.set_reuseaddr(true).expect("the option exists");
+    socket.bind(address).expect("a free port");
+    socket
+}
+
+async fn serve(listener: TcpListener, socket: PathBuf, state: watch::Sender<State>) {
+    let mut connections = JoinSet::new();
+    while let Ok((client, _)) = listener.accept().await {
+        let nth = state.borrow().connections;
+        state.send_modify(|state| state.connections += 1);
+        let (socket, passage) = (socket.clone(), state.subscribe());
+        // Either side may disconnect at any time.
+        connections.spawn(async move { drop(connect(client, socket, Passage { nth, state: passage }).await) });
+    }
+}
+
+async fn connect(client: TcpStream, socket: PathBuf, mut passage: Passage) -> io::Result<()> {
+    passage.is_open().await;
+    client.set_nodelay(true)?;
+    let ((from_client, to_client), (from_server, to_server)) =
+        (client.into_split(), UnixStream::connect(socket).await?.into_split());
+    tokio::try_join!(pass(from_client, to_server, passage.clone()), pass(from_server, to_client, passage))?;
+    Ok(())
+}
+
+async fn pass(
+    mut from: impl AsyncRead + Unpin,
+    mut to: impl AsyncWrite + Unpin,
+    mut passage: Passage,
+) -> io::Result<()> {
+    let mut buffer = vec![0; 64 * 1024];
+    loop {
+        let read = from.read(&mut buffer).await;
+        passage.is_open().await;
+        match read? {
+            0 => return to.shutdown().await,
+            read => to.write_all(&buffer[..read]).await?,
+        }
+    }
+}
+
+/// Whether one connection passes data.
+#[derive(Clone)]
+struct Passage {
+    nth: u64,
+    state: watch::Receiver<State>,
+}
+
+impl Passage {
+    async fn is_open(&mut self) {
+        let nth = self.nth;
+        self.state.wait_for(|state| nth >= state.frozen_before).await.expect("the relay outlives its connections");
+    }
+}
