@@ -26,9 +26,9 @@ Examples:
 pub(super) struct CheckConfig {
     #[command(flatten)]
     file: ConfigFile,
-    /// Also test the database, the content store and each provider. Exits with 1 if a step fails.
+    /// Also test the database, the content store and each provider.
     ///
-    /// The steps are printed to standard error. The database is not changed.
+    /// The steps are printed to standard error. Exits with 1 if one fails. The database is not changed.
     #[arg(long)]
     connect: bool,
     #[command(flatten)]

@@ -45,6 +45,8 @@ impl Bucket {
         let client = AmazonS3Builder::new()
             .with_bucket_name(name)
             .with_region(region)
+            // Without TLS, only the signature tells the store that an upload was not damaged on its way.
+            .with_unsigned_payload(endpoint.starts_with("https:"))
             .with_endpoint(endpoint)
             .with_virtual_hosted_style_request(has_bucket)
             // Without them the client would ask the instance metadata.
@@ -55,7 +57,6 @@ impl Bucket {
         Ok(Self { client: client.map_err(|error| SettingsError::new("url", error))?, timeout: settings.timeout })
     }
 
-    /// The signature covers the bytes, so the store refuses an object that was damaged on its way.
     pub(super) async fn write(&self, path: &Path, parts: PutPayload) -> Result<(), RequestError> {
         self.request("write", parts.content_length() as u64, self.client.put(path, parts)).await.map(drop)
     }
