@@ -8,7 +8,10 @@ alter table dispatcher add column content_version smallint;
 
 -- The name of this outbox's folder in an object store. With a folder each, no outbox deletes the objects of another.
 create table outbox_identity (
-    id uuid not null
+    id uuid not null,
+    -- The database that may delete objects in the folder; null until one does. A copy has the same folder, but not the
+    -- messages that the original has accepted since.
+    owner text
 );
 
 create unique index outbox_identity_has_one_row on outbox_identity ((true));

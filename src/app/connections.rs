@@ -43,14 +43,10 @@ pub async fn test_connections(settings: &Settings, email: Option<(String, String
         },
         _ => None,
     };
+    let content_store = test_content_store(settings, store.as_ref()).await;
     if let Some(store) = store {
         store.close().await;
     }
-    let content_store = match ContentStore::new(&settings.content_store) {
-        Ok(Some(content_store)) => content_store.check().await,
-        Ok(None) => Vec::new(),
-        Err(error) => vec![CheckStep::new("settings", StepResult::Failed, error.to_string())],
-    };
     let test = async |name: &String, provider| {
         let email = message(name).ok().flatten().filter(|_| is_suppressed.is_some());
         let mut steps = match registry::build(name, provider) {
@@ -71,6 +67,21 @@ pub(super) fn test_email_warning(settings: &Settings) -> Option<String> {
     let addresses = TestAddresses { from: settings.checks.from.clone()?, to: settings.checks.to.clone()? };
     let violations = test_message(settings, "", &addresses, OffsetDateTime::now_utc()).err()?;
     Some(format!("checks: no test email can be sent: {}", violations.summary()))
+}
+
+/// Checks the store in the outbox's folder, or beside it if the database does not name that.
+async fn test_content_store(settings: &Settings, store: Option<&Store>) -> Vec<CheckStep> {
+    if let (Some(store), Ok(Some(content_store))) = (store, ContentStore::new(&settings.content_store))
+        && let Ok(outbox) = store.outbox.clone().with_content_store(content_store).await
+        && let Some(content_store) = outbox.content_store()
+    {
+        return content_store.check().await;
+    }
+    match ContentStore::new(&settings.content_store) {
+        Ok(Some(content_store)) => content_store.check().await,
+        Ok(None) => Vec::new(),
+        Err(error) => vec![CheckStep::new("settings", StepResult::Failed, error.to_string())],
+    }
 }
 
 async fn test_database(settings: &Settings) -> (Vec<CheckStep>, Option<Store>) {

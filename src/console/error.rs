@@ -59,7 +59,7 @@ impl PageError {
                 (StatusCode::METHOD_NOT_ALLOWED, "The request is invalid", paragraph("use GET, HEAD or POST"))
             }
             Self::ContentStoreUnavailable => {
-                let text = "it has the body and the attachments of this email. Nothing was sent. Try again later";
+                let text = "it has the body and the attachments of this email. Try again later";
                 (StatusCode::SERVICE_UNAVAILABLE, "The content store is not available", paragraph(text))
             }
             Self::TooSlow => {

@@ -1,6 +1,6 @@
 //! The requests to a bucket, each with a time limit and metrics.
 
-use std::{error::Error, fmt, ops::Range, sync::Arc, time::Duration};
+use std::{error::Error, fmt, ops::Range, panic::AssertUnwindSafe, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use futures_util::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
@@ -64,7 +64,7 @@ impl Bucket {
     pub(super) async fn read(&self, path: &Path, range: Range<u64>) -> Result<Bytes, RequestError> {
         let length = range.end - range.start;
         let bytes = self.request("read", length, self.client.get_range(path, range)).await?;
-        let too_short = || RequestError { kind: RequestErrorKind::NotFound, reason: "the object is too short".into() };
+        let too_short = || RequestError::new(RequestErrorKind::NotFound, "the object is too short");
         Some(bytes).filter(|bytes| bytes.len() as u64 == length).ok_or_else(too_short)
     }
 
@@ -95,19 +95,23 @@ impl Bucket {
         Ok(())
     }
 
+    /// The time for a request that carries this many bytes.
+    pub(super) fn time_limit(&self, bytes: u64) -> Duration {
+        self.timeout + Duration::from_secs(bytes / 1_000_000)
+    }
+
     async fn request<T>(
         &self,
         operation: &'static str,
         bytes: u64,
         request: impl Future<Output = object_store::Result<T>>,
     ) -> Result<T, RequestError> {
-        let (began, limit) = (Instant::now(), self.timeout + Duration::from_secs(bytes / 1_000_000));
-        let result = match timeout(limit, Box::pin(request)).await {
-            Ok(result) => result.map_err(RequestError::from),
-            Err(_) => {
-                let reason = format!("no answer within {}", humantime::format_duration(limit));
-                Err(RequestError { kind: RequestErrorKind::Timeout, reason })
-            }
+        let (began, limit) = (Instant::now(), self.time_limit(bytes));
+        // The client panics on some invalid answers.
+        let result = match timeout(limit, AssertUnwindSafe(Box::pin(request)).catch_unwind()).await {
+            Ok(Ok(result)) => result.map_err(RequestError::from),
+            Ok(Err(_)) => Err(RequestError::new(RequestErrorKind::Other, "the answer is invalid")),
+            Err(_) => Err(RequestError::no_answer(limit)),
         };
         let outcome = result.as_ref().map(|_| bytes).map_err(|error| error.kind.as_str());
         telemetry::note_content_request(operation, began.elapsed(), outcome);
@@ -151,18 +155,22 @@ impl From<object_store::Error> for RequestError {
                 RequestErrorKind::Denied
             }
             // The client does not classify the errors of a list.
-            _ if reason.contains("403 Forbidden") => RequestErrorKind::Denied,
+            _ if reason.starts_with("403 ") => RequestErrorKind::Denied,
+            // The range begins after the end of the object.
+            _ if reason.starts_with("416 ") => RequestErrorKind::NotFound,
             _ => RequestErrorKind::Other,
         };
         Self { kind, reason }
     }
 }
 
-/// Keeps only the code of an error document. The rest may quote the request, with its session token.
+/// Keeps only the status of an answer and the code in its body. The rest may quote the request, with its session token.
 fn without_document(text: &str) -> String {
-    let text = text.trim_start_matches("Server returned non-2xx status code: ");
-    let (status, document) = text.split_once('<').unwrap_or((text, ""));
-    let code = document.split_once("Code>").and_then(|(_, rest)| rest.split('<').next()).unwrap_or_default();
+    let (status, body) = match text.strip_prefix("Server returned non-2xx status code: ") {
+        Some(answer) => answer.split_at(answer.find(": ").map_or(answer.len(), |end| end + 2)),
+        None => text.split_once('<').unwrap_or((text, "")),
+    };
+    let code = body.split_once("Code>").and_then(|(_, rest)| rest.split('<').next()).unwrap_or_default();
     let reason: String = status.chars().chain(code.chars()).filter(|c| !c.is_control()).take(REASON_CHARS).collect();
     reason.trim_end_matches([':', ' ']).to_owned()
 }
@@ -226,7 +234,8 @@ mod tests {
         let text = "Server returned non-2xx status code: 403 Forbidden: <?xml version=\"1.0\"?>\n<Error>\
                     <Code>SignatureDoesNotMatch</Code><CanonicalRequest>x-amz-security-token:secret</CanonicalRequest>";
         assert_eq!(without_document(text), "403 Forbidden: SignatureDoesNotMatch");
-        assert_eq!(without_document("502 Bad Gateway: <html>away</html>"), "502 Bad Gateway");
+        let text = "Server returned non-2xx status code: 502 Bad Gateway: {\"token\": \"secret\"}";
+        assert_eq!(without_document(text), "502 Bad Gateway");
         assert_eq!(without_document("Connection refused"), "Connection refused");
     }
 }

@@ -33,7 +33,8 @@ pub(super) struct Health {
 
 #[derive(Default)]
 struct Pause {
-    cause: Mutex<Option<RequestError>>,
+    /// Why it is paused, and since when.
+    cause: Mutex<Option<(RequestError, Instant)>>,
     successes: AtomicU64,
 }
 
@@ -62,7 +63,7 @@ impl Health {
 impl Pause {
     /// Fails with the cause of the pause, if there is one.
     fn check(&self) -> Result<(), RequestError> {
-        self.cause.lock().clone().map_or(Ok(()), Err)
+        self.cause.lock().as_ref().map_or(Ok(()), |(error, _)| Err(error.clone()))
     }
 
     /// A fault begins a pause unless another request has succeeded meanwhile.
@@ -80,7 +81,7 @@ impl Pause {
             Err(error) if is_fault(error) && self.check().is_ok() => {
                 tracing::warn!(operation, %error, "a request to the content store failed");
                 if self.successes.load(Relaxed) == successes {
-                    *self.cause.lock() = Some(error.clone());
+                    *self.cause.lock() = Some((error.clone(), Instant::now()));
                 }
             }
             Err(_) => {}
@@ -108,11 +109,15 @@ impl ContentStore {
         let is_answered = listed.as_ref().err().is_none_or(|error| error.kind == RequestErrorKind::Denied);
         let mut steps = vec![step("list", &listed, "the folder was listed")];
         if is_answered {
-            *self.health.reads.cause.lock() = None;
+            // Reads may still hang, and each takes a send slot until its timeout. So other emails get their turn first.
+            let is_over = |(error, since): &mut (RequestError, Instant)| {
+                error.kind != RequestErrorKind::Timeout || since.elapsed() >= 2 * self.settings.timeout
+            };
+            self.health.reads.cause.lock().take_if(is_over);
         }
         if self.settings.write {
             let written = if is_answered { self.check_writing(&mut steps).await } else { listed };
-            *self.health.writes.cause.lock() = written.err();
+            *self.health.writes.cause.lock() = written.err().map(|error| (error, Instant::now()));
         }
         self.health.has_failed_check.store(steps.iter().any(|step| step.result == StepResult::Failed), Relaxed);
         steps
@@ -124,7 +129,7 @@ impl ContentStore {
         let written = self.bucket.write(&path, Bytes::from_static(CHECK_BYTES).into()).await;
         steps.push(step("write", &written, "an object was written"));
         written?;
-        let differs = || RequestError { kind: RequestErrorKind::Other, reason: "the object has other bytes".into() };
+        let differs = || RequestError::new(RequestErrorKind::Other, "the object has other bytes");
         let read = self.bucket.read(&path, 1..CHECK_BYTES.len() as u64).await;
         let read = read.and_then(|bytes| if bytes == CHECK_BYTES[1..] { Ok(()) } else { Err(differs()) });
         steps.push(step("read", &read, "a range of it was read"));
@@ -135,11 +140,12 @@ impl ContentStore {
     /// Checks the store, reports whether it [is up](Self::is_up), and logs if that has changed.
     pub async fn check_and_report(&self, is_up: &watch::Sender<bool>) {
         let failed = self.check().await.into_iter().find(|step| step.result == StepResult::Failed);
-        match (is_up.send_replace(failed.is_none()), failed) {
+        let works = self.is_up();
+        match (is_up.send_replace(works), failed) {
             (true, Some(step)) => {
                 tracing::warn!(step = step.name, error = step.detail, "the content store has failed its check");
             }
-            (false, None) => tracing::info!("the content store works again"),
+            (false, _) if works => tracing::info!("the content store works again"),
             _ => {}
         }
     }
@@ -172,7 +178,7 @@ mod tests {
     use super::*;
 
     fn failure(kind: RequestErrorKind) -> Result<(), RequestError> {
-        Err(RequestError { kind, reason: "failed".into() })
+        Err(RequestError::new(kind, "failed"))
     }
 
     #[tokio::test]

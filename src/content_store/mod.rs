@@ -15,11 +15,12 @@ use std::{
     collections::{HashMap, HashSet},
     ops::Range,
     sync::Arc,
+    time::Duration,
 };
 
 use bytes::Bytes;
 use futures_util::{FutureExt as _, future::BoxFuture};
-use object_store::{OBJECT_STORE_COALESCE_DEFAULT, coalesce_ranges, path::Path};
+use object_store::{coalesce_ranges, path::Path};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use time::{Date, OffsetDateTime, format_description::BorrowedFormatItem, macros::format_description};
 use uuid::Uuid;
@@ -35,6 +36,9 @@ use health::Health;
 use uploads::UploadQueue;
 
 const DAY_FOLDER: &[BorrowedFormatItem<'_>] = format_description!("[year][month][day]");
+
+/// Parts of an object that are at most this far apart are read by one request, with the bytes between them.
+const LARGEST_GAP: u64 = 256 * 1024;
 
 /// The store of one outbox.
 pub struct ContentStore {
@@ -67,6 +71,16 @@ pub enum RequestErrorKind {
     Denied,
     /// Anything else.
     Other,
+}
+
+impl RequestError {
+    fn new(kind: RequestErrorKind, reason: impl Into<String>) -> Self {
+        Self { kind, reason: reason.into() }
+    }
+
+    fn no_answer(limit: Duration) -> Self {
+        Self::new(RequestErrorKind::Timeout, format!("no answer within {}", humantime::format_duration(limit)))
+    }
 }
 
 /// Where a part is. No `Debug`: it has the key.
@@ -159,7 +173,7 @@ impl ContentStore {
     }
 
     async fn read_ranges(self: Arc<Self>, path: Path, ranges: Vec<Range<u64>>) -> Result<Arc<[Bytes]>, RequestError> {
-        let request = coalesce_ranges(&ranges, |range| self.bucket.read(&path, range), OBJECT_STORE_COALESCE_DEFAULT);
+        let request = coalesce_ranges(&ranges, |range| self.bucket.read(&path, range), LARGEST_GAP);
         Ok(self.health.read(request).await?.into())
     }
 
@@ -184,11 +198,11 @@ impl ContentStore {
         };
         let (folder, mut page, mut deleted) = (self.folder_of(day), None, 0);
         loop {
-            let (mut files, next) = self.bucket.files(&folder, page).await?;
+            let (mut files, next) = self.bucket.files(&folder, page.clone()).await?;
             files.retain(is_unneeded);
             deleted += files.len() as u64;
             self.bucket.delete(files).await?;
-            page = next;
+            page = next.filter(|next| Some(next) != page.as_ref());
             if page.is_none() {
                 return Ok(deleted);
             }

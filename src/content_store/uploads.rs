@@ -8,7 +8,10 @@ use std::{collections::VecDeque, ops::Range, sync::Arc};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use time::Date;
-use tokio::sync::{Semaphore, oneshot};
+use tokio::{
+    sync::{Semaphore, oneshot},
+    time::timeout,
+};
 use uuid::Uuid;
 
 use super::{ContentStore, Location, RequestError, RequestErrorKind, SealedPart};
@@ -59,11 +62,14 @@ impl ContentStore {
     /// Writes the part of a message of that day. When it returns a location, the store has confirmed the object.
     pub(crate) async fn upload(self: &Arc<Self>, day: Date, part: SealedPart) -> Result<Location, RequestError> {
         let (answer, answered) = oneshot::channel();
+        // It may wait for its turn as long as a request may take. So a store that is too slow counts as unavailable.
+        let limit = self.settings.timeout + self.bucket.time_limit(part.bytes.len() as u64);
         self.uploads.waiting.lock().push_back(Upload { day, bytes: part.bytes, answer });
         // Each part brings a task, and each task takes at least one part if any waits. So none is left behind.
         tokio::spawn(self.clone().upload_next());
-        let aborted = |_| RequestError { kind: RequestErrorKind::Other, reason: "the upload was aborted".into() };
-        let (object, range) = answered.await.map_err(aborted)??;
+        let answer = timeout(limit, answered).await.map_err(|_| RequestError::no_answer(limit))?;
+        let aborted = |_| RequestError::new(RequestErrorKind::Other, "the upload was aborted");
+        let (object, range) = answer.map_err(aborted)??;
         Ok(Location { day, object, range, key: part.key })
     }
 

@@ -254,7 +254,7 @@ impl Shared {
     async fn with_content_of_their_day(&self, members: Vec<GroupMember>) -> Option<Vec<GroupMember>> {
         let upload = |mut member: GroupMember| async move {
             let message = &member.entry.new.message;
-            if !member.entry.content.suits(message.id) {
+            if !member.entry.content.is_valid_for(message.id) {
                 match self.outbox.pack(message.id, encode_content(message)).await {
                     Ok(content) => member.entry.content = content,
                     Err(error) => {

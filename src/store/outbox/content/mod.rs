@@ -98,7 +98,7 @@ enum Reader {
     Provider,
     Person,
     /// Code that needs only the head.
-    Program,
+    HeadOnly,
 }
 
 /// A row whose content was parsed.
@@ -129,7 +129,7 @@ impl Outbox {
 
     /// Whether the message is also sent to suppressed recipients; `false` if its content is gone. One statement.
     pub(crate) async fn ignores_suppression(&self, id: MessageId) -> Result<bool, StoreError> {
-        let read = join_all(self.read_contents(&[id], Reader::Program).await?).await;
+        let read = join_all(self.read_contents(&[id], Reader::HeadOnly).await?).await;
         Ok(read.into_iter().flatten().any(|(message, _)| message.ignores_suppression))
     }
 
@@ -209,7 +209,7 @@ impl ContentRow {
         let is_packed = self.content_version == Kind::of_version(self.content_version).packed_version();
         let frame = std::mem::take(&mut content.compressed_body);
         let body = match (is_packed, &content.location, frame.is_empty()) {
-            _ if reader == Reader::Program || (reader == Reader::Person && content.sensitive) => Body::NotWanted,
+            _ if reader == Reader::HeadOnly || (reader == Reader::Person && content.sensitive) => Body::NotWanted,
             (false, None, true) => Body::Plain,
             (true, None, false) => Body::Compressed(frame),
             (true, Some(location), true) => Body::InStore(into_location(location, Day::of_id(self.id))?),
@@ -235,7 +235,7 @@ impl ParsedRow {
         };
         let size_bytes = usize::try_from(self.row.size_bytes).unwrap_or(0);
         let Self { row, mut content, body } = self;
-        packing::compute(size_bytes, move || {
+        packing::run_by_size(size_bytes, move || {
             match (&body, part) {
                 (Body::NotWanted | Body::Plain, _) => {}
                 (Body::Compressed(frame), _) => packing::add_body(&mut content, frame, size_bytes)?,

@@ -73,7 +73,7 @@ impl RowContent {
     }
 
     /// Whether a message with this id may have the content. Retention looks for objects in the folder of the id's day.
-    pub(crate) fn suits(&self, id: MessageId) -> bool {
+    pub(crate) fn is_valid_for(&self, id: MessageId) -> bool {
         self.uploaded_for.is_none_or(|day| day == Day::of(id.time()))
     }
 }
@@ -134,7 +134,7 @@ impl Outbox {
         }
         match size_bytes {
             ..SMALLEST_COMPRESSED => Ok(plain.into()),
-            _ => Ok(compute(size_bytes, || plain.compressed()).await),
+            _ => Ok(run_by_size(size_bytes, || plain.compressed()).await),
         }
     }
 }
@@ -172,7 +172,7 @@ async fn upload(
     if let Err(paused) = store.check_uploads() {
         return (plain, Err(paused));
     }
-    let (part, plain) = compute(plain.bytes.len(), || (SealedPart::seal(compress(plain.body())), plain)).await;
+    let (part, plain) = run_by_size(plain.bytes.len(), || (SealedPart::seal(compress(plain.body())), plain)).await;
     (plain, store.upload(day, part).await)
 }
 
@@ -186,8 +186,8 @@ pub(super) fn add_body(head: &mut stored::Content, frame: &[u8], size_bytes: usi
     head.merge(Bytes::from(body.map_err(unreadable)?)).map_err(unreadable)
 }
 
-/// Runs work on content of that size.
-pub(super) async fn compute<T: Send + 'static>(size_bytes: usize, work: impl FnOnce() -> T + Send + 'static) -> T {
+/// Runs work on content of that size: at once, or on a blocking thread if the content is large.
+pub(super) async fn run_by_size<T: Send + 'static>(size_bytes: usize, work: impl FnOnce() -> T + Send + 'static) -> T {
     if size_bytes <= BLOCKING_BYTES {
         return work();
     }

@@ -34,6 +34,7 @@ pub struct RetentionJob {
     /// What was logged, so that it is logged once.
     postponed: BTreeSet<Day>,
     held_up: BTreeSet<Day>,
+    is_copy: bool,
     oldest: Option<Day>,
 }
 
@@ -70,8 +71,8 @@ impl Outbox {
 impl RetentionJob {
     /// A job with these settings.
     pub fn new(outbox: Outbox, settings: config::Retention) -> Self {
-        let (ended, swept, postponed, held_up, oldest) = Default::default();
-        Self { outbox, settings, ended, swept, postponed, held_up, oldest }
+        let (ended, swept, postponed, held_up, is_copy, oldest) = Default::default();
+        Self { outbox, settings, ended, swept, postponed, held_up, is_copy, oldest }
     }
 
     /// Removes what is past retention by now. Days that others use are left to the next run.

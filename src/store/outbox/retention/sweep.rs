@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use uuid::Uuid;
 
-use super::RetentionJob;
+use super::{LOG_TARGET, RetentionJob};
 use crate::store::{
     Outbox, StoreError,
     day::Day,
@@ -19,24 +19,50 @@ impl RetentionJob {
     /// each such day once a day, since its failed messages are removed later.
     pub async fn sweep(&mut self) -> Result<u64, StoreError> {
         let Some(store) = self.outbox.content_store().cloned() else { return Ok(0) };
+        if !self.may_sweep().await? {
+            return Ok(0);
+        }
         let now = self.outbox.database.clock.now();
         let kept_since = Day::of(now - self.settings.finished);
         self.swept.retain(|_, until| *until == kept_since);
         let days = store.days().await?.into_iter().map(Day::from);
-        let days: Vec<Day> = days.filter(|day| *day < kept_since && !self.swept.contains_key(day)).collect();
-        if days.is_empty() {
-            return Ok(0);
-        }
-        let (tables, mut deleted) = (self.outbox.day_tables().await?, 0);
-        for day in days {
+        let mut days: Vec<Day> = days.filter(|day| *day < kept_since && !self.swept.contains_key(day)).collect();
+        if !days.is_empty() {
             // Any other day is still full, or its tables are being detached, so that its rows cannot be seen.
-            if self.ended.contains_key(&day) || tables.iter().all(|table| table.day != day) {
+            let tables = self.outbox.day_tables().await?;
+            days.retain(|day| self.ended.contains_key(day) || tables.iter().all(|table| table.day != *day));
+        }
+        let (mut deleted, mut failure) = (0, None);
+        for day in days {
+            let sweep = async {
                 let needed = self.outbox.objects_of(day, self.settings.batch).await?;
-                deleted += store.delete_unneeded(day.date(), &needed, now - YOUNGEST).await?;
-                self.swept.insert(day, kept_since);
+                Ok(store.delete_unneeded(day.date(), &needed, now - YOUNGEST).await?)
+            };
+            match sweep.await {
+                Ok(objects) => {
+                    deleted += objects;
+                    self.swept.insert(day, kept_since);
+                }
+                // A fault of one day does not keep the objects of the others.
+                Err(error) => failure = failure.or(Some(error)),
             }
         }
-        Ok(deleted)
+        failure.map_or(Ok(deleted), Err)
+    }
+
+    /// Whether this database owns the folder. Logs once if it does not.
+    async fn may_sweep(&mut self) -> Result<bool, StoreError> {
+        let database = &self.outbox.database.general;
+        let statement = || sqlx::query_file_scalar!("src/store/outbox/retention/owns_folder.sql").fetch_one(database);
+        let is_owner = database.repeat("remove", statement).await?;
+        if !std::mem::replace(&mut self.is_copy, !is_owner) && !is_owner {
+            tracing::warn!(
+                target: LOG_TARGET,
+                "this database is a copy, so nothing is deleted from the content store; if it replaces the original, \
+                 set outbox_identity.owner to null"
+            );
+        }
+        Ok(is_owner)
     }
 }
 
