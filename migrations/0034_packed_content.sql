@@ -1,10 +1,14 @@
 -- Content that is compressed, or whose body is in an object store. It is written only while every running process
 -- reads it.
 --
--- Safe while an older version runs: it reads neither the column nor the table, and leaves the column null.
+-- Safe while an older version runs: it reads neither the columns nor the table, and leaves the columns null.
 
 -- The highest `message.content_version` that the process reads.
 alter table dispatcher add column content_version smallint;
+
+-- Until when the message was last postponed because its content could not be read. It applies while it equals `due_at`,
+-- so nothing has to clear it.
+alter table pending add column postponed_until timestamptz;
 
 -- The name of this outbox's folder in an object store. With a folder each, no outbox deletes the objects of another.
 create table outbox_identity (

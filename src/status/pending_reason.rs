@@ -91,6 +91,7 @@ fn waiting_for_dispatcher(message: &MessageStatus, registry: &ProviderRegistry, 
 fn due_text(message: &MessageStatus, due: OffsetDateTime) -> String {
     let at = rfc3339_rounded_up(due);
     match message.status {
+        _ if message.is_postponed => format!("its content, which could not be read; the next try is at {at}"),
         Status::NotYetSent if message.skipped.is_empty() => format!("its scheduled time, {at}"),
         _ => format!("round {} at {at}", message.rounds + 1),
     }

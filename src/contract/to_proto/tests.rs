@@ -25,6 +25,7 @@ pub fn message(status: Status, events: Vec<HistoryEntry>) -> MessageStatus {
         priority: None,
         is_paused: false,
         lacks_dispatcher: false,
+        is_postponed: false,
         skipped: vec![skip("backup", SkipEnd::Never)],
         bound_to: None,
         provider: None,

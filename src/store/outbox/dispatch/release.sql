@@ -20,6 +20,7 @@ released as (
             when pending.cancel_requested then now()
             else least(now() + $3::interval, pending.expire_at, pending.give_up_at)
         end,
+        postponed_until = case when $3::interval > '0' then now() + $3::interval end,
         token = null,
         begun_at = null,
         provider = case when pending.ask_first then pending.provider end,

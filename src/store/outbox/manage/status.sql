@@ -32,6 +32,7 @@ select
             ))
         else false
     end as "lacks_dispatcher!",
+    coalesce(pending.postponed_until = pending.due_at, false) as "is_postponed!",
     pending.provider as "provider?", message.correlation_id as "correlation_id!",
     message.document_type as "document_type?",
     cardinality(message.recipients) as "recipient_count!",
@@ -74,7 +75,7 @@ cross join lateral (
     limit 1
 ) as message
 left join lateral (
-    select id, status, due_at, rounds, provider, lane, hold, unknown_since, skipped, obstacle
+    select id, status, due_at, postponed_until, rounds, provider, lane, hold, unknown_since, skipped, obstacle
     from pending
     where pending.id = wanted.id
     limit 1
