@@ -82,6 +82,10 @@ async fn the_sweep_deletes_exactly_the_objects_that_no_row_needs() {
     assert_eq!((bed.database.count("message").await, &bucket.objects().await), (3, &all));
 
     bed.database.execute("update message set content_version = 3 where content_version = 99").await;
+    let as_a_copy = "update outbox_identity set owner = 'the original' where owner is not null";
+    bed.database.execute(as_a_copy).await;
+    assert_eq!(retain_and_sweep(&outbox).await.unwrap(), 0, "a copy of the database deletes nothing");
+    bed.database.execute("update outbox_identity set owner = null").await;
     let deleted = retain_and_sweep(&outbox).await.unwrap();
     let left = bucket.objects().await;
     assert_eq!(left, &bed.database.needed_objects().await | &others);

@@ -35,6 +35,7 @@ async fn assert_postponed(app: &TestApp, ids: &[String]) {
         until("it is postponed", || async { app.database.count(&postponed).await == 1 }).await;
         let status = app.status(id).await;
         assert_eq!((status.status(), status.rounds, history(&status)), (Status::NotYetSent, 0, Vec::new()));
+        assert!(status.waiting_for.contains("its content, which could not be read"), "{}", status.waiting_for);
     }
 }
 
