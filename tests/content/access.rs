@@ -40,11 +40,11 @@ async fn check_config_names_the_step_that_a_key_or_a_bucket_fails() {
         (setup(), 0, "list passed, write passed, read passed, delete passed"),
         (reader().set("content_store.write", false), 0, "list passed"),
         (reader(), 1, "list passed, write failed"),
-        (setup().set("content_store.key", "s3cret-of-nobody"), 1, "list failed"),
+        (setup().set("content_store.key", "s3cret-of-nobody"), 1, "list failed, write failed"),
         (setup().set("content_store.bucket", "missing"), 1, "list failed"),
     ] {
         let output = check_config(&bed, &setup).await;
-        assert_eq!((output.code, steps(&output).as_str()), (code, expected), "{output:?}");
+        assert_eq!((output.code, steps(&output).as_str()), (code, expected), "{}", output.err);
         assert!(!format!("{output:?}").contains("s3cret"), "{output:?}");
     }
     assert_eq!(bucket.objects().await.len(), 0, "the check leaves no object");

@@ -77,7 +77,10 @@ impl System {
 
     async fn finish(self) {
         let log = self.service.log();
-        for word in ["panicked", "\"ERROR\"", "s3cret", "@"] {
+        // The SQL intake logs an error whenever its requests wait.
+        let is_error = |line: &str| line.contains("\"ERROR\"") && !line.contains("NOT_ACCEPTED");
+        assert!(!log.lines().any(is_error), "{log}");
+        for word in ["panicked", "s3cret", "@"] {
             assert!(!log.contains(word), "{word:?} is in the log: {log}");
         }
         self.service.finish().await;

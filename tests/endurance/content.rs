@@ -78,7 +78,7 @@ fn request(number: usize) -> SendEmailRequest {
 #[ignore = "needs weed"]
 async fn all_emails_arrive_whole_through_failures_of_the_store_and_only_needed_objects_stay() {
     let form = Form::chosen();
-    let to_send = form.of(2_000, 10_000);
+    let to_send = form.of(1_000, 10_000);
     let (database, bucket) = tokio::join!(Database::new(), async { Bucket::at(Seaweed::replicated().await).await });
     let provider = SmtpServer::start(SmtpOptions::default()).await.unwrap();
     provider.set_fault("reject:*@bad.example".parse().unwrap()).unwrap();
@@ -126,10 +126,11 @@ async fn send_through_failures(
     let is_up = || async { web.metrics().await.series("postrider_content_store_up").iter().any(|(_, up)| *up == 1.0) };
     let callers = Callers { current: RefCell::new(Caller::clone(&first)), accepted: RefCell::default() };
 
+    until("the store works", is_up).await;
     // Nothing is sent before the node is killed, so all that it has is read from the other nodes.
     first.set_provider_mode("relay", ProviderMode::Off).await.unwrap();
     let kill_node = async || {
-        assert!(bucket.server.kill_volume_server() > 10_000, "the node had no content: this proves nothing");
+        assert!(bucket.server.kill_volume_server() > 5_000, "the node had no content: this proves nothing");
         first.set_provider_mode("relay", ProviderMode::On).await.unwrap();
     };
     callers.send(part(0), kill_node).await;

@@ -46,7 +46,7 @@ struct Node {
 const SERVICES: [&str; 4] = ["master", "s3", "filer", "volume"];
 
 impl Seaweed {
-    /// A store of one node. Tests that run at the same time share it, since it takes four seconds to start.
+    /// A store of one node. Tests that run at the same time share it, since it takes three seconds to start.
     pub async fn shared() -> Arc<Self> {
         static SHARED: Mutex<Weak<Seaweed>> = Mutex::const_new(Weak::new());
         let mut shared = SHARED.lock().await;
@@ -109,7 +109,7 @@ impl Node {
         write_keys(&folder.path().join("keys.json"));
         let mut command = weed("server", folder.path());
         command.args(["-master.telemetry=false", "-master.volumeSizeLimitMB=1024", "-volume.max=30"]);
-        command.arg(format!("-master.defaultReplication={replication}"));
+        command.arg("-master.peers=none").arg(format!("-master.defaultReplication={replication}"));
         command.args(["-filer", "-s3", "-s3.config=keys.json", "-s3.port.iceberg=0"]);
         for service in ["filer", "s3"] {
             command.arg(format!("-{service}.localSocket={}/{service}.sock", folder.path().display()));
@@ -150,10 +150,6 @@ impl Drop for Node {
     fn drop(&mut self) {
         drop(self.process.kill());
         drop(self.process.wait());
-        // `weed server` has no option for the place of these sockets.
-        for (service, [_, grpc]) in SERVICES.iter().zip(&self.ports) {
-            drop(fs::remove_file(format!("/tmp/seaweedfs-{service}-grpc-{}.sock", grpc.address.port())));
-        }
         if std::thread::panicking() {
             let log = fs::read_to_string(self.folder.path().join("log")).unwrap_or_default();
             // The first letter of a line is its level.
