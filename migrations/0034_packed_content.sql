@@ -11,6 +11,7 @@ alter table dispatcher add column content_version smallint;
 alter table pending add column postponed_until timestamptz;
 
 -- The name of this outbox's folder in an object store. With a folder each, no outbox deletes the objects of another.
+-- The first process with a store adds the row, so a copy of the database from before gets a folder of its own.
 create table outbox_identity (
     id uuid not null,
     -- The database that may delete objects in the folder; null until one does. A copy has the same folder, but not the
@@ -19,6 +20,3 @@ create table outbox_identity (
 );
 
 create unique index outbox_identity_has_one_row on outbox_identity ((true));
-
-insert into outbox_identity (id)
-values (gen_random_uuid());

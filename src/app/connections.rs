@@ -71,17 +71,14 @@ pub(super) fn test_email_warning(settings: &Settings) -> Option<String> {
 
 /// Checks the store in the outbox's folder, or beside it if the database does not name that.
 async fn test_content_store(settings: &Settings, store: Option<&Store>) -> Vec<CheckStep> {
-    if let (Some(store), Ok(Some(content_store))) = (store, ContentStore::new(&settings.content_store))
-        && let Ok(outbox) = store.outbox.clone().with_content_store(content_store).await
-        && let Some(content_store) = outbox.content_store()
-    {
-        return content_store.check().await;
-    }
-    match ContentStore::new(&settings.content_store) {
-        Ok(Some(content_store)) => content_store.check().await,
-        Ok(None) => Vec::new(),
-        Err(error) => vec![CheckStep::new("settings", StepResult::Failed, error.to_string())],
-    }
+    let content_store = match ContentStore::new(&settings.content_store) {
+        Ok(Some(content_store)) => content_store,
+        Ok(None) => return Vec::new(),
+        Err(error) => return vec![CheckStep::new("settings", StepResult::Failed, error.to_string())],
+    };
+    let Some(Store { outbox, .. }) = store else { return content_store.check().await };
+    let identity = outbox.identity().await.ok().flatten().unwrap_or_default();
+    content_store.of_outbox(identity, outbox.clock().clone()).check().await
 }
 
 async fn test_database(settings: &Settings) -> (Vec<CheckStep>, Option<Store>) {

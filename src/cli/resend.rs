@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use clap::Args;
 use serde_json::{Value, json};
-use tonic::Code;
 
 use super::{
     CommandError, ExitStatus,
@@ -94,8 +93,7 @@ impl Resend {
                 Err(status) => status,
             };
             match CommandError::from_status(&status) {
-                // The service refuses a call for its limits before it stores anything.
-                failure if request.dry_run || status.code() == Code::ResourceExhausted => return Err(failure),
+                failure if request.dry_run || super::send::stores_nothing(&status) => return Err(failure),
                 CommandError::Unavailable(_) if tries < TRIES => tokio::time::sleep(PAUSE).await,
                 CommandError::Unavailable(text) => {
                     let key = &request.idempotency_key;

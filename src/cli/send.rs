@@ -5,6 +5,7 @@ use std::{path::PathBuf, time::Duration};
 use clap::{Args, ValueEnum};
 use serde_json::json;
 use tonic::Code;
+use tonic_types::StatusExt as _;
 
 use super::{
     CommandError, ExitStatus,
@@ -153,8 +154,7 @@ impl Send {
         let mut client = self.service.connect().await?;
         let answer = client.send_email(self.service.request(request)).await;
         let answer = answer.map_err(|status| match CommandError::from_status(&status) {
-            // The service refuses a call for its limits before it stores anything.
-            CommandError::Unavailable(text) if !may_repeat && status.code() != Code::ResourceExhausted => {
+            CommandError::Unavailable(text) if !may_repeat && !stores_nothing(&status) => {
                 CommandError::Unavailable(format!("{text}\n  {MAY_BE_ACCEPTED}"))
             }
             failure => failure,
@@ -261,6 +261,12 @@ impl Send {
         };
         output::print_result(&(line + "\n"))
     }
+}
+
+/// Whether the service gives this answer only before it stores a message: for its limits, or if an upload fails.
+pub(super) fn stores_nothing(status: &tonic::Status) -> bool {
+    let reason = status.get_details_error_info().map(|info| info.reason);
+    status.code() == Code::ResourceExhausted || reason.as_deref() == Some("CONTENT_STORE_UNAVAILABLE")
 }
 
 /// Warns a caller without an idempotency key that a retry may create a second message.

@@ -32,6 +32,8 @@ const BACKOFF: BackoffConfig =
 const REASON_CHARS: usize = 300;
 
 pub(super) struct Bucket {
+    /// Its URL, for messages.
+    pub(super) address: String,
     client: AmazonS3,
     timeout: Duration,
 }
@@ -42,6 +44,7 @@ impl Bucket {
         let http = http_client_builder(settings.ca_file.as_deref())?.build();
         let http = http.map_err(|error| SettingsError::new("url", error))?;
         let (endpoint, has_bucket) = endpoint(name, region, settings.url.as_deref())?;
+        let address = if has_bucket { endpoint.clone() } else { format!("{endpoint}/{name}") };
         let client = AmazonS3Builder::new()
             .with_bucket_name(name)
             .with_region(region)
@@ -54,7 +57,8 @@ impl Bucket {
             .with_http_connector(Connector(HttpClient::new(http)))
             .with_retry(RetryConfig { backoff: BACKOFF, max_retries: RETRIES, retry_timeout: settings.timeout })
             .build();
-        Ok(Self { client: client.map_err(|error| SettingsError::new("url", error))?, timeout: settings.timeout })
+        let client = client.map_err(|error| SettingsError::new("url", error))?;
+        Ok(Self { address, client, timeout: settings.timeout })
     }
 
     pub(super) async fn write(&self, path: &Path, parts: PutPayload) -> Result<(), RequestError> {

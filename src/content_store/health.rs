@@ -104,10 +104,12 @@ impl ContentStore {
     /// Lists the folder. If content is written to the store, also writes, reads and deletes a small object. Pauses what
     /// does not work, and resumes what does.
     pub async fn check(&self) -> Vec<CheckStep> {
+        let folder = format!("{}/{}", self.bucket.address, self.settings.prefix.trim_matches('/'));
         let listed = self.days().await.map(drop);
+        let listed = listed.map_err(|error| RequestError::new(error.kind, format!("{folder}: {error}")));
         // A key that may not list may still read.
         let is_answered = listed.as_ref().err().is_none_or(|error| error.kind == RequestErrorKind::Denied);
-        let mut steps = vec![step("list", &listed, "the folder was listed")];
+        let mut steps = vec![step("list", &listed, &format!("{folder} was listed"))];
         if is_answered {
             // Reads may still hang, and each takes a send slot until its timeout. So other emails get their turn first.
             let is_over = |(error, since): &mut (RequestError, Instant)| {

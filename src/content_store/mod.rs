@@ -174,7 +174,12 @@ impl ContentStore {
 
     async fn read_ranges(self: Arc<Self>, path: Path, ranges: Vec<Range<u64>>) -> Result<Arc<[Bytes]>, RequestError> {
         let request = coalesce_ranges(&ranges, |range| self.bucket.read(&path, range), LARGEST_GAP);
-        Ok(self.health.read(request).await?.into())
+        let parts = self.health.read(request).await.map_err(|error| match error.kind {
+            // An operator needs the name to put it back.
+            RequestErrorKind::NotFound => RequestError::new(error.kind, format!("{path}: {error}")),
+            _ => error,
+        });
+        Ok(parts?.into())
     }
 
     /// The days that have a folder.

@@ -105,7 +105,7 @@ async fn the_sweep_deletes_exactly_the_objects_that_no_row_needs() {
 #[ignore = "needs weed"]
 async fn a_process_that_maintains_sweeps() {
     let (bed, bucket) = tokio::join!(TestBed::new(), Bucket::new());
-    let outbox = bed.database.another_process().await.outbox;
+    let outbox = bucket.outbox(&bed.database).await;
     outbox.clock().correct(-LATER);
     let then = outbox.clock().now();
     outbox.create_partitions(0).await.unwrap();

@@ -50,8 +50,8 @@ impl Database {
     /// The content of every message, by its ID.
     pub async fn content_rows(&self) -> BTreeMap<String, ContentRow> {
         let sql = "select message.id::text, content_version, size_bytes, content,
-                outbox_identity.id || to_char(day_of(message.id), '/YYYYMMDD')
-            from message, outbox_identity";
+                concat((select id from outbox_identity), to_char(day_of(message.id), '/YYYYMMDD'))
+            from message";
         let rows: Vec<(String, i16, i64, Vec<u8>, String)> = sqlx::query_as(sql).fetch_all(&self.sql).await.unwrap();
         let rows = rows.into_iter().map(|(id, version, size, content, folder)| {
             let part = Content::decode(&content[..]).unwrap().location.map(|location| Part {

@@ -85,12 +85,27 @@ impl Outbox {
         self
     }
 
-    /// Reads bodies from this store, and writes them to it if its settings say so. One statement.
+    /// Reads bodies from this store, and writes them to it if its settings say so. One statement, and two more to name
+    /// the outbox's folder if it has none.
     pub async fn with_content_store(mut self, store: ContentStore) -> Result<Self, StoreError> {
-        let statement = || sqlx::query_scalar!("select id from outbox_identity").fetch_one(&self.database.general);
-        let identity = self.database.general.repeat("query", statement).await?;
+        let identity = loop {
+            if let Some(identity) = self.identity().await? {
+                break identity;
+            }
+            let statement = || {
+                sqlx::query!("insert into outbox_identity (id) values (gen_random_uuid()) on conflict do nothing")
+                    .execute(&self.database.general)
+            };
+            self.database.general.repeat("query", statement).await?;
+        };
         self.packing.store = Some(Arc::new(store.of_outbox(identity, self.clock().clone())));
         Ok(self)
+    }
+
+    /// The name of the outbox's folder in a content store; `None` if no process has had a store. One statement.
+    pub(crate) async fn identity(&self) -> Result<Option<Uuid>, StoreError> {
+        let statement = || sqlx::query_scalar!("select id from outbox_identity").fetch_optional(&self.database.general);
+        self.database.general.repeat("query", statement).await
     }
 
     /// The content store, if there is one.

@@ -1,9 +1,9 @@
 -- Whether this database may delete objects in the outbox's folder. The first that asks becomes the owner.
 --
--- A database is known by its OID and that of a table. Standbys and `pg_upgrade` keep both. A copy that was made from a
--- dump or a template has others.
+-- A database is known by the identifier of its cluster, its OID and that of a table. A standby has the same. A copy that
+-- was made from a dump or a template differs in at least one.
 with this as (
-    select oid::text || '/' || 'outbox_identity'::regclass::oid::text as name
+    select concat_ws('/', (pg_control_system()).system_identifier, oid, 'outbox_identity'::regclass::oid) as name
     from pg_database
     where datname = current_database()
 ),
