@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use futures_util::stream::{self, StreamExt as _};
 use postrider::{
     config::Retention,
     message::MessageId,
@@ -12,11 +13,7 @@ use time::{Duration, OffsetDateTime, macros::format_description};
 use uuid::Uuid;
 
 use super::{TestBed, send_batch};
-use crate::support::{
-    bucket::Bucket,
-    caller::{email_to, until},
-    invoice::Invoice,
-};
+use crate::support::{bucket::Bucket, caller::email_to, invoice::Invoice, process::Process};
 
 /// Longer than finished messages are kept.
 const LATER: Duration = Duration::days(9);
@@ -103,7 +100,7 @@ async fn the_sweep_deletes_exactly_the_objects_that_no_row_needs() {
 
 #[tokio::test]
 #[ignore = "needs weed"]
-async fn a_process_that_maintains_sweeps() {
+async fn a_process_that_maintains_sweeps_more_objects_than_one_page_lists() {
     let (bed, bucket) = tokio::join!(TestBed::new(), Bucket::new());
     let outbox = bucket.outbox(&bed.database).await;
     outbox.clock().correct(-LATER);
@@ -111,10 +108,14 @@ async fn a_process_that_maintains_sweeps() {
     outbox.create_partitions(0).await.unwrap();
     let identity: Uuid = bed.database.scalar("select id from outbox_identity").await;
     let day = then.format(format_description!("[year][month][day]")).unwrap();
-    let orphan = object_in(&format!("{identity}/{day}"), then);
-    bucket.write(&orphan, "some bytes").await;
+    let folder = format!("{identity}/{day}");
+    // S3 lists 1,000 objects a page.
+    let orphans: Vec<String> = (0..1_020).map(|_| object_in(&folder, then)).collect();
+    stream::iter(&orphans).for_each_concurrent(8, |orphan| bucket.write(orphan, "")).await;
 
-    let app = bed.start(&bucket.add_to(bed.setup()).set("retention.interval", "200ms")).await;
-    until("the object is deleted", || async { !bucket.objects().await.contains(&orphan) }).await;
-    app.finish().await;
+    let service = Process::start(&bed.database, &bucket.add_to(bed.setup()).set("retention.interval", "200ms")).await;
+    let swept = service.wrote("objects that no message needs were deleted").await;
+    assert!(swept.contains("\"objects\":1020"), "{swept}");
+    assert!(!bucket.objects().await.iter().any(|object| object.starts_with(&folder)));
+    service.finish().await;
 }
