@@ -77,16 +77,22 @@ impl Bucket {
         Ok(self.request("list", 0, self.client.list_with_delimiter(Some(folder))).await?.common_prefixes)
     }
 
-    /// A page of at most 1,000 files below a folder, and the token of the next page.
+    /// A page of at most 1,000 files below a folder, after that file. If there are more, also the page's last file.
+    ///
+    /// It uses no continuation token, since that of SeaweedFS 4.09 skips the rest of a nested folder.
     pub(super) async fn files(
         &self,
         folder: &Path,
-        page_token: Option<String>,
-    ) -> Result<(Vec<Path>, Option<String>), RequestError> {
-        let (prefix, options) = (format!("{folder}/"), PaginatedListOptions { page_token, ..Default::default() });
+        after: Option<&Path>,
+    ) -> Result<(Vec<Path>, Option<Path>), RequestError> {
+        let options = PaginatedListOptions { offset: after.map(Path::to_string), ..Default::default() };
+        let prefix = format!("{folder}/");
         let page = self.request("list", 0, self.client.list_paginated(Some(&prefix), options)).await?;
-        let files = page.result.objects.into_iter().map(|object| object.location).collect();
-        Ok((files, page.page_token.filter(|token| !token.is_empty())))
+        let files: Vec<Path> = page.result.objects.into_iter().map(|object| object.location).collect();
+        let has_more = page.page_token.is_some_and(|token| !token.is_empty());
+        // A store that ignores `after` would be listed for ever.
+        let last = files.last().filter(|last| has_more && Some(*last) > after).cloned();
+        Ok((files, last))
     }
 
     /// Deletes by few enough files at a time that a slow store answers within the time limit.

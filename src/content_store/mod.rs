@@ -201,14 +201,14 @@ impl ContentStore {
             let object = object.filter(|object| *path == self.path_of(day, *object) && !needed.contains(object));
             object.and_then(|object| MessageId::from_uuid(object).ok()).is_some_and(|id| id.time() < before)
         };
-        let (folder, mut page, mut deleted) = (self.folder_of(day), None, 0);
+        let (folder, mut after, mut deleted) = (self.folder_of(day), None, 0);
         loop {
-            let (mut files, next) = self.bucket.files(&folder, page.clone()).await?;
+            let (mut files, last) = self.bucket.files(&folder, after.as_ref()).await?;
             files.retain(is_unneeded);
             deleted += files.len() as u64;
             self.bucket.delete(files).await?;
-            page = next.filter(|next| Some(next) != page.as_ref());
-            if page.is_none() {
+            after = last;
+            if after.is_none() {
                 return Ok(deleted);
             }
         }
