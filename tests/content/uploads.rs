@@ -73,24 +73,33 @@ async fn text_of(outbox: &Outbox, id: MessageId) -> String {
     outbox.contents(&[id]).await.unwrap().remove(0).1.unwrap().email.text.unwrap()
 }
 
-async fn start() -> (Database, Bucket, Outbox, CommitQueue) {
+#[tokio::test]
+#[ignore = "needs weed"]
+async fn the_commit_queue_uploads_into_shared_objects_of_the_right_day_unless_an_older_release_runs() {
     let (database, bucket) = tokio::join!(Database::new(), Bucket::new());
     let outbox = bucket.outbox(&database).await;
     let queue = CommitQueue::new(outbox.clone(), 64 << 20, None, Notifier::default());
-    (database, bucket, outbox, queue)
+    let uploads = Uploads { database, bucket, outbox, queue };
+    nothing_is_uploaded_while_an_older_release_runs(&uploads).await;
+    concurrent_calls_share_objects(&uploads).await;
+    a_message_that_gets_an_id_of_another_day_is_uploaded_again(&uploads).await;
 }
 
-#[tokio::test]
-#[ignore = "needs weed"]
-async fn concurrent_calls_share_objects() {
-    let (database, bucket, outbox, queue) = start().await;
-    let receipts = join_all((0..64).map(|number| queue.accept(new_message(&outbox, Invoice(number))))).await;
+struct Uploads {
+    database: Database,
+    bucket: Bucket,
+    outbox: Outbox,
+    queue: CommitQueue,
+}
+
+async fn concurrent_calls_share_objects(Uploads { database, bucket, outbox, queue }: &Uploads) {
+    let receipts = join_all((0..64).map(|number| queue.accept(new_message(outbox, Invoice(number))))).await;
     let ids: Vec<MessageId> = receipts.into_iter().map(|receipt| receipt.unwrap().id).collect();
 
     let objects = bucket.objects().await;
     assert!((1..=16).contains(&objects.len()), "{} objects for 64 calls", objects.len());
     assert_eq!(database.needed_objects().await, objects);
-    assert!(database.content_rows().await.values().all(|row| row.part.is_some()));
+    assert_eq!(database.content_rows().await.values().filter(|row| row.part.is_some()).count(), 64);
     let contents = outbox.contents(&ids).await.unwrap();
     assert_eq!(contents.len(), 64);
     for (id, content) in contents {
@@ -99,26 +108,22 @@ async fn concurrent_calls_share_objects() {
     }
 }
 
-#[tokio::test]
-#[ignore = "needs weed"]
-async fn a_message_that_gets_an_id_of_another_day_is_uploaded_to_the_folder_of_that_day() {
-    let (database, bucket, outbox, queue) = start().await;
+async fn a_message_that_gets_an_id_of_another_day_is_uploaded_again(uploads: &Uploads) {
+    let Uploads { database, bucket, outbox, queue } = uploads;
     for (number, hours) in [-30, 30].into_iter().enumerate() {
         outbox.clock().correct(time::Duration::hours(hours));
-        let new = new_message(&outbox, Invoice(number));
+        let new = new_message(outbox, Invoice(number));
         let id = queue.accept(new.clone()).await.unwrap().id;
         assert_ne!(id.time().date(), new.message.id.time().date());
         let part = database.content_row(&id.to_string()).await.part.expect("it is in the store");
         assert!(bucket.objects().await.contains(&part.object), "{part:?}");
-        assert_eq!(text_of(&outbox, id).await, Invoice(number).text());
+        assert_eq!(text_of(outbox, id).await, Invoice(number).text());
     }
 }
 
-#[tokio::test]
-#[ignore = "needs weed"]
-async fn nothing_is_uploaded_while_an_older_release_runs() {
-    let (database, bucket, outbox, queue) = start().await;
+async fn nothing_is_uploaded_while_an_older_release_runs(Uploads { database, bucket, outbox, queue }: &Uploads) {
     outbox.set_common_version(2);
-    let id = queue.accept(new_message(&outbox, Invoice(0))).await.unwrap().id;
+    let id = queue.accept(new_message(outbox, Invoice(0))).await.unwrap().id;
     assert_eq!((database.content_row(&id.to_string()).await.version, bucket.objects().await.len()), (1, 0));
+    outbox.set_common_version(4);
 }

@@ -1,6 +1,6 @@
-//! A test's own prefix in a bucket of SeaweedFS: the settings that lead to it, and direct access to its objects.
+//! A bucket of SeaweedFS: the settings that lead to it, and direct access to its objects.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::collections::BTreeSet;
 
 use futures_util::TryStreamExt as _;
 use object_store::{
@@ -10,7 +10,6 @@ use object_store::{
     path::Path,
 };
 use postrider::{content_store::ContentStore, store::Outbox};
-use uuid::Uuid;
 
 use super::{
     caller::until,
@@ -20,22 +19,22 @@ use super::{
 };
 
 const NAME: &str = "mail";
+const PREFIX: &str = "emails";
 
 /// Objects are named without the prefix.
 pub struct Bucket {
-    pub server: Arc<Seaweed>,
-    prefix: String,
+    pub server: Seaweed,
     client: AmazonS3,
 }
 
 impl Bucket {
-    /// In the store that tests share.
+    /// In a store of one node.
     pub async fn new() -> Self {
-        Self::at(Seaweed::shared().await).await
+        Self::at(Seaweed::single().await).await
     }
 
     /// In that store. Returns when it takes objects.
-    pub async fn at(server: Arc<Seaweed>) -> Self {
+    pub async fn at(server: Seaweed) -> Self {
         let client = AmazonS3Builder::new()
             .with_endpoint(format!("http://{}", server.address()))
             .with_bucket_name(NAME)
@@ -45,11 +44,10 @@ impl Bucket {
             .with_http_connector(WithoutProxy)
             .build()
             .expect("a client");
-        let prefix = format!("test-{}", Uuid::now_v7());
         // The first object creates the bucket. It lies beside the prefix.
-        let first = Path::from(format!("{prefix}.txt"));
+        let first = Path::from("first.txt");
         until("the store takes objects", || async { client.put(&first, "first".into()).await.is_ok() }).await;
-        Self { server, prefix, client }
+        Self { server, client }
     }
 
     /// Adds the settings with which content goes here. No request times out because the machine is busy.
@@ -57,7 +55,7 @@ impl Bucket {
         setup
             .set("content_store.url", format!("http://{}", self.server.address()))
             .set("content_store.bucket", NAME)
-            .set("content_store.prefix", self.prefix.as_str())
+            .set("content_store.prefix", PREFIX)
             .set("content_store.access_key_id", WRITER.0)
             .set("content_store.key", WRITER.1)
             .set("content_store.write", true)
@@ -74,8 +72,8 @@ impl Bucket {
     }
 
     pub async fn objects(&self) -> BTreeSet<String> {
-        let listed = self.client.list(Some(&Path::from(self.prefix.as_str())));
-        let names = listed.map_ok(|object| object.location.as_ref()[self.prefix.len() + 1..].to_owned());
+        let listed = self.client.list(Some(&Path::from(PREFIX)));
+        let names = listed.map_ok(|object| object.location.as_ref()[PREFIX.len() + 1..].to_owned());
         names.try_collect().await.expect("the objects are listed")
     }
 
@@ -94,7 +92,7 @@ impl Bucket {
     }
 
     fn path(&self, name: &str) -> Path {
-        Path::from(format!("{}/{name}", self.prefix))
+        Path::from(format!("{PREFIX}/{name}"))
     }
 }
 

@@ -5,13 +5,11 @@ use std::{
     net::SocketAddr,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
-    sync::{Arc, Weak},
 };
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use tempfile::TempDir;
-use tokio::sync::Mutex;
 
 use super::{caller::until, installed::installed, socket_relay::ReservedPort};
 
@@ -46,21 +44,15 @@ struct Node {
 const SERVICES: [&str; 4] = ["master", "s3", "filer", "volume"];
 
 impl Seaweed {
-    /// A store of one node. Tests that run at the same time share it, since it takes three seconds to start.
-    pub async fn shared() -> Arc<Self> {
-        static SHARED: Mutex<Weak<Seaweed>> = Mutex::const_new(Weak::new());
-        let mut shared = SHARED.lock().await;
-        if let Some(running) = shared.upgrade() {
-            return running;
-        }
-        let started = Arc::new(Self::start(0, "000").await);
-        *shared = Arc::downgrade(&started);
-        started
+    /// A store of one node. It takes three seconds to start. Tests cannot share one: when a client gives up a request,
+    /// the gateway may fail the other requests that are under way.
+    pub async fn single() -> Self {
+        Self::start(0, "000").await
     }
 
     /// A store of three nodes, which keeps each object on two of them.
-    pub async fn replicated() -> Arc<Self> {
-        Arc::new(Self::start(2, "001").await)
+    pub async fn replicated() -> Self {
+        Self::start(2, "001").await
     }
 
     async fn start(volume_servers: usize, replication: &str) -> Self {
