@@ -43,7 +43,7 @@ impl Outbox {
         let rows = sqlx::query_file!("src/store/outbox/retention/sensitive_take.sql", ids, least, greatest)
             .fetch_all(&mut begun)
             .await?;
-        let (found, (versions, contents)): (Vec<Uuid>, (Vec<i16>, Vec<Vec<u8>>)) =
+        let (found, (versions, contents)): (Vec<_>, (Vec<_>, Vec<_>)) =
             rows.into_iter().map(|row| (row.id, content::remove_body(row.content_version, row.content))).unzip();
         let replace = sqlx::query_file!(
             "src/store/outbox/retention/sensitive_replace.sql",
