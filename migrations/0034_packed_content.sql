@@ -13,7 +13,7 @@ alter table pending add column postponed_until timestamptz;
 -- The name of this outbox's folder in an object store. With a folder each, no outbox deletes the objects of another.
 -- The first process with a store adds the row, so a copy of the database from before gets a folder of its own.
 create table outbox_identity (
-    id uuid not null,
+    id uuid primary key,
     -- The database that may delete objects in the folder; null until one does. A copy has the same folder, but not the
     -- messages that the original has accepted since.
     owner text
