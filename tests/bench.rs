@@ -303,7 +303,8 @@ async fn the_ratio_matches_the_figures() {
     let figure = |name: &str| drain["figures"][name].as_f64().expect(name);
     let ratio = figure("rate_per_second") / figure("floor_per_second");
     assert!((drain["ratio"].as_f64().expect("a ratio") - ratio).abs() < 1e-9);
-    assert_eq!(drain["met"], ratio >= 0.8);
+    let goal = drain["goal"].as_str().and_then(|goal| goal.strip_prefix("ratio ≥ ")?.parse::<f64>().ok());
+    assert_eq!(drain["met"], ratio >= goal.expect("a least ratio"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
