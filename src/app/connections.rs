@@ -1,4 +1,5 @@
-//! Tests the database, the content store and the providers of the settings, without starting a process or changing the database.
+//! Tests the database, the content store and the providers of the settings, without starting a process or changing the
+//! database.
 
 use futures_util::future::join_all;
 use time::OffsetDateTime;
@@ -23,9 +24,8 @@ pub struct ConnectionTests {
     pub providers: Vec<(String, Vec<CheckStep>)>,
 }
 
-/// Tests the database and the content store, then all providers at once.
-/// With a sender and a recipient, each provider also gets a test email.
-/// Fails if they are invalid or not allowed, with the field `from` or `to` in the text.
+/// Tests the database and the content store, then all providers at once. With a sender and a recipient, each provider
+/// also gets a test email. Fails if they are invalid or not allowed, with the field `from` or `to` in the text.
 pub async fn test_connections(settings: &Settings, email: Option<(String, String)>) -> Result<ConnectionTests, String> {
     let addresses = email.map(|(from, to)| TestAddresses { from, to });
     let message = |provider: &str| {

@@ -50,8 +50,8 @@ pub(super) async fn read_modes(providers: &mut [ConfiguredProvider], in_use: &Ma
     }
 }
 
-/// Why `serve` could not build providers or the content store: the errors, then the warnings. The variables of an AWS role exist only where
-/// its service runs, so their absence is a warning. Opens no connection.
+/// Why `serve` could not build providers or the content store: the errors, then the warnings. The variables of an AWS
+/// role exist only where its service runs, so their absence is a warning. Opens no connection.
 pub fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>) {
     let (mut errors, mut warnings) = (Vec::new(), Vec::from_iter(super::connections::test_email_warning(settings)));
     for (name, provider) in &settings.providers {
