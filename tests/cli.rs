@@ -6,6 +6,7 @@ mod erase;
 mod lanes;
 mod operator;
 mod profiles;
+mod proto;
 mod providers;
 mod refusals;
 mod selection;

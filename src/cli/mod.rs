@@ -16,6 +16,7 @@ mod input_files;
 mod messages;
 mod operator;
 mod output;
+mod proto;
 mod providers;
 mod resend;
 mod retry;
@@ -109,6 +110,7 @@ Examples:
     Dev(dev::Dev),
     Demo(demo::Demo),
     Completions(Completions),
+    Proto(proto::Proto),
     Bench(bench::Bench),
 }
 
@@ -118,7 +120,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("Client commands", &["send", "status", "watch", "events"]),
     ("Message commands", &["list", "show", "resend", "retry", "cancel", "erase"]),
     ("Operator commands", &["overview", "providers", "lanes", "suppressions", "webhooks"]),
-    ("Other commands", &["dev", "demo", "bench", "completions"]),
+    ("Other commands", &["dev", "demo", "bench", "proto", "completions"]),
 ];
 
 /// The layout of the program's help. clap itself has only one heading for all commands.
@@ -180,6 +182,7 @@ impl Cli {
             Command::Overview(overview) => overview.run().await,
             Command::Lanes(lanes) => lanes.run().await,
             Command::Completions(completions) => completions.run(),
+            Command::Proto(proto) => proto.run(),
             Command::Bounce(bounce) => bounce.run().await,
             Command::Dev(dev) => dev.run().await,
             Command::Demo(demo) => demo.run().await,
