@@ -19,13 +19,12 @@ fn commit() -> &'static str {
     named.or(option_env!("PACKAGED_COMMIT")).unwrap_or(of_checkout)
 }
 
-#[tokio::main]
-async fn main() -> ExitCode {
+fn main() -> ExitCode {
     // All TLS uses this implementation. Installing it fails only if another is installed already, which nothing here
     // does.
     if rustls::crypto::ring::default_provider().install_default().is_err() {
         return ExitCode::FAILURE;
     }
     postrider::telemetry::version::set_commit(commit());
-    postrider::cli::run(env::args_os()).await
+    postrider::cli::run(env::args_os().collect())
 }

@@ -37,7 +37,11 @@ use crate::{config::KeyHash, telemetry::version};
 pub use output::{CommandError, ExitStatus};
 
 /// Runs the program. The first argument is its own name.
-pub async fn run(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
+///
+/// It starts the runtime itself and is not generic. Otherwise the compiler would generate the code of every command in
+/// `main.rs`, and much of it in the library as well.
+#[tokio::main]
+pub async fn run(arguments: Vec<OsString>) -> ExitCode {
     let cli = match Cli::read(arguments) {
         Ok(cli) => cli,
         Err(error) => {
