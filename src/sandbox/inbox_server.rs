@@ -75,6 +75,7 @@ async fn list(State(shared): State<Arc<Shared>>) -> Json<Vec<Value>> {
     let entry = |mail: &Arc<Mail>| {
         json!({
             "number": mail.number,
+            "id": mail.id(),
             "provider": *mail.provider,
             "sender": mail.sender,
             "recipients": mail.recipients,

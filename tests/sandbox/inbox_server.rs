@@ -43,6 +43,19 @@ async fn emails_are_listed_and_shown_unchanged() {
 }
 
 #[tokio::test]
+async fn an_email_is_listed_with_postriders_id_whatever_its_message_id() {
+    let (server, http, _smtp) = sandbox().await;
+    let client = client();
+    let mut sent = mail("m1", &["a@example.org"]);
+    sent["internet_message_id"] = "<own@shop.example>".into();
+    post(&client, &http, "k1", &sent).await.expect("kept");
+
+    let list = client.get(format!("{}inbox", server.url())).send().await.expect("an answer");
+    let list: Value = list.json().await.expect("JSON");
+    assert_eq!((&list[0]["id"], &list[0]["message_id"]), (&"m1".into(), &"own@shop.example".into()));
+}
+
+#[tokio::test]
 async fn faults_are_set_only_by_post() {
     let (server, http, smtp) = sandbox().await;
     let client = client();
