@@ -46,6 +46,17 @@ async fn ready_with(web: &WebPort, rest: &str) -> (i32, String) {
 }
 
 #[tokio::test]
+async fn the_address_in_the_log_leads_to_the_console() {
+    let (database, gateway) = (Database::new().await, gateway().await);
+    let service = Process::start(&database, &setup(&gateway)).await;
+    let web = port(&service).await;
+    service.wrote(&format!("\"console\":\"{}/console/\"", web.url)).await;
+    let (status, page) = web.get("/").await;
+    assert!(status == 200 && page.contains("No key can sign in yet"), "{status}: {page}");
+    service.finish().await;
+}
+
+#[tokio::test]
 async fn it_is_ready_while_the_database_answers_and_says_what_is_missing() {
     let postgres = own_server().await;
     let gateway = gateway().await;

@@ -11,7 +11,7 @@
 //! | `/livez` | 200 while the process can answer at all, even while it stops |
 //! | `/readyz` | 200 if the process is ready, else 503; with the reasons, and with warnings |
 //! | `/readyz?exclude=writes` | the same, but also 200 while the database only answers queries |
-//! | `/console/…` | the pages of [`Console`], while the process runs |
+//! | `/console/…` | the pages of [`Console`], while the process runs; `/` leads there |
 
 mod probe;
 
@@ -51,12 +51,13 @@ impl WebServer {
     pub async fn open(address: SocketAddr, lifecycle: &LifecycleHandle) -> io::Result<Self> {
         let listener = TcpListener::bind(address).await?;
         let address = listener.local_addr()?;
-        tracing::info!(%address, "metrics and probes are served");
+        tracing::info!(%address, console = format!("http://{address}/console/"), "metrics and probes are served");
         let router = Router::new()
             .route("/metrics", get(metrics))
             .route("/livez", get(|| async { "alive\n" }))
             .route("/readyz", get(readiness))
             // Relative, because a proxy may add a prefix.
+            .route("/", get(Redirect::temporary("console/")))
             .route("/console", get(Redirect::temporary("console/")))
             .route("/console/", any(console))
             .route("/console/{page}", any(console))
