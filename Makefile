@@ -3,6 +3,7 @@
 # make test        the tests that need only PostgreSQL and openssl
 # make test-peers  the tests that need other programs or much time
 # make check       formatting, lints, documentation, SQL, the contract
+# make dist        an archive and a Debian package of the release build, in target/dist
 # make sqlx        the offline data of the SQL macros, after a statement or a migration changed
 # make endurance   processes killed, the database crashed, silent and replaced, under load; prints what was counted
 # make fuzz        generated requests, SMTP sessions, bounce emails, events, CSV files and replication messages, for half an hour
@@ -13,9 +14,6 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
-# The SQL macros are checked against the data in .sqlx, whatever database the environment names.
-export SQLX_OFFLINE := true
-
 CORES = $(shell nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 # At most 16 tests run at a time, since they share the connections of one database server.
 threads = $(shell echo $$(($(1) < 16 ? $(1) : 16)))
@@ -23,7 +21,7 @@ threads = $(shell echo $$(($(1) < 16 ? $(1) : 16)))
 # Too slow for test-peers.
 MODEL_TEST := model::exhaustive::larger_worlds_have_the_same_properties
 
-.PHONY: help postgres run demo test test-peers check sqlx endurance fuzz model newest bench
+.PHONY: help postgres run demo test test-peers check dist sqlx endurance fuzz model newest bench
 
 help:
 	@sed -n 's/^# make/make/p' Makefile
@@ -51,12 +49,19 @@ test-peers: postgres
 check: postgres
 	@.ci/packages shellcheck=shellcheck
 	.ci/top-level
-	shellcheck $(filter-out %.binpb,$(wildcard .ci/*))
+	shellcheck $(filter-out %.binpb,$(wildcard .ci/*)) deploy/packages/build deploy/packages/debian/* \
+	  tests/deploy/production.sh
 	cargo fmt --check
 	cargo clippy --locked --all-targets -- --deny warnings
 	RUSTDOCFLAGS="--deny warnings" cargo doc --locked --no-deps --document-private-items
 	.ci/sqlx --check
 	.ci/buf
+
+dist:
+	@.ci/packages dpkg-shlibdeps=dpkg-dev git=git
+	cargo build --release --locked
+	rm -rf target/dist
+	deploy/packages/build "$${CARGO_TARGET_DIR:-target}/release/postrider" target/dist
 
 sqlx:
 	.ci/sqlx

@@ -1,0 +1,74 @@
+//! The archive and the Debian package, built from the program under test. Neither is installed here.
+
+use std::{path::Path, process::Stdio};
+
+use tokio::process::Command;
+
+use crate::support::{
+    documents::{files, read},
+    installed::{installed, repository},
+    program::run,
+};
+
+async fn shell(folder: &Path, commands: &str) -> String {
+    let mut shell = Command::new("bash");
+    shell.args(["-euc", commands]).current_dir(folder).stdout(Stdio::piped()).stderr(Stdio::piped());
+    shell.env("PROGRAM", env!("CARGO_BIN_EXE_postrider")).env("BUILD", repository("deploy/packages/build"));
+    run(shell).await.well().to_owned()
+}
+
+/// Checks the files that are installed under `prefix`, and were unpacked into `folder`.
+async fn assert_complete(folder: &Path, prefix: &str) {
+    let version = shell(folder, "bin/postrider --version").await;
+    assert!(version.starts_with(concat!("postrider ", env!("CARGO_PKG_VERSION"))), "{version}");
+
+    let unit = read(folder.join("lib/systemd/system/postrider.service"));
+    assert!(unit.contains(&format!("\nExecStart={prefix}/bin/postrider serve --migrate\n")), "{unit}");
+    assert!(unit.contains("\nDynamicUser=yes\n") && unit.contains("\n[Unit]\n"), "{unit}");
+    assert!(!unit.contains("database-url") && !unit.contains("cargo install"), "{unit}");
+
+    for file in files(Path::new("proto/postrider/v1")) {
+        assert_eq!(read(folder.join("include").join(file.strip_prefix("proto").unwrap())), read(&file));
+    }
+    let completed = "source share/bash-completion/completions/postrider; COMP_WORDS=(postrider che); COMP_CWORD=1
+                     _postrider postrider che postrider; echo ${COMPREPLY[@]}";
+    assert_eq!(shell(folder, completed).await, "check-config\n");
+    for file in ["docs/production.md", "deploy/postrider.toml", "deploy/prometheus/alerts.yml", "LICENSE-MIT"] {
+        assert_eq!(read(folder.join("share/doc/postrider").join(file)), read(file));
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs dpkg-dev"]
+async fn both_packages_are_complete_and_match_their_checksums() {
+    let work = tempfile::tempdir().unwrap();
+    let work = work.path();
+    // Compressing the debug information would take most of the time.
+    shell(work, r#"strip -o program "$PROGRAM" && "$BUILD" program 'the packages'"#).await;
+    let checked = shell(work, "cd 'the packages' && sha256sum --check SHA256SUMS").await;
+    assert_eq!(checked.matches(": OK\n").count(), 2, "{checked}");
+
+    shell(work, "mkdir archive && tar --extract --strip-components=1 -C archive --file the*/*.tar.gz").await;
+    assert_complete(&work.join("archive"), "/usr/local").await;
+
+    shell(work, "dpkg-deb --raw-extract the*/*.deb debian && cd debian && md5sum --check DEBIAN/md5sums").await;
+    assert_complete(&work.join("debian/usr"), "/usr").await;
+    assert_eq!(read(work.join("debian/etc/postrider/postrider.toml")), read("deploy/postrider.toml"));
+    assert_eq!(read(work.join("debian/DEBIAN/conffiles")), "/etc/postrider/postrider.toml\n");
+    let depends = shell(work, "dpkg-deb --field the*/*.deb Depends").await;
+    assert!(depends.starts_with("libc6 (>= "), "{depends}");
+}
+
+#[tokio::test]
+#[ignore = "needs actionlint"]
+async fn the_release_workflow_passes_actionlint() {
+    let actionlint = installed("target/peers/conda/bin/actionlint");
+    shell(&repository("."), &format!("{actionlint:?} .github/workflows/release.yml")).await;
+}
+
+#[test]
+fn packages_and_image_are_built_with_the_oldest_supported_rust() {
+    let rust = env!("CARGO_PKG_RUST_VERSION");
+    assert!(read(".github/workflows/release.yml").contains(&format!("/rust:{rust}-bookworm\n")));
+    assert!(read("deploy/Dockerfile").contains(&format!("\nARG RUST={rust}\n")));
+}
