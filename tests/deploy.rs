@@ -2,6 +2,9 @@
 //!
 //! Docker, systemd and clusters are not run here. Alerts and dashboards are checked in `telemetry`.
 
+mod packages;
+mod production;
+
 use std::{
     collections::BTreeSet,
     net::SocketAddr,
@@ -86,8 +89,8 @@ fn commands_in_the_compose_file_use_the_key_of_their_client() {
 
 #[test]
 fn the_systemd_service_takes_its_database_from_the_secret() {
-    let readme = blocks("README.md", "toml");
-    let settings = readme.iter().find(|block| block.contains("[database]\nurl = ")).expect("whole settings");
+    let documented = blocks("docs/configuration.md", "toml");
+    let settings = documented.iter().find(|block| block.contains("[database]\nurl = ")).expect("whole settings");
     let settings = Secrets::new().load(settings, &variables("deploy/systemd/postrider.service"));
     assert!(settings.database.url.unwrap().expose_secret().ends_with("/of_the_secret"));
 }
@@ -162,7 +165,8 @@ fn every_variable_is_a_setting_or_is_read_by_a_command() {
 fn every_documented_command_is_valid() {
     let found: Vec<(PathBuf, Vec<String>)> =
         documents().into_iter().map(|file| (file.clone(), commands(&file))).collect();
-    for (file, least) in [("README.md", 5), ("docs/cli.md", 25), (RUNBOOK, 30), (COMPOSE, 1), ("docs/deployment.md", 5)]
+    for (file, least) in
+        [("docs/production.md", 10), ("docs/cli.md", 25), (RUNBOOK, 30), (COMPOSE, 1), ("docs/deployment.md", 5)]
     {
         let (_, commands) = found.iter().find(|(found, _)| found == Path::new(file)).expect("the file");
         assert!(commands.len() >= least, "{file}: {commands:#?}");

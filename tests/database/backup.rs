@@ -17,12 +17,12 @@ use tempfile::TempDir;
 use time::OffsetDateTime;
 use tokio::process::Command;
 
-use super::server::{connect, program_of};
+use super::server::connect;
 use crate::support::{
     caller::{email_to, until},
     documents::blocks,
     intake_source::{ORDER, Shop, reports},
-    own_server::own_server,
+    own_server::{own_server, program_of},
     process::Process,
     program::{CommandOutput, postrider, run},
     setup::Setup,

@@ -17,7 +17,7 @@ use sqlx::{AssertSqlSafe, Connection as _, PgConnection, postgres::PgConnectOpti
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use crate::support::{certificates::Pair, program::run};
+use crate::support::{certificates::Pair, own_server::program_of, program::run};
 
 /// A server with the role and the database `shop`.
 pub struct Server {
@@ -26,11 +26,6 @@ pub struct Server {
     pub data: PathBuf,
     /// The home folder of clients.
     pub home: TempDir,
-}
-
-/// A program of that server, such as `psql`.
-pub fn program_of(postgres: &Postgres, name: &str) -> PathBuf {
-    fs::read_link(format!("/proc/{}/exe", postgres.pid().unwrap())).unwrap().with_file_name(name)
 }
 
 impl Server {

@@ -1,6 +1,6 @@
 //! A Postgres that no other test uses, to be stopped, set read-only and replaced.
 
-use std::fs;
+use std::{fs, path::PathBuf};
 
 use postrider::sandbox::postgres::{Postgres, PostgresOptions};
 use sqlx::{Connection, PgConnection};
@@ -16,4 +16,9 @@ pub async fn own_server() -> Postgres {
     sqlx::raw_sql("select pg_reload_conf()").execute(&mut admin).await.expect("it reads its settings again");
     postgres.create_database("postrider").await.expect("a database");
     postgres
+}
+
+/// A program of that server, such as `psql`.
+pub fn program_of(postgres: &Postgres, name: &str) -> PathBuf {
+    fs::read_link(format!("/proc/{}/exe", postgres.pid().unwrap())).unwrap().with_file_name(name)
 }

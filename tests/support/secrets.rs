@@ -22,6 +22,9 @@ impl Secrets {
         let Pair { certificate, key } = authority.issue("postrider.example");
         for (name, content) in [
             ("database-url", "postgres://postrider@localhost/of_the_secret"),
+            ("backup-password", "secret"),
+            ("events-password", "sixteen characters"),
+            ("primary-key", "secret"),
             ("gateway-token", "secret"),
             ("relay-password", "secret"),
             ("smtp-password", "secret"),

@@ -1,0 +1,169 @@
+//! Follows `docs/production.md`: runs its commands in their order, with its settings file.
+//!
+//! The folder of the settings, the addresses and the providers are the test's own. `production.sh` stands in for the
+//! commands that need root.
+
+use std::{
+    env, fs,
+    net::{Ipv4Addr, TcpListener},
+    path::Path,
+    process::Stdio,
+    sync::Arc,
+};
+
+use axum::{
+    Json, Router,
+    extract::State,
+    http::{HeaderMap, StatusCode},
+    routing::{get, post},
+};
+use parking_lot::Mutex;
+use postrider::sandbox::{
+    postgres::Postgres,
+    smtp::{SmtpCredentials, SmtpOptions, SmtpServer, SmtpTls},
+};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use tokio::process::Command;
+
+use crate::support::{
+    certificates::Authority,
+    documents::blocks,
+    own_server::{own_server, program_of},
+    program::{CommandOutput, run_with_input},
+};
+
+const PAGE: &str = "docs/production.md";
+const TOKEN: &str = "the-server-token";
+const PASSWORD: &str = r#"a pass\word with $igns and "quotes""#;
+
+/// The subjects of the emails that Postmark has accepted.
+type Subjects = Arc<Mutex<Vec<String>>>;
+
+/// Starts a stand-in for Postmark that takes only `TOKEN`, and returns its URL.
+async fn start_postmark(subjects: Subjects) -> String {
+    fn authenticate(headers: &HeaderMap) -> Result<(), (StatusCode, Json<Value>)> {
+        let refusal = json!({"ErrorCode": 10, "Message": "The Server Token you provided is not valid."});
+        let is_valid = headers.get("x-postmark-server-token").is_some_and(|token| token == TOKEN);
+        is_valid.then_some(()).ok_or((StatusCode::UNAUTHORIZED, Json(refusal)))
+    }
+    let send = async |State(subjects): State<Subjects>, headers: HeaderMap, Json(email): Json<Value>| {
+        authenticate(&headers).map(|()| {
+            subjects.lock().push(email["Subject"].as_str().unwrap().to_owned());
+            Json(json!({"ErrorCode": 0, "Message": "OK", "MessageID": email["Metadata"]["postrider_id"]}))
+        })
+    };
+    let check = async |headers: HeaderMap| authenticate(&headers).map(|()| Json(json!({"ID": 1})));
+    let router = Router::new().route("/email", post(send)).route("/server", get(check)).with_state(subjects);
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(axum::serve(listener, router).into_future());
+    url
+}
+
+/// Starts a relay that takes only `PASSWORD`, after STARTTLS.
+async fn start_relay(authority: &Authority) -> SmtpServer {
+    let pair = authority.issue("localhost");
+    let tls = Some(SmtpTls { certificate_pem: pair.certificate, key_pem: pair.key, implicit: false });
+    let credentials = Some(SmtpCredentials { username: "postrider".to_owned(), password: PASSWORD.to_owned() });
+    SmtpServer::start(SmtpOptions { tls, credentials, ..SmtpOptions::default() }).await.unwrap()
+}
+
+/// The machine that is set up.
+struct Machine {
+    home: TempDir,
+    postgres: Postgres,
+    /// What stands in the page, and what the test uses instead.
+    replacements: Vec<(String, String)>,
+}
+
+impl Machine {
+    async fn new() -> Self {
+        let (home, postgres) = (tempfile::tempdir().unwrap(), own_server().await);
+        postgres.execute("postgres", "drop database postrider").await.unwrap();
+        let settings = home.path().join("etc");
+        fs::create_dir(&settings).unwrap();
+        // On a loopback address of its own, no other test takes the ports before the service does.
+        let ip = Ipv4Addr::new(127, 34, rand::random(), rand::random_range(1..255));
+        let mut replacements = vec![("/etc/postrider".to_owned(), settings.display().to_string())];
+        replacements.extend(["0.0.0.0", "127.0.0.1"].map(|address| (address.to_owned(), ip.to_string())));
+        let listeners = [":50051", ":9464", ":8080"].map(|port| (port, TcpListener::bind((ip, 0)).unwrap()));
+        replacements.extend(
+            listeners.iter().map(|(port, free)| (port.to_string(), format!(":{}", free.local_addr().unwrap().port()))),
+        );
+        Self { home, postgres, replacements }
+    }
+
+    /// Replaces each word at once, so that no replacement is replaced again.
+    fn localized(&self, text: &str) -> String {
+        let found = self.replacements.iter().filter_map(|(from, to)| Some((text.find(from)?, from.len(), to))).min();
+        found.map_or(text.to_owned(), |(at, length, to)| {
+            format!("{}{to}{}", &text[..at], self.localized(&text[at + length..]))
+        })
+    }
+
+    /// Runs blocks of the page in one shell, which stops at the first command that fails.
+    async fn follow(&self, blocks: &[String], typed: &str) -> CommandOutput {
+        let script = self.localized(&format!("{}\n{}", include_str!("production.sh"), blocks.join("\n")));
+        let programs = [Path::new(env!("CARGO_BIN_EXE_postrider")).to_owned(), program_of(&self.postgres, "psql")];
+        let folders = programs.map(|program| program.with_file_name(""));
+        let path = env::join_paths(folders.into_iter().chain(["/usr/bin".into(), "/bin".into()])).unwrap();
+        let administrator: url::Url = self.postgres.url("postgres").parse().unwrap();
+        let mut shell = Command::new("/bin/bash");
+        shell.args(["-euo", "pipefail", "-c", &script]).current_dir(self.home.path()).env_clear();
+        shell.env("PATH", path).env("HOME", self.home.path()).env("ADMINISTRATOR", administrator.username());
+        shell.env("PGHOST", "127.0.0.1").env("PGPORT", self.postgres.port().to_string());
+        shell.stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+        let output = run_with_input(shell, typed.as_bytes()).await;
+        assert_eq!(output.code, 0, "{}\n{}", output.out, output.err);
+        output
+    }
+
+    /// Saves the page's settings with the hashes that were printed, and with the addresses of the providers.
+    fn write_settings(&self, printed: &str, postmark: &str, relay: &SmtpServer, authority: &Authority) {
+        let hashes: Vec<&str> = printed.split("sha256:").skip(1).map(|rest| &rest[..64]).collect();
+        let ca_file = self.home.path().join("relay.crt");
+        fs::write(&ca_file, authority.pem()).unwrap();
+        let mut settings = self.localized(&blocks(PAGE, "toml")[0]);
+        for (from, to) in [
+            ("0".repeat(64), hashes[0].to_owned()),
+            ("1".repeat(64), hashes[1].to_owned()),
+            ("/postrider?host=/run/postgresql".into(), format!("127.0.0.1:{}/postrider", self.postgres.port())),
+            ("\"postmark\"".into(), format!("\"postmark\"\nurl = {postmark:?}")),
+            (
+                "\"smtp.example.net\"".into(),
+                format!("\"localhost\"\nport = {}\nca_file = {ca_file:?}", relay.address().port()),
+            ),
+        ] {
+            // Without one of these replacements, the service would call a real host.
+            assert_eq!(settings.matches(&from).count(), 1, "{from}");
+            settings = settings.replace(&from, &to);
+        }
+        fs::write(self.home.path().join("etc/postrider.toml"), settings).unwrap();
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs curl"]
+async fn the_page_leads_to_an_email_through_the_second_provider() {
+    let (at_postmark, authority) = (Subjects::default(), Authority::new());
+    let (postmark, relay) = (start_postmark(at_postmark.clone()).await, start_relay(&authority).await);
+    let machine = Machine::new().await;
+    let commands = blocks(PAGE, "sh");
+    let (before, after) = commands.split_at(commands.iter().position(|block| block.contains(" migrate")).unwrap());
+
+    let prepared = machine.follow(before, &format!("{TOKEN}\n{PASSWORD}\n")).await;
+    machine.write_settings(&prepared.err, &postmark, &relay, &authority);
+    let CommandOutput { out, .. } = machine.follow(after, "").await;
+
+    let at_relay: Vec<String> = relay.inbox().all().iter().map(|mail| mail.subject.clone()).collect();
+    let test_email = at_relay[0].as_str();
+    assert_eq!(at_relay, [test_email, "Failover drill"]);
+    assert_eq!(at_postmark.lock()[1..], ["First email"]);
+    let mut rest = out.as_str();
+    for promised in
+        ["ready", "SUCCESS_SENT", "<title>", "\"ignored\":1", "MISCONFIGURED", "backup", "working", "working"]
+    {
+        (_, rest) = rest.split_once(promised).unwrap_or_else(|| panic!("{promised} is missing from:\n{out}"));
+    }
+}
