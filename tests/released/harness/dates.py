@@ -15,7 +15,8 @@ def is_original(email: str) -> bool:
 
 class DateShift:
     """Moves all times by whole days, so that recorded data is 2 to 26 hours old: retention, expiry and cooldowns are
-    then as they were. The day of a message is part of its id and of table names, which move as well.
+    then as they were. The day of a message is part of its id, of table names and of the names of objects, which move
+    as well. With `extra_days` the data is that much older.
     """
 
     DATE = re.compile(r"(?<![0-9A-Za-z-])(20\d\d)-(\d\d)-(\d\d)(?![0-9-])")
@@ -23,12 +24,15 @@ class DateShift:
     ID = re.compile(r"\b([0-9a-f]{8})-([0-9a-f]{4})-([07][0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12})\b")
     EVENT = re.compile(r"(?<=evt_)[0-9a-f]{12}")
     BOUNDARY = re.compile(r"([0-9a-f]{12})(7[0-9a-f]{19})")
+    DAY_FOLDER = re.compile(r"(?<=/)\d{8}(?=/)")
+    # The time in `Location.object` of stored content, in the hexadecimal of a dump.
+    LOCATION = re.compile(r"(?<=b201[0-9a-f]{2}0a10)[0-9a-f]{12}(?=7)")
     HEADER = re.compile(r"(?m)^Date: \w{3}, (\d\d \w{3} \d{4}) ")
 
-    def __init__(self, recorded_at):
+    def __init__(self, recorded_at: datetime, extra_days: int = 0) -> None:
         self.recorded_at = recorded_at
         age = datetime.now(timezone.utc) - recorded_at - timedelta(hours=2)
-        self.days = age // timedelta(days=1)
+        self.days = age // timedelta(days=1) - extra_days
 
     def statistics_minutes(self) -> int:
         """How far the statistics move. The shortest chart shows one hour, so they end less than 20 minutes ago. They
@@ -43,6 +47,14 @@ class DateShift:
     def to_recorded(self, text):
         """Text of today as it would have been recorded."""
         return self._shift(text, -self.days)
+
+    def object_to_today(self, name: str) -> str:
+        """The recorded name of an object as it would be today."""
+
+        def folder(match: re.Match[str]) -> str:
+            return f"{datetime.strptime(match[0], '%Y%m%d') + timedelta(days=self.days):%Y%m%d}"
+
+        return self.DAY_FOLDER.sub(folder, self.to_today(name))
 
     def _is_near(self, time):
         return abs(time - self.recorded_at) < timedelta(days=abs(self.days) + 200)
@@ -65,6 +77,7 @@ class DateShift:
         text = self.DATE.sub(lambda match: date(match, "%Y-%m-%d"), text)
         text = self.TABLE.sub(lambda match: date(match, "%Y%m%d"), text)
         text = self.EVENT.sub(lambda match: milliseconds(match[0]), text)
+        text = self.LOCATION.sub(lambda match: milliseconds(match[0]), text)
         return self.ID.sub(uuid, text)
 
     def email_to_recorded(self, text):

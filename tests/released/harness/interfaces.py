@@ -4,14 +4,21 @@ For each there is a function that lists what a program has, which `record` keeps
 everything that was recorded and is gone.
 """
 
+import pathlib
 import re
 import tomllib
+from collections.abc import Iterator
 
 import grpc
 from google.protobuf import descriptor_pb2
 
+from .api import Caller
 from .comparison import differences, lines_of
+from .processes import Program
 
+# Help and reflection depend only on the program, so it is asked once for all folders.
+COMMANDS: dict[pathlib.Path, set[str]] = {}
+REFLECTED: dict[tuple[pathlib.Path, str, str], list[descriptor_pb2.FileDescriptorProto]] = {}
 
 # The units that `check-config` writes, a month and a year by their average.
 SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3_600, "day": 86_400, "month": 2_630_016, "year": 31_557_600}
@@ -118,7 +125,9 @@ def blocks(text):
 
 
 def broken_commands(program):
-    now = set(commands(program))
+    if program.binary not in COMMANDS:
+        COMMANDS[program.binary] = set(commands(program))
+    now = COMMANDS[program.binary]
     for line in lines_of(program.folder / "cli.txt"):
         # The meaning of an exit code may be worded differently.
         code = line.split(":")[0] + ":" if line.startswith("exit ") else None
@@ -172,7 +181,14 @@ def elements_of_message(message, prefix):
 HEALTH = ("", "postrider.v1.EmailService", "postrider.v1.OperatorService", "postrider.outbox.days_ahead")
 
 
-def broken_contract(caller):
+def reflect(program: Program, caller: Caller, version: str, symbol: str) -> list[descriptor_pb2.FileDescriptorProto]:
+    key = program.binary, version, symbol
+    if key not in REFLECTED:
+        REFLECTED[key] = caller.call_reflection(version, symbol)
+    return REFLECTED[key]
+
+
+def broken_contract(program: Program, caller: Caller) -> Iterator[str]:
     """Services and their messages, by the reflection that grpcurl and k6 use, and the standard health check. How
     content is stored is not part of it.
     """
@@ -182,7 +198,7 @@ def broken_contract(caller):
     ]
     for version in ("v1", "v1alpha"):
         try:
-            files = {file.name: file for symbol in symbols for file in caller.call_reflection(version, symbol)}
+            files = {file.name: file for symbol in symbols for file in reflect(program, caller, version, symbol)}
         except grpc.RpcError as error:
             yield f"contract.binpb: reflection {version} does not answer: {error.code().name} {error.details()}"
             continue

@@ -44,7 +44,9 @@ class StoredMessages:
 
     def answers(self, clients):
         """What is answered of each message, given by its id and its client, while nothing is sent."""
-        rows = json.loads(self.postgres.sql("outbox", "select json_agg(outbox) from postrider.outbox") or "null") or []
+        # Without statistics, Postgres expects many rows and would take seconds to compile the query.
+        query = "set jit = off; select json_agg(outbox) from postrider.outbox"
+        rows = json.loads(self.postgres.sql("outbox", query) or "null") or []
         rows = {row["id"]: row for row in self.to_recorded(rows)}
         for id, client in clients.items():
             message = self.call("operations", "OperatorService/GetMessage", {"messageId": id})

@@ -142,8 +142,8 @@ class Postgres:
         return self.run("psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-d", self.url(database), "-f", "-", text=text)
 
     def restore(self, folder, dates):
-        """Creates the database as the released version left it."""
-        self.sql("postgres", "create database outbox")
+        """Creates the database as the released version left it, in place of that of the folder before."""
+        self.sql("postgres", "drop database if exists outbox with (force); create database outbox")
         self.sql("outbox", dates.to_today((folder / "data.sql").read_text()))
         if self.sql("outbox", "select to_regclass('postrider.status_subscription')").strip():
             # This time identifies a subscription in stored cursors, so it must not move.
@@ -168,6 +168,7 @@ class Program:
             "events": workspace.port(),
             "submission": workspace.port(),
             "submission_tls": workspace.port(),
+            "store": workspace.port(),
             "http": providers.http_port,
             "smtp": providers.smtp_port,
         }
