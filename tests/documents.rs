@@ -123,6 +123,7 @@ fn every_snippet_is_part_of_an_example() {
     for (language, folder) in [
         ("java", "deploy/examples/java"),
         ("go", "deploy/examples/go"),
+        ("javascript", "deploy/examples/node"),
         ("python", "deploy/examples/python"),
         ("rust", "deploy/examples/rust"),
     ] {

@@ -1,50 +1,55 @@
-//! The examples of `docs/clients.md` in languages that Debian has gRPC for, compiled unchanged except for the address.
+//! The examples of `docs/clients.md`, compiled unchanged with the files of `postrider proto`.
 //!
-//! A second program in the same language follows the message that each example sends.
+//! Each is compiled once, so one test checks all its behaviour.
 
 mod go;
 mod java;
+mod node;
+mod python;
+mod rust;
+mod service;
 
 use std::{
     fs,
+    io::ErrorKind,
+    net::TcpListener,
     path::{Path, PathBuf},
 };
 
+use tempfile::TempDir;
 use tokio::process::Command;
 
+use self::service::{KEY, Service};
 use super::{foreign, gateway};
 use crate::support::{
-    installed::repository,
-    program::{CommandOutput, Program, run},
+    documents::{files, read},
+    program::{CommandOutput, Program, postrider, run},
 };
 
-/// The address of the service in the examples.
-const ADDRESS: &str = "127.0.0.1:50051";
-
-/// The files of the contract that a user copies.
-const CONTRACT: [&str; 2] = ["postrider/v1/email.proto", "postrider/v1/email_service.proto"];
-
-/// A folder with sources that call that service.
-struct Sources {
+/// A copy of an example, with the contract in its folder `proto`.
+struct Example {
+    root: TempDir,
     folder: PathBuf,
-    address: String,
 }
 
-impl Sources {
-    fn new(program: &Program) -> Self {
-        Self { folder: program.workspace.path().join("sources"), address: program.address.replace("http://", "") }
+impl Example {
+    async fn copy(language: &str) -> Self {
+        let root = tempfile::tempdir().expect("a folder");
+        // With this path, the root is a GOPATH.
+        let example = Self { folder: root.path().join("src/shop"), root };
+        let source = Path::new("deploy/examples").join(language);
+        for file in files(&source) {
+            example.add(&file, file.strip_prefix(&source).expect("a file of the example"));
+        }
+        example.compile(&mut postrider(["proto", "proto"])).await;
+        example
     }
 
-    /// Copies a file, or the files of a folder, into a folder.
-    fn add(&self, source: &str, folder: &str) {
-        let source = repository(source);
-        let files = if source.is_dir() { entries(&source) } else { vec![source] };
-        let folder = self.folder.join(folder);
-        fs::create_dir_all(&folder).expect("a folder");
-        for file in files {
-            let text = fs::read_to_string(&file).expect("a source").replace(ADDRESS, &self.address);
-            fs::write(folder.join(file.file_name().expect("a name")), text).expect("it is written");
-        }
+    /// Copies a file of the repository into the example.
+    fn add(&self, source: impl AsRef<Path>, name: impl AsRef<Path>) {
+        let copy = self.folder.join(name);
+        fs::create_dir_all(copy.parent().expect("a folder")).expect("a folder");
+        fs::copy(source, copy).expect("the file is copied");
     }
 
     /// Runs a compiler, which may take long on a busy machine.
@@ -53,14 +58,76 @@ impl Sources {
         assert!(output.status.success(), "{compiler:?}: {}", String::from_utf8_lossy(&output.stderr));
     }
 
-    /// Runs what was compiled.
-    async fn run(&self, program: &str, arguments: &[&str]) -> CommandOutput {
-        let mut program = foreign(self.folder.join(program));
-        program.args(arguments).current_dir(&self.folder);
-        run(program).await
+    /// A program and its first arguments, in the folder of the example.
+    fn command(&self, words: &[&str]) -> Command {
+        let mut command = foreign(words[0]);
+        command.args(&words[1..]).current_dir(&self.folder);
+        command
     }
 }
 
-fn entries(folder: &Path) -> Vec<PathBuf> {
-    fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path()).collect()
+/// The line of `docs/clients.md` that has this option, to be run with Debian's programs.
+fn documented(option: &str) -> Command {
+    let page = read("docs/clients.md");
+    let line = page.lines().find(|line| line.contains(option)).expect("the page has the command");
+    let mut shell = foreign("/bin/sh");
+    shell.args(["-c", line]).env("PATH", "/usr/bin:/bin");
+    shell
+}
+
+/// Runs a command with the three variables. An empty value counts as none.
+async fn run_with(mut command: Command, arguments: &[&str], [address, ca_file, key]: [&str; 3]) -> CommandOutput {
+    command.envs([("POSTRIDER_ADDRESS", address), ("POSTRIDER_CA_FILE", ca_file), ("POSTRIDER_API_KEY", key)]);
+    command.args(arguments);
+    run(command).await
+}
+
+/// Checks what all examples do. `send` takes an invoice number and a recipient, and prints the message ID.
+///
+/// Returns the ID of the one message that the service has afterwards.
+async fn check(service: &Service, send: impl Fn() -> Command) -> String {
+    let id = repeats_a_call_whose_reply_is_lost(service, send()).await;
+    does_not_repeat_a_refused_call(service, &send).await;
+    calls_this_machine_without_tls(send()).await;
+    calls_no_other_host_without_tls(send()).await;
+    id
+}
+
+async fn repeats_a_call_whose_reply_is_lost(service: &Service, send: Command) -> String {
+    let (address, relay) = service.lose_first_reply().await;
+    let sent = run_with(send, &["4711", "anna@example.com"], [&address, &service.ca_file, KEY]).await;
+    let id = sent.well().trim().to_owned();
+    assert!(relay.has_lost_a_reply());
+    assert_eq!(service.message_ids().await, [id.as_str()]);
+    id
+}
+
+async fn does_not_repeat_a_refused_call(service: &Service, send: impl Fn() -> Command) {
+    for (recipient, key, message) in [
+        ("anna@example.com", "a wrong key", "unknown API key"),
+        ("anna@example.com", "", "the call needs an API key"),
+        ("nobody", KEY, "email.to[0].address: has no"),
+    ] {
+        let refused = run_with(send(), &["4712", recipient], [&service.address, &service.ca_file, key]).await;
+        assert!(refused.code == 1 && refused.err.contains(message), "{refused:?}");
+    }
+    assert_eq!(service.calls_with(["UNAUTHENTICATED", "INVALID_ARGUMENT"]).await, [2.0, 1.0]);
+}
+
+async fn calls_this_machine_without_tls(send: Command) {
+    let (_sink, settings) = gateway().await;
+    let program = Program::serve(&settings).await;
+    run_with(send, &["4711", "anna@example.com"], [&program.address, "", ""]).await.well();
+    assert_eq!(program.database().count("message").await, 1);
+    program.stop().await;
+}
+
+async fn calls_no_other_host_without_tls(send: Command) {
+    // The examples take this address for that of another machine.
+    let other = TcpListener::bind("127.0.0.2:0").expect("a port");
+    other.set_nonblocking(true).expect("the option exists");
+    let address = format!("http://{}", other.local_addr().expect("an address"));
+    let refused = run_with(send, &["4711", "anna@example.com"], [&address, "", KEY]).await;
+    assert!(refused.code == 1 && refused.err.contains("POSTRIDER_ADDRESS must begin with https://"), "{refused:?}");
+    assert_eq!(other.accept().expect_err("no connection").kind(), ErrorKind::WouldBlock);
 }

@@ -1,27 +1,70 @@
 // Sends the email of an invoice through Postrider: send INVOICE RECIPIENT
+//
+// Reads POSTRIDER_ADDRESS, POSTRIDER_CA_FILE and POSTRIDER_API_KEY.
 package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
+	"net/url"
 	"os"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
-	"shop/postriderv1"
+	postriderv1 "shop/postrider/v1"
 )
+
+// apiKey is sent with every call.
+type apiKey string
+
+func (key apiKey) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	return map[string]string{"authorization": "Bearer " + string(key)}, nil
+}
+
+// RequireTransportSecurity is false, since connect allows plain text only on this machine.
+func (apiKey) RequireTransportSecurity() bool { return false }
+
+// connect returns a connection for the whole application. It reconnects by itself.
+func connect() (*grpc.ClientConn, error) {
+	address := os.Getenv("POSTRIDER_ADDRESS")
+	if address == "" {
+		address = "http://127.0.0.1:50051"
+	}
+	target, err := url.Parse(address)
+	var options []grpc.DialOption
+	switch {
+	case err == nil && target.Scheme == "https":
+		tls := credentials.NewTLS(nil)
+		if file := os.Getenv("POSTRIDER_CA_FILE"); file != "" {
+			if tls, err = credentials.NewClientTLSFromFile(file, ""); err != nil {
+				return nil, err
+			}
+		}
+		options = append(options, grpc.WithTransportCredentials(tls))
+	case err == nil && target.Scheme == "http" && (target.Hostname() == "127.0.0.1" || target.Hostname() == "localhost"):
+		options = append(options, grpc.WithInsecure())
+	default:
+		return nil, errors.New("POSTRIDER_ADDRESS must begin with https://, or be http://127.0.0.1:PORT or http://localhost:PORT")
+	}
+	if key := os.Getenv("POSTRIDER_API_KEY"); key != "" {
+		options = append(options, grpc.WithPerRPCCredentials(apiKey(key)))
+	}
+	// Since gRPC 1.63, prefer grpc.NewClient to Dial, and insecure.NewCredentials to WithInsecure.
+	return grpc.Dial(target.Host, options...)
+}
 
 // send repeats the call under its key: it may have been accepted, and is never accepted twice.
 func send(emails postriderv1.EmailServiceClient, request *postriderv1.SendEmailRequest) (*postriderv1.SendEmailResponse, error) {
 	for pause := 200 * time.Millisecond; ; pause *= 2 {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-		response, err := emails.SendEmail(metadata.AppendToOutgoingContext(ctx, "x-client-id", "billing"), request)
+		response, err := emails.SendEmail(ctx, request)
 		cancel()
 		code := status.Code(err)
 		repeat := code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.ResourceExhausted
@@ -43,9 +86,11 @@ func violations(err error) []*errdetails.BadRequest_FieldViolation {
 }
 
 func main() {
+	if len(os.Args) != 3 {
+		log.Fatal("usage: send INVOICE RECIPIENT")
+	}
 	invoice, recipient := os.Args[1], os.Args[2]
-	// A newer gRPC also has grpc.NewClient and insecure.NewCredentials, and prefers them.
-	connection, err := grpc.Dial("127.0.0.1:50051", grpc.WithInsecure())
+	connection, err := connect()
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -68,5 +113,5 @@ func main() {
 		}
 		log.Fatal(err)
 	}
-	fmt.Println(accepted.MessageId, accepted.Status, accepted.Deduplicated)
+	fmt.Println(accepted.MessageId)
 }

@@ -1,8 +1,8 @@
-//! Makes the client of the contract. Needs protoc.
+//! Generates the client from the files that `postrider proto proto` writes. Needs protoc.
 
 fn main() -> std::io::Result<()> {
-    let proto = std::path::Path::new("../../../proto");
     tonic_prost_build::configure()
         .build_server(false)
-        .compile_protos(&[proto.join("postrider/v1/email_service.proto")], &[proto.to_path_buf()])
+        .build_transport(false)
+        .compile_protos(&["proto/postrider/v1/email_service.proto"], &["proto"])
 }

@@ -1,22 +1,59 @@
 //! Sends the email of an invoice through Postrider: send-invoice INVOICE RECIPIENT
+//!
+//! Reads POSTRIDER_ADDRESS, POSTRIDER_CA_FILE and POSTRIDER_API_KEY.
 
-use std::time::Duration;
+use std::{env, error::Error, fs, time::Duration};
 
 use postrider::{Email, Mailbox, SendEmailRequest, SendEmailResponse, email_service_client::EmailServiceClient};
-use tonic::{Code, Request, Status, transport::Channel};
+use tonic::{
+    Code, Request, Status,
+    metadata::AsciiMetadataValue,
+    service::{Interceptor, interceptor::InterceptedService},
+    transport::{Certificate, Channel, ClientTlsConfig},
+};
 use tonic_types::StatusExt as _;
 
 mod postrider {
     tonic::include_proto!("postrider.v1");
 }
 
+type Emails = EmailServiceClient<InterceptedService<Channel, Authorization>>;
+
+/// Adds the API key to every call.
+#[derive(Clone)]
+struct Authorization(Option<AsciiMetadataValue>);
+
+impl Interceptor for Authorization {
+    fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
+        if let Some(value) = &self.0 {
+            request.metadata_mut().insert("authorization", value.clone());
+        }
+        Ok(request)
+    }
+}
+
+/// A client for the whole application. It reconnects by itself.
+fn connect() -> Result<Emails, Box<dyn Error>> {
+    let variable = |name| env::var(name).ok().filter(|value| !value.is_empty());
+    let endpoint = Channel::from_shared(variable("POSTRIDER_ADDRESS").unwrap_or("http://127.0.0.1:50051".into()))?;
+    let endpoint = match (endpoint.uri().scheme_str(), endpoint.uri().host()) {
+        (Some("https"), _) => endpoint.tls_config(match variable("POSTRIDER_CA_FILE") {
+            Some(file) => ClientTlsConfig::new().ca_certificate(Certificate::from_pem(fs::read(file)?)),
+            None => ClientTlsConfig::new().with_webpki_roots(),
+        })?,
+        (Some("http"), Some("127.0.0.1" | "localhost")) => endpoint,
+        _ => Err("POSTRIDER_ADDRESS must begin with https://, or be http://127.0.0.1:PORT or http://localhost:PORT")?,
+    };
+    let key = variable("POSTRIDER_API_KEY").map(|key| format!("Bearer {key}").parse()).transpose()?;
+    Ok(EmailServiceClient::with_interceptor(endpoint.connect_lazy(), Authorization(key)))
+}
+
 /// Repeats the call under its key: it may have been accepted, and is never accepted twice.
-async fn send(emails: &mut EmailServiceClient<Channel>, email: &SendEmailRequest) -> Result<SendEmailResponse, Status> {
+async fn send(emails: &mut Emails, email: &SendEmailRequest) -> Result<SendEmailResponse, Status> {
     let mut pause = Duration::from_millis(200);
     loop {
         let mut request = Request::new(email.clone());
         request.set_timeout(Duration::from_secs(5));
-        request.metadata_mut().insert("x-client-id", "billing".parse().expect("ASCII"));
         match emails.send_email(request).await {
             Ok(response) => return Ok(response.into_inner()),
             Err(status) if is_worth_repeating(&status) && pause < Duration::from_secs(6) => {
@@ -31,12 +68,15 @@ async fn send(emails: &mut EmailServiceClient<Channel>, email: &SendEmailRequest
 /// tonic's own words for a connection that was lost and a deadline that passed are Unknown and Cancelled.
 fn is_worth_repeating(status: &Status) -> bool {
     let code = status.code();
-    matches!(code, Code::Unavailable | Code::DeadlineExceeded | Code::ResourceExhausted | Code::Unknown | Code::Cancelled)
+    matches!(
+        code,
+        Code::Unavailable | Code::DeadlineExceeded | Code::ResourceExhausted | Code::Unknown | Code::Cancelled
+    )
 }
 
 #[tokio::main]
-async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let mut args = std::env::args().skip(1);
+async fn main() -> Result<(), Box<dyn Error>> {
+    let mut args = env::args().skip(1);
     let (Some(invoice), Some(recipient)) = (args.next(), args.next()) else {
         return Err("send-invoice INVOICE RECIPIENT".into());
     };
@@ -52,9 +92,8 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         }),
         ..Default::default()
     };
-    let channel = Channel::from_static("http://127.0.0.1:50051").connect_lazy();
-    match send(&mut EmailServiceClient::new(channel), &request).await {
-        Ok(accepted) => println!("{} {:?}", accepted.message_id, accepted.status()),
+    match send(&mut connect()?, &request).await {
+        Ok(accepted) => println!("{}", accepted.message_id),
         Err(status) => {
             for violation in status.get_details_bad_request().into_iter().flat_map(|bad| bad.field_violations) {
                 println!("{}: {}", violation.field, violation.description);

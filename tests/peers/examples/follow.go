@@ -1,4 +1,4 @@
-// Follows a message until it is sent, and reads why another cannot be told of: follow ADDRESS MESSAGE_ID
+// Follows a message until it is sent, and reads why another cannot be told of: follow MESSAGE_ID
 package main
 
 import (
@@ -7,14 +7,16 @@ import (
 	"io"
 	"log"
 	"os"
+	"strings"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"shop/postriderv1"
+	postriderv1 "shop/postrider/v1"
 )
 
 // follow gives the last status that the stream tells, when it has ended.
@@ -45,15 +47,19 @@ func reason(err error) string {
 }
 
 func main() {
-	address, id := os.Args[1], os.Args[2]
-	connection, err := grpc.Dial(address, grpc.WithInsecure())
+	address, id := strings.TrimPrefix(os.Getenv("POSTRIDER_ADDRESS"), "https://"), os.Args[1]
+	tls, err := credentials.NewClientTLSFromFile(os.Getenv("POSTRIDER_CA_FILE"), "")
+	if err != nil {
+		log.Fatal(err)
+	}
+	connection, err := grpc.Dial(address, grpc.WithTransportCredentials(tls))
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer connection.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	ctx = metadata.AppendToOutgoingContext(ctx, "x-client-id", "billing") // As in the example that sent it.
+	ctx = metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+os.Getenv("POSTRIDER_API_KEY"))
 	emails := postriderv1.NewEmailServiceClient(connection)
 
 	last, err := follow(ctx, emails, id)

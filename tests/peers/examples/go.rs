@@ -1,44 +1,34 @@
-//! The example in Go.
+//! The example in Go. A second program follows its message.
 
-use super::{CONTRACT, Sources, foreign, gateway};
-use crate::support::{
-    installed::{installed, repository},
-    program::Program,
-};
+use super::{Example, KEY, Service, check, documented, foreign, run_with};
+use crate::support::installed::installed;
 
 #[tokio::test]
 #[ignore = "needs go"]
-async fn a_message_of_the_go_example_can_be_followed() {
-    let (_sink, settings) = gateway().await;
-    let program = Program::serve(&settings).await;
-    let sources = Sources::new(&program);
-    compile(&sources).await;
+async fn the_go_example_sends_one_email_that_can_be_followed() {
+    let example = compiled().await;
+    let service = Service::start().await;
+    let id = check(&service, || example.command(&["./bin/shop"])).await;
 
-    let sent = sources.run("send", &["4711", "anna@example.com"]).await;
-    let id = sent.well().split(' ').next().expect("an id");
-    let followed = sources.run("follow", &[&sources.address, id]).await;
-    let expected = "STATUS_SUCCESS_SENT STATUS_SUCCESS_SENT INVOICE\nInvalidArgument INVALID_REQUEST\n";
-    assert_eq!(followed.well(), expected);
-    let refused = sources.run("send", &["4712", "nobody"]).await;
-    assert_eq!((refused.code, refused.out.as_str()), (1, "email.to[0].address: has no \"@\"\n"), "{refused:?}");
-    program.stop().await;
+    let variables = [service.address.as_str(), &service.ca_file, KEY];
+    let followed = run_with(example.command(&["./bin/follow"]), &[&id], variables).await;
+    assert_eq!(followed.well(), "STATUS_SUCCESS_SENT STATUS_SUCCESS_SENT INVOICE\nInvalidArgument INVALID_REQUEST\n");
+    let refused = run_with(example.command(&["./bin/shop"]), &["4712", "nobody"], variables).await;
+    assert_eq!(refused.out, "email.to[0].address: has no \"@\"\n", "{refused:?}");
+    service.stop().await;
 }
 
-async fn compile(sources: &Sources) {
-    sources.add("deploy/examples/go/send.go", "src/shop/send");
-    sources.add("tests/peers/examples/follow.go", "src/shop/follow");
-    let module = CONTRACT.map(|file| format!("M{file}=shop/postriderv1")).join(",");
-    let mut protoc = foreign(installed("/usr/bin/protoc"));
-    protoc.args(["--plugin=/usr/bin/protoc-gen-go", "--plugin=/usr/bin/protoc-gen-go-grpc"]);
-    protoc.args(["--go_out=src", "--go-grpc_out=src"]).arg("-I").arg(repository("proto"));
-    protoc.args([format!("--go_opt={module}"), format!("--go-grpc_opt={module}")]).args(CONTRACT);
-    sources.compile(&mut protoc).await;
+async fn compiled() -> Example {
+    let example = Example::copy("go").await;
+    example.add("tests/peers/examples/follow.go", "follow/follow.go");
+    example.compile(&mut documented("--go_out")).await;
 
     // Debian's program, whatever the PATH has, since it matches Debian's libraries.
     let mut go = foreign(installed("/usr/bin/go"));
-    go.args(["build", "-o", ".", "shop/send", "shop/follow"]);
-    go.env("GOPATH", format!("{}:/usr/share/gocode", sources.folder.display())).env("GO111MODULE", "off");
+    go.args(["build", "-o", "bin/", "shop", "shop/follow"]);
+    go.env("GOPATH", format!("{}:/usr/share/gocode", example.root.path().display())).env("GO111MODULE", "off");
     // Keeps compiled packages for the next run.
     go.env("GOCACHE", concat!(env!("CARGO_TARGET_TMPDIR"), "/go"));
-    sources.compile(&mut go).await;
+    example.compile(&mut go).await;
+    example
 }

@@ -1,34 +1,42 @@
-//! The example in Java. Spring is not started, since Debian's version does not run on Debian's Java.
+//! The example in Java. Spring is not started, since Debian's version does not run on Debian's Java: `Send` takes its
+//! place. A second program follows the message.
 
-use super::{CONTRACT, Sources, foreign, gateway};
-use crate::support::{
-    installed::{installed, repository},
-    program::Program,
-};
+use std::env::consts::ARCH;
+
+use super::{Example, KEY, Service, check, foreign, run_with};
+use crate::support::installed::installed;
 
 #[tokio::test]
 #[ignore = "needs java"]
-async fn a_message_of_the_java_example_can_be_followed() {
-    let (_sink, settings) = gateway().await;
-    let program = Program::serve(&settings).await;
-    let sources = Sources::new(&program);
-    compile(&sources).await;
-    let followed = sources.run("/usr/bin/java", &["-cp", "classes:/usr/share/java/*", "shop.Follow"]).await;
-    let expected = "STATUS_SUCCESS_SENT STATUS_SUCCESS_SENT INVOICE\n\
-                    email.to[0].address: has no \"@\"\nINVALID_ARGUMENT INVALID_REQUEST\n";
-    assert_eq!(followed.well(), expected);
-    program.stop().await;
+async fn the_java_example_sends_one_email_that_can_be_followed() {
+    let example = compiled().await;
+    // Debian's Netty has TLS for HTTP/2 only with this library, and looks for it under another name.
+    example.add(installed(&format!("/usr/lib/{ARCH}-linux-gnu/jni/libnetty-tcnative.so")), "libnetty_tcnative.so");
+    let java = |class| {
+        let mut java = example.command(&["/usr/bin/java", "-XX:TieredStopAtLevel=1", "-Djava.library.path=."]);
+        java.args(["-cp", "classes:/usr/share/java/*", class]);
+        java
+    };
+    let service = Service::start().await;
+    let id = check(&service, || java("shop.Send")).await;
+
+    let followed = run_with(java("shop.Follow"), &[&id], [&service.address, &service.ca_file, KEY]).await;
+    assert_eq!(followed.well(), "STATUS_SUCCESS_SENT STATUS_SUCCESS_SENT INVOICE\nINVALID_ARGUMENT INVALID_REQUEST\n");
+    service.stop().await;
 }
 
-async fn compile(sources: &Sources) {
-    sources.add("deploy/examples/java/src/main/java/shop", "shop");
-    sources.add("tests/peers/examples/Follow.java", "shop");
+async fn compiled() -> Example {
+    let example = Example::copy("java").await;
+    example.add("tests/peers/examples/Send.java", "shop/Send.java");
+    example.add("tests/peers/examples/Follow.java", "shop/Follow.java");
+    example.add("tests/peers/error_details.proto", "proto/error_details.proto");
     let mut protoc = foreign(installed("/usr/bin/protoc"));
     protoc.args(["--plugin=protoc-gen-grpc-java=/usr/bin/grpc_java_plugin", "--java_out=.", "--grpc-java_out=."]);
-    protoc.arg("-I").arg(repository("proto")).arg("-I").arg(repository("tests/peers"));
-    sources.compile(protoc.args(CONTRACT).arg("error_details.proto")).await;
+    protoc.args(["-Iproto", "postrider/v1/email.proto", "postrider/v1/email_service.proto", "error_details.proto"]);
+    example.compile(&mut protoc).await;
 
     let mut javac = foreign(installed("/usr/bin/javac"));
-    javac.args(["-proc:none", "-cp", "/usr/share/java/*:.", "-d", "classes", "shop/Follow.java"]);
-    sources.compile(&mut javac).await;
+    javac.args(["-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", "/usr/share/java/*:.:src/main/java"]);
+    example.compile(javac.args(["-d", "classes", "shop/Send.java", "shop/Follow.java"])).await;
+    example
 }

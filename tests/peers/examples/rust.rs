@@ -1,0 +1,53 @@
+//! The example in Rust.
+//!
+//! Its dependencies would take minutes to compile, so it reuses those of Postrider. They have more features than it asks
+//! for: a feature that is missing in its manifest is not noticed here.
+
+use std::{env, fs};
+
+use super::{Example, KEY, Service, check, foreign, run_with};
+use crate::support::{documents::read, installed::installed};
+
+const TARGET: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/..");
+
+#[tokio::test]
+#[ignore = "needs protoc"]
+async fn the_rust_example_sends_one_email() {
+    let example = compiled().await;
+    let program = format!("{TARGET}/debug/examples/send-invoice");
+    let send = || example.command(&[&program]);
+    let service = Service::start().await;
+    check(&service, send).await;
+
+    let refused = run_with(send(), &["4712", "nobody"], [&service.address, &service.ca_file, KEY]).await;
+    assert_eq!(refused.out, "email.to[0].address: has no \"@\"\n", "{refused:?}");
+    service.stop().await;
+}
+
+async fn compiled() -> Example {
+    let example = Example::copy("rust").await;
+    share_dependencies(&example);
+    let mut cargo = foreign(env!("CARGO"));
+    cargo.args(["build", "--offline", "--workspace", "--example", "send-invoice", "--target-dir", TARGET]);
+    // Cargo sets these for a test. The build script of ring watches them, and would run again.
+    let is_of_this_package =
+        |name: &str| ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"].iter().any(|p| name.starts_with(p));
+    for (name, _) in env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_of_this_package)) {
+        cargo.env_remove(name);
+    }
+    example.compile(cargo.env("PROTOC", installed("/usr/bin/protoc"))).await;
+    example
+}
+
+/// Adds Postrider's manifest to the workspace of the example, so that Cargo selects the same versions, features and
+/// profile. Postrider itself is not compiled.
+fn share_dependencies(example: &Example) {
+    example.add("Cargo.lock", "Cargo.lock");
+    for file in ["Cargo.toml", "build.rs", "src/lib.rs", "src/main.rs", "tests/main.rs"] {
+        example.add(file, format!("postrider/{file}"));
+    }
+    let (manifest, ours) = (example.folder.join("Cargo.toml"), read("Cargo.toml"));
+    let profiles = &ours[ours.find("[profile.").expect("the profiles are last")..];
+    // Its last line is `[workspace]`.
+    fs::write(&manifest, format!("{}members = [\"postrider\"]\n{profiles}", read(&manifest))).expect("it is written");
+}

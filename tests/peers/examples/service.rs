@@ -1,0 +1,132 @@
+//! The service that the examples call, with an API key and a certificate of a private authority.
+
+use std::{
+    net::SocketAddr,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+};
+
+use postrider::{config::KeyHash, sandbox::http::HttpServer};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use sqlx::PgPool;
+use tokio::{
+    io::{self, AsyncReadExt, AsyncWriteExt},
+    net::{TcpListener, TcpStream},
+    task::JoinSet,
+};
+use tokio_util::task::AbortOnDropHandle;
+
+use super::gateway;
+use crate::support::{
+    program::{Program, Workspace},
+    web::Metrics,
+};
+
+pub(super) const KEY: &str = "the-key-of-billing";
+
+pub(super) struct Service {
+    /// Its URL, with `https`.
+    pub(super) address: String,
+    pub(super) ca_file: String,
+    program: Program,
+    _sink: HttpServer,
+}
+
+/// A relay to the service. It ends when it is dropped.
+pub(super) struct Relay {
+    has_lost: Arc<AtomicBool>,
+    _accepting: AbortOnDropHandle<()>,
+}
+
+impl Service {
+    pub(super) async fn start() -> Self {
+        let (sink, provider) = gateway().await;
+        let settings = format!(
+            "[server.tls]\ncertificate_file = \"tls.crt\"\nkey_file = \"tls.key\"\n[web]\nlisten = \"127.0.0.1:0\"\n\
+             [clients.billing]\nkeys = [\"{}\"]\n{provider}",
+            KeyHash::of(KEY.as_bytes()),
+        );
+        let workspace = Workspace::new(&settings).await;
+        let ca_file = write_certificates(&workspace);
+        let program = workspace.serve().await;
+        Self { address: program.address.replace("http://", "https://"), ca_file, program, _sink: sink }
+    }
+
+    /// Starts a relay that closes a connection instead of passing on the reply for the first message. Returns its URL.
+    pub(super) async fn lose_first_reply(&self) -> (String, Relay) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let url = format!("https://{}", listener.local_addr().expect("an address"));
+        let service: SocketAddr = self.address.trim_start_matches("https://").parse().expect("an address");
+        let has_lost = Arc::new(AtomicBool::new(false));
+        let (database, lost) = (self.program.database().sql.clone(), has_lost.clone());
+        let accepting = tokio::spawn(async move {
+            let mut connections = JoinSet::new();
+            while let Ok((client, _)) = listener.accept().await {
+                connections.spawn(relay(client, service, database.clone(), lost.clone()));
+            }
+        });
+        (url, Relay { has_lost, _accepting: AbortOnDropHandle::new(accepting) })
+    }
+
+    pub(super) async fn message_ids(&self) -> Vec<String> {
+        self.program.database().scalar("select array(select id::text from message)").await
+    }
+
+    /// How many calls have ended with each of these codes.
+    pub(super) async fn calls_with<const N: usize>(&self, codes: [&str; N]) -> [f64; N] {
+        let web = self.program.logged_address("metrics and probes are served").await;
+        // The client needs a crypto provider. Another test may have installed it already.
+        drop(rustls::crypto::ring::default_provider().install_default());
+        let response = reqwest::get(format!("http://{web}/metrics")).await.expect("a response");
+        let metrics = Metrics(response.text().await.expect("a text"));
+        codes.map(|code| metrics.value("rpc_server_call_duration_seconds_count", &[("rpc_response_status_code", code)]))
+    }
+
+    pub(super) async fn stop(self) {
+        self.program.stop().await;
+    }
+}
+
+impl Relay {
+    pub(super) fn has_lost_a_reply(&self) -> bool {
+        self.has_lost.load(Ordering::SeqCst)
+    }
+}
+
+/// Passes data both ways. The data is encrypted, so the reply is recognized by the commit that precedes it.
+async fn relay(mut client: TcpStream, service: SocketAddr, database: PgPool, lost: Arc<AtomicBool>) -> io::Result<()> {
+    let mut service = TcpStream::connect(service).await?;
+    let ((mut from_client, mut to_client), (mut from_service, mut to_service)) = (client.split(), service.split());
+    let replies = async {
+        let mut buffer = vec![0; 16 * 1024];
+        loop {
+            let read = from_service.read(&mut buffer).await?;
+            let is_stored = sqlx::query_scalar("select exists (select from message)").fetch_one(&database);
+            let is_stored: bool = is_stored.await.expect("the statement is right");
+            if read == 0 || (is_stored && !lost.swap(true, Ordering::SeqCst)) {
+                return io::Result::Ok(());
+            }
+            to_client.write_all(&buffer[..read]).await?;
+        }
+    };
+    tokio::select! {
+        ended = io::copy(&mut from_client, &mut to_service) => ended.map(drop),
+        ended = replies => ended,
+    }
+}
+
+/// Writes the certificate and the key of the service. Returns the file of their authority.
+fn write_certificates(workspace: &Workspace) -> String {
+    let mut authority = CertificateParams::default();
+    authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    // OpenSSL takes a certificate for self-signed if it has the name of its issuer.
+    authority.distinguished_name.push(DnType::CommonName, "The authority of the shop");
+    let authority = CertifiedIssuer::self_signed(authority, KeyPair::generate().expect("a key")).expect("an authority");
+    let key = KeyPair::generate().expect("a key");
+    let service = CertificateParams::new(vec!["127.0.0.1".to_owned()]).expect("a name");
+    workspace.write("tls.crt", service.signed_by(&key, &authority).expect("a certificate").pem());
+    workspace.write("tls.key", key.serialize_pem());
+    workspace.write("ca.crt", authority.pem()).display().to_string()
+}
