@@ -56,6 +56,7 @@ check: postgres
 	RUSTDOCFLAGS="--deny warnings" cargo doc --locked --no-deps --document-private-items
 	.ci/sqlx --check
 	.ci/buf
+	.ci/node
 
 dist:
 	@.ci/packages dpkg-shlibdeps=dpkg-dev git=git

@@ -23,7 +23,7 @@ impl Secrets {
         for (name, content) in [
             ("database-url", "postgres://postrider@localhost/of_the_secret"),
             ("backup-password", "secret"),
-            ("events-password", "sixteen characters"),
+            ("events-password", "sixteen-characters"),
             ("primary-key", "secret"),
             ("gateway-token", "secret"),
             ("relay-password", "secret"),
