@@ -43,8 +43,9 @@ async fn assert_complete(folder: &Path, prefix: &str) {
 async fn both_packages_are_complete_and_match_their_checksums() {
     let work = tempfile::tempdir().unwrap();
     let work = work.path();
-    // Compressing the debug information would take most of the time.
-    shell(work, r#"strip -o program "$PROGRAM" && "$BUILD" program 'the packages'"#).await;
+    // Compressing a debug build well would take most of the time.
+    let build = r#"strip -o program "$PROGRAM" && GZIP=-1 DPKG_DEB_COMPRESSOR_LEVEL=1 "$BUILD" program 'the packages'"#;
+    shell(work, build).await;
     let checked = shell(work, "cd 'the packages' && sha256sum --check SHA256SUMS").await;
     assert_eq!(checked.matches(": OK\n").count(), 2, "{checked}");
 
