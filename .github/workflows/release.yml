@@ -85,5 +85,6 @@ jobs:
       - name: Publish the packages
         run: |
           sha256sum postrider* >SHA256SUMS
+          [[ $GITHUB_REF_NAME == *-* ]] && prerelease=true || prerelease=false
           gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --generate-notes \
-            postrider* SHA256SUMS
+            --prerelease="$prerelease" postrider* SHA256SUMS

@@ -149,7 +149,9 @@ async fn the_page_leads_to_an_email_through_the_second_provider() {
     let (at_postmark, authority) = (Subjects::default(), Authority::new());
     let (postmark, relay) = (start_postmark(at_postmark.clone()).await, start_relay(&authority).await);
     let machine = Machine::new().await;
-    let commands = blocks(PAGE, "sh");
+    let mut commands = blocks(PAGE, "sh");
+    let events = commands.iter().position(|block| block.starts_with("postrider events")).unwrap();
+    commands.insert(events, "report_delivery".to_owned());
     let (before, after) = commands.split_at(commands.iter().position(|block| block.contains(" migrate")).unwrap());
 
     let prepared = machine.follow(before, &format!("{TOKEN}\n{PASSWORD}\n")).await;
@@ -160,10 +162,20 @@ async fn the_page_leads_to_an_email_through_the_second_provider() {
     let test_email = at_relay[0].as_str();
     assert_eq!(at_relay, [test_email, "Failover drill"]);
     assert_eq!(at_postmark.lock()[1..], ["First email"]);
-    let mut rest = out.as_str();
-    for promised in
-        ["ready", "SUCCESS_SENT", "<title>", "\"ignored\":1", "MISCONFIGURED", "backup", "working", "working"]
-    {
-        (_, rest) = rest.split_once(promised).unwrap_or_else(|| panic!("{promised} is missing from:\n{out}"));
+    // What the page promises, in its order: the words of one line each.
+    let mut lines = out.lines();
+    for words in [
+        &["ready"][..],
+        &["SUCCESS_SENT"],
+        &["ATTEMPT", "primary", "ACCEPTED"],
+        &["<title>Sign in"],
+        &["\"ignored\":1"],
+        &["DELIVERED", "you@example.org"],
+        &["ATTEMPT", "primary", "MISCONFIGURED"],
+        &["ATTEMPT", "backup", "ACCEPTED"],
+        &["backup", "smtp", " working "],
+        &["primary", "postmark", " working "],
+    ] {
+        assert!(lines.any(|line| words.iter().all(|word| line.contains(word))), "{words:?} is missing from:\n{out}");
     }
 }

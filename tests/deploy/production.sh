@@ -1,9 +1,9 @@
 # shellcheck shell=bash
-# Stand-ins for the commands of docs/production.md that need root.
+# Stand-ins for the commands of docs/production.md that need root, and for the webhook of Postmark.
 
 apt-get() { :; }
 
-# runuser -u USER -- COMMAND...: PostgreSQL takes the command for that user's.
+# runuser -u USER -- COMMAND...: the command connects to PostgreSQL as that user.
 runuser() {
   local user=$2
   [ "$user" != postgres ] || user=$ADMINISTRATOR
@@ -30,4 +30,18 @@ systemctl() {
       ;;
     *) return 1 ;;
   esac
+}
+
+# Reports the only message as delivered, and waits until the event is in the stream.
+report_delivery() {
+  local id
+  id=$(psql --username=postrider --tuples-only --no-align --command='select id from postrider.message')
+  curl --fail --silent --user "postmark:$(cat /etc/postrider/events-password)" http://127.0.0.1:8080/events/primary \
+    --data "{\"RecordType\": \"Delivery\", \"MessageID\": \"$id\", \"Metadata\": {\"postrider_id\": \"$id\"},
+             \"Recipient\": \"you@example.org\", \"DeliveredAt\": \"$(date --utc +%FT%TZ)\"}" >/dev/null
+  for _ in {1..300}; do
+    [ -z "$(postrider events --api-key-file ~/shop.key)" ] || return 0
+    sleep 0.1
+  done
+  return 1
 }

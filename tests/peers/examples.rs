@@ -88,6 +88,7 @@ async fn run_with(mut command: Command, arguments: &[&str], [address, ca_file, k
 async fn check(service: &Service, send: impl Fn() -> Command) -> String {
     let id = repeats_a_call_whose_reply_is_lost(service, send()).await;
     does_not_repeat_a_refused_call(service, &send).await;
+    calls_no_server_that_it_does_not_trust(service, send()).await;
     calls_this_machine_without_tls(send()).await;
     calls_no_other_host_without_tls(send()).await;
     id
@@ -112,6 +113,11 @@ async fn does_not_repeat_a_refused_call(service: &Service, send: impl Fn() -> Co
         assert!(refused.code == 1 && refused.err.contains(message), "{refused:?}");
     }
     assert_eq!(service.calls_with(["UNAUTHENTICATED", "INVALID_ARGUMENT"]).await, [2.0, 1.0]);
+}
+
+async fn calls_no_server_that_it_does_not_trust(service: &Service, send: Command) {
+    let refused = run_with(send, &["4713", "anna@example.com"], [&service.address, "", KEY]).await;
+    assert_eq!((refused.code, service.message_ids().await.len()), (1, 1), "{refused:?}");
 }
 
 async fn calls_this_machine_without_tls(send: Command) {

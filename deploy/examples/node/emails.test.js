@@ -44,7 +44,7 @@ test("an address that bounced gets no second invoice", async () => {
   assert.equal(await eventually(async () => (await postrider.status(second)).recipients[0].code), "SUPPRESSED");
 });
 
-// The last test, since `primary` needs some seconds to get all emails again.
+// The last test, since the circuit breaker of `primary` takes some seconds to close again.
 test("an invoice arrives while the first provider fails", async (t) => {
   await postrider.setFault("primary", "status:503");
   t.after(() => postrider.setFault("primary", "none"));
