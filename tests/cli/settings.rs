@@ -1,6 +1,7 @@
 //! `postrider check-config`, `serve` and `migrate`: errors about invalid settings and unusable databases.
 
-use postrider::config::KeyHash;
+use clap::CommandFactory as _;
+use postrider::{cli::Cli, config::KeyHash};
 use secrecy::ExposeSecret;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
@@ -268,7 +269,11 @@ async fn a_role_without_permission_is_told_who_owns_the_tables() {
 async fn a_variable_without_the_table_of_its_setting_is_pointed_out() {
     let workspace = Workspace::new(NOBODY).await;
     let mut command = workspace.postrider(["check-config"]);
-    command.env("POSTRIDER_LOG_LEVEL", "debug").env("POSTRIDER_ADDRESS", "localhost");
+    command.env("POSTRIDER_LOG_LEVEL", "debug");
+    // Those of the client commands are no mistakes.
+    let cli = Cli::command();
+    let options = cli.find_subcommand("send").unwrap().get_arguments();
+    command.envs(options.filter_map(|option| Some((option.get_env()?, "localhost"))));
     let output = run(command).await;
     output.well();
     let expected = "postrider: POSTRIDER_LOG_LEVEL: is ignored, did you mean POSTRIDER_TELEMETRY__LOG_LEVEL?\n";

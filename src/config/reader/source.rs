@@ -19,6 +19,9 @@ use crate::config::text_file::{find_typographic, read_text};
 
 const FILE_VARIABLE: &str = "POSTRIDER_CONFIG";
 
+/// Variables of the client commands whose names, without the prefix, are also those of settings.
+const OF_CLIENT_COMMANDS: [&str; 2] = ["CA_FILE", "KEY_FILE"];
+
 /// The prefix of variables that hold settings.
 const PREFIX: &str = "POSTRIDER_";
 
@@ -104,7 +107,7 @@ impl Environment {
 /// Warns of variables that name one of these settings without its table. They have no effect.
 pub fn warnings(settings: &[SettingEntry]) -> Vec<String> {
     let warning = |SettingEntry { table, key, .. }: &SettingEntry| {
-        let key = key.to_uppercase();
+        let key = Some(key.to_uppercase()).filter(|key| !OF_CLIENT_COMMANDS.contains(&key.as_str()))?;
         env::var_os(format!("{PREFIX}{key}"))?;
         let meant = format!("{PREFIX}{}{SEPARATOR}{key}", table.to_uppercase());
         Some(format!("{PREFIX}{key}: is ignored, did you mean {meant}?"))
