@@ -203,3 +203,18 @@ async fn a_lane_is_paused_at_once_for_all_processes() {
     Draft { priority: Priority::Bulk, ..Draft::default() }.accept(&db.outbox, 1).await;
     assert!(claim(&db.outbox, 10).await.is_empty());
 }
+
+#[tokio::test]
+async fn a_paused_lane_whose_chain_is_removed_keeps_its_messages_until_it_is_resumed() {
+    let db = Database::new().await;
+    Draft { chain: "old", priority: Priority::High, client: "shop", ..Draft::default() }.accept(&db.outbox, 20).await;
+    let shop = ClientId::new("shop");
+    assert!(db.outbox.set_lane_mode("old", Priority::High, &shop, LaneMode::Paused).await.unwrap());
+    db.store.cluster.heartbeat(&presence("dispatch", &["default", "renamed"])).await.unwrap();
+    assert_eq!(db.outbox.requeue_orphans().await.unwrap(), 0);
+    assert!(claim(&db.outbox, 100).await.is_empty());
+
+    assert!(db.outbox.set_lane_mode("old", Priority::High, &shop, LaneMode::Open).await.unwrap());
+    assert_eq!(db.outbox.requeue_orphans().await.unwrap(), 20);
+    assert_eq!(claim(&db.outbox, 100).await.len(), 20);
+}

@@ -23,7 +23,8 @@ impl Outbox {
     /// priority and client. Does nothing while no process sends for the default chain. Returns how many messages it
     /// moved.
     ///
-    /// One statement if there is nothing to move. Leased messages are left alone until their lease expires.
+    /// One statement if there is nothing to move. Leased messages are left alone until their lease expires, and those of
+    /// a paused lane until it is resumed.
     pub async fn requeue_orphans(&self) -> Result<u64, StoreError> {
         let mut moved = 0;
         for (orphan, priority, client) in self.orphaned_lanes().await? {
@@ -58,6 +59,7 @@ impl Outbox {
                 ) as waiting
                 where lane.chain not in (select chain from served)
                     and $1 in (select chain from served)
+                    and not lane.paused
                 "#,
                 DEFAULT_CHAIN,
                 interval(CHAINS_LIVE_FOR)
@@ -88,6 +90,7 @@ impl Outbox {
                     where pending.lane = $1
                         and pending.due_at is not null
                         and (pending.status <> 'IN_PROCESS' or pending.due_at < now())
+                        and not (select lane.paused from lane where lane.id = $1)
                     order by pending.due_at
                     limit $3
                     for update of pending skip locked
