@@ -26,7 +26,7 @@ fn object_in(folder: &str, written_at: OffsetDateTime) -> String {
 /// The first run of retention and the sweep in a process. Returns how many objects were deleted.
 async fn retain_and_sweep(outbox: &Outbox) -> Result<u64, StoreError> {
     let mut job = RetentionJob::new(outbox.clone(), Retention::default());
-    job.run_once().await.unwrap();
+    job.run_at(outbox.clock().now()).await.unwrap();
     job.sweep().await
 }
 

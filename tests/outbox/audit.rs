@@ -76,6 +76,8 @@ async fn entries_are_removed_after_a_year_in_batches() {
     let db = Database::new().await;
     fill(&db, 7, "old", AuditAction::SignIn, 367).await;
     fill(&db, 2, "kept", AuditAction::SignIn, 364).await;
+    // Only the time of the database counts.
+    db.outbox.clock().correct(time::Duration::days(10));
     AuditRetention::new(db.store.audit.clone(), Retention { batch: 3, ..Retention::default() })
         .run_once()
         .await

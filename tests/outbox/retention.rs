@@ -247,3 +247,17 @@ async fn an_id_older_than_the_retention_time_is_recognized() {
     assert!(db.outbox.retention_passed(id(7 * DAY + HOUR), &retention()));
     assert!(!db.outbox.retention_passed(id(7 * DAY - HOUR), &retention()));
 }
+
+#[tokio::test]
+async fn a_step_of_the_local_clock_removes_nothing_early() {
+    let db = Database::new().await;
+    make_day(&db, 8).await;
+    aged(&db, &Draft::keyed("old", "r"), 8, Some(OutcomeClass::Accepted)).await;
+    aged(&db, &Draft::keyed("sent", "r"), 0, Some(OutcomeClass::Accepted)).await;
+    aged(&db, &Draft::keyed("failed", "r"), 0, Some(OutcomeClass::MessageRejected)).await;
+    db.outbox.clock().correct(time::Duration::days(100));
+    assert_eq!(turn(&db.outbox).await, finished(1));
+    assert_eq!((db.count("message").await, db.count("idempotency").await), (2, 2));
+    db.store.database.measure_clock().await.unwrap();
+    assert!(db.outbox.partition_status().await.unwrap().is_enough, "the empty partitions ahead stay too");
+}

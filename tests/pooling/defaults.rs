@@ -93,8 +93,8 @@ async fn write(outbox: &Outbox) {
     let lanes: Vec<LaneId> = outbox.list_lanes().await.unwrap().into_iter().map(|seen| seen.lane.id).collect();
     outbox.end_overdue(&lanes).await.unwrap();
     let at_once = Retention { finished: Duration::ZERO, ..Retention::default() };
-    outbox.clock().correct(2 * time::Duration::DAY);
-    let removed = RetentionJob::new(outbox.clone(), at_once).run_once().await.unwrap();
+    let later = outbox.clock().now() + 2 * time::Duration::DAY;
+    let removed = RetentionJob::new(outbox.clone(), at_once).run_at(later).await.unwrap();
     assert_eq!(removed, RetentionResult { finished: 1, ..RetentionResult::default() });
     outbox.database().measure_clock().await.unwrap();
 }

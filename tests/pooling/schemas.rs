@@ -71,8 +71,8 @@ async fn of_any_name(seen: &Database) {
     by_turns(&outboxes).await;
     // Retention in one schema does not affect the others.
     let at_once = Retention { finished: std::time::Duration::ZERO, ..Retention::default() };
-    outboxes[1].clock().correct(2 * time::Duration::DAY);
-    RetentionJob::new(outboxes[1].clone(), at_once).run_once().await.unwrap();
+    let later = outboxes[1].clock().now() + 2 * time::Duration::DAY;
+    RetentionJob::new(outboxes[1].clone(), at_once).run_at(later).await.unwrap();
     for (nth, outbox) in outboxes.iter().enumerate() {
         assert_eq!(sent_and_others(outbox).await.0, if nth == 1 { 0 } else { 4 });
         outbox.database().close().await;

@@ -24,10 +24,10 @@ impl AuditRetention {
 
     /// Removes the entries of whole days, in batches. It runs no statement until another day has passed retention.
     pub async fn run_once(&mut self) -> Result<(), StoreError> {
-        let until = Day::of(self.log.database.clock.now() - self.settings.audit_log);
-        if self.done_until == Some(until) {
+        if self.done_until == Some(Day::of(self.log.database.clock.now() - self.settings.audit_log)) {
             return Ok(());
         }
+        let until = Day::of(self.log.database.read_time().await? - self.settings.audit_log);
         let (database, batch) = (&self.log.database.slow, self.settings.batch);
         let statement = || {
             sqlx::query!(

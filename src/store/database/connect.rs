@@ -225,6 +225,13 @@ impl Database {
         Ok(())
     }
 
+    /// The time as the database tells it. Whatever deletes goes by this: [`Database::clock`] follows a step of the local
+    /// clock until it is measured again. One statement.
+    pub(in crate::store) async fn read_time(&self) -> Result<OffsetDateTime, StoreError> {
+        let statement = || sqlx::query_scalar!(r#"select now() as "now!""#).fetch_one(&self.general);
+        self.general.repeat("remove", statement).await
+    }
+
     /// Whether the database answers. One statement.
     pub async fn ping(&self) -> Result<(), StoreError> {
         sqlx::query_scalar!(r#"select true as "is_there!""#).fetch_one(&self.general).await?;

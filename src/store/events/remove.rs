@@ -32,10 +32,11 @@ impl EventRetention {
     /// Each run publishes the staged status events, which would pile up while nobody reads any.
     pub async fn run_once(&mut self) -> Result<(), StoreError> {
         self.log.publish_status_events().await?;
-        let until = Day::of(self.log.database.clock.now() - self.kept_for.max(self.messages.finished));
-        if self.done_until == Some(until) {
+        let age = self.kept_for.max(self.messages.finished);
+        if self.done_until == Some(Day::of(self.log.database.clock.now() - age)) {
             return Ok(());
         }
+        let until = Day::of(self.log.database.read_time().await? - age);
         let (database, batch, kept_for) =
             (&self.log.database.slow, i64::from(self.messages.batch), interval(self.kept_for));
         let mut after = Some((Uuid::nil(), i64::MIN));

@@ -177,9 +177,9 @@ impl Account {
         let database = &self.app.database;
         until("retention has removed the messages", || async {
             let outbox = database.another_process().await.outbox;
-            outbox.clock().correct(time::Duration::days(365));
+            let later = outbox.clock().now() + time::Duration::days(365);
             // It may collide with the maintenance of the service.
-            drop(RetentionJob::new(outbox.clone(), Retention::default()).run_once().await);
+            drop(RetentionJob::new(outbox.clone(), Retention::default()).run_at(later).await);
             outbox.database().close().await;
             database.count("message").await == 0
         })

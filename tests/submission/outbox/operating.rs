@@ -144,9 +144,9 @@ async fn retention_removes_the_original_of_a_sent_email_and_keeps_that_of_a_fail
     let retention = Retention { unresolved: Duration::from_hours(400 * 24), ..Retention::default() };
     until("retention has removed the sent message", || async {
         let outbox = database.another_process().await.outbox;
-        outbox.clock().correct(time::Duration::days(365));
+        let later = outbox.clock().now() + time::Duration::days(365);
         // It may collide with the maintenance of the service.
-        drop(RetentionJob::new(outbox.clone(), retention.clone()).run_once().await);
+        drop(RetentionJob::new(outbox.clone(), retention.clone()).run_at(later).await);
         outbox.database().close().await;
         database.count("message").await == 1
     })

@@ -11,6 +11,8 @@ use std::{
     time::Duration,
 };
 
+use time::OffsetDateTime;
+
 use super::{Outbox, partitions::Partition};
 use crate::{
     config,
@@ -36,6 +38,8 @@ pub struct RetentionJob {
     held_up: BTreeSet<Day>,
     is_copy: bool,
     oldest: Option<Day>,
+    /// The time that the last run went by.
+    ran_at: Option<OffsetDateTime>,
 }
 
 /// What is still stored after a run.
@@ -72,16 +76,24 @@ impl RetentionJob {
     /// A job with these settings.
     pub fn new(outbox: Outbox, settings: config::Retention) -> Self {
         let (ended, swept, postponed, held_up, is_copy, oldest) = Default::default();
-        Self { outbox, settings, ended, swept, postponed, held_up, is_copy, oldest }
+        Self { outbox, settings, ended, swept, postponed, held_up, is_copy, oldest, ran_at: None }
     }
 
-    /// Removes what is past retention by now. Days that others use are left to the next run.
+    /// Removes what is past retention by the database's time. Days that others use are left to the next run.
     ///
     /// A day is past retention once it has been over for as long as finished messages are kept. Of its messages, those
     /// are removed that were also finished on such a day.
     pub async fn run_once(&mut self) -> Result<RetentionResult, StoreError> {
+        let now = self.outbox.database.read_time().await?;
+        self.run_at(now).await
+    }
+
+    /// Like [`run_once`](Self::run_once), but days are past retention as of `now`. A time in the future removes
+    /// finished messages early.
+    pub async fn run_at(&mut self, now: OffsetDateTime) -> Result<RetentionResult, StoreError> {
+        self.ran_at = Some(now);
         let mut removed = RetentionResult { unresolved: self.remove_unresolved().await?, ..RetentionResult::default() };
-        let kept_since = Day::of(self.outbox.database.clock.now() - self.settings.finished);
+        let kept_since = Day::of(now - self.settings.finished);
         let mut days: BTreeMap<Day, Vec<Partition>> = BTreeMap::new();
         let tables = self.outbox.day_tables().await?;
         self.oldest = tables.iter().map(|table| table.day).min();

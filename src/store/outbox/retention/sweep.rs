@@ -22,7 +22,7 @@ impl RetentionJob {
         if !self.may_sweep().await? {
             return Ok(0);
         }
-        let now = self.outbox.database.clock.now();
+        let Some(now) = self.ran_at else { return Ok(0) };
         let kept_since = Day::of(now - self.settings.finished);
         self.swept.retain(|_, until| *until == kept_since);
         let days = store.days().await?.into_iter().map(Day::from);
