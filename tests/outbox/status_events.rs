@@ -5,7 +5,7 @@ use postrider::{
     delivery::{Next, OutcomeClass, RecipientState, Status, StatusEvent},
     message::{ClientId, MessageId, RecipientIndex, UnknownOutcome},
     store::{
-        EventBody, EventRetention, RetentionJob, RetryOptions, StreamBounds, StreamPosition, StreamSelection,
+        EventBody, EventRetention, Member, RetentionJob, RetryOptions, StreamBounds, StreamPosition, StreamSelection,
         WebhookSelection,
     },
 };
@@ -249,4 +249,34 @@ async fn maintenance_publishes_unread_events_and_removes_old_ones_with_their_web
     assert_eq!((db.count("status_event").await, bounds(&db).await.removed.status), (2, 5));
     assert_eq!(queue.remove_orphaned_webhooks().await.unwrap(), 5);
     assert_eq!(queue.claim_webhooks(&client, WebhookSelection::Due, 10, HOUR).await.unwrap().len(), 2);
+}
+
+#[tokio::test]
+async fn after_a_restore_no_id_and_no_position_is_used_again() {
+    let db = Database::new().await;
+    let start = bounds(&db).await.removed;
+    let id = send(&db, "shop", &[OutcomeClass::MessageRejected]).await;
+    let fail_again = async || {
+        retry(&db, id).await;
+        let claimed = claim(&db.outbox, 1).await.remove(0);
+        let result = settlement(&claimed, 1, vec![attempt("primary", &[OutcomeClass::MessageRejected])]);
+        db.outbox.settle(&[result]).await.unwrap();
+        bounds(&db).await;
+        db.store.events.events_after(&shop(), start, 200).await.unwrap().expect("no gap").remove(1)
+    };
+    bounds(&db).await;
+    let ordinal: i64 = db.scalar("select last_value from event_ordinal").await;
+    let position: i64 = db.scalar("select last_value from delivery_event_position_seq").await;
+    let lost = fail_again().await;
+
+    let restore = format!(
+        "delete from event where ordinal > {ordinal};
+        delete from status_event where position > {position};
+        select setval('event_ordinal', {ordinal}), setval('delivery_event_position_seq', {position})"
+    );
+    db.execute(&restore).await;
+    db.store.cluster.heartbeat(&Member::new(&"api".parse().unwrap(), [])).await.unwrap();
+    let later = fail_again().await;
+    assert_ne!(later.id, lost.id);
+    assert!(later.position > lost.position);
 }

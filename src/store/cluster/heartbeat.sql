@@ -1,5 +1,5 @@
 -- Records that a process is running, and counts the others that send: in all, and through each of its providers. Deletes
--- processes without a heartbeat for a long time.
+-- processes without a heartbeat for a long time. Advances the sequences of events, in case the database was restored.
 --
 --  $1 … $4  the process: its id, version, roles, and the chains of its settings
 --  $5, $6   its providers, and the kind of each
@@ -63,3 +63,4 @@ select
         from dispatcher
         where seen_at > now() - $7::interval
     ) as "content_version!"
+from advance_event_sequences()
