@@ -193,7 +193,7 @@ async fn begin(db: &Database, claimed: &ClaimedMessage) {
     let open = claimed.open.clone().unwrap_or_else(|| vec![RecipientIndex(0)]);
     let holding = db
         .outbox
-        .record_attempt_start(&claimed.lease, claimed.state.rounds + 1, &[], &open, &claimed.provider)
+        .record_attempt_start(&claimed.lease, claimed.state.rounds + 1, &[], &open, &claimed.provider, None)
         .await
         .unwrap();
     assert_eq!(holding, LeaseStatus::Held { cancel_requested: false });

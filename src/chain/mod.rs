@@ -96,6 +96,11 @@ impl Chain {
         self.providers().find(|one| one.name() == provider)?.capabilities().idempotency
     }
 
+    /// The hash that identifies the account of a provider of this chain. It may be stored.
+    pub fn account(&self, provider: &ProviderName) -> Option<&[u8]> {
+        Some(&self.providers().find(|one| one.name() == provider)?.account)
+    }
+
     /// The providers that recognize a message by an idempotency key.
     pub fn idempotent(&self) -> Vec<ProviderName> {
         let is_idempotent = |provider: &&Arc<ManagedProvider>| provider.capabilities().idempotency.is_some();

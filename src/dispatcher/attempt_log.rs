@@ -37,6 +37,7 @@ pub(super) struct LeasedAttemptLog {
     pub(super) statistics: StatisticsStore,
     pub(super) leases: Leases,
     pub(super) lease: Arc<LeaseState>,
+    pub(super) chain: Chain,
     pub(super) round: u32,
     pub(super) expire_at: Option<OffsetDateTime>,
     /// The provider whose attempt is already recorded as started, so that calling it needs no further statement.
@@ -167,16 +168,18 @@ impl LeasedAttemptLog {
         if unwritten.is_empty() && self.on_record.as_ref() == Some(next) {
             return Ok(());
         }
-        let status =
-            self.outbox.record_attempt_start(&self.lease.lease, self.round, unwritten, open, next).await.map_err(
-                |error| {
-                    tracing::warn!(
-                        message_id = %self.lease.lease.id, %error,
-                        "the start of an attempt could not be recorded; the round stops"
-                    );
-                    StopReason::NotWritten
-                },
-            )?;
+        let account = self.chain.account(next);
+        let status = self
+            .outbox
+            .record_attempt_start(&self.lease.lease, self.round, unwritten, open, next, account)
+            .await
+            .map_err(|error| {
+                tracing::warn!(
+                    message_id = %self.lease.lease.id, %error,
+                    "the start of an attempt could not be recorded; the round stops"
+                );
+                StopReason::NotWritten
+            })?;
         self.lease.apply(status);
         if self.lease.is_lost() {
             return Err(StopReason::LeaseLost);

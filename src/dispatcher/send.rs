@@ -158,11 +158,28 @@ impl Sender {
         let Some(window) = resend_window(chain, &claimed, self.outbox.clock().now()) else {
             return self.fail(&claimed, Status::FailedOutcomeUnknown, recipients.open).await;
         };
+        match self.is_account_replaced(chain, &claimed).await {
+            Ok(false) => {}
+            Ok(true) => {
+                tracing::warn!(
+                    message_id = %claimed.lease.id, provider = claimed.provider.as_str(),
+                    "the account that may have the message was replaced; the message fails"
+                );
+                return self.fail(&claimed, Status::FailedOutcomeUnknown, recipients.open).await;
+            }
+            Err(error) => {
+                tracing::warn!(
+                    message_id = %claimed.lease.id, %error,
+                    "the account of the last attempt could not be read; the message is released"
+                );
+                return self.settler.release(claimed.lease, claimed.lane).await;
+            }
+        }
         if recipients.rejection.is_some() && may_not_duplicate(&claimed) {
             return self.hold_for_suppression(&claimed, recipients.open).await;
         }
         let timing = self.timing(&claimed, &message);
-        let attempt_log = Arc::new(self.attempt_log(&claimed, &renewal, recipients.rejection.clone()));
+        let attempt_log = Arc::new(self.attempt_log(chain, &claimed, &renewal, recipients.rejection.clone()));
         let offer = Offer {
             message: message.clone(),
             open: recipients.allowed.clone(),
@@ -190,6 +207,16 @@ impl Sender {
         recipients.add_rejection(&mut settlement);
         settlement.attempts = settlement.attempts.into_iter().skip(attempt_log.progress.written()).collect();
         self.settler.settle(settlement, claimed.lane, Some(timing)).await;
+    }
+
+    /// Whether the message must not be duplicated, and the provider that may have it has another account by now. That
+    /// one does not know the idempotency key.
+    async fn is_account_replaced(&self, chain: &Chain, claimed: &ClaimedMessage) -> Result<bool, StoreError> {
+        if !may_not_duplicate(claimed) {
+            return Ok(false);
+        }
+        let recorded = self.outbox.recorded_account(claimed.lease.id).await?;
+        Ok(recorded.is_some_and(|recorded| chain.account(&claimed.provider) != Some(recorded.as_slice())))
     }
 
     /// Runs a round; `None` if it was stopped before a provider was called, and the message is to be released.
@@ -226,6 +253,7 @@ impl Sender {
 
     fn attempt_log(
         &self,
+        chain: &Chain,
         claimed: &ClaimedMessage,
         renewal: &RenewalGuard,
         rejection: Option<Attempt>,
@@ -235,6 +263,7 @@ impl Sender {
             statistics: self.statistics.clone(),
             leases: self.leases.clone(),
             lease: renewal.lease().clone(),
+            chain: chain.clone(),
             round: claimed.state.rounds + 1,
             expire_at: claimed.state.expire_at,
             // With HOLD, and after a message was reclaimed, even the first attempt must be recorded before it starts.

@@ -233,7 +233,7 @@ impl OutboxDriver<'_> {
             (u32::from(step.round), step.open.indices())
         };
         let lease = self.hold(by).lease;
-        let held = self.outbox(by).record_attempt_start(&lease, round, &attempts, &open, &to.name()).await;
+        let held = self.outbox(by).record_attempt_start(&lease, round, &attempts, &open, &to.name(), None).await;
         Ok(Response::Held(match held? {
             LeaseStatus::Held { cancel_requested } => Held::Held { cancel_requested },
             LeaseStatus::Lost => Held::Lost,

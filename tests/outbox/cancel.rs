@@ -158,7 +158,8 @@ async fn the_holder_of_a_canceled_message_asks_no_other_provider() {
         assert_eq!(cancel(&db, claimed.lease.id).await, Some(Status::InProcess));
     }
     let to = ProviderName::new("primary");
-    let holding = db.outbox.record_attempt_start(&claimed.lease, 1, &[], &[RecipientIndex(0)], &to).await.unwrap();
+    let holding =
+        db.outbox.record_attempt_start(&claimed.lease, 1, &[], &[RecipientIndex(0)], &to, None).await.unwrap();
     assert_eq!(holding, LeaseStatus::Held { cancel_requested: true });
     let renewed = db.outbox.renew(&[claimed.lease], HOUR).await.unwrap();
     assert_eq!(renewed, [(claimed.lease, LeaseStatus::Held { cancel_requested: true })]);

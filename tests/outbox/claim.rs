@@ -523,7 +523,7 @@ async fn under_hold_a_reclaim_before_the_first_attempt_uses_no_round() {
     assert_eq!((second.state.rounds, second.state.untried, second.state.unknown_since), (0, true, None));
 
     let provider = ProviderName::new("primary");
-    db.outbox.record_attempt_start(&second.lease, 1, &[], &[RecipientIndex(0)], &provider).await.unwrap();
+    db.outbox.record_attempt_start(&second.lease, 1, &[], &[RecipientIndex(0)], &provider, None).await.unwrap();
     let_leases_run_out(&db).await;
     assert!(claim(&db.outbox, 10).await.is_empty());
     let after = db.outbox.status(&[second.lease.id], None).await.unwrap().remove(0);

@@ -53,7 +53,7 @@ async fn each_attempt_keeps_its_skipped_providers_and_the_row_those_after_the_la
     let (a, c, e) = ([skip("a", SkipEnd::Never)], [skip("c", SkipEnd::At(UNTIL))], vec![skip("e", SkipEnd::At(UNTIL))]);
     let handed_over = attempt_after(&a, "b", OutcomeClass::Unavailable);
     let next = ProviderName::new("d");
-    db.outbox.record_attempt_start(&one.lease, 1, &[handed_over], &[RecipientIndex(0)], &next).await.unwrap();
+    db.outbox.record_attempt_start(&one.lease, 1, &[handed_over], &[RecipientIndex(0)], &next, None).await.unwrap();
     let failed = settlement(&one, 1, vec![attempt_after(&c, "d", OutcomeClass::Unavailable)]);
     assert_eq!(db.outbox.settle(&[Settlement { skipped: e.clone(), ..failed }]).await.unwrap(), [SettleResult::Done]);
     let told = status(&db, &one).await;

@@ -33,8 +33,11 @@ async fn a_reclaimed_lease_is_invalid_for_every_statement() {
     let second = claim(&db.outbox, 10).await.remove(0);
     let provider = ProviderName::new("secondary");
     let finished = [attempt("primary", &[OutcomeClass::Unavailable])];
-    let lost =
-        db.outbox.record_attempt_start(&first.lease, 1, &finished, &[RecipientIndex(0)], &provider).await.unwrap();
+    let lost = db
+        .outbox
+        .record_attempt_start(&first.lease, 1, &finished, &[RecipientIndex(0)], &provider, None)
+        .await
+        .unwrap();
     assert_eq!(lost, LeaseStatus::Lost);
     assert_eq!(db.outbox.renew(&[first.lease], HOUR).await.unwrap(), [(first.lease, LeaseStatus::Lost)]);
     assert_eq!(db.outbox.release(&[first.lease]).await.unwrap(), 0);
@@ -106,7 +109,7 @@ async fn the_start_of_an_attempt_records_earlier_ones_and_the_next_provider() {
     for _ in 0..2 {
         let held = db
             .outbox
-            .record_attempt_start(&claimed.lease, 1, std::slice::from_ref(&tried), &[RecipientIndex(1)], &next)
+            .record_attempt_start(&claimed.lease, 1, std::slice::from_ref(&tried), &[RecipientIndex(1)], &next, None)
             .await
             .unwrap();
         assert_eq!(held, HELD);
@@ -133,7 +136,8 @@ async fn no_attempt_starts_for_a_canceled_message() {
     let claimed = claimed_one(&db, &hold).await;
     db.execute("update pending set cancel_requested = true").await;
     let provider = ProviderName::new("primary");
-    let held = db.outbox.record_attempt_start(&claimed.lease, 1, &[], &[RecipientIndex(0)], &provider).await.unwrap();
+    let held =
+        db.outbox.record_attempt_start(&claimed.lease, 1, &[], &[RecipientIndex(0)], &provider, None).await.unwrap();
     assert_eq!(held, LeaseStatus::Held { cancel_requested: true });
     // If that dispatcher dies now, it is on record that nothing was sent.
     let_leases_run_out(&db).await;

@@ -62,7 +62,7 @@ async fn refused_text_does_not_stop_a_failover() {
         let db = refusing(check).await;
         let claimed = claimed_one(&db, &Draft::default()).await;
         let (failed, next) = ([with_text(OutcomeClass::Unavailable)], ProviderName::new("backup"));
-        let lease = db.outbox.record_attempt_start(&claimed.lease, 1, &failed, &[RecipientIndex(0)], &next).await;
+        let lease = db.outbox.record_attempt_start(&claimed.lease, 1, &failed, &[RecipientIndex(0)], &next, None).await;
         assert_eq!(lease.unwrap(), LeaseStatus::Held { cancel_requested: false });
         assert_eq!(stored(&db).await, expected);
     }

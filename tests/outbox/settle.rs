@@ -150,7 +150,7 @@ async fn under_hold_an_unknown_outcome_needs_manual_action_and_names_the_provide
     let hold = Draft { unknown_outcome: UnknownOutcome::Hold, ..Draft::default() };
     let claimed = claimed_one(&db, &hold).await;
     let (id, provider) = (claimed.lease.id, ProviderName::new("primary"));
-    db.outbox.record_attempt_start(&claimed.lease, 1, &[], &[RecipientIndex(0)], &provider).await.unwrap();
+    db.outbox.record_attempt_start(&claimed.lease, 1, &[], &[RecipientIndex(0)], &provider, None).await.unwrap();
     db.outbox
         .settle(&[settlement(&claimed, 1, vec![attempt("primary", &[OutcomeClass::OutcomeUnknown])])])
         .await
@@ -383,7 +383,7 @@ async fn no_other_provider_is_asked_for_recipients_accepted_late() {
 
         let tried = vec![attempt("primary", &classes)];
         let open: Vec<RecipientIndex> = open.iter().map(|&index| RecipientIndex(index)).collect();
-        let held = db.outbox.record_attempt_start(&second.lease, 2, &tried, &open, &secondary).await.unwrap();
+        let held = db.outbox.record_attempt_start(&second.lease, 2, &tried, &open, &secondary, None).await.unwrap();
         assert_eq!(held, LeaseStatus::Lost);
         let after = status(&db, first.lease.id).await;
         assert_eq!(after.status, if left.is_some() { Status::RequiredResend } else { Status::SuccessSent });

@@ -159,7 +159,7 @@ impl Task {
         let open: Vec<_> = (0..recipients).map(RecipientIndex).collect();
         let failed = attempt("primary", &vec![OutcomeClass::Unavailable; recipients.into()]);
         let next = ProviderName::new(&format!("provider {}", self.nth));
-        let holding = self.outbox.record_attempt_start(&claimed.lease, 1, &[failed], &open, &next).await.unwrap();
+        let holding = self.outbox.record_attempt_start(&claimed.lease, 1, &[failed], &open, &next, None).await.unwrap();
         assert_eq!(holding, HELD);
         let told = self.outbox.status(&[claimed.lease.id], None).await.unwrap().remove(0);
         assert_eq!(told.provider, Some(next));

@@ -8,7 +8,7 @@ use secrecy::ExposeSecret as _;
 
 use super::{APPLIED, Server, gateway, relay, result_of};
 use crate::support::{
-    caller::{email_to, emails, until},
+    caller::{email_to, emails, held, until},
     process::Process,
     setup::Setup,
 };
@@ -192,5 +192,26 @@ async fn other_processes_learn_of_a_reload_and_divide_the_limits_again() {
     assert!(line.contains("\"shared\"") && line.contains("\"processes\":2"), "{line}");
     assert_eq!(server.database.count("dispatcher where 'bulk' = any (chains)").await, 1);
     other.finish().await;
+    server.finish().await;
+}
+
+#[tokio::test]
+async fn a_held_message_with_an_unknown_outcome_is_retried_only_at_the_same_account() {
+    let (first, other) = (gateway("first", &Inbox::default()).await, gateway("other", &Inbox::default()).await);
+    let setup = Setup::new().http("gateway", &first.url()).set("retry.pause", "10m");
+    let server = Server::start(&setup).await;
+    for (changed, expected) in [
+        (setup.clone().set("providers.gateway.concurrency", 3), Status::SuccessSent),
+        (setup.clone().set("providers.gateway.url", other.url()), Status::FailedOutcomeUnknown),
+    ] {
+        first.set_fault(Fault::DropAfterAccept).unwrap();
+        let id = server.send(held(email_to(&format!("{expected:?}@example.net")))).await;
+        server.wait_for(&id, Status::RequiredResend).await;
+        first.set_fault(Fault::None).unwrap();
+        server.reload(&changed).await;
+        server.database.execute("update pending set due_at = now() where status = 'REQUIRED_RESEND'").await;
+        server.wait_for(&id, expected).await;
+    }
+    assert_eq!((first.inbox().count(), other.inbox().count()), (2, 0));
     server.finish().await;
 }

@@ -110,6 +110,8 @@ pub(super) struct ManagedProvider {
     pub(super) admission: Admission,
     pub(super) health: HealthTracker,
     pub(super) settings: Arc<config::Provider>,
+    /// The hash of the settings that identify its account.
+    pub(super) account: [u8; 32],
     created_at: Instant,
     stack: ProviderStack,
     clock: Clock,
@@ -150,6 +152,7 @@ impl ManagedProvider {
             admission,
             health,
             settings: Arc::new(settings.clone()),
+            account: config::AccountFingerprint::of(settings).identity,
             created_at: Instant::now(),
             stack: ProviderStack::new(layers::stack(provider.clone())),
             clock,

@@ -10,13 +10,13 @@ use super::{
 };
 use crate::{
     delivery::{self, Attempt, Next, ProviderName, Round},
-    message::RecipientIndex,
+    message::{MessageId, RecipientIndex},
     store::{Lease, LeaseStatus, Outbox, Settlement, StoreError, error::interval},
 };
 
 impl Outbox {
-    /// Records the finished attempts of a round, the recipients still open, and the provider that is tried next. From
-    /// here on sending may have begun: a takeover counts as an attempt of unknown outcome.
+    /// Records the finished attempts of a round, the recipients still open, and the provider that is tried next with
+    /// its account. From here on sending may have begun: a takeover counts as an attempt of unknown outcome.
     ///
     /// If the lease is lost, nothing is written. If the message was canceled, the attempts are written, but no provider
     /// may be tried. One statement before the first provider, else one transaction; repeating it writes nothing twice.
@@ -32,10 +32,11 @@ impl Outbox {
         finished: &[Attempt],
         open: &[RecipientIndex],
         to: &ProviderName,
+        account: Option<&[u8]>,
     ) -> Result<LeaseStatus, StoreError> {
-        let recorded = self.record_as_given(lease, round, finished, open, to).await;
+        let recorded = self.record_as_given(lease, round, finished, open, to, account).await;
         let again = |kept: KeptText| async move {
-            self.record_as_given(lease, round, &kept.of_attempts(finished), open, to).await
+            self.record_as_given(lease, round, &kept.of_attempts(finished), open, to, account).await
         };
         retry_if_refused(*lease, recorded, again).await
     }
@@ -47,6 +48,7 @@ impl Outbox {
         finished: &[Attempt],
         open: &[RecipientIndex],
         to: &ProviderName,
+        account: Option<&[u8]>,
     ) -> Result<LeaseStatus, StoreError> {
         let mut columns = AttemptColumns::default();
         columns.push_all(*lease, round, finished);
@@ -63,7 +65,8 @@ impl Outbox {
                 to.as_str(),
                 &listed,
                 accepted,
-                unknown_since
+                unknown_since,
+                account
             )
         };
         let statement = || async {
@@ -89,6 +92,16 @@ impl Outbox {
             Some(held) => Ok(LeaseStatus::Held { cancel_requested: held.cancel_requested }),
             None => Ok(LeaseStatus::Lost),
         }
+    }
+
+    /// The account that [`record_attempt_start`](Self::record_attempt_start) has recorded last for an unfinished
+    /// message. An older version records none. One statement.
+    pub async fn recorded_account(&self, id: MessageId) -> Result<Option<Vec<u8>>, StoreError> {
+        let statement = || {
+            sqlx::query_scalar!("select account from pending where id = $1", id.as_uuid())
+                .fetch_optional(&self.database.general)
+        };
+        Ok(self.database.general.repeat("hand_over", statement).await?.flatten())
     }
 
     /// Extends leases to that length from now, and returns for each, in their order, whether it holds. One statement.

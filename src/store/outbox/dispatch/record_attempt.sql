@@ -7,6 +7,7 @@
 --  $19       the recipients still open
 --  $20       whether a recipient was accepted in these attempts
 --  $21       when the first of them with an unknown outcome began
+--  $22       the account of the provider that is tried next
 with held as materialized (
     select id, attempts, open_recipients
     from pending
@@ -63,6 +64,7 @@ updated as (
     set
         -- A canceled message is not sent any more.
         provider = case when pending.cancel_requested then pending.provider else $18 end,
+        account = $22,
         begun_at = case when pending.cancel_requested then null else now() end,
         ask_first = pending.ask_first and pending.provider = $18,
         open_recipients = string_to_array($19, ',')::smallint[],
