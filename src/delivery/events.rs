@@ -5,7 +5,7 @@ use std::fmt;
 use time::OffsetDateTime;
 
 use super::ProviderName;
-use crate::message::{EmailAddress, MessageId, RecipientIndex};
+use crate::message::{EmailAddress, MessageId, RecipientIndex, address_key};
 
 named_enum! {
     /// What became of an email.
@@ -130,8 +130,8 @@ impl DeliveryEvent {
         let Some(named) = &self.recipient else { return (recipients.len() == 1).then_some(0) };
         recipients.iter().position(|recipient| recipient == named.as_str()).or_else(|| {
             // Some providers report addresses in lower case.
-            let named = named.as_str().to_lowercase();
-            recipients.iter().position(|recipient| recipient.to_lowercase() == named)
+            let named = named.key();
+            recipients.iter().position(|recipient| address_key(recipient) == named)
         })
     }
 }

@@ -29,7 +29,7 @@ impl DeliveryEvent {
 /// An address that gets no email.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SuppressionEntry {
-    /// The address, as [`SuppressionEntry::key`] returns it.
+    /// The address, as [`EmailAddress::key`] returns it.
     pub address: String,
     /// The client that may not write to it; `None` for all clients.
     pub client: Option<ClientId>,
@@ -50,13 +50,8 @@ pub struct SuppressionEntry {
 impl SuppressionEntry {
     /// An entry for all clients, without details.
     pub fn new(address: &EmailAddress, reason: SuppressionReason, created_at: OffsetDateTime) -> Self {
-        let (address, code, detail) = (Self::key(address), String::new(), String::new());
+        let (address, code, detail) = (address.key(), String::new(), String::new());
         Self { address, client: None, reason, created_at, provider: None, message_id: None, code, detail }
-    }
-
-    /// The form in which the list stores and compares an address.
-    pub fn key(address: &EmailAddress) -> String {
-        address.as_str().to_lowercase()
     }
 }
 

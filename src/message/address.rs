@@ -117,6 +117,11 @@ impl EmailAddress {
         &self.text
     }
 
+    /// The form in which addresses are compared: see [`address_key`].
+    pub fn key(&self) -> String {
+        address_key(&self.text)
+    }
+
     /// Whether a provider without SMTPUTF8 (RFC 6531) can deliver to it.
     pub fn is_ascii(&self) -> bool {
         self.text.is_ascii()
@@ -127,6 +132,14 @@ impl fmt::Debug for EmailAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("EmailAddress(…)")
     }
+}
+
+/// Two addresses are the same if their keys are equal. `address` has the form of [`EmailAddress::as_str`].
+///
+/// Keys are stored, in the suppression list and in hashes, so this must not change between versions. Statements compare
+/// by the patterns of `store/address_pattern.rs`, which are derived from it.
+pub fn address_key(address: &str) -> String {
+    address.to_lowercase()
 }
 
 /// An address with an optional display name.

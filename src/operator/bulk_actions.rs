@@ -58,6 +58,8 @@ pub(crate) struct NotRetryable {
 /// What a part of an erasure has done, or would do.
 pub(crate) struct ErasedPage {
     pub count: u64,
+    /// Those of them that have the address as their sender.
+    pub as_sender: u64,
     /// Messages that name the address, and are still to be sent.
     pub still_on_their_way: u64,
     /// Where to continue; `None` at the end.
@@ -111,10 +113,11 @@ impl Operator {
             self.store.audit.erase_from_audit_log(address).await?;
         }
 
-        let (mut count, mut still_on_their_way, mut examined) = (0, 0, 0);
+        let (mut count, mut as_sender, mut still_on_their_way, mut examined) = (0, 0, 0, 0);
         loop {
             let erased = self.store.outbox.erase(address, from, erasure).await?;
             count += erased.count;
+            as_sender += erased.as_sender;
             still_on_their_way += erased.to_be_sent;
             examined += erased.examined;
             from = erased.next;
@@ -125,7 +128,7 @@ impl Operator {
         if erasure == ErasureMode::Erase {
             tracing::info!(target: LOG_TARGET, count, still_on_their_way, "messages that name an address were erased");
         }
-        Ok(ErasedPage { count, still_on_their_way, next: from })
+        Ok(ErasedPage { count, as_sender, still_on_their_way, next: from })
     }
 
     /// Retries messages. A dry run only counts them.

@@ -35,7 +35,7 @@ impl Operator {
             return Ok(SuppressedOnRetry::default());
         }
         let with_entries = addresses.iter().filter_map(|address| {
-            let key = SuppressionEntry::key(address);
+            let key = address.key();
             let own: Vec<_> = entries.iter().filter(|entry| entry.address == key).cloned().collect();
             (!own.is_empty()).then(|| (address.clone(), own))
         });
@@ -49,7 +49,7 @@ impl Operator {
         client: &ClientId,
         addresses: &[EmailAddress],
     ) -> Result<Vec<SuppressionEntry>, Error> {
-        let addresses = Some(addresses.iter().map(SuppressionEntry::key).collect());
+        let addresses = Some(addresses.iter().map(EmailAddress::key).collect());
         let filter = SuppressionFilter { addresses, client: Some(client.clone()), ..SuppressionFilter::default() };
         Ok(self.store.suppressions.list(&filter, &SuppressionCursor::default(), PAGE_LIMIT).await?)
     }

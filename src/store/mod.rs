@@ -3,6 +3,7 @@
 //!
 //! The docs of each call say how many statements or transactions it makes. All are committed when it returns.
 
+mod address_pattern;
 mod audit;
 mod checks;
 mod cluster;

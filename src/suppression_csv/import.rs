@@ -87,7 +87,7 @@ pub fn import_id(file: &[u8]) -> String {
 /// Entries that a row of a file names.
 #[derive(Clone, PartialEq, Eq)]
 pub struct NamedEntry {
-    /// Their address, as [`SuppressionEntry::key`] returns it.
+    /// Their address, as [`EmailAddress::key`] returns it.
     pub address: String,
     /// In an export of Postrider, the client of the one entry, empty for all clients. Else `None`, for every entry.
     pub client: Option<String>,
@@ -99,7 +99,7 @@ pub fn named_entries(bytes: &[u8]) -> Result<Vec<NamedEntry>, String> {
     let kind = Format::of(&table).kind;
     let reader = RowReader::new(&table, kind, ImportOptions::default(), OffsetDateTime::UNIX_EPOCH);
     let entry = |row: Row| {
-        let address = SuppressionEntry::key(&reader.address(&row)?);
+        let address = reader.address(&row)?.key();
         let client = (kind == FileKind::Own).then(|| reader.parse(&row, Column::Client, client)).transpose()?;
         Ok(NamedEntry { address, client: client.map(|name| name.map(|name| name.to_string()).unwrap_or_default()) })
     };

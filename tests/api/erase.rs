@@ -1,13 +1,16 @@
 //! `EraseMessages`: which data of an erased person remains.
 
-use std::{collections::HashMap, time::Duration};
+use std::{
+    collections::{BTreeSet, HashMap},
+    time::Duration,
+};
 
 use postrider::{
     delivery::{Attempt, OutcomeClass, ProviderName, Verdict},
     message::RecipientIndex,
     proto::v1::{
-        Attachment, CancelEmailRequest, EraseMessagesRequest, EraseMessagesResponse, GetMessageRequest,
-        GetStatusRequest, Header, ListMessagesRequest, MessageFilter, MessageIds, MessageSelection,
+        Attachment, CancelEmailRequest, CancelMessagesRequest, EraseMessagesRequest, EraseMessagesResponse,
+        GetMessageRequest, GetStatusRequest, Header, ListMessagesRequest, MessageFilter, MessageIds, MessageSelection,
         RetryMessagesRequest, SendEmailRequest, Status, UnknownOutcomePolicy, message_selection::Selection,
     },
     store::SettleResult,
@@ -136,6 +139,72 @@ async fn a_longer_address_is_not_erased() {
     assert_eq!(erase_all(&service, ANNA).await, (0, 0));
     assert_eq!(erase_all(&service, "JoAnna@example.org").await, (1, 0));
     assert_eq!(service.database.count("message where content = ''").await, 1);
+}
+
+/// The test database has the locale C, in which Postgres knows the case of ASCII letters only.
+#[tokio::test]
+async fn lists_and_erasure_find_an_address_in_any_spelling() {
+    let service = service().await;
+    let long = ["Long", "lONG", "along"].map(|local| format!("{local}@{0}.{0}.example", "d".repeat(60)));
+    for (stored, asked, other) in [
+        ("Émile@example.org", "éMILE@example.org", "emile@example.org"),
+        ("ada@Bücher.example", "ADA@xn--bcher-kva.example", "ada@bucher.example"),
+        ("STRAẞE@example.co", "straße@example.co", "straße@example.com"),
+        ("İpek@example.org", "i\u{307}pek@example.org", "ipek@example.org"),
+        ("ΣΟΦΟΣ@example.org", "σοφος@example.org", "σοφοσ@example.org"),
+        ("Константин@example.org", "кОНСТАНТИН@example.org", "константин@example.com"),
+        ("A.b+c|*@example.org", "a.B+c|*@example.org", "axb+c|*@example.org"),
+        (long[0].as_str(), long[1].as_str(), long[2].as_str()),
+    ] {
+        let mut ids = Vec::new();
+        for address in [stored, other] {
+            let [mut to, mut cc, mut reply_to] = [request(), request(), request()];
+            to.email.as_mut().expect("an email").to = vec![mailbox(address, "")];
+            to.idempotency_key = format!("welcome {address}");
+            cc.email.as_mut().expect("an email").cc = vec![mailbox(address, "")];
+            reply_to.email.as_mut().expect("an email").reply_to = vec![mailbox(address, "")];
+            for request in [to, cc, reply_to] {
+                ids.push(send(&service, request).await);
+            }
+        }
+        let fail = "update pending set status = 'FAILED_NOT_RETRYABLE', due_at = null, failed_at = now()";
+        service.database.execute(fail).await;
+        let filter = MessageFilter { recipient: asked.into(), ..Default::default() };
+        let list = ListMessagesRequest { filter: Some(filter), ..Default::default() };
+        let listed = operator(&service).await.list_messages(list).await.expect("listed").into_inner().messages;
+        let listed: BTreeSet<&String> = listed.iter().map(|message| &message.message_id).collect();
+        assert_eq!(listed, ids[..2].iter().collect(), "{stored}");
+
+        let erased = erase(&service, EraseMessagesRequest { address: asked.into(), ..Default::default() }).await;
+        assert_eq!((erased.count, erased.as_sender), (3, 0), "{stored}");
+        for (address, keys) in [(stored, 0), (other, 1)] {
+            let named = format!("idempotency where key = 'welcome {address}'");
+            assert_eq!(service.database.count(&named).await, keys, "{address}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn only_whole_addresses_are_erased_from_the_audit_log() {
+    let service = service().await;
+    let table = [
+        ("Äda2@example.org", NOBODY),
+        ("<a\u{308}da2@Example.org>, äda2@example.org.", "<erased@erased.invalid>, erased@erased.invalid."),
+        ("neväda2@example.org", "neväda2@example.org"),
+        ("éäda2@example.org", "éäda2@example.org"),
+        ("mary.äda2@example.org", "mary.äda2@example.org"),
+        ("äda2@example.org.uk", "äda2@example.org.uk"),
+        ("äda2@example.organic", "äda2@example.organic"),
+    ];
+    for (tag, _) in table {
+        let filter = MessageFilter { tag: tag.into(), ..Default::default() };
+        let selection = Some(MessageSelection { selection: Some(Selection::Filter(filter)) });
+        let cancel = CancelMessagesRequest { selection, dry_run: false };
+        operator(&service).await.cancel_messages(cancel).await.expect("canceled");
+    }
+    erase(&service, EraseMessagesRequest { address: "äda2@example.org".into(), ..Default::default() }).await;
+    let terms = "select array_agg(terms order by at) from audit_log where terms is not null";
+    assert_eq!(service.database.scalar::<Vec<String>>(terms).await, table.map(|(_, left)| format!("tag {left}")));
 }
 
 #[tokio::test]

@@ -131,6 +131,7 @@ impl OperatorService for OperatorApi {
         let page = self.operator().erase(&actor, &address, from, page_size, erasure).await?;
         Ok(Response::new(pb::EraseMessagesResponse {
             count: page.count,
+            as_sender: page.as_sender,
             still_on_their_way: page.still_on_their_way,
             next_page_token: page.next.map(|next| messages::write_token(&list, next)).unwrap_or_default(),
         }))

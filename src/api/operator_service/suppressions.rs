@@ -44,7 +44,7 @@ pub(super) fn read_entry_removal(request: &pb::RemoveSuppressionsRequest) -> Res
     if !request.addresses.is_empty() {
         check_count("addresses", request.addresses.len())?;
         let key = |(nth, text): (usize, &String)| {
-            input::address(&format!("addresses[{nth}]"), text).map(|address| SuppressionEntry::key(&address))
+            input::address(&format!("addresses[{nth}]"), text).map(|address| address.key())
         };
         filter.addresses = Some(request.addresses.iter().enumerate().map(key).collect::<Result<_, _>>()?);
     }

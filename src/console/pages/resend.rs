@@ -262,9 +262,8 @@ impl ResendForm<'_> {
     }
 
     fn buttons(&self) -> Markup {
-        let is_suppressed = |address: &EmailAddress| {
-            self.suppressions.iter().any(|entry| entry.address == SuppressionEntry::key(address))
-        };
+        let is_suppressed =
+            |address: &EmailAddress| self.suppressions.iter().any(|entry| entry.address == address.key());
         let (may_operate, has_entries) = (self.context.may(Access::Operate), !self.suppressions.is_empty());
         let is_stopped = self.first.recipients.iter().all(is_suppressed);
         html! {

@@ -136,7 +136,7 @@ impl Operator {
     async fn remove_entries(&self, actor: &Actor, client: &ClientId, resent: &mut Resent) -> Result<(), Error> {
         let Resent { plan: ResendPlan { recipients, warnings, .. }, suppressions, .. } = resent;
         for address in recipients.iter() {
-            if suppressions.iter().any(|entry| entry.address == SuppressionEntry::key(address)) {
+            if suppressions.iter().any(|entry| entry.address == address.key()) {
                 let removed = self.remove_suppression_for(actor, client, address, false).await?;
                 let failed = |(provider, cause)| format!("provider {provider} may still have the address: {cause}");
                 warnings.extend(removed.failures().map(failed));

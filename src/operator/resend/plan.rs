@@ -1,7 +1,7 @@
 //! What a copy would do: who gets it, and what becomes of the first message. It follows from the status alone.
 
 use crate::{
-    delivery::{DeliveryEventKind, RecipientState, Status, SuppressionEntry},
+    delivery::{DeliveryEventKind, RecipientState, Status},
     message::EmailAddress,
     status::{self, Recipient},
     store::MessageStatus,
@@ -74,5 +74,5 @@ fn was_reached(recipient: &Recipient<'_>) -> bool {
 }
 
 fn is_same(one: &EmailAddress, other: &EmailAddress) -> bool {
-    SuppressionEntry::key(one) == SuppressionEntry::key(other)
+    one.key() == other.key()
 }

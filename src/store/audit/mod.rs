@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::{Database, StoreError, database::BY_INDEX, error::interval};
 use crate::{
-    delivery::{SuppressionEntry, named_enum},
+    delivery::named_enum,
     message::{ClientId, EmailAddress, MessageId},
 };
 
@@ -287,7 +287,7 @@ impl NewEntry<'_> {
             self.actor.source.as_str(),
             self.action.as_str(),
             self.target.description,
-            self.target.address.as_ref().map(SuppressionEntry::key),
+            self.target.address.as_ref().map(EmailAddress::key),
             self.target.terms,
             &messages,
             self.result

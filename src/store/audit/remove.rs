@@ -3,9 +3,8 @@
 use super::{AuditKey, AuditLog};
 use crate::{
     config,
-    delivery::SuppressionEntry,
     message::EmailAddress,
-    store::{ERASED_ADDRESS, StoreError, day::Day},
+    store::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, day::Day},
 };
 
 /// Removes entries past their retention. Any number of processes may do it at once.
@@ -54,22 +53,23 @@ impl AuditRetention {
 }
 
 impl AuditLog {
-    /// Replaces an address in the entries that name it, or whose search terms contain it. One statement.
+    /// Replaces an address in the entries that name it, or whose search terms contain it as a whole. One statement.
     pub(crate) async fn erase_from_audit_log(&self, address: &EmailAddress) -> Result<(), StoreError> {
+        let pattern = AddressPattern::of(address.as_str());
         let statement = || {
             sqlx::query!(
                 "
                 update audit_log
                 set
                     address = case when address = $1 then $3 else address end,
-                    -- With the flag q, the pattern is literal text.
-                    terms = regexp_replace(terms, $2, $3, 'giq')
+                    terms = regexp_replace(terms, $2, $3, 'g')
                 where address = $1
-                    or strpos(lower(terms), lower($2)) > 0
+                    or (terms ~ $4 and terms ~ $2)
                 ",
-                SuppressionEntry::key(address),
-                address.as_str(),
-                ERASED_ADDRESS
+                address.key(),
+                pattern.whole(),
+                ERASED_ADDRESS,
+                pattern.anywhere()
             )
             .execute(&self.database.slow)
         };

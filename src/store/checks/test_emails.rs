@@ -9,7 +9,7 @@ use crate::{
     delivery::{DeliveryEventKind, IncomingEvent, ProviderName, TestAddresses, Verdict, one_line},
     message::{EmailAddress, MessageId},
     provider_health::FailureKind,
-    store::{ERASED_ADDRESS, StoreError, database::Tx},
+    store::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, database::Tx},
 };
 
 /// What became of handing a test email to its provider.
@@ -120,13 +120,13 @@ impl CheckStore {
                 r#"
                 with requests as (
                     delete from provider_test_request
-                    where lower($1) in (lower(sender), lower(recipient))
+                    where sender ~ $1 or recipient ~ $1
                 )
                 update test_email
                 set sender = $2, recipient = $2, reply = '', bounce_reply = '', provider_message_id = null
-                where lower($1) in (lower(sender), lower(recipient))
+                where sender ~ $1 or recipient ~ $1
                 "#,
-                address.as_str(),
+                AddressPattern::of(address.as_str()).exact(),
                 ERASED_ADDRESS
             )
             .execute(&self.database.general)

@@ -15,7 +15,7 @@ use super::EventLog;
 use crate::{
     config::{self, ComplaintScope},
     delivery::{DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName, SuppressionReason, Verdict, one_line},
-    message::{EmailAddress, MessageId},
+    message::{EmailAddress, MessageId, address_key},
     store::{
         ERASED_ADDRESS, StoreError,
         checks::test_emails::note_test_events,
@@ -223,7 +223,7 @@ impl<'a> SuppressionColumns<'a> {
     fn push(&mut self, matched: &MatchedEvent<'a>, complaints: ComplaintScope) {
         let Some((address, client, reason)) = matched.suppression(complaints) else { return };
         self.fingerprint.push(matched.fingerprint);
-        self.address.push(address.to_lowercase());
+        self.address.push(address_key(address));
         self.client.push(client);
         self.reason.push(reason.as_str());
     }

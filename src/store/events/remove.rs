@@ -8,7 +8,7 @@ use super::EventLog;
 use crate::{
     config,
     message::EmailAddress,
-    store::{ERASED_ADDRESS, StoreError, day::Day, error::interval},
+    store::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, day::Day, error::interval},
 };
 
 /// Removes events past their retention. Any number of processes may do it at once.
@@ -80,16 +80,17 @@ impl EventLog {
         least: Uuid,
         below: Uuid,
     ) -> Result<(), StoreError> {
+        let pattern = AddressPattern::of(address.as_str());
         let statement = || {
             sqlx::query!(
                 "
                 update delivery_event
                 set
-                    recipient = case when lower(recipient) = lower($3) then $4 else recipient end,
+                    recipient = case when recipient ~ $3 then $4 else recipient end,
                     detail = ''
                 where message_id >= $1
                     and message_id < $2
-                    and (lower(recipient) = lower($3) or strpos(lower(detail), lower($3)) > 0)
+                    and (recipient ~ $3 or (detail ~ $5 and detail ~ $6))
                     and not exists (
                         select
                         from message
@@ -100,8 +101,10 @@ impl EventLog {
                 ",
                 least,
                 below,
-                address.as_str(),
-                ERASED_ADDRESS
+                pattern.exact(),
+                ERASED_ADDRESS,
+                pattern.anywhere(),
+                pattern.whole()
             )
             .execute(&self.database.slow)
         };

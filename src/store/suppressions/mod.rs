@@ -8,7 +8,7 @@ use std::sync::Arc;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
-use super::{Database, StoreError};
+use super::{Database, StoreError, address_pattern::AddressPattern};
 use crate::{
     delivery::{ProviderName, SuppressedRecipients, SuppressionEntry, SuppressionReason},
     message::{ClientId, EmailAddress, Message, MessageId},
@@ -35,7 +35,7 @@ pub struct SuppressionFilter {
     pub added_before: Option<OffsetDateTime>,
     /// Entries that this import added.
     pub import_id: Option<String>,
-    /// Entries of one of these addresses, as [`SuppressionEntry::key`] returns them.
+    /// Entries of one of these addresses, as [`EmailAddress::key`] returns them.
     pub addresses: Option<Vec<String>>,
     /// Entries for exactly this client; empty for those that apply to all clients.
     pub owner: Option<String>,
@@ -64,9 +64,8 @@ struct EntryRow {
 /// Reads what the SQL function `suppression_reasons` returned for the stored recipients of a message. `None` if that
 /// does not decide it, because an address has an uppercase letter outside ASCII: then [`SuppressionList::suppressed`] does.
 pub(crate) fn read_suppressed(message: &Message, reasons: &[String]) -> Option<SuppressedRecipients> {
-    let is_exact = |address: &EmailAddress| {
-        address.is_ascii() || address.as_str().to_ascii_lowercase() == SuppressionEntry::key(address)
-    };
+    let is_exact =
+        |address: &EmailAddress| address.is_ascii() || address.as_str().to_ascii_lowercase() == address.key();
     message.email.recipients().all(|(_, mailbox)| is_exact(&mailbox.address)).then(|| recipients(message, reasons))
 }
 
@@ -89,7 +88,7 @@ pub struct SuppressionList {
 impl SuppressionList {
     /// The recipients of a message that are suppressed for its client. One statement.
     pub async fn suppressed(&self, message: &Message) -> Result<SuppressedRecipients, StoreError> {
-        let keys: Vec<String> = message.email.recipients().map(|(_, to)| SuppressionEntry::key(&to.address)).collect();
+        let keys: Vec<String> = message.email.recipients().map(|(_, to)| to.address.key()).collect();
         let client = message.client.as_str();
         let statement = || {
             sqlx::query_scalar!(r#"select reason as "reason!" from suppression_reasons($1, $2)"#, client, &keys)
@@ -134,7 +133,7 @@ impl SuppressionList {
     /// Removes the entry of an address for one client, or without a client all its entries. Returns how many were
     /// removed. One statement.
     pub async fn unsuppress(&self, address: &EmailAddress, client: Option<&ClientId>) -> Result<u64, StoreError> {
-        let (address, client) = (SuppressionEntry::key(address), client.map(ClientId::as_str));
+        let (address, client) = (address.key(), client.map(ClientId::as_str));
         let statement = || {
             sqlx::query!(
                 r#"
@@ -180,16 +179,18 @@ impl SuppressionList {
     /// Clears the text and the message ID in the entries of an address, and in those that quote it. The entries stay, so
     /// that the address still gets no email. One statement.
     pub async fn erase_suppression_details(&self, address: &EmailAddress) -> Result<(), StoreError> {
-        let address = SuppressionEntry::key(address);
+        let pattern = AddressPattern::of(address.as_str());
         let statement = || {
             sqlx::query!(
                 "
                 update suppression
                 set detail = '', message_id = null
                 where address = $1
-                    or strpos(lower(detail), $1) > 0
+                    or (detail ~ $2 and detail ~ $3)
                 ",
-                address
+                address.key(),
+                pattern.anywhere(),
+                pattern.whole()
             )
             .execute(&self.database.slow)
         };
@@ -226,7 +227,7 @@ impl SuppressionList {
                 "#,
                 after.address,
                 after.client,
-                filter.address.as_ref().map(SuppressionEntry::key),
+                filter.address.as_ref().map(EmailAddress::key),
                 filter.domain.as_deref(),
                 filter.client.as_ref().map(ClientId::as_str),
                 filter.reason.map(SuppressionReason::as_str),

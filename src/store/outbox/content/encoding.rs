@@ -113,12 +113,6 @@ pub(super) fn with_head_length(head_bytes: usize, body_bytes: usize) -> Vec<u8> 
     bytes
 }
 
-/// The bytes of an address in encoded content: a tag, which is a line feed, the length, and the address. In plain text
-/// they would be a line that begins with a stray character and that address.
-pub(in crate::store::outbox) fn address_field(address: &EmailAddress) -> Vec<u8> {
-    from_address(address).encode_to_vec()
-}
-
 pub(in crate::store::outbox) fn parse(bytes: Bytes) -> Result<stored::Content, StoreError> {
     stored::Content::decode(bytes).map_err(unreadable)
 }

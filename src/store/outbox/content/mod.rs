@@ -31,7 +31,7 @@ use crate::{
     },
 };
 pub(crate) use encoding::encode_message;
-pub(super) use encoding::{address_field, parse, remove_body};
+pub(super) use encoding::{parse, remove_body};
 pub(crate) use packing::RowContent;
 pub(super) use packing::{Packing, into_location};
 

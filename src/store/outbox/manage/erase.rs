@@ -9,6 +9,7 @@ use crate::{
     message::EmailAddress,
     store::{
         Outbox, PageCursor, Phase, StoreError,
+        address_pattern::AddressPattern,
         database::{BY_INDEX, Tx, transaction},
         day::{Day, id_range},
         outbox::{
@@ -48,6 +49,8 @@ pub struct Erased {
     pub examined: usize,
     /// How many were, or would be, erased.
     pub count: u64,
+    /// How many of the messages to erase have the address as their sender.
+    pub as_sender: u64,
     /// How many more contain the address, and are not changed because they are still to be sent.
     pub to_be_sent: u64,
     /// Where to continue; `None` at the end.
@@ -61,17 +64,19 @@ struct ErasureCandidates {
     last: Option<Uuid>,
     to_be_sent: u64,
     rest: Vec<Uuid>,
+    /// Those that have the address as their sender.
+    from_address: BTreeSet<Uuid>,
     /// Messages of any day that have the content of one in `rest`, because it was sent again to another address.
     linked: BTreeSet<Uuid>,
 }
 
 impl ErasureCandidates {
     /// A message counts as still to be sent if one that is linked to it is, so that a later erasure finds both.
-    async fn add_linked(&mut self, begun: &mut Tx, address: &EmailAddress) -> sqlx::Result<()> {
+    async fn add_linked(&mut self, begun: &mut Tx, pattern: &AddressPattern) -> sqlx::Result<()> {
         if self.rest.is_empty() {
             return Ok(());
         }
-        let rows = sqlx::query_file!("src/store/outbox/manage/erase_linked.sql", &self.rest, address.as_str());
+        let rows = sqlx::query_file!("src/store/outbox/manage/erase_linked.sql", &self.rest, pattern.exact());
         let rows = rows.fetch_all(begun).await?;
         let waiting: BTreeSet<Uuid> = rows.iter().filter(|row| row.is_to_be_sent).map(|row| row.origin).collect();
         self.linked = rows.iter().filter(|row| !waiting.contains(&row.origin)).map(|row| row.id).collect();
@@ -108,6 +113,7 @@ impl Outbox {
         let mut erased = Erased {
             examined: candidates.examined,
             count: 0,
+            as_sender: candidates.rest.iter().filter(|id| candidates.from_address.contains(id)).count() as u64,
             to_be_sent: candidates.to_be_sent,
             next: Some(PageCursor { phase: Phase::Rest, below: end }),
         };
@@ -145,15 +151,16 @@ impl Outbox {
         least: Uuid,
         below: Uuid,
     ) -> sqlx::Result<ErasureCandidates> {
+        let pattern = AddressPattern::of(address.as_str());
         let mut begun = self.database.slow.begin(BY_INDEX).await?;
         let rows = sqlx::query_file!(
             "src/store/outbox/manage/erase_candidates.sql",
             least,
             below,
             i64::try_from(WINDOW).unwrap_or(i64::MAX),
-            address.as_str(),
+            pattern.exact(),
             address.domain().as_bytes(),
-            content::address_field(address),
+            pattern.in_content(),
             content::MAILBOX_AT_MOST,
             content::OTHER_MAILBOXES_AT_MOST
         )
@@ -162,19 +169,20 @@ impl Outbox {
         let mut candidates = ErasureCandidates::default();
         for row in rows {
             (candidates.examined, candidates.last) = (usize::try_from(row.examined).unwrap_or(0), row.last);
+            candidates.from_address.extend(row.id.filter(|_| row.is_sender));
             match row.id {
                 Some(_) if row.is_to_be_sent => candidates.to_be_sent += 1,
                 id => candidates.rest.extend(id),
             }
         }
-        candidates.add_linked(&mut begun, address).await?;
+        candidates.add_linked(&mut begun, &pattern).await?;
         begun.commit().await?;
         Ok(candidates)
     }
 
     /// Erases messages of one day. Returns how many, and how many are still to be sent by now.
     async fn erase_messages(&self, address: &EmailAddress, day: Day, ids: &[Uuid]) -> sqlx::Result<(u64, u64)> {
-        let (least, greatest) = id_range(ids);
+        let ((least, greatest), pattern) = (id_range(ids), AddressPattern::of(address.as_str()));
         let mut begun = self.begin_on_contents_of([day]).await?;
         // A late outcome for one of them is written before this, or after it and then finds the message erased.
         lock_messages(&mut begun, ids).await?;
@@ -203,8 +211,9 @@ impl Outbox {
             &sorted,
             least,
             greatest,
-            address.as_str(),
-            ERASED_ADDRESS
+            pattern.exact(),
+            ERASED_ADDRESS,
+            pattern.anywhere()
         )
         .fetch_one(&mut begun)
         .await?;

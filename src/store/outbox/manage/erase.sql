@@ -10,8 +10,9 @@
 --
 --  $1      the messages
 --  $2, $3  the lowest and the highest id, so that only the partitions between them are read
---  $4      the address
+--  $4      the pattern of the address
 --  $5      its replacement
+--  $6      the pattern of a text that contains it
 with asked as materialized (
     select
         wanted.id,
@@ -31,10 +32,10 @@ candidates as materialized (
 erased as (
     update message
     set
-        sender = case when lower(message.sender) = lower($4) then $5 else message.sender end,
+        sender = case when message.sender ~ $4 then $5 else message.sender end,
         -- Their number stays, since verdicts refer to recipients by their position.
         recipients = array(
-            select case when lower(each.recipient) = lower($4) then $5 else each.recipient end
+            select case when each.recipient ~ $4 then $5 else each.recipient end
             from unnest(message.recipients) with ordinality as each (recipient, nth)
             order by each.nth
         ),
@@ -42,11 +43,11 @@ erased as (
         tags = '{}',
         tracestate = '',
         correlation_id = case
-            when position(lower($4) in lower(message.correlation_id)) > 0 then message.id::text
+            when message.correlation_id ~ $6 then message.id::text
             else message.correlation_id
         end,
         idempotency_key = case
-            when position(lower($4) in lower(message.idempotency_key)) > 0 then null
+            when message.idempotency_key ~ $6 then null
             else message.idempotency_key
         end,
         size_bytes = 0,
@@ -66,11 +67,11 @@ cleared_history as (
             from jsonb_array_elements(event.verdicts) with ordinality as each (verdict, nth)
         ),
         provider_message_id = case
-            when position(lower($4) in lower(event.provider_message_id)) > 0 then null
+            when event.provider_message_id ~ $6 then null
             else event.provider_message_id
         end,
         last_provider_message_id = case
-            when position(lower($4) in lower(event.last_provider_message_id)) > 0 then null
+            when event.last_provider_message_id ~ $6 then null
             else event.last_provider_message_id
         end
     from candidates
@@ -81,7 +82,7 @@ cleared_history as (
 cleared_delivery as (
     update delivery_event
     set
-        recipient = case when lower(recipient) = lower($4) then $5 else recipient end,
+        recipient = case when recipient ~ $4 then $5 else recipient end,
         detail = ''
     where message_id = any (array(select id from candidates))
 ),
@@ -90,7 +91,7 @@ canceled as (
     set
         cancel_requested = true,
         provider_message_id = case
-            when position(lower($4) in lower(pending.provider_message_id)) > 0 then null
+            when pending.provider_message_id ~ $6 then null
             else pending.provider_message_id
         end
     from candidates
@@ -100,7 +101,7 @@ deleted_key as (
     delete from idempotency
     using candidates
     where idempotency.message_id = candidates.id
-        and position(lower($4) in lower(idempotency.key)) > 0
+        and idempotency.key ~ $6
 )
 select
     (select count(*) from erased) as "erased!",

@@ -8,25 +8,18 @@
 --
 --  $1, $2  the first id, and the first that is too new; both of one day
 --  $3      how many are examined
---  $4      the address
---  $5, $6  its domain, and the whole address, as bytes of the content
+--  $4      the pattern of the address
+--  $5, $6  its domain, and its pattern in the content
 --  $7, $8  the most bytes of a mailbox in the content, and the most mailboxes besides the recipients
 with examined as materialized (
     select
         id,
-        lower(sender) = lower($4)
-            or exists (
-                select
-                from unnest(recipients) as recipient
-                where lower(recipient) = lower($4)
-            )
+        sender,
+        sender ~ $4
+            or exists (select from unnest(recipients) as recipient where recipient ~ $4)
             or case
                 -- Domains are stored in one spelling. If the domain is missing, the slower search is not needed.
-                when position($5::bytea in head.bytes) > 0 then
-                    position(
-                        lower(encode($6::bytea, 'escape') collate "C")
-                        in lower(encode(head.bytes, 'escape') collate "C")
-                    ) > 0
+                when position($5::bytea in head.bytes) > 0 then encode(head.bytes, 'hex') ~ $6
                 else false
             end as has_address
     from message
@@ -46,7 +39,8 @@ with examined as materialized (
 )
 select
     seen.examined as "examined!", seen.last as "last?", matched.id as "id?",
-    coalesce(matched.is_to_be_sent, false) as "is_to_be_sent!"
+    coalesce(matched.is_to_be_sent, false) as "is_to_be_sent!",
+    coalesce(matched.sender ~ $4, false) as "is_sender!"
 from (
     select
         count(*) as examined,
@@ -60,7 +54,7 @@ from (
 ) as seen
 left join (
     select
-        examined.id,
+        examined.id, examined.sender,
         exists (
             select
             from pending

@@ -2,7 +2,7 @@
 -- the messages that those were made of, and so on. Those without content are left out.
 --
 --  $1  the messages that contain the address
---  $2  the address
+--  $2  the pattern of the address
 with recursive linked (origin, id) as (
     select id, id
     from unnest($1::uuid[]) as given (id)
@@ -37,7 +37,7 @@ cross join lateral (
     from message
     where message.id = linked.id
         and octet_length(message.content) > 0
-        and lower($2) not in (select lower(unnest(message.recipients || message.sender)))
+        and not exists (select from unnest(message.recipients || message.sender) as address where address ~ $2)
     limit 1
 ) as stored
 where linked.id <> all ($1)

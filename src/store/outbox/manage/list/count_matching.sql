@@ -27,7 +27,7 @@ with matched as (
             and ($5::text is null or correlation_id = $5)
             and ($6::text is null or document_type = $6)
             and ($7::text is null or tags @> array[$7])
-            and ($8::text is null or lower($8) in (select lower(unnest(recipients))))
+            and ($8::text is null or exists (select from unnest(recipients) as recipient where recipient ~ $8))
             and ($9::timestamptz is null or accepted_at >= $9)
             and ($10::timestamptz is null or accepted_at < $10)
         limit 1

@@ -6,7 +6,7 @@ use uuid::Uuid;
 use crate::{
     delivery::{OutcomeClass, ProviderName, Status},
     message::ClientId,
-    store::{Lane, Outbox, StoreError, outbox::dispatch::history::NO_PROVIDER},
+    store::{Lane, Outbox, StoreError, address_pattern::AddressPattern, outbox::dispatch::history::NO_PROVIDER},
 };
 
 /// Conditions for messages: all that are set have to match. No `Debug`, since it may contain an address.
@@ -80,6 +80,10 @@ impl Filter {
         self.lane.as_ref().map(|lane| lane.id.as_i32())
     }
 
+    pub(super) fn recipient_pattern(&self) -> Option<String> {
+        self.recipient.as_deref().map(|address| AddressPattern::of(address).exact())
+    }
+
     /// The names of the statuses; `None` for any status.
     pub(super) fn status_names(&self) -> Option<Vec<String>> {
         (!self.statuses.is_empty()).then(|| self.statuses.iter().map(|status| status.as_str().to_owned()).collect())
@@ -109,7 +113,7 @@ impl Outbox {
                 filter.correlation_id.as_deref(),
                 filter.document_type.as_deref(),
                 filter.tag.as_deref(),
-                filter.recipient.as_deref(),
+                filter.recipient_pattern(),
                 filter.accepted_after,
                 filter.accepted_before,
                 filter.provider.as_ref().map(LastProvider::stored),

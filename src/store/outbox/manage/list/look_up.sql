@@ -7,7 +7,7 @@
 --
 --  $1, $2  the first id, and the first that is too new
 --  $3      how many are returned at most
---  $4      an address
+--  $4      the spellings of an address
 --  $5      correlation IDs and providers' IDs, in lower case
 --  $6      idempotency keys
 --  $7      message IDs
@@ -39,6 +39,10 @@ with recursive spelling (rest, begun) as (
             longer.begun
         )
 ),
+address (hash) as materialized (
+    select distinct hashtext(lower(spelled))
+    from unnest($4::text[]) as spelled
+),
 unordered (id) as materialized (
     select found.message_id
     from spelling
@@ -53,22 +57,23 @@ unordered (id) as materialized (
     union all
     select id
     from MESSAGES
-    where $4::text is not null
+    where cardinality($4) > 0
         and cardinality(recipients) > 1
-        and recipient_hashes(recipients[2:]) @> array[hashtext(lower($4))]
+        and recipient_hashes(recipients[2:]) && array(select hash from address)
     limit $8
 ),
 candidate (id) as (
     -- With a comparison of rows and no equality, no other index has this order.
-    (
+    select found.id
+    from address
+    cross join lateral (
         select id
         from MESSAGES
-        where (hashtext(lower(recipients[1])), id) < (hashtext(lower($4)), $2)
-            and hashtext(lower(recipients[1])) >= hashtext(lower($4))
-            and $4 is not null
+        where (hashtext(lower(recipients[1])), id) < (address.hash, $2)
+            and hashtext(lower(recipients[1])) >= address.hash
         order by hashtext(lower(recipients[1])) desc, id desc
         limit $3
-    )
+    ) as found
     union
     select found.id
     from unnest($5::text[]) as name

@@ -6,7 +6,10 @@
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::{texts::MessageTexts, window::Lookup};
-use crate::message::{EmailAddress, MessageId};
+use crate::{
+    message::{EmailAddress, MessageId},
+    store::address_pattern::AddressPattern,
+};
 
 /// The most bytes of a search text.
 const MAX_BYTES: usize = 1_000;
@@ -67,7 +70,7 @@ impl SearchText {
         names.dedup();
         let keys = vec![self.whole.clone(), self.whole.to_lowercase(), self.whole.to_uppercase()];
         Lookup {
-            address: self.address().map(|address| address.as_str().to_owned()),
+            address: self.address().map(|address| AddressPattern::of(address.as_str())),
             names: names.iter().map(|name| name.to_ascii_lowercase()).collect(),
             keys,
             ids: Vec::new(),

@@ -14,6 +14,7 @@ use crate::{
     message::{ClientId, MessageId},
     store::{
         Outbox, StoreError,
+        address_pattern::AddressPattern,
         database::{BY_INDEX, Tx},
         day::id_range,
         error::unreadable,
@@ -156,7 +157,7 @@ async fn matching(
         filter.correlation_id.as_deref(),
         filter.document_type.as_deref(),
         filter.tag.as_deref(),
-        filter.recipient.as_deref(),
+        filter.recipient_pattern(),
         filter.accepted_after,
         filter.accepted_before,
         statuses.as_deref() as _,
@@ -165,7 +166,7 @@ async fn matching(
         filter.lane_id(),
         delivery.map(DeliveryEventKind::as_str),
         search.as_ref().map(|_| phase == Phase::Exact),
-        exact.address.as_deref(),
+        exact.address.as_ref().map(AddressPattern::exact),
         &exact.names,
         &exact.keys,
         &exact.ids

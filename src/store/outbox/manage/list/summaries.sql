@@ -3,7 +3,7 @@
 --  $1        the messages
 --  $2, $3    the lowest and the highest id, so that only the partitions between them are read
 --  $4        how many are returned at most
---  $5 … $16  what they have to match; null: anything
+--  $5 … $16  what they have to match; null: anything. Addresses, here and in $18, are patterns
 --  $17       whether they have to be exact matches of a search, or must not be; null without a search
 --  $18 …     what an exact match has, as in `look_up.sql`. A match that only this statement took for an exact one
 --            would be missing from both parts of a search
@@ -39,8 +39,10 @@ cross join lateral (
                             and message.id >= $2
                             and message.id <= $3
                             and (
-                                lower(recipients[recipient_index + 1]) = lower(coalesce($9, $18))
-                                or lower(coalesce($9, $18)) not in (select lower(unnest(recipients)))
+                                recipients[recipient_index + 1] ~ coalesce($9, $18)
+                                or not exists (
+                                    select from unnest(recipients) as recipient where recipient ~ coalesce($9, $18)
+                                )
                             )
                     )
                 )
@@ -65,13 +67,13 @@ cross join lateral (
         and ($6::text is null or correlation_id = $6)
         and ($7::text is null or document_type = $7)
         and ($8::text is null or tags @> array[$8])
-        and ($9::text is null or lower($9) in (select lower(unnest(recipients))))
+        and ($9::text is null or exists (select from unnest(recipients) as recipient where recipient ~ $9))
         and ($10::timestamptz is null or accepted_at >= $10)
         and ($11::timestamptz is null or accepted_at < $11)
         and (
             $17::boolean is null
             or $17 = coalesce(
-                lower($18::text) in (select lower(unnest(recipients)))
+                exists (select from unnest(recipients) as recipient where recipient ~ $18)
                 or lower(correlation_id collate "C") = any ($19::text[])
                     and correlation_id <> substr(traceparent, 4, 32)
                     and correlation_id <> message.id::text

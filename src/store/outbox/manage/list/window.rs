@@ -6,7 +6,7 @@ use uuid::Uuid;
 use super::Filter;
 use crate::{
     delivery::Status,
-    store::{Outbox, StoreError, database::BY_INDEX, day::Day, error::has_code},
+    store::{Outbox, StoreError, address_pattern::AddressPattern, database::BY_INDEX, day::Day, error::has_code},
 };
 
 /// The most work in one window, in messages without a large content.
@@ -30,7 +30,7 @@ const LOOK_UP_SETTINGS: &str =
 #[derive(Default)]
 pub(super) struct Lookup {
     /// A recipient, in any letter case.
-    pub address: Option<String>,
+    pub address: Option<AddressPattern>,
     /// A correlation ID or a provider's ID, with ASCII letters in lower case.
     pub names: Vec<String>,
     /// An idempotency key.
@@ -41,7 +41,11 @@ pub(super) struct Lookup {
 impl Lookup {
     /// One that finds all messages that match the filter, if the filter has a condition with an index.
     pub fn of(filter: &Filter) -> Option<Self> {
-        let by_recipient = filter.recipient.clone().map(|address| Self { address: Some(address), ..Self::default() });
+        let by_recipient = filter
+            .recipient
+            .as_deref()
+            .map(AddressPattern::of)
+            .map(|address| Self { address: Some(address), ..Self::default() });
         by_recipient.or_else(|| {
             // The ID of a trace is not in the index.
             let name = filter.correlation_id.as_ref().filter(|name| name.len() != TRACE_ID_DIGITS)?;
@@ -94,6 +98,9 @@ impl Outbox {
     /// The next messages that the indexes find; `None` if they cannot tell. The day must have its indexes. One
     /// transaction.
     pub(super) async fn look_up(&self, lookup: &Lookup, bounds: Bounds) -> Result<Option<Window>, StoreError> {
+        let Some(spellings) = lookup.address.as_ref().map_or(Some(Vec::new()), AddressPattern::index_spellings) else {
+            return Ok(None);
+        };
         let day = Day::of_id(bounds.least);
         let sql = include_str!("look_up.sql").replace("MESSAGES", &day.table("message"));
         let sql = sql.replace("EVENTS", &day.table("event"));
@@ -103,7 +110,7 @@ impl Outbox {
                 .bind(bounds.least)
                 .bind(bounds.below)
                 .bind(count(bounds.size))
-                .bind(&lookup.address)
+                .bind(&spellings)
                 .bind(&lookup.names)
                 .bind(&lookup.keys)
                 .bind(&lookup.ids)

@@ -1,0 +1,161 @@
+//! Regular expressions with which statements find an address.
+//!
+//! What Postgres takes for the same letter in another case depends on the locale of the database. So a pattern lists
+//! the spellings of each letter that [`address_key`] allows, and is matched with regard to case.
+
+use std::{collections::HashMap, sync::LazyLock};
+
+use unicode_normalization::UnicodeNormalization as _;
+
+use crate::message::address_key;
+
+/// The most spellings that are looked up in an index.
+const MAX_SPELLINGS: usize = 256;
+
+/// The most bytes of a stored local part.
+const MAX_LOCAL: usize = 64;
+
+/// Digits and letters, without the punctuation and the symbols between U+2000 and U+303F.
+const LETTER: &str = r"[0-9A-Za-z\u00c0-\u1fff\u3040-\ud7ff]";
+
+/// Each character that is not its own key, by its key. Characters that NFC replaces are in no address.
+static CAPITALS: LazyLock<HashMap<String, Vec<char>>> = LazyLock::new(|| {
+    let mut capitals: HashMap<String, Vec<char>> = HashMap::new();
+    // Only the first two planes have letters with a case.
+    for letter in ('A'..='\u{1ffff}').filter(|&c| c.to_lowercase().ne([c]) && [c].into_iter().nfc().eq([c])) {
+        capitals.entry(address_key(&letter.to_string())).or_default().push(letter);
+    }
+    // A sigma has another lower case at the end of a word.
+    capitals.insert("ς".to_owned(), vec!['Σ']);
+    capitals
+});
+
+/// The spellings of one letter.
+type Letter = Vec<String>;
+
+/// All spellings of an address. No `Debug`, since it is an address.
+#[derive(Clone)]
+pub(super) struct AddressPattern {
+    local: Vec<Letter>,
+    /// Lowercase A-labels.
+    domain: String,
+}
+
+impl AddressPattern {
+    /// `address` has the form in which addresses are stored.
+    pub(super) fn of(address: &str) -> Self {
+        let key = address_key(address);
+        let (local, domain) = key.rsplit_once('@').unwrap_or((&key, ""));
+        Self { local: letters(local), domain: domain.to_owned() }
+    }
+
+    /// Matches a stored address that is the same.
+    pub(super) fn exact(&self) -> String {
+        format!("^{}@{}$", pattern(&self.local, literal), literal(&self.domain))
+    }
+
+    /// Matches a text that contains the address anywhere, with either form of its domain, composed or decomposed.
+    pub(super) fn anywhere(&self) -> String {
+        let either_form = |text: &str| match text.nfd().collect::<String>() {
+            decomposed if decomposed == text => literal(text),
+            decomposed => format!("{}|{}", literal(text), literal(&decomposed)),
+        };
+        let mut domains = vec![self.domain.clone(), idna::domain_to_unicode(&self.domain).0];
+        domains.dedup();
+        let domains: Vec<String> = domains.iter().map(|domain| pattern(&letters(domain), either_form)).collect();
+        format!("{}@(?:{})", pattern(&self.local, either_form), domains.join("|"))
+    }
+
+    /// Like [`anywhere`](Self::anywhere), unless a letter or digit, with or without a dot between, makes it a longer
+    /// address. Other punctuation separates, as in the tag `to-ada@example.org`. This is much slower to match, so
+    /// statements try `anywhere` first.
+    pub(super) fn whole(&self) -> String {
+        format!(r"(?<!{LETTER}\.?){}(?!\.?[0-9A-Za-z])", self.anywhere())
+    }
+
+    /// Matches encoded content, in hexadecimal digits, that has the address as the field of a mailbox: its tag, its
+    /// length, and the address.
+    pub(super) fn in_content(&self) -> String {
+        let lengths = |letter: &Letter| letter.iter().map(String::len).collect::<Vec<_>>();
+        let shortest: usize = self.local.iter().filter_map(|letter| lengths(letter).into_iter().min()).sum();
+        let longest: usize = self.local.iter().filter_map(|letter| lengths(letter).into_iter().max()).sum();
+        // Spellings may differ in length. With the "@" in its place, the field ends where the domain does.
+        let with_length = |local: usize| {
+            let mut length = Vec::new();
+            prost::encoding::encode_varint((local + 1 + self.domain.len()) as u64, &mut length);
+            format!("{}(?=(?:..){{{local}}}40)", hex(&length))
+        };
+        let lengths: Vec<String> = (shortest..=longest.min(MAX_LOCAL)).map(with_length).collect();
+        let local = pattern(&self.local, |text| hex(text.as_bytes()));
+        format!("0a(?:{}){local}40{}", lengths.join("|"), hex(self.domain.as_bytes()))
+    }
+
+    /// The spellings to look up in an index on `lower(address)`, which all locales agree on only for ASCII letters
+    /// other than the "I" of Turkish. `None` if there are too many.
+    pub(super) fn index_spellings(&self) -> Option<Vec<String>> {
+        let mut spellings = vec![String::new()];
+        for letter in &self.local {
+            let forms: Vec<&String> =
+                letter.iter().filter(|form| !form.starts_with(|c: char| c.is_ascii_uppercase() && c != 'I')).collect();
+            if spellings.len() * forms.len() > MAX_SPELLINGS {
+                return None;
+            }
+            spellings =
+                spellings.iter().flat_map(|start| forms.iter().map(move |form| format!("{start}{form}"))).collect();
+        }
+        Some(spellings.iter().map(|local| format!("{local}@{}", self.domain)).collect())
+    }
+}
+
+/// The letters of a key, each with the spellings that leave the key as it is.
+fn letters(key: &str) -> Vec<Letter> {
+    // The lower case of "İ" has two characters.
+    const DOTTED_I: &str = "i\u{307}";
+    let (mut letters, mut start) = (Vec::new(), 0);
+    while let Some(first) = key[start..].chars().next() {
+        let is_dotted_i = key[start..].starts_with(DOTTED_I);
+        let end = start + if is_dotted_i { DOTTED_I.len() } else { first.len_utf8() };
+        let (before, small, after) = (&key[..start], &key[start..end], &key[end..]);
+        let mut forms = vec![small.to_owned()];
+        forms.extend(CAPITALS.get(small).into_iter().flatten().map(char::to_string));
+        forms.retain(|form| address_key(&format!("{before}{form}{after}")) == key);
+        letters.push(forms);
+        start = end;
+    }
+    letters
+}
+
+fn pattern(letters: &[Letter], write: impl Fn(&str) -> String) -> String {
+    let group = |letter: &Letter| letter.iter().map(|form| write(form)).collect::<Vec<_>>().join("|");
+    letters.iter().map(|letter| format!("(?:{})", group(letter))).collect()
+}
+
+fn literal(text: &str) -> String {
+    text.chars().flat_map(|c| c.is_ascii_punctuation().then_some('\\').into_iter().chain([c])).collect()
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_letter_is_among_the_spellings_of_its_key() {
+        for letter in ('!'..=char::MAX).filter(|&c| c.to_lowercase().ne([c]) && [c].into_iter().nfc().eq([c])) {
+            for text in [format!("a{letter}"), format!("a{letter}a")] {
+                assert!(letters(&address_key(&text))[1].contains(&letter.to_string()), "{text}");
+            }
+        }
+    }
+
+    #[test]
+    fn an_index_is_searched_for_each_case_of_the_letters_outside_ascii() {
+        let spellings = |address| AddressPattern::of(address).index_spellings();
+        assert_eq!(spellings("Ada@example.org").unwrap(), ["ada@example.org"]);
+        assert_eq!(spellings("ÉMa@example.org").unwrap(), ["éma@example.org", "Éma@example.org"]);
+        assert_eq!(spellings("константин@example.org"), None);
+    }
+}
