@@ -41,9 +41,9 @@ pub(crate) enum Refusal {
     ScopeMissing(ClientScope),
     #[error("the idempotency_key was used for another request, which is message {0}")]
     KeyReused(MessageId),
-    #[error("this client may make {} calls a second; repeat the call later", .0.calls_per_second)]
+    #[error("this client may make {} call{} a second; repeat the call later", .0.calls_per_second, if .0.calls_per_second == 1 { "" } else { "s" })]
     RateLimited(RateLimited),
-    #[error("this client has used up its quota of {messages_per_day} messages a day; it is reset at midnight UTC")]
+    #[error("this client has used up its quota of {messages_per_day} message{} a day; it is reset at midnight UTC", if *.messages_per_day == 1 { "" } else { "s" })]
     QuotaUsedUp { messages_per_day: u64, retry_after: Duration },
     #[error("too many messages are waiting to be stored; repeat the call later")]
     QueueFull { retry_after: Duration },

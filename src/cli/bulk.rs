@@ -13,7 +13,8 @@ use super::{
     status,
 };
 use crate::proto::v1::{
-    self, CancelEmailRequest, CancelEmailResponse, CancelMessagesRequest, EraseMessagesRequest, GetMessageRequest,
+    self, CancelEmailRequest, CancelEmailResponse, CancelMessagesRequest, EraseMessagesRequest, EraseMessagesResponse,
+    GetMessageRequest,
 };
 
 /// The options that `cancel` and `retry` share.
@@ -152,30 +153,30 @@ impl Cancel {
             selected = selected.confirm("Cancel", &self.options.service, &mut client, count).await?;
         }
         let mut may_have_been_sent = 0;
-        let count = count_steps(self.options.dry_run, "were canceled", async || {
+        let count = count_steps(self.options.dry_run, canceled, async || {
             let Some(selection) = selected.next(&self.options.service, &mut client).await? else { return Ok(None) };
             let request = CancelMessagesRequest { selection: Some(selection), dry_run: self.options.dry_run };
-            let canceled = client.cancel_messages(self.options.service.request(request)).await?.into_inner();
-            may_have_been_sent += canceled.may_have_been_sent;
-            Ok(Some(canceled.count))
+            let answer = client.cancel_messages(self.options.service.request(request)).await?.into_inner();
+            may_have_been_sent += answer.may_have_been_sent;
+            Ok(Some(answer.count))
         });
         let count = count.await?;
-        let done = if self.options.dry_run { "would be canceled" } else { "were canceled" };
+        let done = if self.options.dry_run { format!("{count} would be canceled") } else { canceled(count) };
         let sent = match may_have_been_sent {
             0 => String::new(),
             some => format!("; {some} of them may have been sent"),
         };
         let json = json!({ "count": count, "may_have_been_sent": may_have_been_sent, "dry_run": self.options.dry_run });
-        self.options.format.print_line(&json, &format!("{count} {done}{sent}\n"))?;
+        self.options.format.print_line(&json, &format!("{done}{sent}\n"))?;
         Ok(ExitStatus::Done)
     }
 }
 
 /// Calls `step`, which changes some messages and returns their number, until it returns `None`. Returns the sum. If a
-/// step fails, says how many messages were changed before: `done` is what happened to them.
+/// step fails, says how many messages were changed before: `done` words that for a number.
 pub(super) async fn count_steps(
     is_dry_run: bool,
-    done: &str,
+    done: fn(u64) -> String,
     mut step: impl AsyncFnMut() -> Result<Option<u64>, CommandError>,
 ) -> Result<u64, CommandError> {
     let mut count = 0;
@@ -183,12 +184,20 @@ pub(super) async fn count_steps(
         let changed = step().await;
         output::progress("");
         if changed.is_err() && count > 0 && !is_dry_run {
-            output::print_note(&format!("{count} {done}; run the same command again for the others"))?;
+            output::print_note(&format!("{}; run the same command again for the others", done(count)))?;
         }
         let Some(changed) = changed? else { return Ok(count) };
         count += changed;
         output::progress(&format!("{count} so far …"));
     }
+}
+
+fn canceled(count: u64) -> String {
+    counted(count, "was canceled", "were canceled")
+}
+
+fn erased(count: u64) -> String {
+    counted(count, "was erased", "were erased")
 }
 
 /// The exit code for one message. Of several, the highest is returned.
@@ -239,38 +248,56 @@ impl Erase {
         self.service.refuse_client_option("erase covers the messages of every client")?;
         let mut client = self.service.connect_as_operator().await?;
         if !self.dry_run && self.confirmation.is_needed() {
-            let (count, _) = self.erase(&mut client, Pass::Count).await?;
-            let messages = counted(count, "message", "messages");
-            confirmation::ask("", &format!("Erase {messages} with this address, of every client?"))?;
+            let found = self.erase(&mut client, Pass::Count).await?;
+            let details = sender_warning(found.as_sender).map(|warning| warning + "\n").unwrap_or_default();
+            let messages = counted(found.count, "message", "messages");
+            confirmation::ask(&details, &format!("Erase {messages} with this address, of every client?"))?;
         }
         let mode = if self.dry_run { Pass::Count } else { Pass::Erase };
-        let (count, still_on_their_way) = self.erase(&mut client, mode).await?;
-        let done = if self.dry_run { "would be erased" } else { "were erased" };
-        let json = json!({ "count": count, "still_on_their_way": still_on_their_way, "dry_run": self.dry_run });
-        self.format.print_line(&json, &format!("{count} {done}\n"))?;
+        let EraseMessagesResponse { count, as_sender, still_on_their_way, .. } = self.erase(&mut client, mode).await?;
+        let done = if self.dry_run { format!("{count} would be erased") } else { erased(count) };
+        let json = json!({
+            "count": count,
+            "as_sender": as_sender,
+            "still_on_their_way": still_on_their_way,
+            "dry_run": self.dry_run,
+        });
+        self.format.print_line(&json, &format!("{done}\n"))?;
+        if let Some(warning) = sender_warning(as_sender) {
+            output::print_note(&warning)?;
+        }
         if still_on_their_way == 0 {
             return Ok(ExitStatus::Done);
         }
-        output::print_note(&format!(
-            "{still_on_their_way} more are still to be sent: cancel them (postrider cancel --recipient ADDRESS) or \
-             wait, then erase again"
-        ))?;
+        let skipped = counted(
+            still_on_their_way,
+            "more is still to be sent: cancel it",
+            "more are still to be sent: cancel them",
+        );
+        output::print_note(&format!("{skipped} (postrider cancel --recipient ADDRESS) or wait, then erase again"))?;
         Ok(if self.dry_run { ExitStatus::Done } else { ExitStatus::Waiting })
     }
 
-    /// Returns how many messages were erased, and how many are still to be sent.
-    async fn erase(&self, client: &mut OperatorClient, mode: Pass) -> Result<(u64, u64), CommandError> {
+    /// Returns the sums of all pages.
+    async fn erase(&self, client: &mut OperatorClient, mode: Pass) -> Result<EraseMessagesResponse, CommandError> {
         let dry_run = mode == Pass::Count;
-        let (mut still_on_their_way, mut next_page) = (0, Some(String::new()));
-        let count = count_steps(dry_run, "were erased", async || {
+        let (mut sums, mut next_page) = (EraseMessagesResponse::default(), Some(String::new()));
+        let count = count_steps(dry_run, erased, async || {
             let Some(page_token) = next_page.take() else { return Ok(None) };
             let request = EraseMessagesRequest { address: self.person.clone(), dry_run, page_size: STEP, page_token };
-            let erased = client.erase_messages(self.service.request(request)).await?.into_inner();
-            still_on_their_way += erased.still_on_their_way;
-            next_page = Some(erased.next_page_token).filter(|token| !token.is_empty());
-            Ok(Some(erased.count))
+            let page = client.erase_messages(self.service.request(request)).await?.into_inner();
+            sums.as_sender += page.as_sender;
+            sums.still_on_their_way += page.still_on_their_way;
+            next_page = Some(page.next_page_token).filter(|token| !token.is_empty());
+            Ok(Some(page.count))
         });
         let count = count.await?;
-        Ok((count, still_on_their_way))
+        Ok(EraseMessagesResponse { count, ..sums })
     }
+}
+
+/// The address of an application is the sender of the emails of many people.
+fn sender_warning(as_sender: u64) -> Option<String> {
+    let emails = counted(as_sender, "email", "emails");
+    (as_sender > 0).then(|| format!("this address is a sender: the count includes {emails} from it, to any recipient"))
 }

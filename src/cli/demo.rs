@@ -286,7 +286,13 @@ impl fmt::Display for DemoReport {
             None => writeln!(f, "  NO warning was given")?,
         }
         let total = self.accepted.len();
-        let verdict = |bad: usize| if bad == 0 { "yes".to_owned() } else { format!("NO, {bad} are not") };
+        let verdict = |bad: usize| {
+            if bad == 0 {
+                "yes".to_owned()
+            } else {
+                format!("NO, {}", super::confirmation::counted(bad as u64, "is not", "are not"))
+            }
+        };
         writeln!(f, "\nAll {total} emails are SUCCESS_SENT: {}", verdict(self.unsent))?;
         writeln!(f, "Each is in exactly one inbox, exactly once: {}", verdict(self.misdelivered()))
     }

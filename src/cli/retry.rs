@@ -47,12 +47,16 @@ impl Retry {
             selected = selected.confirm("Retry", &self.options.service, &mut client, count).await?;
         }
         let mut skipped = Vec::new();
-        let count = count_steps(self.options.dry_run, "will be retried", async || {
-            let Some(selection) = selected.next(&self.options.service, &mut client).await? else { return Ok(None) };
-            let answer = self.call(&mut client, self.request(selection)).await?;
-            skipped.extend(answer.skipped);
-            Ok(Some(answer.count))
-        });
+        let count = count_steps(
+            self.options.dry_run,
+            |count| format!("{count} will be retried"),
+            async || {
+                let Some(selection) = selected.next(&self.options.service, &mut client).await? else { return Ok(None) };
+                let answer = self.call(&mut client, self.request(selection)).await?;
+                skipped.extend(answer.skipped);
+                Ok(Some(answer.count))
+            },
+        );
         let count = count.await?;
         self.print(count, &skipped)?;
         self.exit(count, &skipped)

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 use super::{
     CommandError, ExitStatus,
+    confirmation::counted,
     connection::ConnectionOptions,
     input_files,
     output::{self, Format},
@@ -171,5 +172,5 @@ fn mailbox(mailbox: &Mailbox) -> String {
 }
 
 fn bytes(count: usize) -> String {
-    format!("{count} bytes")
+    counted(count as u64, "byte", "bytes")
 }

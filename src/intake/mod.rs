@@ -94,7 +94,7 @@ pub enum Error {
     #[error("the client lacks the scope {}", .0.as_str())]
     ScopeMissing(ClientScope),
     /// The client has sent as many messages as it may in a day.
-    #[error("the client has used up its quota of {messages_per_day} messages a day")]
+    #[error("the client has used up its quota of {messages_per_day} message{} a day", if *.messages_per_day == 1 { "" } else { "s" })]
     QuotaUsedUp {
         /// The quota.
         messages_per_day: u64,

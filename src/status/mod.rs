@@ -30,7 +30,7 @@ pub struct StatusLookup {
 pub(crate) enum NotFound {
     #[error("there is no message {id} of {owner}")]
     Unknown { id: MessageId, owner: &'static str },
-    #[error("finished messages are kept for {} hours, and message {id} is older", kept.as_secs() / 3600)]
+    #[error("finished messages are kept for {} hour{}, and message {id} is older", kept.as_secs() / 3600, if kept.as_secs() / 3600 == 1 { "" } else { "s" })]
     RetentionPassed { id: MessageId, kept: Duration },
 }
 

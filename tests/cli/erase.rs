@@ -16,13 +16,16 @@ async fn erase_removes_personal_data_and_reports_the_counts() {
 
     let output = program.run(["erase", "--dry-run", "Anna@example.com"]).await;
     assert_eq!(output.well(), "1 would be erased\n");
+    assert!(!output.err.contains("sender"), "{output:?}");
+    let output = program.run(["erase", "--dry-run", "billing@shop.example"]).await;
+    assert!(output.err.contains("this address is a sender: the count includes 1 email from it"), "{output:?}");
     let output = program.run(["erase", "--json", "Anna@example.com"]).await;
     assert_eq!(output.code, 10, "one is still to be sent: {output:?}");
     let told: Value = serde_json::from_str(&output.out).expect("JSON");
-    assert_eq!(told, json!({"count": 1, "still_on_their_way": 1, "dry_run": false}));
-    assert!(output.err.contains("postrider cancel --recipient"), "{output:?}");
-    assert_eq!(program.run(["cancel", "--recipient", "anna@example.com"]).await.well(), "1 were canceled\n");
-    assert_eq!(program.run(["erase", "anna@example.com"]).await.well(), "1 were erased\n");
+    assert_eq!(told, json!({"count": 1, "as_sender": 0, "still_on_their_way": 1, "dry_run": false}));
+    assert!(output.err.contains("1 more is still to be sent: cancel it (postrider cancel --recipient"), "{output:?}");
+    assert_eq!(program.run(["cancel", "--recipient", "anna@example.com"]).await.well(), "1 was canceled\n");
+    assert_eq!(program.run(["erase", "anna@example.com"]).await.well(), "1 was erased\n");
 
     let output = program.run(["show", &id]).await;
     assert!(output.well().contains("the content of the message was erased"), "{output:?}");

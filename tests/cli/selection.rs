@@ -90,7 +90,7 @@ async fn the_caller_can_still_be_named_beside_a_filter() {
         schedule(&program, client).await;
     }
     assert_eq!(program.run(["cancel", "--client", "news", &own]).await.well(), format!("{own}  CANCELED\n"));
-    assert_eq!(program.run(["cancel", "--client", "ops", "--of-client", "news"]).await.well(), "1 were canceled\n");
+    assert_eq!(program.run(["cancel", "--client", "ops", "--of-client", "news"]).await.well(), "1 was canceled\n");
 
     program.workspace.write("profiles.toml", "[default]\nclient_id = \"news\"\n");
     let of_profile = program.run(["cancel", "--all", "--dry-run", "--profiles", "profiles.toml"]).await;
@@ -139,7 +139,7 @@ async fn a_terminal_shows_the_count_for_each_client_and_asks() {
     assert!(piped.out.contains("[y/N]") && piped.out.contains("nothing was changed"), "{piped:?}");
     for line in ["cancel --of-client news --yes", "cancel --of-client billing </dev/null"] {
         let output = run(with_a_terminal(&program, line, &[])).await;
-        assert!(output.well().contains("1 were canceled") && !output.out.contains("[y/N]"), "{output:?}");
+        assert!(output.well().contains("1 was canceled") && !output.out.contains("[y/N]"), "{output:?}");
     }
     program.stop().await;
 }

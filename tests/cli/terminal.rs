@@ -43,7 +43,7 @@ async fn colours_and_progress_appear_only_on_a_terminal() {
     assert!(!program.run(["list"]).await.well().contains('\u{1b}'));
 
     let shown = on_a_terminal(&program, "erase --yes anna@example.com", &[]).await;
-    assert!(shown.contains("1 so far …") && shown.ends_with("1 were erased\r\n"), "{shown:?}");
+    assert!(shown.contains("1 so far …") && shown.ends_with("1 was erased\r\n"), "{shown:?}");
     let output = program.run(["erase", "anna@example.com"]).await;
     assert_eq!((output.well(), output.err.as_str()), ("0 were erased\n", ""));
     program.stop().await;

@@ -201,18 +201,22 @@ async fn call_all(
     client: &mut OperatorClient,
 ) -> Result<Matched, CommandError> {
     let (mut matched, is_dry_run) = (Matched::default(), requests.iter().all(|request| request.dry_run));
-    let removed = count_steps(is_dry_run, "were removed", async || {
-        let Some(request) = requests.pop() else { return Ok(None) };
-        let page = client.remove_suppressions(service.request(request.clone())).await?.into_inner();
-        if !page.next_page_token.is_empty() {
-            requests.push(RemoveSuppressionsRequest { page_token: page.next_page_token, ..request });
-        }
-        for entry in page.suppressions {
-            *matched.counts.entry((entry.client.clone(), reason_name(&entry))).or_default() += 1;
-            matched.entries.push(NamedEntry { address: entry.address, client: Some(entry.client) });
-        }
-        Ok(Some(page.removed))
-    });
+    let removed = count_steps(
+        is_dry_run,
+        |count| counted(count, "was removed", "were removed"),
+        async || {
+            let Some(request) = requests.pop() else { return Ok(None) };
+            let page = client.remove_suppressions(service.request(request.clone())).await?.into_inner();
+            if !page.next_page_token.is_empty() {
+                requests.push(RemoveSuppressionsRequest { page_token: page.next_page_token, ..request });
+            }
+            for entry in page.suppressions {
+                *matched.counts.entry((entry.client.clone(), reason_name(&entry))).or_default() += 1;
+                matched.entries.push(NamedEntry { address: entry.address, client: Some(entry.client) });
+            }
+            Ok(Some(page.removed))
+        },
+    );
     let removed = removed.await?;
     Ok(Matched { removed, ..matched })
 }

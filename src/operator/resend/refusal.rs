@@ -29,7 +29,7 @@ pub(crate) enum ResendRefusal {
     Suppressed(Vec<SuppressionEntry>),
     #[error("the idempotency_key was used for a copy to other recipients, which is message {0}")]
     KeyReused(MessageId),
-    #[error("client {client} has used up its quota of {messages_per_day} messages a day; it is reset at midnight UTC")]
+    #[error("client {client} has used up its quota of {messages_per_day} message{} a day; it is reset at midnight UTC", if *.messages_per_day == 1 { "" } else { "s" })]
     QuotaUsedUp { client: ClientId, messages_per_day: u64, retry_after: Duration },
     #[error("too many messages are waiting to be stored; try again later")]
     Overloaded { retry_after: Duration },

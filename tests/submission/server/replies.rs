@@ -96,7 +96,7 @@ async fn the_rate_and_the_quota_of_a_client_give_451() {
     for _ in 1..40 {
         replies.push(hasty.reply().await);
     }
-    let limited = "451 4.7.1 RATE_LIMITED: this client may make 1 calls a second";
+    let limited = "451 4.7.1 RATE_LIMITED: this client may make 1 call a second";
     assert!(replies.iter().any(|reply| reply.starts_with(limited)), "{replies:?}");
 
     let mut spent = SmtpClient::connect(app.submission_address()).await;
