@@ -318,7 +318,7 @@ fn has_long_line(mut text: &[u8]) -> bool {
 
 /// What equal addresses have in common. RFC 5321 makes local parts case-sensitive, but real mailboxes are not.
 fn key(address: &EmailAddress) -> String {
-    address.as_str().to_lowercase()
+    address.key()
 }
 
 fn violation(field: &str, description: &str) -> Violation {

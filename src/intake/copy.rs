@@ -92,8 +92,8 @@ impl RequestParser {
 
 /// A recipient of the email keeps its display name.
 fn mailbox_of(email: &Email, address: EmailAddress) -> Mailbox {
-    let wanted = address.as_str().to_lowercase();
-    let own = email.recipients().find(|(_, mailbox)| mailbox.address.as_str().to_lowercase() == wanted);
+    let wanted = address.key();
+    let own = email.recipients().find(|(_, mailbox)| mailbox.address.key() == wanted);
     own.map_or(Mailbox { name: None, address }, |(_, mailbox)| mailbox.clone())
 }
 

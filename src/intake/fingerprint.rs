@@ -93,7 +93,7 @@ pub(super) fn of_bytes(email: &Email, data: &[u8]) -> Vec<u8> {
 /// The fingerprint of a copy: its only recipient, if it does not have those of the first message.
 pub(super) fn of_copy(to: Option<&EmailAddress>) -> Vec<u8> {
     let mut form = FieldHasher::default();
-    form.bytes(200, to.map_or("all".to_owned(), |address| address.as_str().to_lowercase()).as_bytes());
+    form.bytes(200, to.map_or("all".to_owned(), EmailAddress::key).as_bytes());
     form.finish()
 }
 
@@ -108,7 +108,7 @@ pub(super) fn of_copy_key(first: MessageId, key: &str) -> Vec<u8> {
 fn with_addresses(email: &Email) -> FieldHasher {
     let mut form = FieldHasher::default();
     form.bytes(100, email.from.address.as_str().as_bytes());
-    let mut recipients: Vec<String> = email.recipients().map(|(_, it)| it.address.as_str().to_lowercase()).collect();
+    let mut recipients: Vec<String> = email.recipients().map(|(_, it)| it.address.key()).collect();
     recipients.sort_unstable();
     recipients.iter().for_each(|address| form.bytes(101, address.as_bytes()));
     form

@@ -6,7 +6,7 @@ use super::{
     filled,
     request::{DraftMailbox, Violations, check_line},
 };
-use crate::message::{EmailAddress, Mailbox};
+use crate::message::{EmailAddress, Mailbox, address_key};
 
 /// The longest display name in characters.
 pub(crate) const MAX_DISPLAY_NAME: usize = 256;
@@ -62,7 +62,7 @@ pub(super) fn recipients(
                 return None;
             }
             // RFC 5321 makes local parts case-sensitive, but real mailboxes are not.
-            seen.insert(mailbox.address.as_str().to_lowercase()).then_some(mailbox)
+            seen.insert(mailbox.address.key()).then_some(mailbox)
         });
         each.collect()
     })
@@ -76,7 +76,7 @@ pub(super) fn reply_to(list: Vec<DraftMailbox>, violations: &mut Violations) -> 
     let mut seen = HashSet::new();
     let each = list.into_iter().enumerate();
     let parsed = each.filter_map(|(index, draft)| parse(&format!("email.reply_to[{index}]"), draft, violations));
-    parsed.filter(|mailbox| seen.insert(mailbox.address.as_str().to_lowercase())).collect()
+    parsed.filter(|mailbox| seen.insert(mailbox.address.key())).collect()
 }
 
 fn parse(field: &str, draft: DraftMailbox, violations: &mut Violations) -> Option<Mailbox> {
@@ -131,7 +131,7 @@ impl RecipientAllowlist {
     /// Parses the entries of the settings.
     pub(super) fn new(names: &[String]) -> Self {
         let (addresses, domains): (Vec<String>, Vec<String>) = names.iter().cloned().partition(|n| n.contains('@'));
-        let addresses = addresses.into_iter().map(|address| address.to_lowercase()).collect();
+        let addresses = addresses.into_iter().map(|address| address_key(&address)).collect();
         Self { addresses, domains: DomainPatterns::new(&domains) }
     }
 
@@ -139,7 +139,7 @@ impl RecipientAllowlist {
     pub(super) fn allows(&self, address: &EmailAddress) -> bool {
         let is_open = self.addresses.is_empty() && self.domains.is_empty();
         let is_of_domain = self.domains.lists(address.domain()) && !is_route(address.local());
-        is_open || is_of_domain || self.addresses.contains(&address.as_str().to_lowercase())
+        is_open || is_of_domain || self.addresses.contains(&address.key())
     }
 }
 

@@ -301,7 +301,7 @@ fn is_encoded(value: &str) -> bool {
 
 /// The number of distinct `reply_to` addresses.
 fn count_reply_to(email: &Email) -> usize {
-    let addresses = email.reply_to.iter().map(|mailbox| mailbox.address.as_str().to_lowercase());
+    let addresses = email.reply_to.iter().map(|mailbox| mailbox.address.key());
     addresses.collect::<HashSet<String>>().len()
 }
 

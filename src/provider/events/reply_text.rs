@@ -169,7 +169,7 @@ pub(super) fn addresses(text: &str) -> impl Iterator<Item = String> {
 }
 
 pub(super) fn address_key(address: &EmailAddress) -> String {
-    address.as_str().to_lowercase()
+    address.key()
 }
 
 pub(super) fn gives_advice(text: &str) -> bool {

@@ -19,7 +19,7 @@ use super::{
 use crate::{
     config,
     delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, Verdict},
-    message::RecipientIndex,
+    message::{RecipientIndex, address_key},
 };
 use response::{GatewayError, GatewayResponse, RecipientResult};
 
@@ -158,7 +158,7 @@ fn verdict_of_others(context: &RequestContext<'_>, report: &GatewayResponse, gen
 fn is_about(result: &RecipientResult, index: RecipientIndex, address: &str) -> bool {
     match (result.index, &result.address) {
         (Some(named), _) => named == u64::from(index.0),
-        (None, Some(named)) => named.eq_ignore_ascii_case(address),
+        (None, Some(named)) => address_key(named) == address_key(address),
         (None, None) => false,
     }
 }

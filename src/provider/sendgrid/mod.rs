@@ -147,7 +147,7 @@ fn mailboxes<'a>(list: impl IntoIterator<Item = &'a Mailbox>) -> Value {
 /// The mailboxes with distinct addresses: SendGrid refuses repeated ones.
 fn each_once(list: &[Mailbox]) -> impl Iterator<Item = &Mailbox> {
     let mut seen = HashSet::new();
-    list.iter().filter(move |mailbox| seen.insert(mailbox.address.as_str().to_lowercase()))
+    list.iter().filter(move |mailbox| seen.insert(mailbox.address.key()))
 }
 
 /// The distinct tags in ASCII: SendGrid refuses others.

@@ -59,6 +59,6 @@ impl ReturnPath {
 }
 
 fn mac(key: &hmac::Key, id: MessageId, recipient: &EmailAddress) -> Mac {
-    let tag = hmac::sign(key, format!("verp {id} {}", recipient.as_str().to_lowercase()).as_bytes());
+    let tag = hmac::sign(key, format!("verp {id} {}", recipient.key()).as_bytes());
     std::array::from_fn(|nth| tag.as_ref()[nth])
 }
