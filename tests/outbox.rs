@@ -122,10 +122,11 @@ impl Draft {
         NewMessage {
             message: Arc::new(message),
             chain: self.chain.into(),
-            idempotency: self
-                .key
-                .as_ref()
-                .map(|(key, request)| IdempotencyKey { key: key.clone(), fingerprint: request.as_bytes().to_vec() }),
+            idempotency: self.key.as_ref().map(|(key, request)| IdempotencyKey {
+                key: key.clone(),
+                fingerprint: request.as_bytes().to_vec(),
+                ..Default::default()
+            }),
             scheduled_for: (!self.wait.is_zero()).then(|| accepted_at + self.wait),
             send_at: accepted_at + self.wait,
             expire_at: self.expire_in.map(|wait| accepted_at + wait),

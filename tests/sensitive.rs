@@ -171,6 +171,55 @@ async fn a_failed_email_keeps_its_hidden_body_until_it_is_sent_or_canceled() {
 }
 
 #[tokio::test]
+async fn no_hash_of_a_removed_body_stays_and_a_retry_with_the_key_is_still_a_duplicate() {
+    let (app, _relay) = start().await;
+    let mut smtp = SmtpClient::connect(app.submission_address()).await;
+    let mime = |key: &str, code: &str| {
+        format!("X-Postrider-Idempotency-Key: {key}\r\nX-Postrider-Sensitive: true\r\nSubject: Code\r\n\r\n{code}")
+    };
+    let with_code = |key: &str, code: &str| {
+        let mut request = SendEmailRequest { idempotency_key: key.into(), ..request(ADA) };
+        request.email.as_mut().unwrap().text = code.into();
+        request
+    };
+    let by_call = app.send(with_code("call-1", "111111")).await;
+    app.send(with_code("call-2", "222222")).await;
+    let by_smtp = smtp.send("shop@example.com", &[ADA], mime("smtp-1", "111111")).await;
+    smtp.send("shop@example.com", &[ADA], mime("smtp-2", "222222")).await;
+    submit(&app).await;
+    wait_until_removed(&app).await;
+
+    // Emails that differ only in their bodies have left the same fingerprint, and the derived key is gone.
+    assert_eq!(app.database.count("(select distinct fingerprint from idempotency) as fingerprints").await, 2);
+    assert_eq!(app.database.count("message where idempotency_key like 'smtp:%'").await, 0);
+    assert_eq!(app.send(with_code("call-1", "111111")).await, by_call);
+    assert_eq!(smtp.send("shop@example.com", &[ADA], mime("smtp-1", "111111")).await, by_smtp);
+    let to_another = SendEmailRequest { idempotency_key: "call-1".into(), ..request("bob@example.net") };
+    assert_eq!(app.try_send(to_another).await.unwrap_err().code(), Code::AlreadyExists);
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_failed_email_that_cannot_be_retried_loses_its_body() {
+    let (app, relay) = start().await;
+    relay.set_fault("reject:*".parse().unwrap()).unwrap();
+    let ids = [app.send(request(ADA)).await, app.send(request("bob@example.net")).await];
+    app.wait_for_all(&ids, Status::FailedNotRetryable).await;
+    // As an older version stores it.
+    app.database.execute("update idempotency set redacted_fingerprint = null").await;
+    app.database.execute(&format!("update pending set expire_at = now() where id = '{}'", ids[0])).await;
+    // A message that may have been sent stays failed when it is canceled.
+    app.database.execute(&format!("update pending set unknown_since = now() where id = '{}'", ids[1])).await;
+    assert_eq!(app.cancel(&ids[1]).await.status(), Status::FailedOutcomeUnknown);
+    wait_until_removed(&app).await;
+
+    assert_eq!(app.status(&ids[0]).await.status(), Status::FailedNotRetryable);
+    assert_eq!(app.database.count("idempotency where fingerprint = ''").await, 2);
+    assert_eq!(app.send(request(ADA)).await, ids[0]);
+    app.finish().await;
+}
+
+#[tokio::test]
 async fn an_email_without_its_body_is_not_sent_even_if_it_is_queued_again_by_hand() {
     let (app, relay) = start().await;
     relay.set_fault("reject:*".parse().unwrap()).unwrap();

@@ -29,7 +29,8 @@ pub struct CheckedCopy {
 /// The idempotency key of a copy. Requests for a copy of the same message with the same `key` get the same one, and are
 /// equal if they name the same recipient.
 pub fn copy_key(first: MessageId, key: &str, to: Option<&EmailAddress>) -> IdempotencyKey {
-    IdempotencyKey { key: format!("copy:{}", hex::encode(&of_copy_key(first, key)[1..17])), fingerprint: of_copy(to) }
+    let key = format!("copy:{}", hex::encode(&of_copy_key(first, key)[1..17]));
+    IdempotencyKey { key, fingerprint: of_copy(to), ..IdempotencyKey::default() }
 }
 
 impl Intake {

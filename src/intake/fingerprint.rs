@@ -11,6 +11,8 @@
 //!
 //! The fields of a submitted email have numbers from 100 and those of a copy from 200, so neither equals a request of
 //! the API.
+//!
+//! A sensitive email has a second, redacted fingerprint. It covers only what stays stored after its body is removed.
 
 use ring::digest::{Context, SHA256};
 use time::OffsetDateTime;
@@ -25,9 +27,29 @@ const VERSION: u8 = 1;
 
 /// Returns [`VERSION`], followed by the SHA-256 hash of the request.
 pub(super) fn fingerprint(request: &EmailRequest) -> Vec<u8> {
+    of_request(request, request.email.as_ref())
+}
+
+/// The [`fingerprint`] of a sensitive request without its body; `None` for other requests.
+pub(super) fn redacted(request: &EmailRequest) -> Option<Vec<u8>> {
+    let email = request.email.as_ref().filter(|_| request.sensitive)?;
+    let visible = Draft {
+        from: email.from.clone(),
+        to: email.to.clone(),
+        cc: email.cc.clone(),
+        bcc: email.bcc.clone(),
+        subject: email.subject.clone(),
+        tags: email.tags.clone(),
+        document_type: email.document_type.clone(),
+        ..Draft::default()
+    };
+    Some(of_request(request, Some(&visible)))
+}
+
+fn of_request(request: &EmailRequest, email: Option<&Draft>) -> Vec<u8> {
     let EmailRequest {
         idempotency_key: _,
-        email,
+        email: _,
         send_at,
         expire_at,
         priority,
@@ -80,6 +102,16 @@ pub(super) fn of_parts(draft: &MimeDraft) -> Vec<u8> {
         form.bytes(105, &[1]);
     }
     form.finish()
+}
+
+/// [`of_parts`] of a sensitive email without its parts; `None` for other emails.
+pub(super) fn redacted_of_parts(draft: &MimeDraft) -> Option<Vec<u8>> {
+    draft.request.sensitive.then(|| {
+        let mut form = with_addresses(&draft.email);
+        form.bytes(102, draft.email.subject.as_bytes());
+        form.bytes(105, &[1]);
+        form.finish()
+    })
 }
 
 /// The fingerprint of a submitted email without a key: its data as it came, its recipients, and its sender, which may
@@ -277,6 +309,23 @@ mod tests {
         assert_eq!(changed(|r| r.correlation_id = "another".into()), same);
         assert_eq!(changed(|r| r.validate_only = true), same);
         assert_eq!(changed(|r| r.idempotency_key = "another".into()), same);
+    }
+
+    #[test]
+    fn a_redacted_fingerprint_depends_on_no_part_of_the_body() {
+        let of = |change: fn(&mut Draft)| {
+            let mut request = EmailRequest { sensitive: true, ..request() };
+            change(request.email.as_mut().expect("an email"));
+            redacted(&request).expect("it is sensitive")
+        };
+        let other_body = of(|email| {
+            (email.text, email.html) = ("123456".into(), "123456".into());
+            (email.attachments, email.headers, email.metadata) = Default::default();
+        });
+        assert_eq!(other_body, of(|_| {}));
+        assert_ne!(of(|email| email.to.truncate(1)), other_body);
+        assert_ne!(of(|email| email.subject.push('!')), other_body);
+        assert_eq!(redacted(&request()), None);
     }
 
     #[test]

@@ -1,10 +1,10 @@
-//! Accepts an email that was submitted as MIME, and recognizes its repeats.
+//! Accepts an email that was submitted as MIME, and recognizes its duplicates.
 
-use std::iter;
+use std::{iter, time::Duration};
 
 use super::{
     Answer, Caller, Error, IdOrigin, Intake, ParsedRequest, RequestParser,
-    fingerprint::{of_bytes, of_parts},
+    fingerprint::{of_bytes, of_parts, redacted_of_parts},
     parse_requests,
 };
 use crate::{
@@ -14,8 +14,13 @@ use crate::{
     store::IdempotencyKey,
 };
 
-/// The beginning of an idempotency key that Postrider derives from the data of a submitted email.
+/// The beginning of an idempotency key that Postrider derives from the data of a submitted email. The statement
+/// `store/outbox/retention/sensitive_keys.sql` knows this form too.
 pub(crate) const DERIVED_KEY_PREFIX: &str = "smtp:";
+
+/// How long a derived key counts. A mail server retries within the first hour (RFC 5321, section 4.5.4.1). Equal data
+/// after that is more likely another email, from a device whose Message-ID and Date never change.
+const DERIVED_KEY_LIFETIME: Duration = Duration::from_secs(60 * 60);
 
 /// A submitted email after its checks.
 struct ParsedMime {
@@ -70,9 +75,15 @@ fn key(draft: &MimeDraft, data: &[u8]) -> Option<IdempotencyKey> {
         _ if !draft.request.unreadable.is_empty() => None,
         "" => draft.has_id_and_date.then(|| {
             let fingerprint = of_bytes(&draft.email, data);
-            IdempotencyKey { key: format!("{DERIVED_KEY_PREFIX}{}", hex::encode(&fingerprint[1..])), fingerprint }
+            let key = format!("{DERIVED_KEY_PREFIX}{}", hex::encode(&fingerprint[1..]));
+            IdempotencyKey { key, fingerprint, redacted_fingerprint: None, lifetime: Some(DERIVED_KEY_LIFETIME) }
         }),
-        key => is_idempotency_key(key).then(|| IdempotencyKey { key: key.to_owned(), fingerprint: of_parts(draft) }),
+        key => is_idempotency_key(key).then(|| IdempotencyKey {
+            key: key.to_owned(),
+            fingerprint: of_parts(draft),
+            redacted_fingerprint: redacted_of_parts(draft),
+            lifetime: None,
+        }),
     }
 }
 

@@ -35,7 +35,7 @@ pub use assigned::RefusalCode;
 use commit_queue::IdOrigin;
 pub use commit_queue::{CommitQueue, Receipt};
 pub use copy::{CheckedCopy, copy_key};
-use fingerprint::fingerprint;
+use fingerprint::{fingerprint, redacted};
 pub(crate) use mime::DERIVED_KEY_PREFIX;
 use routes::Routes;
 pub use rules::IntakeRules;
@@ -299,7 +299,12 @@ impl RequestParser {
         // have changed. With unreadable values it cannot.
         let key = Some(&request.idempotency_key).filter(|key| !key.is_empty() && is_idempotency_key(key));
         let key = key.filter(|_| request.unreadable.is_empty());
-        let key = key.map(|key| IdempotencyKey { key: key.clone(), fingerprint: fingerprint(&request) });
+        let key = key.map(|key| IdempotencyKey {
+            key: key.clone(),
+            fingerprint: fingerprint(&request),
+            redacted_fingerprint: redacted(&request),
+            lifetime: None,
+        });
         let validate_only = request.validate_only;
         let message = match request.ignore_suppression && !self.may_ignore_suppression {
             true => Err(Error::ScopeMissing(ClientScope::IgnoreSuppression)),

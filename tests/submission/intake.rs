@@ -68,6 +68,38 @@ async fn only_a_certain_repeat_gets_the_first_id() {
 }
 
 #[tokio::test]
+async fn a_derived_key_ends_after_an_hour_or_when_its_message_ends_unsent() {
+    let app = TestApp::start(&accepting()).await;
+    let mut client = SmtpClient::connect(app.submission_address()).await;
+    let email = format!("{IDENTIFIED}\r\nHello.\r\n");
+    let keyed = format!("X-Postrider-Idempotency-Key: order-1\r\n{email}");
+    let (mut last, of_key) = (client.send(FROM, ADA, &email).await, client.send(FROM, ADA, &keyed).await);
+    app.cancel(&of_key).await;
+
+    let age = |minutes: u32| format!("update idempotency set expires_at = expires_at - interval '{minutes} minutes'");
+    let fail = "insert into tally (day, status, n)
+        select day_of(id), status, -1 from pending
+        union all select day_of(id), 'FAILED_RETRIES_EXHAUSTED', 1 from pending;
+        update pending set status = 'FAILED_RETRIES_EXHAUSTED', due_at = null, failed_at = now()";
+    app.database.execute(&age(30)).await;
+    assert_eq!(client.send(FROM, ADA, &email).await, last);
+    for statement in [Some(age(31).as_str()), None, Some(fail)] {
+        match statement {
+            Some(statement) => app.database.execute(statement).await,
+            None => drop(app.cancel(&last).await),
+        }
+        // Of concurrent submissions, one takes the key over.
+        let mut other = SmtpClient::connect(app.submission_address()).await;
+        let (one, two) = tokio::join!(client.send(FROM, ADA, &email), other.send(FROM, ADA, &email));
+        assert!(one == two && one != last, "{statement:?}");
+        last = one;
+    }
+    assert_eq!(client.send(FROM, ADA, &keyed).await, of_key, "a client's key does not end");
+    assert_eq!(app.database.count("message").await, 5);
+    app.finish().await;
+}
+
+#[tokio::test]
 async fn a_derived_key_that_a_call_has_used_does_not_refuse_the_email() {
     let app = TestApp::start(&accepting()).await;
     let mut client = SmtpClient::connect(app.submission_address()).await;

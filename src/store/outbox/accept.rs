@@ -1,9 +1,6 @@
 //! Stores messages, each at most once per idempotency key.
 
-use std::{
-    collections::{HashMap, HashSet},
-    time::Duration,
-};
+use std::{collections::HashMap, time::Duration};
 
 use futures_util::future::try_join_all;
 use time::OffsetDateTime;
@@ -12,15 +9,14 @@ use uuid::Uuid;
 use super::{
     Outbox,
     content::{self, RowContent, unknown_outcome_word},
-    dispatch::{Accepted, IdempotencyKey},
+    dispatch::Accepted,
 };
 use crate::{
-    delivery::{ProviderName, Status},
-    message::{ClientId, MessageId},
+    delivery::ProviderName,
     store::{
         LaneId, NewMessage, StoreError,
         database::measured,
-        error::{interval, is_lost_connection, may_succeed_soon, unreadable},
+        error::{interval, is_lost_connection, may_succeed_soon},
     },
 };
 
@@ -135,32 +131,6 @@ impl Outbox {
         self.unconfirmed.note(lanes, tokens, sent_at, lease);
     }
 
-    /// The results for messages whose keys were used before, in their order; `None` if the message that owned the key
-    /// has been removed, so that the key is free again.
-    pub(crate) async fn resolve_repeats(&self, lost: &[&NewMessage]) -> Result<Vec<Option<Accepted>>, StoreError> {
-        let owners = self.key_owners(lost.iter().filter_map(|new| client_and_key(new))).await?;
-        let answer = |new: &&NewMessage| {
-            let owner = owners.get(&client_and_key(new)?)?;
-            // This very call, repeated after its answer was lost.
-            let again = owner.id == new.message.id;
-            Some(if again { Accepted::New } else { owner.answer(new.idempotency.as_ref()) })
-        };
-        Ok(lost.iter().map(answer).collect())
-    }
-
-    /// The results for these keys, in their order; `None` if no message has the key. One statement, which only reads.
-    pub async fn find_by_key(
-        &self,
-        client: &ClientId,
-        keys: &[&IdempotencyKey],
-    ) -> Result<Vec<Option<Accepted>>, StoreError> {
-        let client = client.as_str();
-        let distinct: HashSet<&str> = keys.iter().map(|key| key.key.as_str()).collect();
-        let owners = self.key_owners(distinct.into_iter().map(|key| (client, key))).await?;
-        let answer = |key: &&IdempotencyKey| Some(owners.get(&(client, key.key.as_str()))?.answer(Some(*key)));
-        Ok(keys.iter().map(answer).collect())
-    }
-
     /// Inserts the messages whose keys are unused, and returns their ids. One statement; repeating it stores nothing
     /// twice.
     async fn insert(&self, rows: &[NewRow<'_>], terms: InsertOptions) -> sqlx::Result<StoredMessages> {
@@ -207,80 +177,14 @@ impl Outbox {
             interval(terms.lease),
             interval(terms.slack),
             &columns.sensitive_ids,
-            &columns.size_bytes
+            &columns.size_bytes,
+            &columns.key_expires_at as _,
+            &columns.redacted_fingerprint as _
         )
         .fetch_all(&self.database.frequent.for_bytes(bytes))
         .await?;
         Ok(stored.into_iter().map(|row| (row.id, row)).collect())
     }
-
-    async fn key_owners<'a>(
-        &self,
-        keys: impl Iterator<Item = (&'a str, &'a str)>,
-    ) -> Result<HashMap<(&'a str, &'a str), KeyOwner>, StoreError> {
-        let keys: Vec<(&str, &str)> = keys.collect();
-        let (clients, names): (Vec<&str>, Vec<&str>) = keys.iter().copied().unzip();
-        let statement = || async {
-            sqlx::query!(
-                r#"
-            select
-                wanted.nth as "nth!", idempotency.message_id as "message_id!",
-                idempotency.fingerprint as "fingerprint!",
-                coalesce(pending.status, final.status)::text as status
-            from unnest($1::text[], $2::text[]) with ordinality as wanted (client, key, nth)
-            join idempotency
-                on idempotency.client = wanted.client
-                and idempotency.key = wanted.key
-            left join pending
-                on pending.id = idempotency.message_id
-            left join lateral (
-                select event.status
-                from event
-                where event.message_id = idempotency.message_id
-                    and event.status is not null
-                limit 1
-            ) as final on true
-            "#,
-                &clients as _,
-                &names as _
-            )
-            .fetch_all(&self.database.general)
-            .await
-        };
-        let rows = self.database.general.repeat("accept", statement).await?;
-        let mut owners = HashMap::new();
-        for row in rows {
-            let id = MessageId::from_uuid(row.message_id).map_err(unreadable)?;
-            let status = row.status.as_deref().and_then(Status::parse);
-            let nth = usize::try_from(row.nth - 1).unwrap_or(usize::MAX);
-            if let Some(key) = keys.get(nth) {
-                owners.insert(*key, KeyOwner { id, fingerprint: row.fingerprint, status });
-            }
-        }
-        Ok(owners)
-    }
-}
-
-struct KeyOwner {
-    id: MessageId,
-    fingerprint: Vec<u8>,
-    status: Option<Status>,
-}
-
-impl KeyOwner {
-    /// The result for another message that was sent with the key of this one.
-    fn answer(&self, key: Option<&IdempotencyKey>) -> Accepted {
-        let is_same = key.is_some_and(|key| key.fingerprint == self.fingerprint);
-        if is_same {
-            Accepted::Duplicate { id: self.id, status: self.status }
-        } else {
-            Accepted::KeyReused { id: self.id }
-        }
-    }
-}
-
-fn client_and_key(new: &NewMessage) -> Option<(&str, &str)> {
-    new.idempotency.as_ref().map(|key| (new.message.client.as_str(), key.key.as_str()))
 }
 
 #[derive(Default)]
@@ -300,6 +204,8 @@ struct MessageColumns<'a> {
     tracestate: Vec<&'a str>,
     key: Vec<Option<&'a str>>,
     fingerprint: Vec<Option<&'a [u8]>>,
+    key_expires_at: Vec<Option<OffsetDateTime>>,
+    redacted_fingerprint: Vec<Option<&'a [u8]>>,
     content: Vec<&'a [u8]>,
     content_version: Vec<i16>,
     size_bytes: Vec<i64>,
@@ -329,8 +235,11 @@ impl<'a> MessageColumns<'a> {
         self.correlation_id.push(&message.correlation_id);
         self.traceparent.push(&message.trace.traceparent);
         self.tracestate.push(&message.trace.tracestate);
-        self.key.push(new.idempotency.as_ref().map(|key| key.key.as_str()));
-        self.fingerprint.push(new.idempotency.as_ref().map(|key| key.fingerprint.as_slice()));
+        let key = new.idempotency.as_ref();
+        self.key.push(key.map(|key| key.key.as_str()));
+        self.fingerprint.push(key.map(|key| key.fingerprint.as_slice()));
+        self.key_expires_at.push(key.and_then(|key| key.lifetime).map(|lifetime| message.accepted_at + lifetime));
+        self.redacted_fingerprint.push(key.and_then(|key| key.redacted_fingerprint.as_deref()));
         self.content.push(&row.content.bytes);
         self.content_version.push(row.content.version);
         self.size_bytes.push(row.content.size_bytes as i64);

@@ -14,6 +14,7 @@
 --  $25        how far `accepted_at` may be from now
 --  $26        the ids of the sensitive ones
 --  $27        the size of each content before it was packed
+--  $28, $29   when each key expires, and its fingerprint without a sensitive body
 with input as materialized (
     select
         nth, id, client, accepted_at, chain,
@@ -23,21 +24,22 @@ with input as materialized (
         string_to_array(recipients, E'\n') as recipients,
         string_to_array(tags, E'\n') as tags,
         document_type, correlation_id, traceparent, tracestate, key, fingerprint, lane, send_at, expire_at, give_up_at,
-        content_version, token, provider
+        content_version, token, provider, key_expires_at, redacted_fingerprint
     from unnest(
         $1::uuid[], $2::text[], $3::timestamptz[], $4::text[], $5::text[], $6::text[], $7::text[], $8::text[],
         $9::text[], $10::text[], $11::text[], $12::text[], $13::text[], $14::text[], $15::bytea[], $17::integer[],
-        $18::timestamptz[], $19::timestamptz[], $20::timestamptz[], $21::smallint[], $22::bigint[], $23::text[]
+        $18::timestamptz[], $19::timestamptz[], $20::timestamptz[], $21::smallint[], $22::bigint[], $23::text[],
+        $28::timestamptz[], $29::bytea[]
     ) with ordinality as input (
         id, client, accepted_at, chain, priority, unknown_outcome, sender, recipients, tags, document_type,
         correlation_id, traceparent, tracestate, key, fingerprint, lane, send_at, expire_at, give_up_at,
-        content_version, token, provider, nth
+        content_version, token, provider, key_expires_at, redacted_fingerprint, nth
     )
     where accepted_at between now() - $25::interval and now() + $25::interval
 ),
 new_key as (
-    insert into idempotency (client, key, message_id, fingerprint)
-    select client, key, id, fingerprint
+    insert into idempotency (client, key, message_id, fingerprint, expires_at, redacted_fingerprint)
+    select client, key, id, fingerprint, key_expires_at, redacted_fingerprint
     from input
     where key is not null
     order by client, key

@@ -3,6 +3,7 @@
 //! What happens to a message is decided in `delivery/transition.rs`. Its header lists the rules that are in SQL.
 
 mod accept;
+mod accept_keys;
 mod aliases;
 mod content;
 mod copy_links;

@@ -71,7 +71,8 @@ impl Outbox {
                 code,
                 detail.replace(char::is_control, "\u{fffd}"),
                 retryable.and_then(|new| new.scheduled_for),
-                retryable.is_some_and(|new| new.message.sensitive)
+                retryable.is_some_and(|new| new.message.sensitive),
+                key.and_then(|key| key.redacted_fingerprint.as_deref())
             )
             .execute(&database)
         };

@@ -8,9 +8,10 @@
 --  $17, $18   the code and the text of the reason
 --  $19        the time for which it was scheduled
 --  $20        whether it is sensitive
+--  $21        then the fingerprint of its key without the body
 with new_key as (
-    insert into idempotency (client, key, message_id, fingerprint)
-    select $2::text, $11::text, $1::uuid, $12::bytea
+    insert into idempotency (client, key, message_id, fingerprint, redacted_fingerprint)
+    select $2::text, $11::text, $1::uuid, $12::bytea, $21::bytea
     where $11 is not null
     on conflict do nothing
     returning message_id

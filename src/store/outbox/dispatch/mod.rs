@@ -350,12 +350,17 @@ pub struct Lane {
 }
 
 /// An idempotency key, and the request it was used for.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct IdempotencyKey {
     /// The key, up to 255 bytes. Unique within a client.
     pub key: String,
     /// Identifies the request: a version, and a hash of the parsed request.
     pub fingerprint: Vec<u8>,
+    /// For a sensitive email, the fingerprint without its body. It replaces the other one when the body is removed.
+    pub redacted_fingerprint: Option<Vec<u8>>,
+    /// If set, the key expires after this time, or as soon as its message has failed, expired or was canceled.
+    /// Otherwise it counts as long as its message is kept.
+    pub lifetime: Option<Duration>,
 }
 
 /// The result of accepting a message.

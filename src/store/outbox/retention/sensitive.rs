@@ -1,4 +1,4 @@
-//! Removes the bodies of sensitive emails once their messages are finished.
+//! Removes the bodies of sensitive emails once nothing can send them any more, and the hashes of those bodies.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ const BATCH: i64 = 200;
 const BATCH_BYTES: i64 = 8 * 1024 * 1024;
 
 impl Outbox {
-    /// Removes the body of each sensitive email that is finished, in batches; returns of how many.
+    /// Removes the body of each sensitive email that is finished or cannot be retried, in batches; returns of how many.
     pub(super) async fn remove_sensitive_bodies(&self) -> Result<u64, StoreError> {
         let (database, mut removed) = (&self.database.slow, 0);
         loop {
@@ -33,7 +33,7 @@ impl Outbox {
         }
     }
 
-    /// One transaction. A message that retention or an erasure has emptied only leaves `sensitive_message`.
+    /// One transaction. A message that retention or an erasure has emptied has no content to replace.
     async fn remove_bodies(&self, ids: &[Uuid]) -> sqlx::Result<u64> {
         let (least, greatest) = id_range(ids);
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::of_id(*id)).collect();
@@ -54,6 +54,9 @@ impl Outbox {
             &versions
         );
         let removed = replace.execute(&mut begun).await?.rows_affected();
+        sqlx::query_file!("src/store/outbox/retention/sensitive_keys.sql", ids, least, greatest)
+            .execute(&mut begun)
+            .await?;
         begun.commit().await?;
         Ok(removed)
     }

@@ -1,5 +1,5 @@
--- The oldest sensitive messages that are finished and still have their body. A finished message never returns to
--- `pending`.
+-- The oldest sensitive messages that still have their body, though nothing can send it any more: they are finished, or
+-- have failed and are left out by `manage/retry.sql`. Neither state ever ends.
 --
 --  $1  the most messages
 --  $2  the size of content after which no further message is returned
@@ -10,6 +10,10 @@ with finished as materialized (
         select
         from pending
         where pending.id = sensitive_message.id
+            and (
+                pending.failed_at is null
+                or (not pending.cancel_requested and (pending.expire_at is null or pending.expire_at > now()))
+            )
     )
     order by id
     limit $1

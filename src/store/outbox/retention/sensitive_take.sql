@@ -1,4 +1,4 @@
--- Takes finished messages from `sensitive_message`, and returns their content. Those that another process has taken,
+-- Takes messages from `sensitive_message`, and returns their content. Those that another process has taken,
 -- and those without content, are left out.
 --
 --  $1      the messages

@@ -1,0 +1,118 @@
+//! Finds the message that owns an idempotency key, and decides whether a request is a duplicate of it.
+
+use std::collections::{HashMap, HashSet};
+
+use uuid::Uuid;
+
+use super::{
+    Outbox,
+    dispatch::{Accepted, IdempotencyKey},
+};
+use crate::{
+    delivery::Status,
+    message::{ClientId, MessageId},
+    store::{NewMessage, StoreError, error::unreadable},
+};
+
+impl Outbox {
+    /// The results for messages whose keys were used before, in their order; `None` if the key is free again, because
+    /// it has expired or its message has been removed. One statement, and a second one to delete expired keys.
+    pub(crate) async fn resolve_repeats(&self, lost: &[&NewMessage]) -> Result<Vec<Option<Accepted>>, StoreError> {
+        let owners = self.key_owners(lost.iter().filter_map(|new| client_and_key(new))).await?;
+        let (mut answers, mut expired) = (Vec::new(), Vec::new());
+        for new in lost {
+            answers.push(match client_and_key(new).and_then(|key| owners.get(&key)) {
+                // This very call, retried after its answer was lost.
+                Some(owner) if owner.id == new.message.id => Some(Accepted::New),
+                Some(owner) if owner.is_key_expired => {
+                    expired.push(owner.id.as_uuid());
+                    None
+                }
+                owner => owner.zip(new.idempotency.as_ref()).map(|(owner, key)| owner.answer(key)),
+            });
+        }
+        if !expired.is_empty() {
+            self.delete_keys_of(&expired).await?;
+        }
+        Ok(answers)
+    }
+
+    /// The results for these keys, in their order; `None` if a key is unused or has expired. One statement, which only
+    /// reads.
+    pub async fn find_by_key(
+        &self,
+        client: &ClientId,
+        keys: &[&IdempotencyKey],
+    ) -> Result<Vec<Option<Accepted>>, StoreError> {
+        let client = client.as_str();
+        let distinct: HashSet<&str> = keys.iter().map(|key| key.key.as_str()).collect();
+        let mut owners = self.key_owners(distinct.into_iter().map(|key| (client, key))).await?;
+        owners.retain(|_, owner| !owner.is_key_expired);
+        Ok(keys.iter().map(|key| Some(owners.get(&(client, key.key.as_str()))?.answer(key))).collect())
+    }
+
+    async fn key_owners<'a>(
+        &self,
+        keys: impl Iterator<Item = (&'a str, &'a str)>,
+    ) -> Result<HashMap<(&'a str, &'a str), KeyOwner>, StoreError> {
+        let keys: Vec<(&str, &str)> = keys.collect();
+        let (clients, names): (Vec<&str>, Vec<&str>) = keys.iter().copied().unzip();
+        let statement = || async {
+            sqlx::query_file!("src/store/outbox/accept_keys.sql", &clients as _, &names as _)
+                .fetch_all(&self.database.general)
+                .await
+        };
+        let rows = self.database.general.repeat("accept", statement).await?;
+        let mut owners = HashMap::new();
+        for row in rows {
+            let id = MessageId::from_uuid(row.message_id).map_err(unreadable)?;
+            let status = row.status.as_deref().and_then(Status::parse);
+            let is_key_expired = row.is_past_expiry.is_some_and(|is_past| is_past || has_ended_unsent(status));
+            let index = usize::try_from(row.position - 1).unwrap_or(usize::MAX);
+            if let Some(key) = keys.get(index) {
+                owners.insert(*key, KeyOwner { id, fingerprint: row.fingerprint, status, is_key_expired });
+            }
+        }
+        Ok(owners)
+    }
+
+    /// A key that another message has taken meanwhile stays.
+    async fn delete_keys_of(&self, ids: &[Uuid]) -> Result<(), StoreError> {
+        let database = &self.database.general;
+        let statement =
+            || sqlx::query!("delete from idempotency where message_id = any ($1::uuid[])", ids).execute(database);
+        database.repeat("accept", statement).await?;
+        Ok(())
+    }
+}
+
+struct KeyOwner {
+    id: MessageId,
+    fingerprint: Vec<u8>,
+    status: Option<Status>,
+    is_key_expired: bool,
+}
+
+impl KeyOwner {
+    /// The result for another request with the key of this message.
+    fn answer(&self, key: &IdempotencyKey) -> Accepted {
+        // An empty fingerprint is what remains of a sensitive email that an older version has accepted.
+        let is_same_without_body = key
+            .redacted_fingerprint
+            .as_ref()
+            .is_some_and(|redacted| *redacted == self.fingerprint || self.fingerprint.is_empty());
+        if key.fingerprint == self.fingerprint || is_same_without_body {
+            Accepted::Duplicate { id: self.id, status: self.status }
+        } else {
+            Accepted::KeyReused { id: self.id }
+        }
+    }
+}
+
+fn has_ended_unsent(status: Option<Status>) -> bool {
+    status.is_some_and(|status| !status.is_queued() && status != Status::SuccessSent)
+}
+
+fn client_and_key(new: &NewMessage) -> Option<(&str, &str)> {
+    new.idempotency.as_ref().map(|key| (new.message.client.as_str(), key.key.as_str()))
+}

@@ -1,0 +1,43 @@
+-- Removes the hashes of the bodies of sensitive emails from their idempotency keys. With such a hash one can test
+-- guesses of a short code. Repeating the statement changes nothing.
+--
+-- A client's key stays, with the fingerprint that leaves the body out; an older version has stored none. A key that was
+-- derived from a submitted email is itself such a hash, so it is removed.
+--
+--  $1      the messages
+--  $2, $3  the lowest and the highest id, so that only the partitions between them are read
+with keys as materialized (
+    select client, key, message_id, key = 'smtp:' || encode(substring(fingerprint from 2), 'hex') as is_derived
+    from idempotency
+    where message_id = any ($1::uuid[])
+),
+redacted as (
+    update idempotency
+    set fingerprint = coalesce(idempotency.redacted_fingerprint, '')
+    from keys
+    where idempotency.client = keys.client
+        and idempotency.key = keys.key
+        and idempotency.message_id = keys.message_id
+        and not keys.is_derived
+),
+deleted as (
+    delete from idempotency
+    using keys
+    where idempotency.client = keys.client
+        and idempotency.key = keys.key
+        and idempotency.message_id = keys.message_id
+        and keys.is_derived
+)
+-- A derived key that has expired may have left `idempotency` before.
+update message
+set idempotency_key = null
+where message.id = any ($1::uuid[])
+    and message.id >= $2
+    and message.id <= $3
+    and starts_with(message.idempotency_key, 'smtp:')
+    and not exists (
+        select
+        from keys
+        where keys.message_id = message.id
+            and not keys.is_derived
+    )
