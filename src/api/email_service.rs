@@ -3,20 +3,22 @@
 use std::{collections::HashSet, sync::Arc};
 
 use futures_util::{StreamExt as _, stream::BoxStream};
-use http::HeaderMap;
 use prost::Message as _;
 use tonic::{Code, Request, Response, Status};
 
 use super::{
+    connect::Translated,
     connections::connection::until_closing,
     context::{self, ApiContext, Reply, check_count, of_client, read_id},
-    errors,
+    errors, idempotency_header,
+    layers::refusals::mark_validate_only,
     stream_events::{EventStreams, StreamItem},
     watch_status::{StatusPoller, StatusUpdate, watch},
 };
 use crate::{
     contract::{from_proto, to_proto},
-    delivery, intake,
+    delivery,
+    intake::{self, Caller, Protocol},
     message::MessageId,
     proto::{v1 as pb, v1::email_service_server::EmailService},
 };
@@ -35,9 +37,13 @@ impl EmailService for EmailApi {
     type StreamEventsStream = BoxStream<'static, StreamItem>;
 
     async fn send_email(&self, request: Request<pb::SendEmailRequest>) -> Reply<pb::SendEmailResponse> {
-        let (metadata, _, request) = request.into_parts();
+        let (metadata, extensions, mut request) = request.into_parts();
+        if request.validate_only {
+            mark_validate_only(&extensions);
+        }
+        idempotency_header::apply(metadata.as_ref(), &mut request)?;
         let size_bytes = request.encoded_len();
-        let mut answers = self.submit(&metadata.into_headers(), vec![request], size_bytes).await?;
+        let mut answers = self.submit(context::caller(metadata.as_ref())?, vec![request], size_bytes).await?;
         let answer = answers.pop().unwrap_or(Err(intake::Error::Panicked));
         Ok(Response::new(to_proto::submitted(answer?)))
     }
@@ -51,11 +57,31 @@ impl EmailService for EmailApi {
     }
 
     async fn send_email_batch(&self, request: Request<pb::SendEmailBatchRequest>) -> Reply<pb::SendEmailBatchResponse> {
-        let (metadata, _, request) = request.into_parts();
+        use pb::send_email_batch_result::Result as ItemResult;
+        let (metadata, extensions, mut request) = request.into_parts();
         check_count("requests", request.requests.len())?;
+        idempotency_header::apply_to_batch(metadata.as_ref(), &mut request.requests)?;
         let size_bytes = request.encoded_len();
-        let answers = self.submit(&metadata.into_headers(), request.requests, size_bytes).await?;
-        Ok(Response::new(pb::SendEmailBatchResponse { results: answers.into_iter().map(batch_result).collect() }))
+        let caller = context::caller(metadata.as_ref())?;
+        let client = caller.client.clone();
+        let protocol = if extensions.get::<Translated>().is_some() { Protocol::Http } else { Protocol::Grpc };
+        let validate_only: Vec<bool> = request.requests.iter().map(|request| request.validate_only).collect();
+        let answers = self.submit(caller, request.requests, size_bytes).await?;
+        let mut response = pb::SendEmailBatchResponse::default();
+        for (answer, validate_only) in answers.into_iter().zip(validate_only) {
+            let result = match answer.map_err(Status::from) {
+                Ok(submitted) => ItemResult::Response(to_proto::submitted(submitted)),
+                Err(error) => {
+                    if !validate_only {
+                        let reason = errors::reason_of(&error);
+                        self.context.intake.refusals().record(Some(&client), protocol, reason, error.message());
+                    }
+                    ItemResult::Error(errors::batch_item_error(&error))
+                }
+            };
+            response.results.push(pb::SendEmailBatchResult { result: Some(result) });
+        }
+        Ok(Response::new(response))
     }
 
     async fn batch_get_status(&self, request: Request<pb::BatchGetStatusRequest>) -> Reply<pb::BatchGetStatusResponse> {
@@ -118,23 +144,13 @@ impl EmailApi {
     /// Accepts emails, and returns the answer to each.
     async fn submit(
         &self,
-        headers: &HeaderMap,
+        caller: Caller,
         requests: Vec<pb::SendEmailRequest>,
         size_bytes: usize,
     ) -> Result<Vec<intake::Answer>, Status> {
-        let caller = context::caller(headers)?;
         let requests = requests.into_iter().map(from_proto::email_request);
         Ok(self.context.intake.submit(caller, requests, size_bytes).await?)
     }
-}
-
-fn batch_result(answer: intake::Answer) -> pb::SendEmailBatchResult {
-    use pb::send_email_batch_result::Result;
-    let result = match answer {
-        Ok(submitted) => Result::Response(to_proto::submitted(submitted)),
-        Err(error) => Result::Error(errors::batch_item_error(&error.into())),
-    };
-    pb::SendEmailBatchResult { result: Some(result) }
 }
 
 /// Parses the ids, and leaves out repeated ones.

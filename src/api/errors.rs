@@ -329,6 +329,14 @@ pub(super) fn requests_too_large_together() -> Status {
     Refusal::MemoryFull.into()
 }
 
+/// The reason of an error. One that tonic has made itself has none, and gets the first reason with its code.
+pub(super) fn reason_of(error: &Status) -> &'static str {
+    let named = error.get_details_error_info().map(|info| info.reason).unwrap_or_default();
+    let by_name = ErrorReason::ALL.into_iter().find(|reason| reason.as_str() == named);
+    let reason = by_name.or_else(|| ErrorReason::ALL.into_iter().find(|reason| reason.code() == error.code()));
+    reason.unwrap_or(INVALID_REQUEST).as_str()
+}
+
 /// Whether a call was refused because the server is overloaded, and not for a limit of the client.
 pub(super) fn is_overloaded(refusal: &Status) -> bool {
     refusal.get_details_error_info().is_some_and(|info| info.reason == OVERLOADED.as_str())

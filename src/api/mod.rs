@@ -11,6 +11,7 @@ mod email_service;
 mod errors;
 mod event_cursor;
 mod health;
+mod idempotency_header;
 mod layers;
 mod operator_service;
 mod server;

@@ -17,7 +17,10 @@ use super::{
     email_service::EmailApi,
     errors,
     health::GrpcHealth,
-    layers::{auth::Auth, deadline::Deadline, memory_limit::MemoryLimit, span::Traced, wire_check::Requests},
+    layers::{
+        auth::Auth, deadline::Deadline, memory_limit::MemoryLimit, refusals::RecordRefusals, span::Traced,
+        wire_check::Requests,
+    },
     operator_service::OperatorApi,
     stream_events::EventStreams,
     watch_status::StatusPoller,
@@ -86,8 +89,11 @@ impl Api {
         let listener = Listener::new(listener, server, stopping.clone())?;
         let memory = email.as_ref().map(|email| email.context.memory.clone());
         let translator = Arc::new(Translator::new(clients.clone(), server.max_request_bytes, memory));
+        let refusals = email.as_ref().map(|email| email.context.intake.refusals().clone()).unwrap_or_default();
         let service = ServiceBuilder::new()
-            // Outermost, so that all other layers see only gRPC.
+            // Outermost, so that it sees the refusals of all other layers.
+            .layer_fn(|inner| RecordRefusals { inner, clients: clients.clone(), log: refusals.clone() })
+            // Outside the remaining layers, so that they see only gRPC.
             .layer_fn(|inner| Connect { inner, translator: translator.clone() })
             // Outside the checks, so that spans include refused calls and passed deadlines.
             .layer_fn(Traced::new)

@@ -5,7 +5,7 @@
 
 use std::collections::HashSet;
 
-use super::{Caller, Error, IdOrigin, Intake, ParsedRequest, RequestParser, Submitted, parse_requests};
+use super::{Caller, Error, IdOrigin, Intake, ParsedRequest, Protocol, RequestParser, Submitted, parse_requests};
 use crate::{
     message::{ClientId, EmailAddress, MessageId, TraceContext},
     policy::{DraftMailbox, EmailRequest, ListLimits, Violations, request::is_correlation_id},
@@ -115,12 +115,13 @@ impl Intake {
             let Some(code) = RefusalCode::of(&error) else { return Err(error) };
             let retryable = record.message.as_ref().filter(|_| code != RefusalCode::KEY_REUSED);
             let RequestRecord { id, fields, .. } = record;
-            let refused =
-                RefusedRequest { id: *id, client, fields, retryable, code: code.0, detail: &describe(&error) };
+            let detail = &describe(&error);
+            let refused = RefusedRequest { id: *id, client, fields, retryable, code: code.0, detail };
             if self.store_refused(refused).await? {
                 if code == RefusalCode::NOT_STORED {
                     tracing::error!(message_id = %id, %error, "the database refused to store a message");
                 }
+                self.refusals.record(Some(client), Protocol::Sql, code.0, detail);
                 on_refusal(*id, code);
                 return Ok(None);
             }

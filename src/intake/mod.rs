@@ -4,7 +4,8 @@
 //! A repeated request gets the answer of the first one, even if it would be refused today.
 //!
 //! A server calls [`Intake::submit`] with fields, or [`Intake::submit_mime`] with MIME. It checks the rate limit of the
-//! client itself. [`Intake::submit_copy`] accepts a stored message again, for an operator.
+//! client itself, and records each refusal in [`Intake::refusals`]. [`Intake::submit_copy`] accepts a stored message
+//! again, for an operator.
 
 mod assigned;
 mod commit_queue;
@@ -13,6 +14,7 @@ mod fingerprint;
 mod group_commit;
 mod mime;
 mod quotas;
+mod refusal_log;
 mod routes;
 mod rules;
 
@@ -30,6 +32,7 @@ use crate::{
     message::{ClientId, Email, Message, MessageId, TraceContext},
     policy::{EmailRequest, Policy, Violations, request::is_idempotency_key},
     store::{Accepted, IdempotencyKey, NewMessage, Notifier, Outbox, StoreError},
+    telemetry,
 };
 pub use assigned::RefusalCode;
 use commit_queue::IdOrigin;
@@ -37,6 +40,7 @@ pub use commit_queue::{CommitQueue, Receipt};
 pub use copy::{CheckedCopy, copy_key};
 use fingerprint::{fingerprint, redacted};
 pub(crate) use mime::DERIVED_KEY_PREFIX;
+pub use refusal_log::{Protocol, RecordedRefusal, RefusalLog};
 use routes::Routes;
 pub use rules::IntakeRules;
 
@@ -51,6 +55,7 @@ pub struct Intake {
     /// The clients that send by SQL.
     with_source: Arc<HashSet<ClientId>>,
     queue: CommitQueue,
+    refusals: RefusalLog,
     longest_wait: time::Duration,
 }
 
@@ -134,6 +139,7 @@ impl Intake {
             rules,
             with_source: Arc::new(settings.intake.values().map(|source| ClientId::new(&source.client)).collect()),
             queue: CommitQueue::new(outbox.clone(), settings.server.waiting_bytes, express, notifier),
+            refusals: RefusalLog::default(),
             longest_wait: settings.retry.longest_wait.try_into().unwrap_or(time::Duration::MAX),
             outbox,
         }
@@ -168,6 +174,11 @@ impl Intake {
     /// The policies, routes and quotas.
     pub fn rules(&self) -> &Reloadable<IntakeRules> {
         &self.rules
+    }
+
+    /// The emails that this process has refused.
+    pub fn refusals(&self) -> &RefusalLog {
+        &self.refusals
     }
 
     /// Fails if a reload has removed the client since it was authenticated. It must not get the general policy instead.
@@ -228,7 +239,13 @@ impl Intake {
         };
         let (id, answer) = match receipt.accepted {
             Accepted::New => (receipt.id, Ok(Submitted::New(receipt.id))),
-            Accepted::Duplicate { id, status } => (id, Ok(Submitted::Duplicate { id, status })),
+            Accepted::Duplicate { id, status } => {
+                // A request by SQL that is read again finds its own message.
+                if id != receipt.id {
+                    telemetry::count_duplicate(client.as_str());
+                }
+                (id, Ok(Submitted::Duplicate { id, status }))
+            }
             Accepted::KeyReused { id } => (id, Err(Error::KeyReused(id))),
         };
         span.record("messaging.message.id", tracing::field::display(id));
@@ -260,7 +277,12 @@ impl Intake {
                 }
             };
             answers[nth] = Some(match (earlier, message) {
-                (Some(Accepted::Duplicate { id, status }), _) => Ok(Submitted::Duplicate { id, status }),
+                (Some(Accepted::Duplicate { id, status }), _) => {
+                    if !validate_only {
+                        telemetry::count_duplicate(client.as_str());
+                    }
+                    Ok(Submitted::Duplicate { id, status })
+                }
                 (_, Err(refusal)) => Err(refusal),
                 (Some(Accepted::KeyReused { id }), Ok(_)) => Err(Error::KeyReused(id)),
                 (Some(Accepted::New) | None, Ok(_)) if validate_only => Ok(Submitted::Valid),

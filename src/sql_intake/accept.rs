@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use crate::{
     contract::json_request,
-    intake::{self, Intake, RefusalCode},
+    intake::{self, Intake, Protocol, RefusalCode},
     message::{ClientId, MessageId},
     telemetry,
 };
@@ -50,7 +50,9 @@ impl Acceptor {
         for SqlRequest { id, json } in requests {
             if id.as_uuid().as_u128() >> 80 >= LATEST_ID_MS {
                 tracing::error!(source = self.source, message_id = %id, "request skipped: its id is out of range");
-                telemetry::count_intake_refusal(&self.source, RefusalCode::INVALID.as_str());
+                let reason = RefusalCode::INVALID.as_str();
+                telemetry::count_intake_refusal(&self.source, reason);
+                self.intake.refusals().record(Some(&self.client), Protocol::Sql, reason, "the id is out of range");
                 continue;
             }
             if chunk.len() == CHUNK_REQUESTS || bytes + json.len() > CHUNK_BYTES {

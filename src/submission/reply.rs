@@ -74,6 +74,16 @@ impl ErrorReply {
         self.code() == "535"
     }
 
+    /// Whether the server closes the connection after it (RFC 5321, section 3.8).
+    pub(super) fn ends_session(&self) -> bool {
+        self.code() == "421"
+    }
+
+    /// Whether it refuses a command that came at the wrong time.
+    pub(super) fn is_out_of_order(&self) -> bool {
+        self.code() == "503"
+    }
+
     /// Whether the server is at fault, and not the client or one of the client's limits.
     pub(super) fn is_servers_error(&self) -> bool {
         matches!(self.codes, "451 4.3.0" | "452 4.3.1")

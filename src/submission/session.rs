@@ -15,13 +15,13 @@ use super::{
     wait::{End, Timer},
 };
 use crate::{
-    intake::{Caller, Submitted},
+    intake::{self, Caller, Protocol, Submitted},
     message::MessageId,
     net::{
         UnauthenticatedConnection,
         smtp::{Command, LineError, Login, SmtpStream, Syntax, Verb},
     },
-    refusal::Refusal,
+    refusal::{Refusal, reason},
     telemetry,
 };
 
@@ -61,6 +61,17 @@ pub(super) struct Session {
     is_logged_in: bool,
     failed_logins: u8,
     transaction: Option<Transaction>,
+    stage: Stage,
+    /// Whether an email or a recipient was refused since the last MAIL.
+    has_refusal: bool,
+}
+
+/// What a session is doing, which decides whether a refusal costs its client an email.
+#[derive(Clone, Copy)]
+enum Stage {
+    Idle,
+    Login,
+    Email,
 }
 
 /// Why a command has not succeeded.
@@ -93,6 +104,8 @@ impl Session {
             is_logged_in: false,
             failed_logins: 0,
             transaction: None,
+            stage: Stage::Idle,
+            has_refusal: false,
             server,
             connection,
         }
@@ -112,6 +125,8 @@ impl Session {
 
     /// Greets with the reply that the server is full.
     pub(super) async fn refuse(mut self) {
+        // A client connects in order to send an email.
+        self.stage = Stage::Email;
         let end = self.open().await.err().unwrap_or(End::Full);
         self.close(end).await;
     }
@@ -131,7 +146,12 @@ impl Session {
         loop {
             match self.next_command().await {
                 Ok(()) => {}
-                Err(Failure::Refused(refused)) => self.reply_refused(&refused),
+                Err(Failure::Refused(refused)) => {
+                    self.reply_refused(&refused);
+                    if refused.ends_session() {
+                        return End::Replied;
+                    }
+                }
                 Err(Failure::End(end)) => return end,
             }
             if self.failed_logins == FAILED_LOGINS {
@@ -176,21 +196,43 @@ impl Session {
             tracing::debug!(%from, code = refused.code(), reason = refused.reason, "an SMTP client was refused");
         }
         telemetry::count_submission_reply(refused.code(), refused.reason, 1);
+        if self.refuses_an_email(refused) {
+            self.has_refusal = true;
+            let client = self.identity.client(&self.server.clients.get());
+            self.server.intake.refusals().record(client.as_ref(), Protocol::Smtp, refused.reason, &refused.message);
+        }
         self.stream.reply(refused);
     }
 
+    fn refuses_an_email(&self, refused: &ErrorReply) -> bool {
+        match self.stage {
+            Stage::Idle => false,
+            // After an unknown mechanism, a client tries its next one.
+            Stage::Login => refused.reason != reason::INVALID_REQUEST,
+            // A client that pipelines has sent the further commands of an email before it reads the refusal.
+            Stage::Email => !(self.has_refusal && refused.is_out_of_order()),
+        }
+    }
+
     async fn next_command(&mut self) -> Result<(), Failure> {
+        self.stage = if self.transaction.is_some() { Stage::Email } else { Stage::Idle };
         let line = self.timer.for_client(self.command_timeout, self.stream.line());
         let line = match until_stop(&self.connection.stop, line).await? {
             Ok(line) => line,
             Err(error @ LineError::Malformed) => return Err(ErrorReply::invalid("500 5.5.2", error).into()),
             Err(error @ LineError::TooLong) => return self.end_with(&ErrorReply::invalid("500 5.5.2", error)),
         };
+        let Command { verb, arguments } = Command::parse(&line);
+        match verb {
+            Verb::Auth => self.stage = Stage::Login,
+            Verb::Mail => (self.stage, self.has_refusal) = (Stage::Email, false),
+            Verb::Rcpt | Verb::Data => self.stage = Stage::Email,
+            _ => {}
+        }
         // A temporary reply, so that a pool connects again, with the key that it has by then.
         if self.is_logged_in && !self.identity.may_send(&self.server.clients.get()) {
-            return self.end_with(&ErrorReply::login_revoked());
+            return Err(ErrorReply::login_revoked().into());
         }
-        let Command { verb, arguments } = Command::parse(&line);
         match verb {
             Verb::Ehlo | Verb::Helo => self.hello(verb),
             Verb::StartTls => self.start_tls().await?,
@@ -343,10 +385,13 @@ impl Session {
         let caller = Caller { client, correlation_id: telemetry::trace_id(&trace).map(str::to_owned), trace };
         let answer = self.timer.within(self.server.call_timeout, self.server.intake.submit_mime(caller, request)).await;
         drop(memory);
-        match answer.ok_or(Refusal::DeadlinePassed)?.map_err(Refusal::from)? {
-            Submitted::New(id) | Submitted::Duplicate { id, .. } => Ok(id),
+        match answer.ok_or(Refusal::DeadlinePassed)? {
+            Ok(Submitted::New(id) | Submitted::Duplicate { id, .. }) => Ok(id),
             // SMTP cannot ask for a check alone.
-            Submitted::Valid => Err(Refusal::Internal("the email was only checked".to_owned()).into()),
+            Ok(Submitted::Valid) => Err(Refusal::Internal("the email was only checked".to_owned()).into()),
+            // A reload has removed the client since it was confirmed.
+            Err(intake::Error::ScopeMissing(_)) => Err(ErrorReply::login_revoked()),
+            Err(error) => Err(Refusal::from(error).into()),
         }
     }
 }

@@ -85,6 +85,25 @@ async fn headers_are_the_metadata_of_the_call_but_those_of_grpc_have_no_effect()
 }
 
 #[tokio::test]
+async fn the_header_idempotency_key_is_the_key_of_emails_without_one() {
+    let service = service().await;
+    let caller = JsonCaller::new(service.address);
+    let call = async |name: &str, body: &Value| {
+        JsonAnswer::to(caller.post(name).header("Idempotency-Key", "order-1").json(body)).await.ok()
+    };
+    let (first, second) = (call(SEND, &email()).await, call(SEND, &email()).await);
+    assert_eq!((&second["messageId"], &second["deduplicated"]), (&first["messageId"], &json!(true)));
+
+    let batch = json!({"requests": [email(), {"idempotencyKey": "own", "email": email()["email"]}, email()]});
+    for is_duplicate in [false, true] {
+        let answer = call("EmailService/SendEmailBatch", &batch).await;
+        assert!((0..3).all(|index| answer["results"][index]["response"]["deduplicated"] == is_duplicate), "{answer}");
+    }
+    let keys = "select string_agg(idempotency_key, ' ' order by idempotency_key collate \"C\") from message";
+    assert_eq!(service.database.scalar::<String>(keys).await, "order-1 order-1[0] order-1[2] own");
+}
+
+#[tokio::test]
 async fn a_large_email_is_stored_and_returned() {
     let service = service().await;
     let content = BASE64_STANDARD.encode([b"%PDF-1.7\n", &[0xfb; 1_000_000][..]].concat());

@@ -6,7 +6,7 @@ use std::{
     path::PathBuf,
 };
 
-use super::traffic::{SECRETS, Traffic};
+use super::traffic::{SECRETS, Traffic, secret};
 use crate::support::{
     caller::until,
     documents::{pages, read},
@@ -63,6 +63,8 @@ async fn after_traffic() -> (Traffic, Metrics) {
     let has_gauges = |metrics: Metrics| gauges.iter().all(|name| is_given(name, &metrics));
     until("webhooks are counted", || async { has_gauges(traffic.web.metrics().await) }).await;
     traffic.happens(0).await;
+    // A duplicate.
+    traffic.service.send(secret("sent-0")).await;
     let counted = "status=\"FAILED_OUTCOME_UNKNOWN\"} 1";
     until("messages are counted", || async { traffic.web.metrics().await.0.contains(counted) }).await;
     let unreported = ["postrider_outbox_unreported", "postrider_outbox_oldest_unreported_seconds"];
@@ -119,7 +121,8 @@ async fn metrics_match_what_happened() {
         assert_eq!(value("postrider_provider_attempt_duration_seconds_count", &labels), count, "{labels:?}");
     }
     let send = [("rpc_method", "postrider.v1.EmailService/SendEmail"), ("rpc_response_status_code", "OK")];
-    assert_eq!(value("rpc_server_call_duration_seconds_count", &send), 4.0);
+    assert_eq!(value("rpc_server_call_duration_seconds_count", &send), 5.0);
+    assert_eq!(value("postrider_intake_duplicates_total", &[("client", "default")]), 1.0);
     let refused = [("db_operation_name", "accept"), ("error_type", "23514")];
     assert_eq!(value("db_client_operation_duration_seconds_count", &refused), 1.0);
     // An alert uses it.

@@ -11,6 +11,7 @@ mod collector;
 mod end_to_end;
 mod prometheus;
 mod protocols;
+mod refusals;
 mod rotel;
 mod service;
 mod traffic;

@@ -108,7 +108,7 @@ impl Traffic {
     }
 }
 
-fn secret(name: &str) -> SendEmailRequest {
+pub fn secret(name: &str) -> SendEmailRequest {
     let mut request = email_to(&format!("ada-secret-{name}@example.net"));
     let email = request.email.as_mut().expect("it has one");
     email.from = Some(Mailbox { address: "shop-secret@shop.example".into(), name: "name-secret".into() });

@@ -121,6 +121,8 @@ fn failed(status: &Status) -> Response<Body> {
     json.push(b'\n');
     let mut response = with_content(json.into(), Codec::Json);
     *response.status_mut() = StatusCode::from_u16(http_status).expect("the statuses have three digits");
+    // For the layer that records refusals.
+    response.extensions_mut().insert(status.clone());
     if let Some(delay) = status.get_details_retry_info().and_then(|info| info.retry_delay) {
         response.headers_mut().insert(RETRY_AFTER, seconds_rounded_up(delay).into());
     }

@@ -1,8 +1,9 @@
-//! The layers around the gRPC services: spans, authentication, deadlines and memory limits.
+//! The layers around the gRPC services: refusals, spans, authentication, deadlines and memory limits.
 
 pub(super) mod auth;
 pub(super) mod deadline;
 pub(super) mod grant;
 pub(super) mod memory_limit;
+pub(super) mod refusals;
 pub(super) mod span;
 pub(super) mod wire_check;

@@ -13,6 +13,7 @@ mod checks;
 mod content_store;
 mod delivery;
 mod events;
+mod intake;
 mod outbox;
 mod settings;
 mod sources;
@@ -43,6 +44,7 @@ pub use delivery::{
     start_circuit_changes,
 };
 pub use events::{count_delivery_events, count_event_requests};
+pub use intake::{count_duplicate, count_refusal};
 pub use outbox::{Connections, OutboxGauges, Unreported, note_statement, observe_connections, observe_database};
 pub use settings::{count_reload, note_provider_added, note_provider_removed, observe_reloads};
 pub use sources::{

@@ -105,7 +105,9 @@ async fn a_reload_that_revokes_a_key_or_a_scope_stops_open_sessions() {
         client.say(command, "421 4.7.0 CREDENTIALS_UNKNOWN: ").await;
         client.expect_close().await;
     }
-    assert!(begun.finish(EMAIL).await.starts_with("535 5.7.8 CREDENTIALS_UNKNOWN: "));
+    assert!(begun.finish(EMAIL).await.starts_with("421 4.7.0 CREDENTIALS_UNKNOWN: "));
+    begun.expect_close().await;
+    service.wrote(r#""client":"billing","protocol":"smtp","reason":"CREDENTIALS_UNKNOWN""#).await;
     assert_eq!(database.count("message").await, 3);
     session("new-key").await;
     service.finish().await;

@@ -1,0 +1,83 @@
+//! The header `Idempotency-Key`, which is the key of each email that has none in its request.
+
+use http::HeaderMap;
+use tonic::Status;
+
+use super::errors;
+use crate::{
+    policy::request::{MAX_IDEMPOTENCY_KEY, is_idempotency_key},
+    proto::v1 as pb,
+};
+
+const HEADER: &str = "idempotency-key";
+
+/// Gives the request of `SendEmail` the header as its key, unless it has one.
+pub(super) fn apply(headers: &HeaderMap, request: &mut pb::SendEmailRequest) -> Result<(), Status> {
+    apply_with_suffix(headers, request, "")
+}
+
+/// Gives each request without a key the header and its index as the key, such as `order-1[0]`.
+pub(super) fn apply_to_batch(headers: &HeaderMap, requests: &mut [pb::SendEmailRequest]) -> Result<(), Status> {
+    if !headers.contains_key(HEADER) {
+        return Ok(());
+    }
+    for (index, request) in requests.iter_mut().enumerate() {
+        apply_with_suffix(headers, request, &format!("[{index}]"))?;
+    }
+    Ok(())
+}
+
+/// An invalid header is refused, not ignored: its caller would retry in the belief that this is safe.
+fn apply_with_suffix(headers: &HeaderMap, request: &mut pb::SendEmailRequest, suffix: &str) -> Result<(), Status> {
+    if !request.idempotency_key.is_empty() {
+        return Ok(());
+    }
+    let mut values = headers.get_all(HEADER).iter().filter(|value| !value.is_empty());
+    let Some(value) = values.next() else { return Ok(()) };
+    if values.any(|other| other != value) {
+        return Err(errors::invalid_field(HEADER, "is given twice, with different values"));
+    }
+    let key = str::from_utf8(value.as_bytes()).ok().map(|text| format!("{text}{suffix}"));
+    request.idempotency_key = key.filter(|key| is_idempotency_key(key)).ok_or_else(|| {
+        let max = MAX_IDEMPOTENCY_KEY - suffix.len();
+        errors::invalid_field(HEADER, format!("is not up to {max} bytes of UTF-8 without control characters"))
+    })?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use http::{HeaderName, HeaderValue};
+
+    use super::*;
+
+    /// The keys of a batch whose requests have these keys of their own, or the error.
+    fn keys(values: &[&[u8]], own: &[&str]) -> Result<Vec<String>, String> {
+        let header = |value: &&[u8]| (HeaderName::from_static(HEADER), HeaderValue::from_bytes(value).expect("valid"));
+        let request = |key: &&str| pb::SendEmailRequest { idempotency_key: (*key).to_owned(), ..Default::default() };
+        let mut requests: Vec<_> = own.iter().map(request).collect();
+        apply_to_batch(&values.iter().map(header).collect(), &mut requests).map_err(|it| it.message().to_owned())?;
+        Ok(requests.into_iter().map(|request| request.idempotency_key).collect())
+    }
+
+    #[test]
+    fn only_requests_without_a_key_get_the_header_with_their_index() {
+        assert_eq!(keys(&[b"a", b"a"], &["", "own", ""]).expect("valid"), ["a[0]", "own", "a[2]"]);
+        assert_eq!(keys(&[b""], &[""]).expect("valid"), [""]);
+        assert_eq!(keys(&[b"\xff"], &["own"]).expect("the header is not needed"), ["own"]);
+    }
+
+    #[test]
+    fn an_invalid_header_is_refused() {
+        let cases: [(&[&[u8]], &str); 4] = [
+            (&[b"a", b"b"], "is given twice"),
+            (&[b"\xff"], "is not up to 252 bytes"),
+            (&[b"a\tb"], "is not up to 252 bytes"),
+            (&[&[b'k'; 253]], "is not up to 252 bytes"),
+        ];
+        for (values, cause) in cases {
+            let message = keys(values, &[""]).expect_err("refused");
+            assert!(message.contains(&format!("idempotency-key: {cause}")), "{message}");
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Records each refused call that sends emails in the [`RefusalLog`], whichever layer or service has refused it.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    task::{Context, Poll},
+};
+
+use futures_util::future::{BoxFuture, Either};
+use http::{Extensions, Request, Response};
+use tonic::{Code, Status};
+use tower::Service;
+
+use crate::{
+    api::{context::client_id, errors},
+    clients::{ClientDirectory, Credential},
+    config::Reloadable,
+    intake::{Protocol, RefusalLog},
+    message::ClientId,
+};
+
+const SENDING_CALLS: [&str; 2] = ["/postrider.v1.EmailService/SendEmail", "/postrider.v1.EmailService/SendEmailBatch"];
+
+/// Records the errors of `SendEmail` and `SendEmailBatch`. The service records those of single emails in a batch.
+#[derive(Clone)]
+pub(in crate::api) struct RecordRefusals<S> {
+    pub(in crate::api) inner: S,
+    pub(in crate::api) clients: Reloadable<ClientDirectory>,
+    pub(in crate::api) log: RefusalLog,
+}
+
+/// Says that a call only asks for a check, so its error is no lost email.
+pub(in crate::api) fn mark_validate_only(extensions: &Extensions) {
+    if let Some(ValidateOnly(flag)) = extensions.get() {
+        flag.store(true, Relaxed);
+    }
+}
+
+/// An extension of the request. Only the service decodes the request, and so knows the value.
+#[derive(Clone, Default)]
+struct ValidateOnly(Arc<AtomicBool>);
+
+impl<S, B, C> Service<Request<B>> for RecordRefusals<S>
+where
+    S: Service<Request<B>, Response = Response<C>>,
+    S::Future: Send + 'static,
+{
+    type Response = Response<C>;
+    type Error = S::Error;
+    type Future = Either<S::Future, BoxFuture<'static, Result<Response<C>, S::Error>>>;
+
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+        self.inner.poll_ready(context)
+    }
+
+    fn call(&mut self, mut request: Request<B>) -> Self::Future {
+        if !SENDING_CALLS.contains(&request.uri().path()) {
+            return Either::Left(self.inner.call(request));
+        }
+        let (client, log) = (client_of(&request, &self.clients.get()), self.log.clone());
+        let validate_only = ValidateOnly::default();
+        request.extensions_mut().insert(validate_only.clone());
+        let answer = self.inner.call(request);
+        Either::Right(Box::pin(async move {
+            let response = answer.await?;
+            if let Some((protocol, status)) = error_of(&response)
+                && !validate_only.0.load(Relaxed)
+            {
+                log.record(client.as_ref(), protocol, errors::reason_of(&status), status.message());
+            }
+            Ok(response)
+        }))
+    }
+}
+
+/// The client that makes a call, whether it may or not.
+fn client_of<B>(request: &Request<B>, clients: &ClientDirectory) -> Option<ClientId> {
+    if clients.is_empty() {
+        return client_id(request.headers()).ok();
+    }
+    clients.identify(&Credential::of(request)).map(|client| ClientId::new(&client.name))
+}
+
+/// An error of gRPC is in the headers. One that was translated for HTTP is an extension.
+fn error_of<C>(response: &Response<C>) -> Option<(Protocol, Status)> {
+    let error = match Status::from_header_map(response.headers()) {
+        Some(status) => (Protocol::Grpc, status),
+        None => (Protocol::Http, response.extensions().get::<Status>()?.clone()),
+    };
+    Some(error).filter(|(_, status)| status.code() != Code::Ok)
+}

@@ -1,0 +1,23 @@
+//! Metrics of emails that did not become a message, whichever way they came in.
+
+use std::sync::LazyLock;
+
+use opentelemetry::{KeyValue, metrics::Counter};
+
+use super::counter;
+
+/// Counts an email that was refused.
+pub fn count_refusal(client: &str, protocol: &'static str, reason: &'static str) {
+    static REFUSALS: LazyLock<Counter<u64>> =
+        LazyLock::new(|| counter("postrider.intake.refusals", "Emails that were refused.", "{email}"));
+    let client = KeyValue::new("client", client.to_owned());
+    REFUSALS.add(1, &[client, KeyValue::new("protocol", protocol), KeyValue::new("reason", reason)]);
+}
+
+/// Counts an email that was answered with the ID of an earlier one.
+pub fn count_duplicate(client: &str) {
+    static DUPLICATES: LazyLock<Counter<u64>> = LazyLock::new(|| {
+        counter("postrider.intake.duplicates", "Emails that were answered with the ID of an earlier one.", "{email}")
+    });
+    DUPLICATES.add(1, &[KeyValue::new("client", client.to_owned())]);
+}
