@@ -239,6 +239,36 @@ groups:
             (FAILED_NOT_RETRYABLE).
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postridermanyrefused
 
+      # A series begins with its first refusal, which `increase` does not see. The second part finds such series, and the
+      # third those of a process that has started within the hour.
+      - record: job_client:postrider_intake_refusals_total:increase1h
+        expr: |
+          sum by (job, client, protocol, reason) (
+            increase(postrider_intake_refusals_total[1h]) > 0
+            or
+            (
+              (postrider_intake_refusals_total unless postrider_intake_refusals_total offset 1h)
+              and on (job, instance) process_uptime_seconds offset 1h
+            )
+            or
+            (postrider_intake_refusals_total and on (job, instance) process_uptime_seconds < 3600)
+          )
+
+      # One email is enough: many programs ignore a refusal. Left out are the reasons that pass when the client retries,
+      # and requests by SQL, which have the next alert.
+      - alert: PostriderEmailsRefused
+        expr: |
+          job_client:postrider_intake_refusals_total:increase1h{
+            protocol!="sql", reason!~"RATE_LIMITED|OVERLOADED|STOPPING|DEADLINE_PASSED|.*_UNAVAILABLE"
+          }
+        labels:
+          severity: warning
+        annotations:
+          summary: Emails of client {{ $labels.client }} are refused
+          description: >-
+            Emails by {{ $labels.protocol }} were refused with {{ $labels.reason }} in the last hour, and not stored.
+          runbook_url: https://runbooks.example.com/postrider/runbook.md#postrideremailsrefused
+
       # The second part finds what a process refused before its first scrape, as when it starts with a backlog.
       - alert: PostriderSqlRequestsRefused
         expr: |

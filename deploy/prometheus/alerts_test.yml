@@ -1045,6 +1045,67 @@ tests:
                 There was more than 1 complaint per 1,000 messages in a day. The provider may suspend the account.
               runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercomplaintratehigh
 
+  # One email is refused before the first scrape, the first of another client later, and its second much later.
+  - name: PostriderEmailsRefused
+    interval: 1m
+    input_series:
+      - series: 'process_uptime_seconds{job="postrider",instance="a"}'
+        values: 0+60x300
+      - series: 'postrider_intake_refusals_total{job="postrider",instance="a",client="shop",protocol="http",reason="SCOPE_MISSING"}'
+        values: 1x300
+      - series: 'postrider_intake_refusals_total{job="postrider",instance="a",client="cron",protocol="smtp",reason="INVALID_REQUEST"}'
+        values: _x90 1x110 2x100
+      - series: 'postrider_intake_refusals_total{job="postrider",instance="a",client="shop",protocol="grpc",reason="RATE_LIMITED"}'
+        values: 1+9x300
+      - series: 'postrider_intake_refusals_total{job="postrider",instance="a",client="shop",protocol="sql",reason="INVALID_REQUEST"}'
+        values: 1+1x300
+    alert_rule_test:
+      - alertname: PostriderEmailsRefused
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels:
+              job: postrider
+              client: shop
+              protocol: http
+              reason: SCOPE_MISSING
+              severity: warning
+            exp_annotations:
+              summary: Emails of client shop are refused
+              description: Emails by http were refused with SCOPE_MISSING in the last hour, and not stored.
+              runbook_url: https://runbooks.example.com/postrider/runbook.md#postrideremailsrefused
+      - alertname: PostriderEmailsRefused
+        eval_time: 80m
+      - alertname: PostriderEmailsRefused
+        eval_time: 95m
+        exp_alerts:
+          - exp_labels:
+              job: postrider
+              client: cron
+              protocol: smtp
+              reason: INVALID_REQUEST
+              severity: warning
+            exp_annotations:
+              summary: Emails of client cron are refused
+              description: Emails by smtp were refused with INVALID_REQUEST in the last hour, and not stored.
+              runbook_url: https://runbooks.example.com/postrider/runbook.md#postrideremailsrefused
+      - alertname: PostriderEmailsRefused
+        eval_time: 170m
+      - alertname: PostriderEmailsRefused
+        eval_time: 210m
+        exp_alerts:
+          - exp_labels:
+              job: postrider
+              client: cron
+              protocol: smtp
+              reason: INVALID_REQUEST
+              severity: warning
+            exp_annotations:
+              summary: Emails of client cron are refused
+              description: Emails by smtp were refused with INVALID_REQUEST in the last hour, and not stored.
+              runbook_url: https://runbooks.example.com/postrider/runbook.md#postrideremailsrefused
+      - alertname: PostriderEmailsRefused
+        eval_time: 280m
+
   # Some requests are refused before the first scrape, and one much later.
   - name: PostriderSqlRequestsRefused
     interval: 1m
