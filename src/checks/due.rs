@@ -13,45 +13,22 @@ pub(super) const SOONER: u32 = 5;
 /// A check that was claimed and has no result after this long is due again: its process has stopped.
 const CLAIM_LASTS: Duration = LIMIT.saturating_add(Duration::from_secs(10));
 
-pub(super) fn is_check_due(
-    interval: Duration,
-    provider: &config::Provider,
-    record: &ProviderRecord,
-    now: OffsetDateTime,
-) -> bool {
-    let found = &record.evidence;
-    let checked_at = found.check.map(|(at, _)| at);
-    if record.check_claimed_at > checked_at {
-        return record.check_claimed_at <= Some(now - CLAIM_LASTS);
-    }
-    if !found.has_recent_failure() {
-        let has_failed_before_clearing = found.failed_check.as_ref().is_some_and(|failure| {
-            Some(failure.at) == checked_at && found.accepted_at < checked_at && checked_at < found.cleared_at
-        });
-        return has_failed_before_clearing || checked_at.max(found.accepted_at) <= Some(now - interval);
-    }
-    let refused_at = email_refused_at(record);
-    if provider.counts_failed_logins() && (record.failed_step == "login" || refused_at.is_some()) {
-        // A little longer after an email, so that no check is added while emails try the login in each interval.
-        return checked_at <= Some(now - interval) && refused_at <= Some(now - interval - interval / SOONER);
-    }
-    checked_at <= Some(now - interval / SOONER)
-}
-
 /// Whether this process should check now. `own_failure` is the age of its last check, if that failed.
 ///
-/// A provider may fail for one process only, which has an old key or another network. So that process repeats its
+/// A provider may fail for one process only, which has an old key or another network. So that process retries its
 /// check, and the others, whose success would hide the failure, wait twice as long.
 pub(super) fn is_own_turn(
     interval: Duration,
     own_failure: Option<Duration>,
+    provider: &config::Provider,
     record: &ProviderRecord,
-    is_due_after: impl Fn(Duration) -> bool,
+    now: OffsetDateTime,
 ) -> bool {
-    match (own_failure, record.failed_step.is_empty()) {
-        (Some(age), true) => age >= interval,
-        (None, false) => is_due_after(interval.saturating_mul(2)),
-        _ => is_due_after(interval),
+    let last_check_failed = !record.failed_step.is_empty();
+    match own_failure {
+        Some(age) if !last_check_failed => age >= interval,
+        None if last_check_failed => is_check_due(interval.saturating_mul(2), provider, record, now),
+        _ => is_check_due(interval, provider, record, now),
     }
 }
 
@@ -61,22 +38,47 @@ pub(super) fn is_email_due(
     record: &ProviderRecord,
     now: OffsetDateTime,
 ) -> bool {
-    let pause = match record.evidence.failed_test_email {
+    let delay = match record.evidence.failed_test_email {
         None => interval,
         Some((FailureKind::Setup, _)) if provider.counts_failed_logins() => {
             provider.account_rest.clamp(interval / SOONER, interval)
         }
         Some(_) => interval / SOONER,
     };
-    record.email_claimed_at <= Some(now - pause)
+    !happened_within(record.email_claimed_at, delay, now)
 }
 
-/// When an email or a test email last failed because of our credentials or settings, if nothing has worked since.
-fn email_refused_at(record: &ProviderRecord) -> Option<OffsetDateTime> {
-    let found = &record.evidence;
-    let failures = found.failed_email.iter().chain(&found.failed_test_email);
-    let refused_at = failures.filter(|(kind, _)| *kind == FailureKind::Setup).map(|(_, failure)| failure.at).max();
-    refused_at.filter(|at| Some(*at) > found.accepted_at.max(found.passed_at))
+fn is_check_due(interval: Duration, provider: &config::Provider, record: &ProviderRecord, now: OffsetDateTime) -> bool {
+    let evidence = &record.evidence;
+    if has_unanswered_claim(record) {
+        return !happened_within(record.check_claimed_at, CLAIM_LASTS, now);
+    }
+    if !evidence.has_recent_failure() {
+        let is_idle = !happened_within(evidence.checked_at(), interval, now)
+            && !happened_within(evidence.accepted_at, interval, now);
+        return is_idle || evidence.is_failed_check_cleared();
+    }
+    if provider.counts_failed_logins() && is_login_refused(record) {
+        // A little longer after an email, so that no check is added while emails try the login in each interval.
+        return !happened_within(evidence.checked_at(), interval, now)
+            && !happened_within(evidence.setup_failed_at(), interval + interval / SOONER, now);
+    }
+    !happened_within(evidence.checked_at(), interval / SOONER, now)
+}
+
+/// Whether a process has claimed a check, and has saved no result yet.
+fn has_unanswered_claim(record: &ProviderRecord) -> bool {
+    let Some(claimed_at) = record.check_claimed_at else { return false };
+    record.evidence.checked_at().is_none_or(|checked_at| checked_at < claimed_at)
+}
+
+fn is_login_refused(record: &ProviderRecord) -> bool {
+    record.failed_step == "login" || record.evidence.setup_failed_at().is_some()
+}
+
+/// Whether something has happened, and less than `period` ago.
+fn happened_within(time: Option<OffsetDateTime>, period: Duration, now: OffsetDateTime) -> bool {
+    time.is_some_and(|at| at > now - period)
 }
 
 #[cfg(test)]
@@ -153,12 +155,13 @@ mod tests {
     #[test]
     fn the_process_that_has_seen_a_failure_checks_before_the_others() {
         // Each row: how long before the last check its own one failed, the last check's failed step, when it is due.
-        for (own_failure, step, due) in [(None, "", 300), (Some(0), "TLS", 300), (None, "TLS", 600), (Some(9), "", 291)]
+        for (own_failure, step, due) in [(None, "", 300), (Some(0), "TLS", 60), (None, "TLS", 120), (Some(9), "", 291)]
         {
-            let record = ProviderRecord { failed_step: step.to_owned(), ..ProviderRecord::default() };
+            let evidence = if step.is_empty() { passed() } else { failed() };
+            let record = ProviderRecord { evidence, failed_step: step.to_owned(), ..ProviderRecord::default() };
             let is_turn = |second: &u64| {
                 let age = own_failure.map(|before: u64| Duration::from_secs(before + second));
-                is_own_turn(Duration::from_secs(300), age, &record, |interval| interval.as_secs() <= *second)
+                is_own_turn(INTERVAL, age, &relay(), &record, at(*second))
             };
             assert_eq!((0..1_000).find(is_turn), Some(due), "{own_failure:?} {step}");
         }

@@ -19,7 +19,7 @@ use tokio::{
 
 use super::{
     Checker, chains_with,
-    due::{SOONER, is_check_due, is_email_due, is_own_turn},
+    due::{SOONER, is_email_due, is_own_turn},
     report::Report,
     steps::LIMIT,
 };
@@ -162,9 +162,10 @@ impl Schedule {
         let adapter = &provider.adapter;
         let Some(progress) = self.progress.get_mut(adapter.name()) else { return Ok(()) };
         let (store, is_first) = (&self.checker.store, progress.checked_at.is_none());
-        let is_due_after = |interval| is_check_due(interval, &provider.settings, record, store.database.clock().now());
-        let failed_since = progress.checked_at.filter(|_| progress.has_failed.load(Ordering::Relaxed));
-        let is_due = is_own_turn(settings.interval, failed_since.map(|at| at.elapsed()), record, is_due_after);
+        let failed_at = progress.checked_at.filter(|_| progress.has_failed.load(Ordering::Relaxed));
+        let own_failure = failed_at.map(|at| at.elapsed());
+        let now = store.database.clock().now();
+        let is_due = is_own_turn(settings.interval, own_failure, &provider.settings, record, now);
         if !is_first && !is_due {
             return Ok(());
         }

@@ -139,13 +139,18 @@ pub struct Assessment {
 impl Evidence {
     /// Whether the provider works. `health` is what its circuit breaker and cooldowns know.
     pub fn assess(&self, health: &ProviderHealth, now: OffsetDateTime) -> Assessment {
-        let problem = self.check_problem().or_else(|| self.test_email_problem());
-        let problem = problem.or_else(|| self.email_problem(health, now)).or_else(|| self.delivery_problem());
-        let worked_at = self.passed_at.max(self.accepted_at).filter(|at| Some(*at) >= self.account_changed_at);
-        let condition = match &problem {
-            Some(_) => Condition::Failing,
-            None if worked_at > self.failed_check.as_ref().map(|failure| failure.at) => Condition::Working,
-            None => Condition::Unknown,
+        let problem = self
+            .check_problem()
+            .or_else(|| self.test_email_problem())
+            .or_else(|| self.email_problem(health, now))
+            .or_else(|| self.delivery_problem());
+        let worked_at = self.worked_at();
+        let condition = if problem.is_some() {
+            Condition::Failing
+        } else if worked_at.is_some_and(|at| !self.check_failed_since(at)) {
+            Condition::Working
+        } else {
+            Condition::Unknown
         };
         Assessment { condition, worked_at, problem }
     }
@@ -155,72 +160,118 @@ impl Evidence {
         self.check_problem().is_some() || self.current_email_failure().is_some()
     }
 
+    /// When the last check began.
+    pub fn checked_at(&self) -> Option<OffsetDateTime> {
+        self.check.map(|(at, _)| at)
+    }
+
+    /// Whether the last check failed, and an operator cleared that before any email was accepted.
+    pub fn is_failed_check_cleared(&self) -> bool {
+        let Some((at, StepResult::Failed)) = self.check else { return false };
+        !self.accepted_since(at) && self.cleared_at.is_some_and(|cleared_at| cleared_at > at)
+    }
+
+    /// When an email or a test email last failed because of our credentials or settings, if nothing has worked since.
+    pub fn setup_failed_at(&self) -> Option<OffsetDateTime> {
+        let failures = self.failed_email.iter().chain(&self.failed_test_email);
+        let at = failures.filter(|(kind, _)| *kind == FailureKind::Setup).map(|(_, failure)| failure.at).max()?;
+        (!self.accepted_since(at) && !self.passed_since(at)).then_some(at)
+    }
+
     fn check_problem(&self) -> Option<ProviderProblem> {
-        let failure =
-            self.failed_check.as_ref().filter(|failure| self.last_check_failed() && self.is_current(failure))?;
+        let failure = self.failed_check.as_ref()?;
+        if !self.last_check_failed() || !self.is_current(failure) {
+            return None;
+        }
         Some(failure.problem(ProblemSource::Check, format!("the check failed at {}", failure.cause)))
     }
 
     fn test_email_problem(&self) -> Option<ProviderProblem> {
         let (kind, failure) = self.failed_test_email.as_ref()?;
+        if !self.is_current(failure) || self.has_recovered(*kind, failure) {
+            return None;
+        }
         let summary = format!("the last test email was not accepted ({})", failure.cause);
-        (self.is_current(failure) && !self.has_recovered(*kind, failure))
-            .then(|| failure.problem(ProblemSource::TestEmail, summary))
+        Some(failure.problem(ProblemSource::TestEmail, summary))
     }
 
     /// That the provider accepts other emails does not show that it delivers them.
     fn delivery_problem(&self) -> Option<ProviderProblem> {
-        let failure = self.failed_delivery.as_ref().filter(|failure| Some(failure.at) > self.counts_from())?;
+        let failure = self.failed_delivery.as_ref()?;
+        if self.is_discarded(failure) {
+            return None;
+        }
         Some(failure.problem(ProblemSource::TestEmail, failure.cause.clone()))
     }
 
     fn email_problem(&self, health: &ProviderHealth, now: OffsetDateTime) -> Option<ProviderProblem> {
         let failure = self.current_email_failure();
-        let left_out = [UnavailableReason::CircuitOpen, UnavailableReason::Misconfigured];
-        let cause = match health.unavailable(now).filter(|(reason, _)| left_out.contains(reason)) {
-            Some((reason, _)) => with_cause(&reason, health.causes.get(&reason)),
-            None => failure.filter(|_| self.accepted_at < Some(now - QUIET))?.cause.clone(),
+        let cause = match health.unavailable(now) {
+            Some((reason @ (UnavailableReason::CircuitOpen | UnavailableReason::Misconfigured), _)) => {
+                with_cause(&reason, health.causes.get(&reason))
+            }
+            _ if self.accepted_since(now - QUIET) => return None,
+            _ => failure?.cause.clone(),
         };
-        let (at, summary) = (failure.map(|failure| failure.at), format!("emails fail: {cause}"));
-        Some(ProviderProblem { source: ProblemSource::Emails, at, summary, reply: String::new() })
+        Some(ProviderProblem {
+            source: ProblemSource::Emails,
+            at: failure.map(|failure| failure.at),
+            summary: format!("emails fail: {cause}"),
+            reply: String::new(),
+        })
     }
 
-    /// The last failed email, unless its cause is known to be gone. That is so if it is not
-    /// [current](Self::is_current), if the provider [has recovered](Self::has_recovered), or if a check has passed:
-    ///
-    /// - after an outage, at least `OUTAGE_LASTS` later;
-    /// - after wrong settings, as the first check after a start or a reload, which may have corrected them.
+    /// The last failed email, unless its cause is known to be gone.
     fn current_email_failure(&self) -> Option<&Failure> {
         let (kind, failure) = self.failed_email.as_ref()?;
-        let has_new_settings = self.first_passed_at > Some(failure.at);
-        let is_over = match kind {
-            FailureKind::Outage => self.passed_at > Some(failure.at + OUTAGE_LASTS),
-            FailureKind::Setup => has_new_settings,
-            FailureKind::Refusal => false,
-        };
-        (self.is_current(failure) && !is_over && !self.has_recovered(*kind, failure)).then_some(failure)
+        let is_over = self.is_ended_by_passed_check(*kind, failure) || self.has_recovered(*kind, failure);
+        (self.is_current(failure) && !is_over).then_some(failure)
     }
 
-    /// Earlier failures were cleared by an operator, or are those of another account.
-    fn counts_from(&self) -> Option<OffsetDateTime> {
-        self.cleared_at.max(self.account_changed_at)
+    /// Whether a passed check shows that the cause of a failed email is gone, even if no check noticed the failure.
+    fn is_ended_by_passed_check(&self, kind: FailureKind, failure: &Failure) -> bool {
+        match kind {
+            FailureKind::Outage => self.passed_at.is_some_and(|at| at > failure.at + OUTAGE_LASTS),
+            // A start or a reload may have corrected the settings.
+            FailureKind::Setup => self.first_passed_at.is_some_and(|at| at > failure.at),
+            FailureKind::Refusal => false,
+        }
+    }
+
+    /// Whether checks have seen both the failure of an email or a test email, and its end. They cannot see a refusal.
+    fn has_recovered(&self, kind: FailureKind, failure: &Failure) -> bool {
+        let has_noticed = self.failed_check.as_ref().is_some_and(|check| check.at > failure.at - SAME_CAUSE_WITHIN);
+        let is_checked_since = self.checked_at().is_some_and(|at| at > failure.at);
+        kind != FailureKind::Refusal && has_noticed && is_checked_since && !self.last_check_failed()
+    }
+
+    /// When it last passed a check or accepted an email with its present account.
+    fn worked_at(&self) -> Option<OffsetDateTime> {
+        let at = self.passed_at.into_iter().chain(self.accepted_at).max()?;
+        let is_of_earlier_account = self.account_changed_at.is_some_and(|changed_at| changed_at > at);
+        (!is_of_earlier_account).then_some(at)
     }
 
     /// Whether the failure still counts, and no email was accepted since.
     fn is_current(&self, failure: &Failure) -> bool {
-        Some(failure.at) > self.accepted_at.max(self.counts_from())
+        !self.is_discarded(failure) && !self.accepted_since(failure.at)
     }
 
-    /// Whether checks show that the cause of a failed email or test email is gone. All of this must hold:
-    ///
-    /// - It was no refusal, which a check cannot see.
-    /// - A check failed too, at most `SAME_CAUSE_WITHIN` before the email or at any time after it. Checks that never
-    ///   noticed the failure say nothing about its end.
-    /// - The last check began after the email, and did not fail.
-    fn has_recovered(&self, kind: FailureKind, failure: &Failure) -> bool {
-        let has_noticed = self.failed_check.as_ref().is_some_and(|check| check.at > failure.at - SAME_CAUSE_WITHIN);
-        let is_checked_since = self.check.is_some_and(|(at, _)| at > failure.at);
-        kind != FailureKind::Refusal && has_noticed && is_checked_since && !self.last_check_failed()
+    /// Whether an operator has cleared the failure, or it is that of an earlier account.
+    fn is_discarded(&self, failure: &Failure) -> bool {
+        self.cleared_at.into_iter().chain(self.account_changed_at).any(|at| at >= failure.at)
+    }
+
+    fn accepted_since(&self, time: OffsetDateTime) -> bool {
+        self.accepted_at.is_some_and(|at| at >= time)
+    }
+
+    fn passed_since(&self, time: OffsetDateTime) -> bool {
+        self.passed_at.is_some_and(|at| at >= time)
+    }
+
+    fn check_failed_since(&self, time: OffsetDateTime) -> bool {
+        self.failed_check.as_ref().is_some_and(|failure| failure.at >= time)
     }
 
     fn last_check_failed(&self) -> bool {
