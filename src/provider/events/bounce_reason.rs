@@ -164,6 +164,7 @@ impl Evidence {
             _ if says(PROBABLY_FULL) => Some(MailboxFull),
             // Exchange Online.
             Some((4, 1)) if self.says_nothing_but("recipient address rejected: access denied") => Some(NoSuchAddress),
+            Some((4, 1)) if self.rejects_all_recipients() => Some(NoSuchAddress),
             _ if says(NOT_IN_USE) || says(GAVE_UP) => Some(Other),
             _ if says(BLOCKED) => Some(Blocked),
             _ if says(UNCERTAIN) => Some(Other),
@@ -192,6 +193,12 @@ impl Evidence {
         let is_other_thing = |word: &str| words(word).next().is_some_and(|word| is_among(word, OTHER_THINGS));
         has_any(&self.text, ADDRESS_WORDS)
             && !all.windows(2).any(|two| ADDRESS_WORDS.contains(&two[0]) && is_other_thing(two[1]))
+    }
+
+    /// Exchange Online may look the recipients up only after the content. It then names none of them.
+    fn rejects_all_recipients(&self) -> bool {
+        has(&self.reply, "all recipient addresses rejected*access denied")
+            && self.has_only(&[GENERAL_WORDS, "all addresses access denied end data"])
     }
 
     fn gives_no_reason(&self) -> bool {

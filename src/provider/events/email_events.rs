@@ -143,12 +143,21 @@ impl<'a> RecipientStatus<'a> {
         })
     }
 
-    /// From the field for it, or else from the notice or from the comment after the status.
+    /// From a field for it, or else from the notice or from the comment after the status.
     fn reply<'b>(&'b self, explanation: Option<&'b Explanation>) -> Option<&'b str> {
         let diagnostic = self.fields.without_type("diagnostic-code");
         let in_notice = || explanation.filter(|explanation| explanation.is_clear).map(|clear| clear.text.as_str());
         let comment = || Some(self.fields.get("status")?.split_once(' ')?.1).filter(|text| is_understood(text));
-        diagnostic.filter(|text| text.contains(char::is_alphabetic)).or_else(in_notice).or_else(comment).or(diagnostic)
+        let in_fields =
+            diagnostic.into_iter().chain(self.supplementary_reply()).find(|text| text.contains(char::is_alphabetic));
+        in_fields.or_else(in_notice).or_else(comment).or(diagnostic)
+    }
+
+    /// Exchange has a field of its own for the reply: `<mx.example.org #5.1.1 smtp;550 5.1.1 User unknown>`.
+    fn supplementary_reply(&self) -> Option<&'a str> {
+        let (_, status_and_reply) = self.fields.get("x-supplementary-info")?.split_once('#')?;
+        let (_, reply) = status_and_reply.split_once(';')?;
+        Some(reply.strip_suffix('>').unwrap_or(reply).trim())
     }
 }
 

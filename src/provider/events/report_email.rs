@@ -221,7 +221,7 @@ impl Fields {
 }
 
 fn is_status_field(name: &str) -> bool {
-    RECIPIENT_FIELDS.contains(&name) || name == "last-attempt-date"
+    RECIPIENT_FIELDS.contains(&name) || matches!(name, "last-attempt-date" | "x-supplementary-info")
 }
 
 /// The name and the value, if the line begins a field.

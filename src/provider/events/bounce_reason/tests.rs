@@ -132,6 +132,7 @@ fn a_reply_about_another_cause_address_or_domain_suppresses_nobody() {
         "550 5.1.1 User unknown (in reply to EHLO command)",
         "550 5.1.1 User unknown, see zen.spamhaus.org",
         "550 5.4.1 Recipient address rejected: Access denied for external mail",
+        "550 5.4.1 All recipient addresses rejected : Access denied for external mail",
         "554 5.7.1 <anna@example.org>: Recipient address rejected: Unknown error",
         "550 5.1.1 <anna@example.org>: Recipient address rejected: Unknown error",
         "550 Recipient address rejected: not found in the list of partners",
@@ -165,6 +166,11 @@ fn names_of_servers_and_prefixes_of_providers_are_no_reason() {
         "550 5.5.0 Requested action not taken: mailbox unavailable. [AB1EUR01FT001.prod.protection.outlook.com]",
         "RecipientError: 550 5.5.0 Requested action not taken: mailbox unavailable.",
         "bounce reported: 550 Requested action not taken: mailbox unavailable (mx1.antispam.example)",
+        "smtp; 550 5.4.1 Recipient address rejected: Access denied. AS(201806281) [AB1.eop-EUR01.prod.outlook.com]",
+        "550 5.4.1 Recipient address rejected: Access denied. For more information see https://aka.ms/EXOSmtpErrors \
+         [AB1PEPF01.eurprd04.prod.outlook.com 2026-12-01T10:11:12.000Z 08DEB6EF] (in reply to RCPT TO command)",
+        "550 5.4.1 All recipient addresses rejected : Access denied. AS(201806271) [AB1.eop-EUR01.prod.outlook.com] \
+         (in reply to end of DATA command)",
         "550 Host unknown",
         "550 User anna not found",
         "550 5.7.1 No such user a12si3456789abc",

@@ -194,6 +194,19 @@ fn the_notice_is_found_in_html_in_nested_parts_and_in_broken_mime() {
 }
 
 #[test]
+fn the_reply_is_found_in_the_supplementary_field_of_exchange() {
+    let cases = [
+        ("5.0.0", "<mx.example.org #5.0.0 smtp;550 5.1.1 User\n unknown>", ANNA_IS_GONE),
+        ("5.4.1", "< #5.4.1 smtp; 550 5.4.1 Recipient address rejected: Access denied>", ANNA_IS_GONE),
+        ("5.1.1", "<mx.example.org #5.1.1 smtp;550 5.1.1 Mailbox is full>", "anna: MailboxFull"),
+        ("5.1.1", "<mx.example.org #5.1.1>", ANNA_IS_GONE),
+    ];
+    check(cases.map(|(code, info, expected)| {
+        (report("", &format!("{}X-Supplementary-Info: {info}\n", status("anna", code, ""))), expected)
+    }));
+}
+
+#[test]
 fn only_the_failed_recipients_of_the_header_count_if_there_is_one() {
     let notice = "vera@example.org has the email.\n\nanna@example.org\n  550 User unknown\n";
     check([(format!("X-Failed-Recipients: anna@example.org\n\n{notice}"), ANNA_IS_GONE)]);
