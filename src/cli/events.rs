@@ -12,8 +12,9 @@ use super::{
     output::{self, Format, cell},
     status::{bounce_reason, delivery_json, or_null, recipient_json, strip, time, word},
 };
-use crate::proto::v1::{
-    DeliveryEvent, RecipientState, RecipientStatus, StatusEvent, StreamEventsRequest, StreamedEvent,
+use crate::{
+    delivery::text_after_code,
+    proto::v1::{DeliveryEvent, RecipientState, RecipientStatus, StatusEvent, StreamEventsRequest, StreamedEvent},
 };
 
 /// The pause before the stream is opened again.
@@ -139,7 +140,8 @@ fn delivery_line(event: &StreamedEvent, delivery: &DeliveryEvent) -> String {
     let StreamedEvent { cursor, message_id, .. } = event;
     let (at, kind, recipient) = (time(delivery.occurred_at), kind(delivery), cell(&delivery.recipient));
     let reason = bounce_reason(delivery).unwrap_or_default();
-    let words = [cursor, &at, message_id, kind, &recipient, reason, &delivery.code, &delivery.detail];
+    let text = text_after_code(&delivery.code, &delivery.detail);
+    let words = [cursor, &at, message_id, kind, &recipient, reason, &delivery.code, text];
     words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join("  ")
 }
 

@@ -49,7 +49,9 @@ pub use events::{
     Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, RecordedEvent, SuppressionReason,
     latest_event,
 };
-pub use outcome::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict, one_line};
+pub use outcome::{
+    Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict, one_line, text_after_code,
+};
 pub use recipient::{RecipientState, RecordedVerdict, latest_verdicts};
 pub use retry::{Deferral, RetryPolicy};
 pub use round::{Attempt, Obstacle, Round, Skip, SkipEnd, unknown_since};

@@ -131,6 +131,20 @@ pub fn one_line(text: &str, limit: usize) -> String {
     text.chars().map(|c| if c.is_control() { ' ' } else { c }).take(limit).collect()
 }
 
+/// A server's text as it is shown after its code: without the type `smtp;` (RFC 3464, section 2.3.6), and without that
+/// code.
+pub fn text_after_code<'a>(code: &str, detail: &'a str) -> &'a str {
+    let mut text = match detail.split_once(';') {
+        Some((r#type, reply)) if r#type.trim().eq_ignore_ascii_case("smtp") => reply.trim_start(),
+        _ => detail,
+    };
+    for part in code.split(' ').filter(|part| part.starts_with(|first: char| first.is_ascii_digit())) {
+        let rest = text.strip_prefix(part).filter(|rest| rest.is_empty() || rest.starts_with([' ', '-']));
+        text = rest.map_or(text, |rest| rest.trim_start_matches([' ', '-']));
+    }
+    text
+}
+
 impl Verdict {
     /// How much of a provider's text is kept, in characters.
     pub const DETAIL_LIMIT: usize = 500;
@@ -271,5 +285,24 @@ impl Outcome {
             _ => 3,
         };
         self.verdicts.iter().map(|(_, verdict)| verdict).min_by_key(|verdict| rank(verdict.class))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_is_shown_without_its_type_and_its_code() {
+        for (code, detail, expected) in [
+            ("550 5.1.1", "smtp;550 5.1.1 user unknown", "user unknown"),
+            ("550 5.1.1", "SMTP; 550-5.1.1 user unknown", "user unknown"),
+            ("550 5.1.1", "5.1.1 user unknown; sorry", "user unknown; sorry"),
+            ("550 5.1.1", "5.1.10 null MX", "5.1.10 null MX"),
+            ("General", "General failure", "General failure"),
+            ("", "550 no", "550 no"),
+        ] {
+            assert_eq!(text_after_code(code, detail), expected, "{detail}");
+        }
     }
 }

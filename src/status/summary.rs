@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Recipient, recipients};
 use crate::{
-    delivery::{BounceReason, DeliveryEvent, DeliveryEventKind, RecipientState, Status},
+    delivery::{BounceReason, DeliveryEvent, DeliveryEventKind, RecipientState, Status, text_after_code},
     provider_health::registry::rfc3339_rounded_up,
     store::MessageStatus,
 };
@@ -171,8 +171,7 @@ impl Disclosure {
 
     /// A provider's code and text in parentheses, after a space; empty if there is nothing to disclose.
     fn reply(self, code: &str, detail: &str) -> String {
-        // The text of an SMTP server may repeat its code.
-        let whole = if detail.starts_with(code) { detail.to_owned() } else { format!("{code} {detail}") };
+        let whole = format!("{code} {}", text_after_code(code, detail));
         let whole = whole.trim();
         match whole.char_indices().nth(REPLY_LIMIT) {
             _ if self == Self::Anonymous || whole.is_empty() => String::new(),

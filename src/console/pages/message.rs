@@ -13,7 +13,7 @@ use crate::{
         request::PageContext,
         session::Access,
     },
-    delivery::{DeliveryEvent, OutcomeClass, RecipientState, RecordedEvent, Skip, Status},
+    delivery::{DeliveryEvent, OutcomeClass, RecipientState, RecordedEvent, Skip, Status, text_after_code},
     message::EmailAddress,
     operator::Content,
     status::{self, Disclosure, HistoryItem, Recipient},
@@ -255,7 +255,7 @@ fn delivery_event(event: &DeliveryEvent) -> (Severity, String) {
 fn answer(context: &PageContext, code: &str, detail: &str) -> Markup {
     html! {
         @if !code.is_empty() { span.muted { (context.hide_if_address(code)) } " " }
-        (context.hide_from_monitor(detail))
+        (context.hide_from_monitor(text_after_code(code, detail)))
     }
 }
 

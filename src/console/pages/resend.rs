@@ -16,7 +16,7 @@ use crate::{
         request::PageContext,
         session::{Access, random_token},
     },
-    delivery::{DeliveryEventKind, RecipientState, Status, SuppressionEntry},
+    delivery::{DeliveryEventKind, RecipientState, Status, SuppressionEntry, text_after_code},
     message::{EmailAddress, MessageId},
     operator::{self, ResendPlan, ResendRefusal, ResendRequest, Resent, input},
     status::{self, Recipient},
@@ -301,7 +301,7 @@ fn suppression(entry: &SuppressionEntry) -> Markup {
             }
             p {
                 (format::label(entry.reason.as_str())) ", since " (format::time(entry.created_at))
-                @if !entry.detail.is_empty() { ": " (entry.code) " " (entry.detail) }
+                @if !entry.detail.is_empty() { ": " (entry.code) " " (text_after_code(&entry.code, &entry.detail)) }
             }
         }
     }

@@ -14,7 +14,7 @@ use crate::{
         request::PageContext,
         session::Access,
     },
-    delivery::{ProviderName, SuppressionEntry, SuppressionReason},
+    delivery::{ProviderName, SuppressionEntry, SuppressionReason, text_after_code},
     message::ClientId,
     operator::{AddressRemoval, ListPage, RemovedAddress, input},
     store::SuppressionFilter,
@@ -102,7 +102,7 @@ fn cells(context: &PageContext, entry: &SuppressionEntry, back: &str) -> Markup 
         td data-label="Reason" {
             (reason(entry))
             @if !provider.is_empty() { " at " (provider) }
-            small { (entry.code) " " (entry.detail) }
+            small { (entry.code) " " (text_after_code(&entry.code, &entry.detail)) }
         }
         td data-label="Since" { (format::time(entry.created_at)) }
         td data-label="Message" { @if let Some(id) = entry.message_id { (format::message_link(&id.to_string())) } }

@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::CheckStore;
 use crate::{
-    delivery::{DeliveryEventKind, IncomingEvent, ProviderName, TestAddresses, Verdict, one_line},
+    delivery::{DeliveryEventKind, IncomingEvent, ProviderName, TestAddresses, Verdict, one_line, text_after_code},
     message::{EmailAddress, MessageId},
     provider_health::FailureKind,
     store::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, database::Tx},
@@ -151,7 +151,8 @@ pub(in crate::store) async fn note_test_events(
     let provider_ids = events.iter().map(|incoming| incoming.provider_message_id.as_deref());
     let provider_ids: Vec<Option<&str>> = provider_ids.map(|id| id.filter(|id| !id.contains('\0'))).collect();
     let bounces = events.iter().map(|IncomingEvent { event, .. }| {
-        event.bounce.map(|_| one_line(format!("{} {}", event.code, event.detail).trim(), Verdict::DETAIL_LIMIT))
+        let text = text_after_code(&event.code, &event.detail);
+        event.bounce.map(|_| one_line(format!("{} {text}", event.code).trim(), Verdict::DETAIL_LIMIT))
     });
     let statement = sqlx::query!(
         r#"
