@@ -175,6 +175,7 @@ async fn a_problem_of_a_mailbox_stops_the_provider_only_if_that_mailbox_sends_al
     const UNFIT: &str = "UNFIT_HERE MESSAGE_AT_PROVIDER / healthy";
     const LATER: &str = "UNAVAILABLE MESSAGE_AT_PROVIDER / healthy";
     const NOT_SET_UP: &str = "MISCONFIGURED ACCOUNT / misconfigured";
+    const UNCLEAR: &str = "MISCONFIGURED ACCOUNT / Refusing";
     const USED_UP: &str = "QUOTA_USED_UP ACCOUNT / resting";
     const THROTTLED: &str = "THROTTLED PROVIDER / resting";
     for (refusal, of_sender, of_all) in [
@@ -188,7 +189,7 @@ async fn a_problem_of_a_mailbox_stops_the_provider_only_if_that_mailbox_sends_al
         ((400, "ErrorMessageSizeExceeded", "The message exceeds the maximum supported size."), UNFIT, UNFIT),
         ((400, "ErrorInvalidRecipients", "A message can't be sent because it contains no recipients."), UNFIT, UNFIT),
         ((509, "activityLimitReached", "Throttled."), THROTTLED, THROTTLED),
-        ((403, "Authorization_RequestDenied", "Insufficient privileges."), NOT_SET_UP, NOT_SET_UP),
+        ((403, "Authorization_RequestDenied", "Insufficient privileges."), UNCLEAR, UNCLEAR),
     ] {
         assert_eq!(meaning(&permitted(), None, refusal).await, of_sender, "{refusal:?}");
         assert_eq!(meaning(&permitted(), Some(MAILBOX), refusal).await, of_all, "{refusal:?}");

@@ -141,6 +141,8 @@ async fn each_response_has_its_outcome() {
     );
     let unverified =
         refusal("Domain shop.example is not allowed to send: The domain is unverified and requires DNS configuration.");
+    let batch = refusal("Domain daily.example is not allowed to send large batches yet");
+    let unexplained = refusal("Domain shop.example is not allowed to send: for another reason");
     let size = refusal("The total size of o:, h:, v: parameters exceeds 16kB");
     assert_verdicts(
         &SUBJECT,
@@ -152,7 +154,9 @@ async fn each_response_has_its_outcome() {
             (200, JSON, r#""Mailgun Magnificent API""#, "MISCONFIGURED PROVIDER 200 / misconfigured"),
             (401, "", "Forbidden", "MISCONFIGURED ACCOUNT 401 / misconfigured"),
             (401, "content-type: text/html\r\n", "Forbidden", "MISCONFIGURED ACCOUNT 401 / misconfigured"),
-            (403, JSON, &refusal("forbidden"), "MISCONFIGURED ACCOUNT 403 / misconfigured"),
+            (403, JSON, &refusal("forbidden"), "MISCONFIGURED ACCOUNT 403 / Refusing"),
+            (403, JSON, &batch, "UNFIT_HERE MESSAGE_AT_PROVIDER 403 / healthy"),
+            (403, JSON, &unexplained, "MISCONFIGURED ACCOUNT 403 / Refusing"),
             (403, JSON, &sandbox, "MISCONFIGURED ACCOUNT 403 / Refusing"),
             (400, JSON, &inactive, "MISCONFIGURED ACCOUNT 400 / misconfigured"),
             (

@@ -133,7 +133,7 @@ const ERRORS: [(u16, &str, &str, &str); 24] = [
     (401, "restricted_api_key", "This API key may only send emails.", "MISCONFIGURED ACCOUNT * / misconfigured"),
     (403, "invalid_api_key", "Invalid", "MISCONFIGURED ACCOUNT * / misconfigured"),
     (400, "validation_error", "API key is invalid", "MISCONFIGURED ACCOUNT * / misconfigured"),
-    (403, "validation_error", "You can only send to your own address.", "MISCONFIGURED ACCOUNT * / misconfigured"),
+    (403, "validation_error", "You can only send to your own address.", "MISCONFIGURED ACCOUNT * / Refusing"),
     (403, "validation_error", FOR_TRIALS, "MISCONFIGURED SENDER_DOMAIN * / misconfigured for domain"),
     (403, "validation_error", NOT_VERIFIED, "MISCONFIGURED SENDER_DOMAIN * / misconfigured for domain"),
     (422, "invalid_from_address", "Invalid `from`.", "MISCONFIGURED SENDER_DOMAIN * / misconfigured for domain"),
@@ -171,8 +171,10 @@ async fn each_error_has_its_outcome() {
 async fn each_undocumented_response_has_its_outcome() {
     let (in_words, throttled) = (refusal(422, "some_error", "in words"), SUBJECT.throttle_body);
     let with_rest = format!("{JSON}retry-after: 2\r\n");
+    let other_domain = r#"{"statusCode":403,"message":"This API key is not authorized to send emails from a.example"}"#;
     let rows = [
         (200, JSON, r#"{"id":"a"}"#, "ACCEPTED RECIPIENT 200 / healthy"),
+        (403, JSON, other_domain, "MISCONFIGURED SENDER_DOMAIN 403 / misconfigured for domain"),
         (200, JSON, &*in_words, "UNAVAILABLE PROVIDER 200 some_error / failing"),
         (200, JSON, throttled, "THROTTLED PROVIDER 200 rate_limit_exceeded / resting"),
         (429, &*with_rest, throttled, "THROTTLED PROVIDER 429 rate_limit_exceeded / resting 2s"),

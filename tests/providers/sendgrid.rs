@@ -165,7 +165,7 @@ async fn each_response_has_its_outcome() {
             (401, JSON, &credits, "QUOTA_USED_UP ACCOUNT 401 / resting"),
             (400, JSON, &credits, "QUOTA_USED_UP ACCOUNT 400 / resting"),
             (400, JSON, &suspended, "MISCONFIGURED ACCOUNT 400 / misconfigured"),
-            (403, JSON, &forbidden, "MISCONFIGURED ACCOUNT 403 / misconfigured"),
+            (403, JSON, &forbidden, "MISCONFIGURED ACCOUNT 403 / Refusing"),
             (403, JSON, &identity, "MISCONFIGURED SENDER_DOMAIN 403 from / misconfigured for domain"),
             (403, JSON, &block, "UNAVAILABLE PROVIDER 403 / failing"),
             (429, "", "", "THROTTLED PROVIDER 429 / resting"),

@@ -280,6 +280,16 @@ async fn each_response_has_its_outcome() {
     row(400, MESSAGE_REJECTED, &identities.replace("shop.example", "Anna@example.com"), &unclear);
     let both = identities.replace("shop.example", "billing@shop.example, anna@example.com");
     row(400, MESSAGE_REJECTED, &both, &domain.replace("{}", "MessageRejected"));
+    let in_sender_header = identities.replace("shop.example", "root@host.example");
+    row(400, MESSAGE_REJECTED, &in_sender_header, "UNFIT_HERE MESSAGE_AT_PROVIDER 400 MessageRejected / healthy");
+    for (resource, expected) in [
+        ("identity/shop.example", "MISCONFIGURED SENDER_DOMAIN 403 AccessDeniedException / misconfigured for domain"),
+        ("identity/anna@example.com", "UNFIT_HERE MESSAGE_AT_PROVIDER 403 AccessDeniedException / healthy"),
+        ("configuration-set/events", "MISCONFIGURED ACCOUNT 403 AccessDeniedException / misconfigured"),
+    ] {
+        let denial = format!("User `daily' is not authorized to send on resource `arn:aws:ses:eu-west-1:1:{resource}'");
+        row(403, &kind("AccessDeniedException"), &refusal(&denial), expected);
+    }
     row(400, MESSAGE_REJECTED, &refusal("Sending suspended for this account."), account);
     row(
         400,

@@ -120,7 +120,7 @@ const AT_RCPT: [Row; 29] = [
     ("RCPT", "503 5.5.1 out of order", DOWN),
 ];
 
-const AT_THE_CONTENT: [Row; 32] = [
+const AT_THE_CONTENT: [Row; 34] = [
     ("DATA", "450 later", PUT_OFF),
     ("DATA", "451 4.3.0 queue error", DOWN),
     ("DATA", "421 too many", BUSY),
@@ -139,6 +139,8 @@ const AT_THE_CONTENT: [Row; 32] = [
          EU-WEST-1: one@there.example",
         UNCLEAR,
     ),
+    (".", "554 Email address is not verified. The following identities failed the check: root@host.example", UNFIT),
+    (".", "554 User is not authorized to perform it on `arn:aws:ses:eu-west-1:1:identity/sender.example'", OUR_DOMAIN),
     (".", "554 5.2.252 SendAsDenied; not allowed to send as shop@example.com", OUR_DOMAIN),
     (".", "554 Sending paused for this account", OUR_ACCOUNT),
     (".", "452 4.2.2 full", LATER),

@@ -42,7 +42,9 @@ const STATES: &[&str] = &[
 
 /// What a refusal says about our account, if anything.
 pub(super) fn account_problem(context: &RequestContext<'_>, refusal: &str) -> Option<AccountProblem> {
-    let refusal = refusal.to_lowercase();
+    // An address may contain any word.
+    let words: Vec<&str> = refusal.split_whitespace().filter(|word| !word.contains('@')).collect();
+    let refusal = words.join(" ").to_lowercase();
     if refusal.contains("mailbox") {
         return None;
     }
@@ -86,6 +88,7 @@ mod tests {
             ("There is a limit of 1000 total recipients per request", None),
             ("Attachments of this type are disabled for your account", None),
             ("The recipient's mailbox is over quota", None),
+            ("'monthly-report@example.com' is not allowed", None),
             ("bad request", None),
         ];
         for (refusal, expected) in table {

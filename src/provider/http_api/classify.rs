@@ -62,6 +62,11 @@ impl Classification {
         Self::new(OutcomeClass::Misconfigured).about(OutcomeScope::SenderDomain)
     }
 
+    /// The provider refuses only this email, whatever words its text has.
+    pub(in crate::provider) fn only_this_email() -> Self {
+        Self::new(OutcomeClass::UnfitHere).with_signal(ProviderSignal::Healthy)
+    }
+
     /// The response is not from the provider's API.
     fn not_the_provider() -> Self {
         Self::new(OutcomeClass::Misconfigured).about(OutcomeScope::Provider)
@@ -150,6 +155,16 @@ impl Classification {
         Self { class, scope: OutcomeScope::Account, cause, ..self }
     }
 
+    /// A 403 that no rule explains may be about this email only: its sender, a recipient, or content that a firewall
+    /// dislikes. What the provider does with other emails shows whether it is about our account.
+    fn or_unclear(self, response: &ApiResponse) -> Self {
+        let is_about_account = self.class == OutcomeClass::Misconfigured && self.scope == OutcomeScope::Account;
+        if response.status == 403 && is_about_account && self.cause.is_none() && self.signal.is_none() {
+            return self.with_signal(ProviderSignal::Refusing);
+        }
+        self
+    }
+
     pub(in crate::provider) fn verdict(&self, response: &ApiResponse) -> Verdict {
         let code = match &self.code {
             Some(code) => format!("{} {code}", response.status),
@@ -228,7 +243,7 @@ fn usual_scope(class: OutcomeClass) -> OutcomeScope {
 pub(super) fn outcome(context: &RequestContext<'_>, response: &ApiResponse, own: Option<Classification>) -> Outcome {
     let classification = not_the_provider(response).or(own);
     let classification = classification.unwrap_or_else(|| by_status(context.unknown_outcome, response));
-    classification.or_about_our_account(context, response).outcome(context, response)
+    classification.or_about_our_account(context, response).or_unclear(response).outcome(context, response)
 }
 
 /// A redirect, a web page, or an incomplete acceptance.

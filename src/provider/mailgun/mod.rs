@@ -111,11 +111,15 @@ impl Api for Mailgun {
             400 | 403 | 404 if words.contains("domain not found") || words.contains("domain is unverified") => {
                 Classification::sender_not_verified()
             }
+            // A young domain may have only a few recipients in each email.
+            400 | 403 if words.contains("large batches") => Classification::only_this_email(),
             // "Domain shop.example is not allowed to send: …", followed by the reason.
             400 | 403 if words.contains("not allowed to send") || words.contains("try again after") => {
-                match words.contains("limit") {
-                    true => with_pause(OutcomeClass::QuotaUsedUp),
-                    false => Classification::misconfigured(HealthCause::ACCOUNT_BLOCKED),
+                if words.contains("limit") {
+                    with_pause(OutcomeClass::QuotaUsedUp)
+                } else {
+                    // The reason may lie in this email, or in one of several domains.
+                    Classification::misconfigured(HealthCause::ACCOUNT_BLOCKED).with_signal(ProviderSignal::Refusing)
                 }
             }
             402 | 420 => with_pause(OutcomeClass::QuotaUsedUp),

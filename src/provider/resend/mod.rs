@@ -89,6 +89,10 @@ impl Api for Resend {
     fn classify(&self, context: &RequestContext<'_>, response: &ApiResponse) -> Option<Classification> {
         let json = response.json()?;
         let (name, message) = (json["name"].as_str(), json["message"].as_str().unwrap_or_default());
+        // The key is for another domain. This error has no name.
+        if response.status == 403 && message.contains("not authorized to send emails from") {
+            return Some(Classification::sender_not_verified().with_text(fields::plain_code(&json["name"]), message));
+        }
         let Some(name) = name.filter(|_| json["id"].is_null()) else {
             let accepted = (200..300).contains(&response.status);
             return accepted.then(|| Classification::accepted(fields::id_of(&json["id"])));

@@ -7,6 +7,7 @@ mod aws_endpoint;
 mod aws_keys;
 mod aws_role;
 pub(super) mod events;
+pub(super) mod identity;
 mod sns;
 
 use std::time::SystemTime;
@@ -20,14 +21,17 @@ use futures_util::future::BoxFuture;
 use reqwest::header::{HeaderName, HeaderValue};
 use serde_json::{Value, json};
 
-use self::aws_endpoint::{AwsService, environment};
 pub(crate) use self::aws_keys::AwsKeys;
+use self::{
+    aws_endpoint::{AwsService, environment},
+    identity::RefusedIdentity,
+};
 use super::{
     AttachmentNames, Capabilities, RepeatedHeaders, SettingsError, Submission,
     check::Finding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
-        Unsupported, classify, fields, request_context,
+        Unsupported, classify, fields,
     },
     proxy::require_https,
     temporary_credentials::NotIssued,
@@ -260,6 +264,9 @@ fn error_type(response: &ApiResponse) -> Option<String> {
 }
 
 fn by_type(context: &RequestContext<'_>, response: &ApiResponse, kind: &str, words: &str) -> Classification {
+    if let Some(classification) = by_identity(context, words) {
+        return classification;
+    }
     match kind {
         _ if words.contains("daily message quota") => Classification::new(OutcomeClass::QuotaUsedUp),
         _ if words.contains("maximum sending rate") => Classification::new(OutcomeClass::Throttled),
@@ -271,11 +278,6 @@ fn by_type(context: &RequestContext<'_>, response: &ApiResponse, kind: &str, wor
             Classification::misconfigured(HealthCause::ACCOUNT_BLOCKED)
         }
         kind if CREDENTIALS.contains(&kind) => Classification::misconfigured(HealthCause::CREDENTIALS_REFUSED),
-        "MessageRejected"
-            if is_in_sandbox(words, context.sender, context.recipients.iter().map(|(_, address)| *address)) =>
-        {
-            Classification::misconfigured(HealthCause::ACCOUNT_IN_SANDBOX)
-        }
         "MailFromDomainNotVerifiedException" => Classification::sender_not_verified(),
         "MessageRejected" if words.contains("identities failed the check") || words.contains("not verified") => {
             Classification::sender_not_verified()
@@ -292,13 +294,13 @@ fn by_type(context: &RequestContext<'_>, response: &ApiResponse, kind: &str, wor
     }
 }
 
-/// Whether a message was refused because the account is in the sandbox, where it can send only to verified recipients.
-/// SES then reports recipients with the same text as an unverified sender
-/// (<https://docs.aws.amazon.com/ses/latest/dg/troubleshoot-smtp.html>).
-pub(super) fn is_in_sandbox<'a>(refusal: &str, sender: &str, mut recipients: impl Iterator<Item = &'a str>) -> bool {
-    refusal.to_lowercase().contains("identities failed the check")
-        && !request_context::names(refusal, sender)
-        && recipients.any(|recipient| request_context::names(refusal, recipient))
+fn by_identity(context: &RequestContext<'_>, words: &str) -> Option<Classification> {
+    let recipients = context.recipients.iter().map(|(_, address)| *address);
+    Some(match RefusedIdentity::find(words, &[context.sender], recipients)? {
+        RefusedIdentity::Sender => Classification::sender_not_verified(),
+        RefusedIdentity::UnverifiedRecipient => Classification::misconfigured(HealthCause::ACCOUNT_IN_SANDBOX),
+        RefusedIdentity::Other => Classification::only_this_email(),
+    })
 }
 
 fn bad_request(context: &RequestContext<'_>, words: &str) -> Classification {

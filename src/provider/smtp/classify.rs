@@ -9,7 +9,10 @@ use super::{
     refusal_reason::{Topic, own_words},
     reply::Reply,
 };
-use crate::delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, Verdict};
+use crate::{
+    delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
+    provider::ses::identity::RefusedIdentity,
+};
 
 /// The meaning of a reply or a failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,11 +30,14 @@ impl ReplyMeaning {
         Self { verdict: Verdict::new(class, scope, code, detail), signal, cause: None }
     }
 
-    /// The same, if the reason is that our account is in the sandbox of Amazon SES.
-    pub(super) fn in_sandbox(self) -> Self {
-        let (class, scope, signal) = REFUSING;
-        let verdict = Verdict { class, scope, ..self.verdict };
-        Self { verdict, signal, cause: Some(HealthCause::ACCOUNT_IN_SANDBOX) }
+    /// The same, if Amazon SES refuses this identity.
+    pub(super) fn about(self, identity: RefusedIdentity) -> Self {
+        let ((class, scope, signal), cause) = match identity {
+            RefusedIdentity::Sender => (SENDER_DOMAIN, Some(HealthCause::SENDER_NOT_VERIFIED)),
+            RefusedIdentity::UnverifiedRecipient => (REFUSING, Some(HealthCause::ACCOUNT_IN_SANDBOX)),
+            RefusedIdentity::Other => (UNFIT_HERE, None),
+        };
+        Self { verdict: Verdict { class, scope, ..self.verdict }, signal, cause }
     }
 }
 

@@ -9,7 +9,7 @@ use memchr::memmem;
 use super::{dkim::Keys, failure::LocalRefusal};
 use crate::{
     message::{EmailAddress, Message, RecipientIndex, Requirement},
-    provider::{Submission, ses},
+    provider::{Submission, ses::identity::RefusedIdentity},
 };
 
 pub(super) struct MessageData {
@@ -64,11 +64,11 @@ impl MessageData {
         path(&self.message.email.recipient(index)?.address)
     }
 
-    /// Whether Amazon SES refused the message because recipients are not verified.
-    pub(super) fn is_held_in_sandbox(&self, refusal: &str) -> bool {
+    /// Whose identity Amazon SES refuses, if the refusal names one.
+    pub(super) fn refused_identity(&self, refusal: &str) -> Option<RefusedIdentity> {
         let email = &self.message.email;
         let recipients = email.recipients().map(|(_, mailbox)| mailbox.address.as_str());
-        ses::is_in_sandbox(refusal, email.from.address.as_str(), recipients)
+        RefusedIdentity::find(refusal, &[email.from.address.as_str(), self.from.as_ref()], recipients)
     }
 
     /// Whether any of the recipients has a non-ASCII address.

@@ -108,7 +108,15 @@ const RULES: &[Rule] = &[
     Rule {
         topic: Topic::Size,
         codes: &[(2, 3..=3), (3, 4..=4)],
-        phrases: &["too large", "too big", "size limit", "exceeds*size", "size exceeds", "maximum message size"],
+        phrases: &[
+            "too large",
+            "too big",
+            "size limit",
+            "exceeds*size",
+            "size exceeds",
+            "maximum message size",
+            "large batches",
+        ],
     },
     // These use codes for mailboxes or words for rates, but are about our account.
     Rule {
@@ -255,6 +263,7 @@ const RULES: &[Rule] = &[
             "envelope from",
             "return-path",
             "authorized to send from",
+            "authorized to send emails from",
             "authorised to send from",
             "return path",
             "domain of sender",

@@ -255,10 +255,13 @@ impl Session {
     }
 }
 
-/// Classifies a refusal of the content. Amazon SES reports unverified recipients only then.
+/// Classifies a refusal of the content. Amazon SES reports a refused identity only then.
 fn classify_content(message: &MessageData, failure: &SmtpFailure) -> ReplyMeaning {
     let meaning = classify(failure);
-    if message.is_held_in_sandbox(&meaning.verdict.detail) { meaning.in_sandbox() } else { meaning }
+    match message.refused_identity(&meaning.verdict.detail) {
+        Some(identity) => meaning.about(identity),
+        None => meaning,
+    }
 }
 
 /// How long to send commands one by one after the server did not reply to pipelined ones. The server may only have been

@@ -365,6 +365,8 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
         ("451 You've exceeded your messaging limits", QUOTA),
         ("451 Authentication failed: Maximum credits exceeded", QUOTA),
         ("452 Too many recipients received this hour (throttled)", QUOTA),
+        ("550 This API key is not authorized to send emails from shop.example", SENDER_DOMAIN),
+        ("550 Domain shop.example is not allowed to send large batches yet", UNFIT_HERE),
         ("550 5.7.1 Domain shop.example is not allowed to send: The domain is unverified", SENDER_DOMAIN),
         ("421 Domain shop.example is not allowed to send: recipient limit exceeded, try again after 9 minutes", QUOTA),
         ("550 Please activate your Mailgun account.", ACCOUNT),

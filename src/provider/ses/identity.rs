@@ -1,0 +1,92 @@
+//! Finds out whose identity Amazon SES refuses, over its API or over SMTP.
+//!
+//! SES checks the addresses in From, Sender and Return-Path, and in the sandbox the recipients too. It uses the same
+//! text for all of them (<https://docs.aws.amazon.com/ses/latest/dg/troubleshoot-smtp.html>). So does IAM for an
+//! identity that the policy does not name.
+
+use crate::provider::http_api::request_context::names;
+
+/// What stands before the identities that are not verified.
+const NOT_VERIFIED: &str = "identities failed the check";
+
+/// What stands before the name of an identity in its ARN.
+const IN_ARN: &str = ":identity/";
+
+/// The identity that a refusal names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::provider) enum RefusedIdentity {
+    /// The sender's address or domain.
+    Sender,
+    /// A recipient that is not verified: the account is in the sandbox.
+    UnverifiedRecipient,
+    /// Another one, which other emails of this sender need not have.
+    Other,
+}
+
+impl RefusedIdentity {
+    /// `None` if the refusal names no identity.
+    pub(in crate::provider) fn find<'a>(
+        refusal: &str,
+        senders: &[&str],
+        mut recipients: impl Iterator<Item = &'a str>,
+    ) -> Option<Self> {
+        let refusal = refusal.to_lowercase();
+        let unverified = refusal.split_once(NOT_VERIFIED).map(|(_, identities)| identities);
+        let identities = unverified.or_else(|| denied_identity(&refusal))?;
+        if !identities.trim_end_matches('.').contains('.') {
+            return None;
+        }
+        if senders.iter().any(|sender| names(identities, sender) || names_domain_of(identities, sender)) {
+            Some(Self::Sender)
+        } else if unverified.is_some() && recipients.any(|recipient| names(identities, recipient)) {
+            Some(Self::UnverifiedRecipient)
+        } else {
+            Some(Self::Other)
+        }
+    }
+}
+
+/// The identity in "… is not authorized to perform 'ses:SendRawEmail' on resource 'arn:…:identity/shop.example'".
+fn denied_identity(refusal: &str) -> Option<&str> {
+    let (_, rest) = refusal.split_once(IN_ARN)?;
+    Some(rest.split_whitespace().next()?.trim_end_matches(['\'', '`', '"', '.']))
+}
+
+/// Whether one of the identities is the domain of the address, or a domain above it.
+fn names_domain_of(identities: &str, address: &str) -> bool {
+    let domain = format!(".{}", address.rsplit('@').next().unwrap_or_default().to_lowercase());
+    let mut identities = identities.split([' ', ',']).map(|word| word.trim_end_matches('.'));
+    identities.any(|identity| identity.contains('.') && domain.ends_with(&format!(".{identity}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{RefusedIdentity::*, *};
+
+    fn find(refusal: &str) -> Option<RefusedIdentity> {
+        RefusedIdentity::find(refusal, &["billing@mail.shop.example"], ["anna@example.com"].into_iter())
+    }
+
+    #[test]
+    fn a_refusal_is_about_the_sender_only_if_it_names_its_address_or_domain() {
+        // Each row: the identity, and whose it is if it is not verified, and if IAM denies it.
+        let table = [
+            ("Billing@mail.shop.example", Some(Sender), Some(Sender)),
+            ("mail.shop.example", Some(Sender), Some(Sender)),
+            ("shop.example", Some(Sender), Some(Sender)),
+            ("anna@example.com", Some(UnverifiedRecipient), Some(Other)),
+            ("root@mail.shop.example", Some(Other), Some(Other)),
+            ("hop.example", Some(Other), Some(Other)),
+            ("*", None, None),
+        ];
+        for (identity, unverified, denied) in table {
+            let refusal = format!("The following identities failed the check in region EU-WEST-1: {identity}");
+            assert_eq!(find(&refusal), unverified, "{identity}");
+            let arn = format!("arn:aws:ses:eu-west-1:1:identity/{identity}");
+            for resource in [format!("`{arn}'"), format!("{arn} because no policy allows it.")] {
+                let refusal = format!("User is not authorized to perform ses:SendRawEmail on resource {resource}");
+                assert_eq!(find(&refusal), denied, "{resource}");
+            }
+        }
+    }
+}
