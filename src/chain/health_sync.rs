@@ -127,7 +127,12 @@ async fn check_account(provider: &ManagedProvider) {
             continue;
         }
         match AssertUnwindSafe(provider.adapter.check()).catch_unwind().await {
-            Ok(check) => health.finish_account_check(check.signal, check.cause),
+            Ok(check) => {
+                health.finish_account_check(check.signal, check.cause);
+                if let Some(backoff) = check.backoff {
+                    sleep(backoff).await;
+                }
+            }
             Err(_) => tracing::error!(
                 provider = provider.name().as_str(),
                 "the adapter panicked during an account check; will check again"

@@ -152,7 +152,7 @@ impl Provider for MockProvider {
                 ProviderSignal::Misconfigured | ProviderSignal::Failing { .. } => StepResult::Failed,
                 _ => StepResult::Inconclusive,
             };
-            Check { steps: vec![CheckStep::new("login", result, "")], signal, cause: None }
+            Check { steps: vec![CheckStep::new("login", result, "")], signal, cause: None, backoff: None }
         })
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::steps::LIMIT;
-use crate::{config, provider_health::FailureKind, store::ProviderRecord};
+use crate::{config, store::ProviderRecord};
 
 /// After a failure, the next check or test email is due this many times sooner.
 pub(super) const SOONER: u32 = 5;
@@ -32,36 +32,32 @@ pub(super) fn is_own_turn(
     }
 }
 
-pub(super) fn is_email_due(
-    interval: Duration,
-    provider: &config::Provider,
-    record: &ProviderRecord,
-    now: OffsetDateTime,
-) -> bool {
-    let delay = match record.evidence.failed_test_email {
-        None => interval,
-        Some((FailureKind::Setup, _)) if provider.counts_failed_logins() => {
-            provider.account_rest.clamp(interval / SOONER, interval)
-        }
-        Some(_) => interval / SOONER,
-    };
+pub(super) fn is_email_due(interval: Duration, record: &ProviderRecord, now: OffsetDateTime) -> bool {
+    let delay = if record.evidence.failed_test_email.is_some() { interval / SOONER } else { interval };
     !happened_within(record.email_claimed_at, delay, now)
+}
+
+/// Whether a process has claimed a check, and may still save its result.
+pub(super) fn is_check_running(record: &ProviderRecord, now: OffsetDateTime) -> bool {
+    has_unanswered_claim(record) && happened_within(record.check_claimed_at, CLAIM_LASTS, now)
 }
 
 fn is_check_due(interval: Duration, provider: &config::Provider, record: &ProviderRecord, now: OffsetDateTime) -> bool {
     let evidence = &record.evidence;
     if has_unanswered_claim(record) {
-        return !happened_within(record.check_claimed_at, CLAIM_LASTS, now);
+        return !is_check_running(record, now);
+    }
+    if record.next_check_at.is_some_and(|at| at > now) {
+        return false;
     }
     if !evidence.has_recent_failure() {
         let is_idle = !happened_within(evidence.checked_at(), interval, now)
             && !happened_within(evidence.accepted_at, interval, now);
         return is_idle || evidence.is_failed_check_cleared();
     }
-    if provider.counts_failed_logins() && is_login_refused(record) {
-        // A little longer after an email, so that no check is added while emails try the login in each interval.
-        return !happened_within(evidence.checked_at(), interval, now)
-            && !happened_within(evidence.setup_failed_at(), interval + interval / SOONER, now);
+    // Some relays count even a temporary failure of the login.
+    if provider.counts_failed_logins() && record.failed_step == "login" {
+        return !happened_within(evidence.checked_at(), interval, now);
     }
     !happened_within(evidence.checked_at(), interval / SOONER, now)
 }
@@ -72,12 +68,8 @@ fn has_unanswered_claim(record: &ProviderRecord) -> bool {
     record.evidence.checked_at().is_none_or(|checked_at| checked_at < claimed_at)
 }
 
-fn is_login_refused(record: &ProviderRecord) -> bool {
-    record.failed_step == "login" || record.evidence.setup_failed_at().is_some()
-}
-
 /// Whether something has happened, and less than `period` ago.
-fn happened_within(time: Option<OffsetDateTime>, period: Duration, now: OffsetDateTime) -> bool {
+pub(super) fn happened_within(time: Option<OffsetDateTime>, period: Duration, now: OffsetDateTime) -> bool {
     time.is_some_and(|at| at > now - period)
 }
 
@@ -89,7 +81,7 @@ mod tests {
     use crate::{
         config::{HttpProvider, ProviderKind, SmtpProvider},
         delivery::StepResult,
-        provider_health::{Evidence, Failure},
+        provider_health::{Evidence, Failure, FailureKind},
     };
 
     const INTERVAL: Duration = Duration::from_secs(300);
@@ -136,20 +128,26 @@ mod tests {
     }
 
     #[test]
-    fn a_login_that_a_relay_has_refused_is_tried_once_in_an_interval() {
-        let refused = Some((FailureKind::Setup, failure(100)));
+    fn a_login_that_failed_at_a_relay_is_not_tried_sooner() {
         assert_eq!(first_check(&relay(), failed(), "login"), Some(300));
-        assert_eq!(first_check(&relay(), Evidence { failed_email: refused.clone(), ..passed() }, ""), Some(460));
-        assert_eq!(first_check(&relay(), Evidence { failed_email: refused.clone(), ..failed() }, "login"), Some(460));
         let gateway = config::Provider::new(ProviderKind::Http(HttpProvider::new("https://gateway.example")));
         assert_eq!(first_check(&gateway, failed(), "login"), Some(60));
+    }
 
-        let evidence = Evidence { failed_test_email: refused, ..Evidence::default() };
-        let record = ProviderRecord { evidence, email_claimed_at: Some(at(0)), ..ProviderRecord::default() };
-        let first_email =
-            |provider| (0..1_000).find(|second| is_email_due(INTERVAL * 2, provider, &record, at(*second)));
-        let relay = relay();
-        assert_eq!((first_email(&relay), first_email(&gateway)), (Some(300), Some(120)));
+    #[test]
+    fn a_test_email_that_was_not_accepted_is_retried_sooner() {
+        for (failed_test_email, due) in [(None, 300), (Some((FailureKind::Setup, failure(0))), 60)] {
+            let evidence = Evidence { failed_test_email, ..Evidence::default() };
+            let record = ProviderRecord { evidence, email_claimed_at: Some(at(0)), ..ProviderRecord::default() };
+            assert_eq!((0..1_000).find(|second| is_email_due(INTERVAL, &record, at(*second))), Some(due));
+        }
+    }
+
+    #[test]
+    fn a_denied_check_is_not_due_before_its_backoff_ends() {
+        let evidence = Evidence { check: Some((at(0), StepResult::Inconclusive)), ..Evidence::default() };
+        let record = ProviderRecord { evidence, next_check_at: Some(at(900)), ..ProviderRecord::default() };
+        assert_eq!((0..1_000).find(|second| is_check_due(INTERVAL, &relay(), &record, at(*second))), Some(900));
     }
 
     #[test]

@@ -1,10 +1,11 @@
 //! Finds out whether providers work before they are needed: by checks without an email, and by test emails.
 //!
-//! `steps.rs` talks to the provider, [`Checker`] also records what it said, `schedule.rs` starts what `due.rs` finds
-//! due, and `report.rs` logs and exports the results. [`crate::provider_health::Evidence`] has the rules for what
-//! counts as working.
+//! `steps.rs` talks to the provider, [`Checker`] also records what it said, `schedule.rs` starts what `due.rs` and
+//! `refused_logins.rs` find due, and `report.rs` logs and exports the results. [`crate::provider_health::Evidence`] has
+//! the rules for what counts as working.
 
 mod due;
+mod refused_logins;
 mod report;
 mod schedule;
 mod steps;
@@ -18,7 +19,7 @@ use crate::{
     config::{Reloadable, Settings},
     delivery::{Check, CheckStep, StepResult, TestAddresses},
     message::MessageId,
-    provider::Provider,
+    provider::{LoginGate, Provider},
     provider_health::registry::ProviderRegistry,
     store::{Store, StoreError, TestEmailAnswer},
 };
@@ -63,12 +64,31 @@ impl Checker {
     /// `is_first`: this process has not checked this adapter before.
     async fn check(&self, adapter: &Arc<dyn Provider>, is_first: bool) -> Check {
         let began_at = self.store.database.clock().now();
+        // A check that retries a refused login shows as much about the settings as the first one.
+        let is_first = is_first || has_stopped_logins(&**adapter);
         let check = steps::check(&**adapter).await;
         self.providers.note_check(adapter, &check);
+        // Before the result, which lets other processes claim the next check.
+        if let Err(error) = self.share_refused_logins(&**adapter).await {
+            tracing::debug!(provider = adapter.name().as_str(), %error, "a refused login was not recorded; will retry");
+        }
         if let Err(error) = self.store.checks.save_check(adapter.name(), &check, began_at, is_first).await {
             tracing::debug!(provider = adapter.name().as_str(), %error, "a check was not recorded; it is repeated");
         }
         check
+    }
+
+    /// Adds the logins that this adapter was refused to those of all processes.
+    async fn share_refused_logins(&self, adapter: &dyn Provider) -> Result<(), StoreError> {
+        let Some(gate) = adapter.login_gate() else { return Ok(()) };
+        let count = gate.take_unshared();
+        if count == 0 {
+            return Ok(());
+        }
+        let account_rest = self.settings().providers.get(adapter.name().as_str()).map(|provider| provider.account_rest);
+        let series_gap = refused_logins::series_gap(account_rest.unwrap_or_default());
+        let added = self.store.checks.add_refused_logins(adapter.name(), count, series_gap).await;
+        added.inspect_err(|_| gate.restore_unshared(count))
     }
 
     /// Fails only if the email was not sent.
@@ -111,6 +131,10 @@ impl Checker {
     fn settings(&self) -> Arc<Settings> {
         self.settings.get()
     }
+}
+
+fn has_stopped_logins(adapter: &dyn Provider) -> bool {
+    adapter.login_gate().is_some_and(LoginGate::is_closed)
 }
 
 /// The names of the chains that have a provider.

@@ -20,6 +20,8 @@ use tokio::{
 use super::{
     Checker, chains_with,
     due::{SOONER, is_email_due, is_own_turn},
+    has_stopped_logins,
+    refused_logins::{is_retry_due, must_stop_logins},
     report::Report,
     steps::LIMIT,
 };
@@ -27,7 +29,7 @@ use crate::{
     chain::ProviderInUse,
     config::{self, AccountFingerprint, Settings},
     delivery::{ProviderName, TestAddresses},
-    provider::Provider,
+    provider::{LoginGate, Provider},
     provider_health::ProviderMode,
     store::{Notifier, ProviderRecord, StoreError},
 };
@@ -35,10 +37,11 @@ use crate::{
 /// How often the records are read, unless checks are due more often.
 const READ_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The same while this process gets no notifications, so that it answers the requests of others in time.
+/// The same while this process gets no notifications, so that it answers the requests of others in time, and while it
+/// waits to retry a refused login.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
-/// How often to look for providers that a reload has added or changed. It takes no statement.
+/// How often to look for refused logins, and for providers that a reload has added or changed. It takes no statement.
 const TICK: Duration = Duration::from_secs(1);
 
 /// What this process has done for one adapter.
@@ -72,11 +75,13 @@ impl Checker {
         let mut read_at = Instant::now();
         loop {
             let (settings, providers) = (schedule.checker.settings(), schedule.checker.providers.in_use());
-            if schedule.note_adapters(&providers) || read_at <= Instant::now() {
+            let has_refusals = providers.iter().any(has_unshared_refusals);
+            if schedule.note_adapters(&providers) || has_refusals || read_at <= Instant::now() {
                 if let Err(error) = schedule.start_what_is_due(&settings, &providers).await {
                     tracing::debug!(%error, "the checks of providers could not be read; it is tried again");
                 }
-                let longest = if notifier.is_listening() { READ_INTERVAL } else { POLL_INTERVAL };
+                let awaits_retry = providers.iter().any(|provider| has_stopped_logins(&*provider.adapter));
+                let longest = if notifier.is_listening() && !awaits_retry { READ_INTERVAL } else { POLL_INTERVAL };
                 read_at = Instant::now() + read_interval(&settings, longest);
             }
             // A reload may replace them meanwhile.
@@ -115,6 +120,7 @@ impl Schedule {
     async fn start_what_is_due(&mut self, settings: &Settings, providers: &[ProviderInUse]) -> Result<(), StoreError> {
         for provider in providers {
             self.save_account(provider).await?;
+            self.checker.share_refused_logins(&*provider.adapter).await?;
         }
         let names: Vec<&str> = providers.iter().map(|provider| provider.adapter.name().as_str()).collect();
         let records = self.checker.store.checks.records(&names).await?;
@@ -124,11 +130,12 @@ impl Schedule {
             let Some(record) = records.get(name.as_str()) else { continue };
             let mode = self.checker.registry.provider(name).unwrap_or_default().mode;
             let chains = chains_with(settings, name.as_str());
+            self.stop_logins_if_needed(provider, record);
             // Nobody expects a call to a provider that is in no chain.
-            if !chains.is_empty() && mode != ProviderMode::Off && !settings.checks.interval.is_zero() {
+            if !chains.is_empty() && mode != ProviderMode::Off {
                 self.check_if_due(&settings.checks, provider, record).await?;
             }
-            if !chains.is_empty() && mode == ProviderMode::On {
+            if !chains.is_empty() && mode == ProviderMode::On && !has_stopped_logins(&*provider.adapter) {
                 self.send_email_if_due(&settings.checks, provider, record).await?;
             }
             if record.has_request {
@@ -153,6 +160,16 @@ impl Schedule {
         Ok(())
     }
 
+    /// Keeps this process from adding a refused login to those of others.
+    fn stop_logins_if_needed(&self, provider: &ProviderInUse, record: &ProviderRecord) {
+        let Some(gate) = provider.adapter.login_gate() else { return };
+        let now = self.checker.store.database.clock().now();
+        let trusted_at = now - gate.accepted_at().unwrap_or(provider.since).elapsed();
+        if must_stop_logins(provider.settings.account_rest, trusted_at, record, now) {
+            gate.close();
+        }
+    }
+
     async fn check_if_due(
         &mut self,
         settings: &config::Checks,
@@ -161,11 +178,19 @@ impl Schedule {
     ) -> Result<(), StoreError> {
         let adapter = &provider.adapter;
         let Some(progress) = self.progress.get_mut(adapter.name()) else { return Ok(()) };
-        let (store, is_first) = (&self.checker.store, progress.checked_at.is_none());
-        let failed_at = progress.checked_at.filter(|_| progress.has_failed.load(Ordering::Relaxed));
-        let own_failure = failed_at.map(|at| at.elapsed());
+        let store = &self.checker.store;
         let now = store.database.clock().now();
-        let is_due = is_own_turn(settings.interval, own_failure, &provider.settings, record, now);
+        let own_age = progress.checked_at.map(|at| at.elapsed());
+        let (is_first, is_due) = if has_stopped_logins(&**adapter) {
+            // Nothing else opens the gate, so this check is made even if the regular ones are off.
+            let is_due = is_retry_due(provider.settings.account_rest, own_age.map(|age| now - age), record, now);
+            (false, is_due && !has_unshared_refusals(provider))
+        } else if settings.interval.is_zero() {
+            return Ok(());
+        } else {
+            let own_failure = own_age.filter(|_| progress.has_failed.load(Ordering::Relaxed));
+            (own_age.is_none(), is_own_turn(settings.interval, own_failure, &provider.settings, record, now))
+        };
         if !is_first && !is_due {
             return Ok(());
         }
@@ -190,7 +215,7 @@ impl Schedule {
         let adapter = &provider.adapter;
         let Some((from, to)) = settings.from.clone().zip(settings.to.clone()) else { return Ok(()) };
         let store = &self.checker.store;
-        if is_email_due(settings.email_interval, &provider.settings, record, store.database.clock().now())
+        if is_email_due(settings.email_interval, record, store.database.clock().now())
             && store.checks.claim_email(adapter.name(), record).await?
         {
             let (checker, adapter) = (self.checker.clone(), adapter.clone());
@@ -232,6 +257,10 @@ impl Schedule {
         progress.chains = Some(chains);
         Ok(())
     }
+}
+
+fn has_unshared_refusals(provider: &ProviderInUse) -> bool {
+    provider.adapter.login_gate().is_some_and(LoginGate::has_unshared)
 }
 
 fn read_interval(settings: &Settings, longest: Duration) -> Duration {

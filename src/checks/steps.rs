@@ -106,6 +106,7 @@ pub(super) async fn check(adapter: &dyn Provider) -> Check {
         steps: vec![CheckStep::new("connection", result, detail)],
         signal: ProviderSignal::Neutral,
         cause,
+        backoff: None,
     };
     match timeout(LIMIT, AssertUnwindSafe(async { adapter.check().await }).catch_unwind()).await {
         Ok(Ok(check)) => check,

@@ -33,6 +33,8 @@ impl HealthCause {
     pub const ACCOUNT_BLOCKED: Self = Self::new("account may not send");
     /// Our account is in the provider's sandbox, which sends to verified recipients only.
     pub const ACCOUNT_IN_SANDBOX: Self = Self::new("account in the sandbox, recipient not verified");
+    /// A check shows that our account is for trials: it accepts emails, and delivers none or only some.
+    pub const SANDBOX: Self = Self::new("account is a sandbox");
     /// The sender's address or domain is not verified with the provider.
     pub const SENDER_NOT_VERIFIED: Self = Self::new("sender not verified");
     /// A call took longer than the settings allow for one (`breaker.slow_call`).

@@ -1,5 +1,7 @@
 //! The result of checking a provider without an email, and the addresses of a test email.
 
+use std::time::Duration;
+
 use super::{HealthCause, ProviderSignal};
 
 /// What a check found out about a provider.
@@ -12,6 +14,8 @@ pub struct Check {
     pub signal: ProviderSignal,
     /// Why a step failed, in text that is safe to log.
     pub cause: Option<HealthCause>,
+    /// Set if our credentials may not make a check: how long to wait before the next one.
+    pub backoff: Option<Duration>,
 }
 
 impl Check {

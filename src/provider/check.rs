@@ -17,12 +17,20 @@ pub(super) struct Finding {
     pub(super) detail: String,
     pub(super) signal: ProviderSignal,
     pub(super) cause: Option<HealthCause>,
+    /// See [`Check::backoff`].
+    pub(super) backoff: Option<Duration>,
 }
 
 impl Finding {
     /// Our credentials are accepted, or none are needed.
     pub(super) fn passed(detail: impl Into<String>) -> Self {
-        Self { result: StepResult::Passed, detail: detail.into(), signal: ProviderSignal::Healthy, cause: None }
+        Self {
+            result: StepResult::Passed,
+            detail: detail.into(),
+            signal: ProviderSignal::Healthy,
+            cause: None,
+            backoff: None,
+        }
     }
 
     /// Only an email can tell whether the provider works.
@@ -32,12 +40,21 @@ impl Finding {
 
     /// An email would not be sent either.
     pub(super) fn failed(detail: impl Into<String>, signal: ProviderSignal, cause: Option<HealthCause>) -> Self {
-        Self { result: StepResult::Failed, detail: detail.into(), signal, cause }
+        Self { result: StepResult::Failed, signal, cause, ..Self::passed(detail) }
     }
 
     /// Our account is not set up, for this reason.
     pub(super) fn misconfigured(cause: HealthCause) -> Self {
         Self::failed(cause.as_str(), ProviderSignal::Misconfigured, Some(cause.clone()))
+    }
+
+    /// Our account is for trials. It still gets emails, since a test system may use it on purpose.
+    pub(super) fn sandbox(detail: &str) -> Self {
+        Self::failed(detail, ProviderSignal::Refusing, Some(HealthCause::SANDBOX))
+    }
+
+    pub(super) fn quota_used_up(detail: impl Into<String>) -> Self {
+        Self::failed(detail, ProviderSignal::Resting { retry_after: None }, Some(HealthCause::new("quota used up")))
     }
 
     /// Adds an explanation to the provider's reply.
@@ -51,7 +68,7 @@ impl Finding {
         let earlier = steps.into_iter().take_while(|(step, _)| *step != name);
         let passed = earlier.map(|(name, detail)| CheckStep::new(name, StepResult::Passed, detail));
         let last = CheckStep::new(name, self.result, self.detail);
-        Check { steps: passed.chain([last]).collect(), signal: self.signal, cause: self.cause }
+        Check { steps: passed.chain([last]).collect(), signal: self.signal, cause: self.cause, backoff: self.backoff }
     }
 }
 

@@ -8,6 +8,7 @@ mod form;
 pub mod gateway;
 mod graph;
 mod http_api;
+mod login_gate;
 mod mailgun;
 mod postmark;
 mod proxy;
@@ -27,6 +28,7 @@ pub(crate) use http_api::{
     client::{RequestFailure, http_client_builder},
     response::ApiResponse,
 };
+pub use login_gate::LoginGate;
 pub(crate) use ses::AwsKeys;
 pub use suppression_lists::ProviderLists;
 
@@ -58,6 +60,11 @@ pub trait Provider: Send + Sync {
     /// Checks whether the provider works, without sending an email and on a connection of its own. Gives up after 15
     /// seconds, whatever the server does.
     fn check(&self) -> BoxFuture<'_, Check>;
+
+    /// For a provider that may ban us after refused logins: what keeps the adapter from repeating them.
+    fn login_gate(&self) -> Option<&LoginGate> {
+        None
+    }
 
     /// Removes an address from the suppression lists that the provider keeps itself; `None` if it keeps none.
     /// `sender_domain` is for a provider that has lists for each sending domain.

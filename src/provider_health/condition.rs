@@ -38,7 +38,8 @@ named_enum! {
         Outage = "OUTAGE",
         /// Our credentials or settings were wrong.
         Setup = "SETUP",
-        /// The provider accepts our login, and refuses to send. Only an accepted email shows that this is over.
+        /// The provider accepts our login, and refuses to send, or the quota is used up. Only an accepted email shows
+        /// that this is over.
         Refusal = "REFUSAL",
     }
 }
@@ -57,7 +58,7 @@ impl FailureKind {
             ProviderSignal::Misconfigured => Some(Self::Setup),
             ProviderSignal::Failing { .. } => Some(Self::Outage),
             ProviderSignal::Deferring if class == OutcomeClass::Unavailable => Some(Self::Outage),
-            ProviderSignal::Resting { .. } if class == OutcomeClass::QuotaUsedUp => Some(Self::Outage),
+            ProviderSignal::Resting { .. } if class == OutcomeClass::QuotaUsedUp => Some(Self::Refusal),
             _ => None,
         }
     }
@@ -107,6 +108,8 @@ pub struct Evidence {
     pub check: Option<(OffsetDateTime, StepResult)>,
     /// The last check that failed. Cause and reply are kept only until the next check.
     pub failed_check: Option<Failure>,
+    /// When a check last showed that the account is a sandbox, unless a later one has passed.
+    pub sandbox_at: Option<OffsetDateTime>,
     /// When a check last passed.
     pub passed_at: Option<OffsetDateTime>,
     /// When the first check with the settings of some process last passed.
@@ -141,6 +144,7 @@ impl Evidence {
     pub fn assess(&self, health: &ProviderHealth, now: OffsetDateTime) -> Assessment {
         let problem = self
             .check_problem()
+            .or_else(|| self.sandbox_problem())
             .or_else(|| self.test_email_problem())
             .or_else(|| self.email_problem(health, now))
             .or_else(|| self.delivery_problem());
@@ -155,9 +159,9 @@ impl Evidence {
         Assessment { condition, worked_at, problem }
     }
 
-    /// Whether the last check or the last email has failed, with no email accepted since.
+    /// Whether the last check or the last email has failed, and nothing has ended that failure.
     pub fn has_recent_failure(&self) -> bool {
-        self.check_problem().is_some() || self.current_email_failure().is_some()
+        self.check_problem().is_some() || self.sandbox_problem().is_some() || self.current_email_failure().is_some()
     }
 
     /// When the last check began.
@@ -171,19 +175,19 @@ impl Evidence {
         !self.accepted_since(at) && self.cleared_at.is_some_and(|cleared_at| cleared_at > at)
     }
 
-    /// When an email or a test email last failed because of our credentials or settings, if nothing has worked since.
-    pub fn setup_failed_at(&self) -> Option<OffsetDateTime> {
-        let failures = self.failed_email.iter().chain(&self.failed_test_email);
-        let at = failures.filter(|(kind, _)| *kind == FailureKind::Setup).map(|(_, failure)| failure.at).max()?;
-        (!self.accepted_since(at) && !self.passed_since(at)).then_some(at)
-    }
-
     fn check_problem(&self) -> Option<ProviderProblem> {
         let failure = self.failed_check.as_ref()?;
         if !self.last_check_failed() || !self.is_current(failure) {
             return None;
         }
-        Some(failure.problem(ProblemSource::Check, format!("the check failed at {}", failure.cause)))
+        Some(failure.problem(ProblemSource::Check, check_summary(&failure.cause)))
+    }
+
+    /// A sandbox accepts emails, so they do not end this problem. Nor can an operator clear it.
+    fn sandbox_problem(&self) -> Option<ProviderProblem> {
+        let at = self.sandbox_at.filter(|at| !self.is_of_earlier_account(*at))?;
+        let summary = format!("the check failed: {}", HealthCause::SANDBOX);
+        Some(ProviderProblem { source: ProblemSource::Check, at: Some(at), summary, reply: String::new() })
     }
 
     fn test_email_problem(&self) -> Option<ProviderProblem> {
@@ -248,8 +252,11 @@ impl Evidence {
     /// When it last passed a check or accepted an email with its present account.
     fn worked_at(&self) -> Option<OffsetDateTime> {
         let at = self.passed_at.into_iter().chain(self.accepted_at).max()?;
-        let is_of_earlier_account = self.account_changed_at.is_some_and(|changed_at| changed_at > at);
-        (!is_of_earlier_account).then_some(at)
+        (!self.is_of_earlier_account(at)).then_some(at)
+    }
+
+    fn is_of_earlier_account(&self, time: OffsetDateTime) -> bool {
+        self.account_changed_at.is_some_and(|changed_at| changed_at > time)
     }
 
     /// Whether the failure still counts, and no email was accepted since.
@@ -266,16 +273,24 @@ impl Evidence {
         self.accepted_at.is_some_and(|at| at >= time)
     }
 
-    fn passed_since(&self, time: OffsetDateTime) -> bool {
-        self.passed_at.is_some_and(|at| at >= time)
-    }
-
     fn check_failed_since(&self, time: OffsetDateTime) -> bool {
         self.failed_check.as_ref().is_some_and(|failure| failure.at >= time)
     }
 
     fn last_check_failed(&self) -> bool {
         matches!(self.check, Some((_, StepResult::Failed)))
+    }
+}
+
+/// Describes a failed check by its stored cause, such as "TLS (certificate expired)". The step `login` is also the one
+/// request to an API, so it is named only if the credentials are the cause.
+fn check_summary(step_and_cause: &str) -> String {
+    match step_and_cause.strip_prefix("login (").and_then(|rest| rest.strip_suffix(')')) {
+        Some(code) if code.starts_with(|first: char| first.is_ascii_digit()) => {
+            format!("the check failed: the provider answered {code}")
+        }
+        Some(cause) if cause != HealthCause::CREDENTIALS_REFUSED.as_str() => format!("the check failed: {cause}"),
+        _ => format!("the check failed at {step_and_cause}"),
     }
 }
 
@@ -331,7 +346,11 @@ mod tests {
     use time::macros::datetime;
 
     use super::*;
-    use crate::provider_health::OpenCircuit;
+    use crate::{
+        delivery::{OutcomeScope, Verdict},
+        message::RecipientIndex,
+        provider_health::OpenCircuit,
+    };
 
     fn at(seconds: i64) -> OffsetDateTime {
         datetime!(2026-12-01 12:00 UTC) + Duration::seconds(seconds)
@@ -349,6 +368,7 @@ mod tests {
                 }
                 ("failed", _) => (found.check, found.failed_check) = (Some((now, StepResult::Failed)), Some(failure)),
                 ("inconclusive", _) => found.check = Some((now, StepResult::Inconclusive)),
+                ("sandbox", _) => found.sandbox_at = Some(now),
                 ("accepted", _) => found.accepted_at = Some(now),
                 ("email", kind) => found.failed_email = Some((FailureKind::parse(kind).unwrap(), failure)),
                 ("test", kind) => found.failed_test_email = Some((FailureKind::parse(kind).unwrap(), failure)),
@@ -389,9 +409,32 @@ mod tests {
             (&[(0, "failed"), (1, "test SETUP"), (9, "passed")], Working),
             (&[(0, "bounced"), (1, "accepted"), (2, "passed")], Failing),
             (&[(0, "passed"), (1, "bounced"), (2, "on")], Working),
+            (&[(0, "sandbox"), (1, "failed"), (2, "accepted"), (3, "on")], Failing),
+            (&[(0, "sandbox"), (1, "changed"), (2, "accepted")], Working),
         ];
         for (story, expected) in stories {
             assert_eq!(after(story), *expected, "{story:?}");
+        }
+    }
+
+    #[test]
+    fn a_used_up_quota_ends_with_an_accepted_email_and_not_with_a_check() {
+        let verdict = Verdict::new(OutcomeClass::QuotaUsedUp, OutcomeScope::Account, "401", "Maximum credits exceeded");
+        let outcome = Outcome::uniform(&[RecipientIndex(0)], &verdict, ProviderSignal::Resting { retry_after: None });
+        let refused = format!("email {}", FailureKind::of(&outcome).unwrap().as_str());
+        assert_eq!(after(&[(0, refused.as_str()), (900, "passed")]), Condition::Failing);
+        assert_eq!(after(&[(0, refused.as_str()), (900, "accepted")]), Condition::Working);
+    }
+
+    #[test]
+    fn a_failed_check_names_the_login_only_if_the_credentials_are_refused() {
+        for (cause, expected) in [
+            ("login (503)", "the check failed: the provider answered 503"),
+            ("login (account may not send)", "the check failed: account may not send"),
+            ("login (credentials refused)", "the check failed at login (credentials refused)"),
+            ("TLS (certificate expired)", "the check failed at TLS (certificate expired)"),
+        ] {
+            assert_eq!(check_summary(cause), expected);
         }
     }
 

@@ -27,7 +27,7 @@ use crate::config;
 pub use audit::{Actor, AuditAction, AuditEntry, AuditFilter, AuditLog, AuditSource, remove::AuditRetention};
 pub(crate) use audit::{AuditKey, AuditTarget};
 pub use checks::test_emails::TestEmailAnswer;
-pub use checks::{CheckStore, FailedAttempt, ProviderRecord};
+pub use checks::{CheckStore, FailedAttempt, ProviderRecord, RefusedLogins};
 pub(crate) use cluster::Dispatchers;
 pub use cluster::notifier::{DueWork, Notifier, PeerEvents};
 pub use cluster::pg_notify::PeerListener;

@@ -13,6 +13,7 @@ use super::{FROM, PASSWORD, TO, becomes, gateway, list, provider, relay, test, w
 use crate::support::{
     app::TestApp,
     caller::{email_to, until},
+    http_peer::{Behaviour, HttpPeer, response},
     postgres::Database,
     process::Process,
     setup::Setup,
@@ -147,15 +148,62 @@ async fn a_stored_cause_is_marked_as_earlier_and_the_next_one_is_logged() {
 }
 
 #[tokio::test]
-async fn a_wrong_password_is_tried_at_a_relay_once_in_an_interval() {
-    let (relay, backup) = (relay().await, gateway().await);
-    let setup = with_relay(checked_every("2s"), &relay, "wrong-passw0rd").http("backup", &backup.url());
-    let app = TestApp::start(&setup.set("providers.relay.account_rest", "2s")).await;
-    becomes(&app, "relay", Failing).await;
+async fn checks_test_emails_and_trials_of_all_processes_stop_after_four_refused_logins() {
+    let (database, relay, backup) = (Arc::new(Database::new().await), relay().await, gateway().await);
+    relay.set_fault("status:auth:535 5.7.8 Locked".parse().unwrap()).unwrap();
+    let setup = with_relay(checked_every("1s"), &relay, PASSWORD).http("backup", &backup.url());
+    let setup = setup.set("providers.relay.account_rest", "100ms").set("checks.from", FROM).set("checks.to", TO);
+    let start = || TestApp::start_on(database.clone(), &setup);
+    let (one, two) = tokio::join!(start(), start());
+    let refusals = || database.scalar::<i32>("select coalesce(max(refused_logins), 0) from provider_check");
+    until("the login is refused four times", || async { refusals().await >= 4 }).await;
+    for _ in 0..3 {
+        let checked_at = provider(&one, "backup").await.checked_at;
+        for app in [&one, &two] {
+            app.wait_for(&app.send(email_to(TO)).await, Status::SuccessSent).await;
+        }
+        until("the other is checked", || async { provider(&one, "backup").await.checked_at != checked_at }).await;
+    }
+    // A process tries its own password once, however late it starts.
+    assert!(matches!(refusals().await, 4 | 5));
+    let before = relay.connections();
+    two.wait_for(&two.send(email_to(TO)).await, Status::SuccessSent).await;
+    assert_eq!((relay.connections(), provider(&one, "relay").await.condition()), (before, Failing));
+
+    relay.set_fault("none".parse().unwrap()).unwrap();
+    one.set_provider_mode("relay", ProviderMode::On).await.unwrap();
+    until("the relay gets emails again", || async {
+        one.wait_for(&one.send(email_to(TO)).await, Status::SuccessSent).await;
+        relay.inbox().count() > 1
+    })
+    .await;
+    tokio::join!(one.finish(), two.finish());
+}
+
+#[tokio::test]
+async fn a_sandbox_keeps_failing_although_it_accepts_emails() {
+    // The same answer serves for checks and for emails.
+    let answer = r#"{"DeliveryType":"Sandbox","ErrorCode":0,"MessageID":"id-1"}"#;
+    let peer = HttpPeer::start(&[Behaviour::Answer(response(200, "", answer))]).await.scripting_checks();
+    let app = TestApp::start(&checked_every("1h").api("postmark", "postmark", &peer.base())).await;
+    becomes(&app, "postmark", Failing).await;
     app.wait_for(&app.send(email_to(TO)).await, Status::SuccessSent).await;
-    let (before, began) = (relay.connections(), Instant::now());
-    until("it is checked twice", || async { relay.connections() >= before + 2 }).await;
-    assert!(relay.connections() - before <= began.elapsed().as_secs() / 2 + 1);
+    until("the email is noted", || async { provider(&app, "postmark").await.accepted_at.is_some() }).await;
+    let problem = provider(&app, "postmark").await.problem.expect("it still fails");
+    assert_eq!(problem.summary, "the check failed: account is a sandbox");
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_denied_check_of_ses_proves_nothing_and_is_not_due_for_a_day() {
+    let denied = response(403, "", r#"{"__type":"AccessDeniedException","message":"may not ses:GetAccount"}"#);
+    let answers = [response(200, "", "{}"), denied].map(Behaviour::Answer);
+    let (database, peer) = (Arc::new(Database::new().await), HttpPeer::start(&answers).await.scripting_checks());
+    let setup = checked_every("1s").api("ses", "ses", &peer.base()).set("providers.ses.region", "eu-central-1");
+    let app = TestApp::start_on(database.clone(), &setup.set("providers.ses.access_key_id", "AKIDEXAMPLE")).await;
+    let waiting = "provider_check where next_check_at = checked_at + interval '24 hours'";
+    until("the second check is denied", || async { database.count(waiting).await == 1 }).await;
+    assert_eq!(provider(&app, "ses").await.condition(), Unknown);
     app.finish().await;
 }
 
@@ -219,10 +267,11 @@ async fn a_success_counts_only_for_the_account_and_the_credentials_that_had_it()
 #[tokio::test]
 async fn a_provider_that_fails_for_one_of_two_processes_is_checked_by_that_one() {
     let (database, right, wrong) = (Arc::new(Database::new().await), relay().await, relay().await);
-    let setup = |relay, password| with_relay(checked_every("3s"), relay, password);
-    let good = TestApp::start_on(database.clone(), &setup(&right, PASSWORD)).await;
+    wrong.set_fault("status:auth:454 4.7.0 Not from there".parse().unwrap()).unwrap();
+    let setup = |relay| with_relay(checked_every("3s"), relay, PASSWORD);
+    let good = TestApp::start_on(database.clone(), &setup(&right)).await;
     becomes(&good, "relay", Working).await;
-    let bad = TestApp::start_on(database.clone(), &setup(&wrong, "wrong-passw0rd")).await;
+    let bad = TestApp::start_on(database.clone(), &setup(&wrong)).await;
     // A stalled process loses its turn to the other, so one undisturbed series is enough.
     until("it stays failing for three checks in a row", || async {
         becomes(&good, "relay", Failing).await;

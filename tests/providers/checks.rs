@@ -21,6 +21,14 @@ const MAILGUN_WITH_DOMAIN: Subject = Subject {
     ..mailgun::SUBJECT
 };
 
+const MAILGUN_IN_SANDBOX: Subject = Subject {
+    settings: |way: &Way| {
+        let domain = Some("sandbox1a.mailgun.org".to_owned());
+        api(ApiService::Mailgun { region: MailgunRegion::Us, domain }, way)
+    },
+    ..mailgun::SUBJECT
+};
+
 /// The result of the login, and the signal.
 fn summary(check: &Check) -> String {
     format!("{} / {}", steps(check).trim_start_matches("connection, login "), health(check.signal))
@@ -47,6 +55,7 @@ const NOT_SET_UP: &str = "failed / misconfigured";
 const DOWN: &str = "failed / failing";
 /// A failure after which an email is still tried.
 const REFUSED: &str = "failed / Refusing";
+const USED_UP: &str = "failed / resting";
 
 #[tokio::test]
 async fn sendgrid_is_asked_for_the_permissions_of_the_key() {
@@ -57,7 +66,7 @@ async fn sendgrid_is_asked_for_the_permissions_of_the_key() {
         (403, r#"{"errors":[{"field":null,"message":"access forbidden"}]}"#, UNCLEAR),
         (403, "", NOT_SET_UP),
         (401, r#"{"errors":[{"message":"authorization required"}]}"#, NOT_SET_UP),
-        (401, r#"{"errors":[{"message":"Maximum credits exceeded"}]}"#, "failed / resting"),
+        (401, r#"{"errors":[{"message":"Maximum credits exceeded"}]}"#, USED_UP),
         (500, "", DOWN),
     ];
     assert_checks(&sendgrid::SUBJECT, "GET /v3/scopes", &answers).await;
@@ -76,16 +85,24 @@ async fn mailgun_gets_an_empty_message_or_is_asked_for_its_domains() {
     assert_checks(&MAILGUN_WITH_DOMAIN, "POST /v3/shop.example/messages", &answers).await;
     let answers = [
         (200, r#"{"total_count":1,"items":[{"name":"shop.example"}]}"#, WORKS),
+        (200, r#"{"total_count":1,"items":[{"name":"sandbox1a.mailgun.org"}]}"#, REFUSED),
+        (200, r#"{"total_count":2,"items":[{"name":"sandbox1a.mailgun.org"}]}"#, WORKS),
         (401, r#"{"message":"Invalid private key"}"#, REFUSED),
         (403, r#"{"message":"Forbidden"}"#, UNCLEAR),
         (404, "", REFUSED),
     ];
     assert_checks(&mailgun::SUBJECT, "GET /v4/domains?limit=1", &answers).await;
+    let answers = [(400, r#"{"message":"from parameter is missing"}"#, REFUSED), (401, "Forbidden", NOT_SET_UP)];
+    assert_checks(&MAILGUN_IN_SANDBOX, "POST /v3/sandbox1a.mailgun.org/messages", &answers).await;
 }
 
 #[tokio::test]
 async fn postmark_is_asked_for_its_server() {
-    let answers = [(200, r#"{"ID":1,"Name":"shop"}"#, WORKS), (401, r#"{"ErrorCode":10}"#, NOT_SET_UP)];
+    let answers = [
+        (200, r#"{"ID":1,"DeliveryType":"Live"}"#, WORKS),
+        (200, r#"{"ID":1,"DeliveryType":"Sandbox"}"#, REFUSED),
+        (401, r#"{"ErrorCode":10}"#, NOT_SET_UP),
+    ];
     assert_checks(&postmark::SUBJECT, "GET /server", &answers).await;
 
     let maintenance = response(503, JSON, r#"{"ErrorCode":100,"Message":"Maintenance"}"#);
@@ -111,7 +128,11 @@ async fn ses_is_asked_for_its_account() {
     let answers = [
         (200, r#"{"SendingEnabled":true,"ProductionAccessEnabled":true}"#, WORKS),
         (200, r#"{"SendingEnabled":false}"#, NOT_SET_UP),
-        (403, r#"{"__type":"AccessDeniedException","message":"may not ses:GetAccount"}"#, "passed / neutral"),
+        (200, r#"{"SendingEnabled":true,"ProductionAccessEnabled":false}"#, REFUSED),
+        (200, r#"{"SendQuota":{"Max24HourSend":50000.0,"SentLast24Hours":50000.0}}"#, USED_UP),
+        (200, r#"{"SendQuota":{"Max24HourSend":50000.0,"SentLast24Hours":49999.0}}"#, WORKS),
+        (200, r#"{"SendQuota":{"Max24HourSend":-1.0,"SentLast24Hours":7.0}}"#, WORKS),
+        (403, r#"{"__type":"AccessDeniedException","message":"may not ses:GetAccount"}"#, UNCLEAR),
         (403, r#"{"__type":"UnrecognizedClientException","message":"no"}"#, NOT_SET_UP),
         (400, r#"{"__type":"ThrottlingException","message":"Rate exceeded"}"#, "inconclusive / resting"),
         (403, "", NOT_SET_UP),
@@ -123,6 +144,10 @@ async fn ses_is_asked_for_its_account() {
 async fn brevo_is_asked_for_its_account() {
     let answers = [
         (200, r#"{"email":"a@shop.example"}"#, WORKS),
+        (200, r#"{"relay":{"enabled":false},"plan":[{"type":"free","credits":300}]}"#, NOT_SET_UP),
+        (200, r#"{"relay":{"enabled":true},"plan":[{"type":"free","credits":0},{"type":"sms","credits":9}]}"#, USED_UP),
+        (200, r#"{"plan":[{"type":"free","credits":0},{"type":"payAsYouGo","credits":9}]}"#, WORKS),
+        (200, r#"{"plan":[{"type":"sms","credits":0}]}"#, WORKS),
         (401, r#"{"code":"unauthorized","message":"Key not found"}"#, NOT_SET_UP),
         (403, r#"{"code":"permission_denied","message":"no"}"#, UNCLEAR),
         (403, r#"{"message":"Access denied for resource \"account\"."}"#, UNCLEAR),

@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
+use futures_util::future::join_all;
 use postrider::{
     config::{SmtpProvider as Settings, SmtpTls},
     delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
@@ -142,4 +143,21 @@ async fn a_check_and_a_send_do_not_fail_each_other_at_a_relay_with_one_connectio
         assert!(steps(&relay.check().await).ends_with("inconclusive"), "{refusal}");
         assert_eq!(server.taken(), 1);
     }
+}
+
+#[tokio::test]
+async fn concurrent_emails_make_one_refused_login_and_only_a_check_tries_it_again() {
+    let refusing = Script::default().on("AUTH", say("535 5.7.8 Bad credentials"));
+    let peer = SmtpPeer::start(vec![refusing; 8]).await;
+    let relay = provider(&with_login(settings(peer.address)));
+    let logins = || peer.seen().commands.iter().flatten().filter(|line| line.starts_with("AUTH")).count();
+    let mut outcomes = join_all((0..6).map(|_| relay.send(message()))).await;
+    outcomes.push(relay.send(message()).await);
+    for outcome in &outcomes {
+        assert_eq!(outcome.signal, ProviderSignal::Misconfigured);
+        assert!(outcome.verdicts[0].1.detail.contains("Bad credentials"), "{outcome:?}");
+    }
+    assert_eq!(logins(), 1);
+    assert_eq!(steps(&relay.check().await), "connection, greeting, login failed");
+    assert_eq!(logins(), 2);
 }

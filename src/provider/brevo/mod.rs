@@ -123,15 +123,28 @@ impl Api for Brevo {
         let json = response.json().unwrap_or_default();
         // Brevo's help pages give this text, but no code.
         let is_denied = json["message"].as_str().is_some_and(|text| text.starts_with("Access denied for resource"));
-        match is_denied || json["code"] == "permission_denied" {
-            true => Finding::inconclusive(usual.detail).with_note("the key may not read the account"),
-            false => usual,
+        if is_denied || json["code"] == "permission_denied" {
+            Finding::inconclusive(usual.detail).with_note("the key may not read the account")
+        } else if json["relay"]["enabled"] == false {
+            Finding::misconfigured(HealthCause::ACCOUNT_BLOCKED).with_note("transactional emails are not activated")
+        } else if has_no_credits(&json) {
+            Finding::quota_used_up("the plan has no credits for emails")
+        } else {
+            usual
         }
     }
 
     fn removal(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {
         Some(Ok(vec![self.0.delete(&["v3", "smtp", "blockedContacts"], address)]))
     }
+}
+
+/// Whether the account lists plans for emails, and none has credits left
+/// (<https://developers.brevo.com/reference/get-account>).
+fn has_no_credits(account: &Value) -> bool {
+    let plans = account["plan"].as_array().into_iter().flatten();
+    let mut for_emails = plans.filter(|plan| plan["type"] != "sms").peekable();
+    for_emails.peek().is_some() && for_emails.all(|plan| plan["credits"].as_f64() == Some(0.0))
 }
 
 fn mailbox(mailbox: &Mailbox) -> Value {

@@ -6,7 +6,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{Api, ApiResponse, HttpApiProvider, Request, RequestContext, body::BodyProgress, client::RequestFailure};
 use crate::{
-    delivery::{Check, HealthCause, OutcomeClass, ProviderSignal, StepResult},
+    delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
     message::RecipientIndex,
     provider::check::{CHECK_TIMEOUT, Finding, reply_line, without_secrets},
 };
@@ -107,7 +107,7 @@ fn by_response(api: &dyn Api, response: &ApiResponse) -> Finding {
 fn by_failure(failure: RequestFailure) -> Finding {
     let outcome = failure.outcome(&[RecipientIndex(0)], BodyProgress::Nothing);
     let detail = outcome.verdicts.first().map(|(_, verdict)| verdict.detail.clone()).unwrap_or_default();
-    Finding { result: StepResult::Failed, detail, signal: outcome.signal, cause: outcome.why() }
+    Finding::failed(detail, outcome.signal, outcome.why())
 }
 
 /// The credentials in the headers of a request, in each form in which a response may repeat them.

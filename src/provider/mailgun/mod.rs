@@ -31,6 +31,8 @@ use crate::{
 /// The `url` of the settings has a wrong path.
 const WRONG_PATH: HealthCause = HealthCause::new("url has a wrong path");
 
+const SANDBOX_DOMAIN: &str = "the domain is a sandbox, which sends only to authorized recipients";
+
 pub(super) struct Mailgun {
     endpoint: Endpoint,
     domain: Option<String>,
@@ -145,11 +147,13 @@ impl Api for Mailgun {
     }
 
     fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
-        let has_message = response.json().is_some_and(|json| json["message"].is_string());
+        let json = response.json().unwrap_or_default();
+        let is_key_accepted = json["message"].is_string() && usual.result == StepResult::Inconclusive;
+        let only_domain = json["items"][0]["name"].as_str().filter(|_| json["total_count"] == 1);
         match (&self.domain, response.status) {
-            (Some(_), 400) if has_message && usual.result == StepResult::Inconclusive => {
-                Finding::passed("the key is accepted")
-            }
+            (Some(domain), 400) if is_key_accepted && is_sandbox(domain) => Finding::sandbox(SANDBOX_DOMAIN),
+            (Some(_), 400) if is_key_accepted => Finding::passed("the key is accepted"),
+            (None, 200) if only_domain.is_some_and(is_sandbox) => Finding::sandbox(SANDBOX_DOMAIN),
             // A domain sending key gets the same response as a wrong key, so an email must still be tried.
             (None, 401) => Finding { signal: ProviderSignal::Refusing, ..usual }
                 .with_note("if this is a domain sending key, set domain so that it can be checked"),
@@ -168,6 +172,12 @@ impl Api for Mailgun {
         let lists = ["bounces", "complaints", "unsubscribes"];
         Some(Ok(lists.map(|list| self.endpoint.delete(&["v3", domain, list], address)).into()))
     }
+}
+
+/// Whether this is the domain that each account gets for trials.
+fn is_sandbox(domain: &str) -> bool {
+    let domain = domain.to_ascii_lowercase();
+    domain.starts_with("sandbox") && domain.ends_with(".mailgun.org")
 }
 
 /// Mailgun's response to any unknown path.

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::{
     AttachmentNames, Capabilities, SettingsError, Submission,
+    check::Finding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, Removal, RemovalRequests, Request,
         RequestBody, RequestContext, Unsupported,
@@ -103,6 +104,15 @@ impl Api for Postmark {
     /// The server that the token belongs to.
     fn check_request(&self) -> Request {
         self.endpoint.get(&["server"])
+    }
+
+    /// A sandbox server even reports its emails as delivered
+    /// (<https://postmarkapp.com/developer/user-guide/sandbox-mode>).
+    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
+        if response.json().is_some_and(|server| server["DeliveryType"] == "Sandbox") {
+            return Finding::sandbox("the server is a sandbox, which accepts every email and delivers none");
+        }
+        usual
     }
 
     fn removal(&self, address: &EmailAddress, _: Option<&str>) -> Option<RemovalRequests> {

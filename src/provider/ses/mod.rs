@@ -10,7 +10,7 @@ pub(super) mod events;
 pub(super) mod identity;
 mod sns;
 
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use aws_credential_types::Credentials;
 use aws_sigv4::{
@@ -38,7 +38,7 @@ use super::{
 };
 use crate::{
     config::{ApiProvider, SesAccount},
-    delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal},
+    delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderName, StepResult},
     message::{EmailAddress, RecipientIndex, Requirement},
 };
 
@@ -59,6 +59,9 @@ const CREDENTIALS: [&str; 14] = [
     "SignatureDoesNotMatch",
     "UnrecognizedClientException",
 ];
+
+/// How long to wait after a denied check. AWS logs each denied call, and many accounts raise an alarm for it.
+const BACKOFF_AFTER_DENIAL: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// File extensions that Amazon SES refuses (<https://docs.aws.amazon.com/ses/latest/dg/mime-types.html>).
 pub(super) const REFUSED_EXTENSIONS: &[&str] = &[
@@ -226,12 +229,10 @@ impl Api for Ses {
         match (error_type(response), response.json()) {
             // AWS checks the signature before the policy. Whether the policy allows sending stays unknown.
             (Some(kind), _) if kind.starts_with("AccessDenied") => Finding {
-                signal: ProviderSignal::Neutral,
-                ..Finding::passed("the key is valid, but may not read the account (ses:GetAccount)")
+                backoff: Some(BACKOFF_AFTER_DENIAL),
+                ..Finding::inconclusive("the key is valid, but may not read the account (ses:GetAccount)")
             },
-            (None, Some(json)) if json["SendingEnabled"] == false => {
-                Finding::misconfigured(HealthCause::ACCOUNT_BLOCKED)
-            }
+            (None, Some(account)) if usual.result == StepResult::Passed => account_problem(&account).unwrap_or(usual),
             _ => usual,
         }
     }
@@ -301,6 +302,20 @@ fn by_identity(context: &RequestContext<'_>, words: &str) -> Option<Classificati
         RefusedIdentity::UnverifiedRecipient => Classification::misconfigured(HealthCause::ACCOUNT_IN_SANDBOX),
         RefusedIdentity::Other => Classification::only_this_email(),
     })
+}
+
+/// What the answer to `GetAccount` shows (<https://docs.aws.amazon.com/ses/latest/APIReference-V2/API_GetAccount.html>).
+fn account_problem(account: &Value) -> Option<Finding> {
+    if account["SendingEnabled"] == false {
+        return Some(Finding::misconfigured(HealthCause::ACCOUNT_BLOCKED));
+    }
+    if account["ProductionAccessEnabled"] == false {
+        return Some(Finding::sandbox("the account has no production access, and sends only to verified addresses"));
+    }
+    let max = account["SendQuota"]["Max24HourSend"].as_f64()?;
+    let sent = account["SendQuota"]["SentLast24Hours"].as_f64()?;
+    // -1 stands for no limit.
+    (max >= 0.0 && sent >= max).then(|| Finding::quota_used_up(format!("{sent} of {max} emails were sent in 24 hours")))
 }
 
 fn bad_request(context: &RequestContext<'_>, words: &str) -> Classification {

@@ -23,9 +23,9 @@ impl SmtpProvider {
         let limits = StageTimeouts { connect, command, data, deadline: Instant::now() + CHECK_TIMEOUT };
         let done = self.pool.done();
         let running = self.pool.count_check();
-        let mut opened = self.server.open(&limits).await;
+        let mut opened = self.server.open_for_check(&limits).await;
         if opened.as_ref().is_err_and(may_be_one_too_many) && self.pool.wait_for_leaving(limits.deadline).await {
-            opened = self.server.open(&limits).await;
+            opened = self.server.open_for_check(&limits).await;
         }
         let (step, finding) = match opened {
             Ok(mut session) => {

@@ -152,7 +152,7 @@ fn lost(stage: Stage, loss: ConnectionLoss) -> Meaning {
 
 fn refused_locally(refusal: &LocalRefusal) -> ReplyMeaning {
     let neutral = |(class, scope, _): Meaning| (class, scope, ProviderSignal::Neutral);
-    let unconvertible;
+    let (unconvertible, blocked);
     let (meaning, code, detail) = match refusal {
         LocalRefusal::NoStartTls => (ACCOUNT, "tls", "the server does not offer STARTTLS, which is required"),
         LocalRefusal::BadTls { why, .. } => (ACCOUNT, "tls", why.as_str()),
@@ -161,6 +161,10 @@ fn refused_locally(refusal: &LocalRefusal) -> ReplyMeaning {
             (ACCOUNT, "auth", "the server offers no authentication mechanism that may be used")
         }
         LocalRefusal::ClearText => (ACCOUNT, "auth", "credentials are not sent in clear text to another machine"),
+        LocalRefusal::LoginBlocked(reason) => {
+            blocked = format!("not tried, to avoid a ban: {reason}");
+            (ACCOUNT, "auth", blocked.as_str())
+        }
         LocalRefusal::NoToken(reason) => {
             let verdict = reason.verdict();
             ((verdict.class, verdict.scope, reason.signal), "token", reason.cause.as_str())
@@ -182,6 +186,7 @@ fn refused_locally(refusal: &LocalRefusal) -> ReplyMeaning {
     };
     let cause = match refusal {
         LocalRefusal::BadTls { cause, .. } => cause.clone(),
+        LocalRefusal::LoginBlocked(_) => Some(HealthCause::CREDENTIALS_REFUSED),
         LocalRefusal::NoToken(reason) => Some(reason.cause.clone()),
         _ => None,
     };

@@ -10,7 +10,7 @@ use tokio_rustls::TlsConnector;
 
 use super::{
     dial::{Dialer, without_brackets},
-    failure::{ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
+    failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     login::{Login, Proof},
     session::Session,
     stream::{SmtpStream, StageTimeouts},
@@ -19,8 +19,9 @@ use crate::{
     config::{self, SmtpAuth, SmtpTls},
     delivery::ProviderName,
     provider::{
-        SettingsError,
+        LoginGate, SettingsError,
         http_api::ClientOptions,
+        login_gate::LoginAttempt,
         temporary_credentials::{Renewed, oauth::TokenServer},
         tls,
     },
@@ -33,6 +34,7 @@ pub(super) struct SmtpServer {
     security: Security,
     hello_name: ClientId,
     account: Option<Account>,
+    pub(super) logins: LoginGate,
 }
 
 struct Account {
@@ -89,6 +91,7 @@ impl SmtpServer {
             security,
             hello_name: hello_name(settings.hello_name.as_deref())?,
             account,
+            logins: LoginGate::default(),
         })
     }
 
@@ -112,12 +115,39 @@ impl SmtpServer {
         steps.into_iter().flatten().collect()
     }
 
-    /// Opens a session that is ready for MAIL.
+    /// Opens a session that is ready for MAIL. After a refused login it fails without a connection.
     pub(super) async fn open(&self, limits: &StageTimeouts) -> Result<Session, SmtpFailure> {
-        let Some(account) = &self.account else { return self.open_as(None, limits).await };
+        self.open_for(self.logins.attempt_for_email(), limits).await
+    }
+
+    /// The same for a check, which tries a refused login again.
+    pub(super) async fn open_for_check(&self, limits: &StageTimeouts) -> Result<Session, SmtpFailure> {
+        self.open_for(self.logins.attempt_for_check(), limits).await
+    }
+
+    async fn open_for(&self, mut attempt: LoginAttempt<'_>, limits: &StageTimeouts) -> Result<Session, SmtpFailure> {
+        let Some(account) = &self.account else { return self.connect(limits).await };
+        require_allowed(&attempt)?;
+        let opened = self.open_with(account, &mut attempt, limits).await;
+        match &opened {
+            Ok(_) => attempt.note_accepted(),
+            Err(SmtpFailure { stage: Stage::Auth, cause: Cause::Reply(reply) }) if !reply.is_temporary() => {
+                attempt.note_refused(&format!("{} {}", reply.code_text(), reply.text()));
+            }
+            Err(_) => {}
+        }
+        opened
+    }
+
+    async fn open_with(
+        &self,
+        account: &Account,
+        attempt: &mut LoginAttempt<'_>,
+        limits: &StageTimeouts,
+    ) -> Result<Session, SmtpFailure> {
         let tokens = match &account.secret {
             Secret::Password(password) => {
-                return self.open_as(Some(account.login(Proof::Password(password))), limits).await;
+                return self.open_as(account.login(Proof::Password(password)), attempt, limits).await;
             }
             Secret::Tokens(tokens) => tokens,
         };
@@ -125,7 +155,7 @@ impl SmtpServer {
         loop {
             let token = token(tokens, limits).await?;
             let login = account.login(Proof::Token(&token, &self.host, self.port));
-            match self.open_as(Some(login), limits).await {
+            match self.open_as(login, attempt, limits).await {
                 // The token may have been revoked. A second refusal with another token means that the account is
                 // refused.
                 Err(failure) if failure.refuses_credentials() => {
@@ -140,7 +170,22 @@ impl SmtpServer {
         }
     }
 
-    async fn open_as(&self, login: Option<Login<'_>>, limits: &StageTimeouts) -> Result<Session, SmtpFailure> {
+    async fn open_as(
+        &self,
+        login: Login<'_>,
+        attempt: &mut LoginAttempt<'_>,
+        limits: &StageTimeouts,
+    ) -> Result<Session, SmtpFailure> {
+        let mut session = self.connect(limits).await?;
+        let turn = timeout_at(limits.until(Stage::Auth), attempt.wait_for_turn()).await;
+        turn.map_err(|_| SmtpFailure::lost(Stage::Auth, ConnectionLoss::Timeout))?;
+        require_allowed(attempt)?;
+        session.authenticate(&login, limits).await.map_err(|failure| login.hidden_in(failure))?;
+        Ok(session)
+    }
+
+    /// Opens a session up to the login.
+    async fn connect(&self, limits: &StageTimeouts) -> Result<Session, SmtpFailure> {
         let mut stream = self.dialer.dial(limits.until(Stage::Connect)).await?;
         if let Security::Implicit(tls) = &self.security {
             stream = tls.secure(stream, limits).await?;
@@ -150,9 +195,6 @@ impl SmtpServer {
             session.ask_for_tls(limits).await?;
             session = Session { stream: tls.secure(session.stream, limits).await?, ..session };
             session.hello(&self.hello_name, limits).await?;
-        }
-        if let Some(login) = &login {
-            session.authenticate(login, limits).await.map_err(|failure| login.hidden_in(failure))?;
         }
         Ok(session)
     }
@@ -194,6 +236,13 @@ impl Tls {
                 LocalRefusal::BadTls { why: tls::describe(reason), cause: tls::cause_of(reason) },
             ),
         })
+    }
+}
+
+fn require_allowed(attempt: &LoginAttempt<'_>) -> Result<(), SmtpFailure> {
+    match attempt.block_reason() {
+        Some(reason) => Err(SmtpFailure::local(Stage::Auth, LocalRefusal::LoginBlocked(reason))),
+        None => Ok(()),
     }
 }
 

@@ -88,6 +88,8 @@ pub(super) enum LocalRefusal {
     Injected,
     NoMechanism,
     ClearText,
+    /// The login is not tried, for this reason.
+    LoginBlocked(String),
     NoToken(NotIssued),
     Proxy(ProxyFailure),
     TooLarge,

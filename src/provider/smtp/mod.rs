@@ -45,7 +45,7 @@ use self::{
     transaction::PipeliningMemory,
     verp::Verp,
 };
-use super::{Capabilities, Provider, SettingsError, Submission, form::needs_conversion};
+use super::{Capabilities, LoginGate, Provider, SettingsError, Submission, form::needs_conversion};
 use crate::{
     config,
     delivery::{Check, Outcome, ProviderName, ProviderSignal},
@@ -112,6 +112,10 @@ impl Provider for SmtpProvider {
 
     fn check(&self) -> BoxFuture<'_, Check> {
         Box::pin(self.check_server())
+    }
+
+    fn login_gate(&self) -> Option<&LoginGate> {
+        Some(&self.server.logins)
     }
 
     fn retire(&self) {

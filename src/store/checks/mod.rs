@@ -4,7 +4,7 @@
 pub(super) mod requests;
 pub(super) mod test_emails;
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::{Database, StoreError};
 use crate::{
     config::AccountFingerprint,
-    delivery::{Check, ProviderName, StepResult},
+    delivery::{Check, HealthCause, ProviderName, StepResult},
     provider_health::{Evidence, Failure, FailureKind, with_cause},
 };
 
@@ -39,6 +39,21 @@ pub struct ProviderRecord {
     pub last_event_at: Option<OffsetDateTime>,
     /// Whether another process waits for a test of it.
     pub has_request: bool,
+    /// Set if our credentials may not make a check: no regular one is due before this time.
+    pub next_check_at: Option<OffsetDateTime>,
+    /// Its latest series of refused logins.
+    pub refused_logins: Option<RefusedLogins>,
+}
+
+/// A series of logins that a provider has refused, by all processes.
+#[derive(Clone, Copy, Debug)]
+pub struct RefusedLogins {
+    /// How many there were.
+    pub count: u32,
+    /// When the first one was refused.
+    pub first_at: OffsetDateTime,
+    /// When the last one was refused.
+    pub last_at: OffsetDateTime,
 }
 
 /// An attempt in which a provider accepted no recipient. No `Debug`, since the reply may hold an address.
@@ -120,11 +135,44 @@ impl CheckStore {
                 cause,
                 reply,
                 is_first,
-                check.failure().map_or("", |step| step.name.as_str())
+                check.failure().map_or("", |step| step.name.as_str()),
+                check.backoff.map(|backoff| began_at + backoff),
+                check.cause == Some(HealthCause::SANDBOX)
             )
             .execute(&self.database.general)
         };
         self.database.general.repeat("provider_checks", statement).await?;
+        Ok(())
+    }
+
+    /// Adds refused logins to the latest series. They begin another one if no login was refused for `series_gap`. One
+    /// statement.
+    pub async fn add_refused_logins(
+        &self,
+        provider: &ProviderName,
+        count: u16,
+        series_gap: Duration,
+    ) -> Result<(), StoreError> {
+        let now = self.database.clock.now();
+        let statement = sqlx::query!(
+            r#"
+            insert into provider_check as known (provider, refused_logins, first_login_refused_at, last_login_refused_at)
+            values ($1, $2, $3, $3)
+            on conflict (provider) do update
+            set refused_logins = excluded.refused_logins
+                    + case when known.last_login_refused_at > $4 then known.refused_logins else 0 end,
+                first_login_refused_at = case
+                    when known.last_login_refused_at > $4 then known.first_login_refused_at
+                    else excluded.first_login_refused_at
+                end,
+                last_login_refused_at = greatest(known.last_login_refused_at, excluded.last_login_refused_at)
+            "#,
+            provider.as_str(),
+            i32::from(count),
+            now,
+            now - series_gap
+        );
+        statement.execute(&self.database.general).await?;
         Ok(())
     }
 
@@ -241,6 +289,11 @@ struct RecordRow {
     account_changed_at: Option<OffsetDateTime>,
     failed_step: String,
     cleared_at: Option<OffsetDateTime>,
+    sandbox_at: Option<OffsetDateTime>,
+    next_check_at: Option<OffsetDateTime>,
+    refused_logins: i32,
+    first_login_refused_at: Option<OffsetDateTime>,
+    last_login_refused_at: Option<OffsetDateTime>,
     accepted_at: Option<OffsetDateTime>,
     last_event_at: Option<OffsetDateTime>,
     email_failed_at: Option<OffsetDateTime>,
@@ -269,6 +322,7 @@ impl RecordRow {
         let evidence = Evidence {
             check: self.checked_at.map(|at| (at, result)),
             failed_check: failure(self.check_failed_at, &self.check_cause, &self.check_reply),
+            sandbox_at: self.sandbox_at,
             passed_at: self.passed_at,
             first_passed_at: self.first_passed_at,
             accepted_at: self.accepted_at,
@@ -282,7 +336,18 @@ impl RecordRow {
             cleared_at: self.cleared_at,
             account_changed_at: self.account_changed_at,
         };
-        let Self { failed_step, chains, check_claimed_at, email_claimed_at, last_event_at, has_request, .. } = self;
-        ProviderRecord { evidence, failed_step, chains, check_claimed_at, email_claimed_at, last_event_at, has_request }
+        let count = self.refused_logins.unsigned_abs();
+        let series = self.first_login_refused_at.zip(self.last_login_refused_at);
+        ProviderRecord {
+            evidence,
+            failed_step: self.failed_step,
+            chains: self.chains,
+            check_claimed_at: self.check_claimed_at,
+            email_claimed_at: self.email_claimed_at,
+            last_event_at: self.last_event_at,
+            has_request: self.has_request,
+            next_check_at: self.next_check_at,
+            refused_logins: series.map(|(first_at, last_at)| RefusedLogins { count, first_at, last_at }),
+        }
     }
 }

@@ -5,14 +5,19 @@
 --  $4, $5  the cause and the reply, if it failed
 --  $6      whether it was the first one with the settings of its process
 --  $7      the step, if it failed
+--  $8      when the next one is due, if the credentials may not make a check. Earlier checks then prove nothing
+--  $9      whether the account is a sandbox
 insert into provider_check as known (
-    provider, checked_at, result, cause, reply, failed_step, passed_at, failed_at, first_passed_at
+    provider, checked_at, result, cause, reply, failed_step, passed_at, failed_at, first_passed_at, next_check_at,
+    sandbox_at
 )
 values (
     $1, $2::timestamptz, $3::text, $4, $5, $7,
     case when $3 = 'PASSED' then $2 end,
     case when $3 = 'FAILED' then $2 end,
-    case when $3 = 'PASSED' and $6 then $2 end
+    case when $3 = 'PASSED' and $6 then $2 end,
+    $8,
+    case when $9::boolean then $2 end
 )
 on conflict (provider) do update
 set checked_at = excluded.checked_at,
@@ -20,8 +25,13 @@ set checked_at = excluded.checked_at,
     cause = excluded.cause,
     reply = excluded.reply,
     failed_step = excluded.failed_step,
-    passed_at = greatest(known.passed_at, excluded.passed_at),
+    passed_at = case when excluded.next_check_at is null then greatest(known.passed_at, excluded.passed_at) end,
     failed_at = greatest(known.failed_at, excluded.failed_at),
-    first_passed_at = greatest(known.first_passed_at, excluded.first_passed_at)
+    first_passed_at = greatest(known.first_passed_at, excluded.first_passed_at),
+    next_check_at = excluded.next_check_at,
+    sandbox_at = case
+        when excluded.result <> 'PASSED' and excluded.next_check_at is null
+        then greatest(known.sandbox_at, excluded.sandbox_at)
+    end
 where known.checked_at is null
     or known.checked_at <= excluded.checked_at

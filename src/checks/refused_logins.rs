@@ -1,0 +1,139 @@
+//! Decides when a refused login is tried again. All processes count their refusals together, so that a relay sees
+//! fewer than five in an hour: firewalls of hosters ban an address at the fifth.
+//!
+//! The series does not end with an accepted login, which may be that of a process with another password.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+
+use super::due::{SOONER, happened_within, is_check_running};
+use crate::store::{ProviderRecord, RefusedLogins};
+
+/// After this many refusals in a series, the delay is the longest one.
+const MAX_PER_HOUR: u32 = 4;
+
+const HOUR: Duration = Duration::from_secs(60 * 60);
+
+/// A series ends if no login is refused for this long.
+pub(super) fn series_gap(account_rest: Duration) -> Duration {
+    longest_delay(account_rest) * 2
+}
+
+/// Whether a process that was not refused itself must stop logging in, since only one refusal is left for this hour.
+///
+/// `trusted_at` is when it read its settings or last logged in. If that was during the series, its password may be
+/// another one.
+pub(super) fn must_stop_logins(
+    account_rest: Duration,
+    trusted_at: OffsetDateTime,
+    record: &ProviderRecord,
+    now: OffsetDateTime,
+) -> bool {
+    let Some(refused) = &record.refused_logins else { return false };
+    refused.count + 1 >= MAX_PER_HOUR && trusted_at < refused.first_at && now < retry_at(account_rest, refused, record)
+}
+
+/// Whether a process that has stopped logging in should try it with a check. `own_check_at` is when its last check
+/// began.
+pub(super) fn is_retry_due(
+    account_rest: Duration,
+    own_check_at: Option<OffsetDateTime>,
+    record: &ProviderRecord,
+    now: OffsetDateTime,
+) -> bool {
+    if is_check_running(record, now) {
+        return false;
+    }
+    if let Some(refused) = &record.refused_logins {
+        let retry_at = retry_at(account_rest, refused, record);
+        if now < retry_at {
+            return false;
+        }
+        if own_check_at.is_none_or(|at| at < retry_at) {
+            return true;
+        }
+    }
+    // Its last check did not get as far as the login.
+    !happened_within(own_check_at, account_rest / SOONER, now)
+}
+
+/// An operator who sets the provider to `on` ends the delay.
+fn retry_at(account_rest: Duration, refused: &RefusedLogins, record: &ProviderRecord) -> OffsetDateTime {
+    match record.evidence.cleared_at {
+        Some(cleared_at) if cleared_at > refused.last_at => cleared_at,
+        _ => refused.last_at + delay(account_rest, refused.count),
+    }
+}
+
+fn delay(account_rest: Duration, refusals: u32) -> Duration {
+    if refusals >= MAX_PER_HOUR {
+        return longest_delay(account_rest);
+    }
+    (account_rest * 2_u32.pow(refusals.saturating_sub(1))).min(longest_delay(account_rest))
+}
+
+fn longest_delay(account_rest: Duration) -> Duration {
+    account_rest.max(HOUR)
+}
+
+#[cfg(test)]
+mod tests {
+    use time::macros::datetime;
+
+    use super::*;
+
+    const ACCOUNT_REST: Duration = Duration::from_secs(300);
+
+    fn at(minute: u64) -> OffsetDateTime {
+        datetime!(2026-12-01 12:00 UTC) + Duration::from_secs(60 * minute)
+    }
+
+    /// The minutes at which a relay refuses logins. Each process gets emails from its minute on.
+    fn refusals(first_emails: &[u64]) -> Vec<u64> {
+        let (mut record, mut minutes) = (ProviderRecord::default(), Vec::new());
+        let mut closed = vec![false; first_emails.len()];
+        for minute in 1..300 {
+            for (first_email, is_closed) in first_emails.iter().zip(&mut closed) {
+                *is_closed |= must_stop_logins(ACCOUNT_REST, at(0), &record, at(minute));
+                let logs_in = if *is_closed {
+                    is_retry_due(ACCOUNT_REST, None, &record, at(minute))
+                } else {
+                    minute >= *first_email
+                };
+                if logs_in {
+                    *is_closed = true;
+                    minutes.push(minute);
+                    let count = u32::try_from(minutes.len()).unwrap();
+                    record.refused_logins =
+                        Some(RefusedLogins { count, first_at: at(minutes[0]), last_at: at(minute) });
+                }
+            }
+        }
+        minutes
+    }
+
+    #[test]
+    fn the_delay_doubles_and_all_processes_together_are_refused_fewer_than_five_times_in_any_hour() {
+        assert_eq!(refusals(&[1]), [1, 6, 16, 36, 96, 156, 216, 276]);
+        for first_emails in [&[1, 1][..], &[1; 9], &[1, 40, 41, 42], &[1, 2, 7, 17, 37, 97]] {
+            let minutes = refusals(first_emails);
+            assert!(minutes.len() > 5, "{minutes:?}");
+            assert!(minutes.windows(5).all(|five| five[4] - five[0] >= 60), "{minutes:?}");
+        }
+    }
+
+    #[test]
+    fn other_settings_an_accepted_login_and_an_operator_end_the_wait() {
+        let refused_logins = Some(RefusedLogins { count: 4, first_at: at(1), last_at: at(36) });
+        let mut record = ProviderRecord { refused_logins, ..ProviderRecord::default() };
+        assert!(must_stop_logins(ACCOUNT_REST, at(0), &record, at(40)));
+        assert!(!must_stop_logins(ACCOUNT_REST, at(2), &record, at(40)));
+        assert!(!is_retry_due(ACCOUNT_REST, Some(at(36)), &record, at(40)));
+        record.evidence.cleared_at = Some(at(40));
+        assert!(is_retry_due(ACCOUNT_REST, Some(at(36)), &record, at(40)));
+        // That check got no connection.
+        assert!(!is_retry_due(ACCOUNT_REST, Some(at(40)), &record, at(40)));
+        assert!(is_retry_due(ACCOUNT_REST, Some(at(40)), &record, at(41)));
+    }
+}

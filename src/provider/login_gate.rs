@@ -1,0 +1,116 @@
+//! Keeps an adapter from repeating a login that its server has refused. Many relays ban an address after a few.
+//!
+//! A refused login closes the gate. Emails then fail without a connection, and only a check logs in. If that login is
+//! accepted, the gate opens. [`crate::checks`] decides for all processes when such a check is due.
+
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::{
+    sync::{Mutex as AsyncMutex, MutexGuard},
+    time::Instant,
+};
+
+/// For this long after an accepted login, others may run concurrently. Later the password may have expired, so one
+/// login goes first.
+const TRUSTED_FOR: Duration = Duration::from_secs(10);
+
+/// Whether an adapter may log in, and what became of its logins.
+#[derive(Default)]
+pub struct LoginGate {
+    state: Mutex<GateState>,
+    /// Held by the login that goes first.
+    turn: AsyncMutex<()>,
+}
+
+#[derive(Default)]
+struct GateState {
+    /// Why the gate is closed; `None` while it is open.
+    closed_for: Option<String>,
+    accepted_at: Option<Instant>,
+    /// The refusals that other processes do not know of yet.
+    unshared: u16,
+}
+
+/// One login, from before its connection to its result.
+pub(super) struct LoginAttempt<'a> {
+    gate: &'a LoginGate,
+    /// Whether it tries the login although the gate is closed.
+    is_retry: bool,
+    turn: Option<MutexGuard<'a, ()>>,
+}
+
+impl LoginGate {
+    /// Whether only a check logs in.
+    pub fn is_closed(&self) -> bool {
+        self.state.lock().closed_for.is_some()
+    }
+
+    /// Closes the gate because other processes were refused.
+    pub fn close(&self) {
+        self.state.lock().closed_for.get_or_insert_with(|| "the logins of other processes were refused".to_owned());
+    }
+
+    /// When a login was last accepted.
+    pub fn accepted_at(&self) -> Option<Instant> {
+        self.state.lock().accepted_at
+    }
+
+    /// Whether there are refusals that other processes do not know of yet.
+    pub fn has_unshared(&self) -> bool {
+        self.state.lock().unshared > 0
+    }
+
+    /// Takes the number of those refusals.
+    pub fn take_unshared(&self) -> u16 {
+        std::mem::take(&mut self.state.lock().unshared)
+    }
+
+    /// Returns refusals that could not be shared.
+    pub fn restore_unshared(&self, count: u16) {
+        let mut state = self.state.lock();
+        state.unshared = state.unshared.saturating_add(count);
+    }
+
+    pub(super) fn attempt_for_email(&self) -> LoginAttempt<'_> {
+        LoginAttempt { gate: self, is_retry: false, turn: None }
+    }
+
+    pub(super) fn attempt_for_check(&self) -> LoginAttempt<'_> {
+        LoginAttempt { gate: self, is_retry: self.is_closed(), turn: None }
+    }
+
+    fn is_trusted(&self) -> bool {
+        let state = self.state.lock();
+        state.closed_for.is_none() && state.accepted_at.is_some_and(|at| at.elapsed() < TRUSTED_FOR)
+    }
+}
+
+impl LoginAttempt<'_> {
+    /// Why it must not log in, if the gate is closed for it.
+    pub(super) fn block_reason(&self) -> Option<String> {
+        if self.is_retry { None } else { self.gate.state.lock().closed_for.clone() }
+    }
+
+    /// Waits for the result of the login that goes first, or becomes that login.
+    pub(super) async fn wait_for_turn(&mut self) {
+        let gate = self.gate;
+        if self.turn.is_none() && !gate.is_trusted() {
+            let turn = gate.turn.lock().await;
+            self.turn = (!gate.is_trusted()).then_some(turn);
+        }
+    }
+
+    pub(super) fn note_accepted(self) {
+        let mut state = self.gate.state.lock();
+        state.closed_for = None;
+        state.accepted_at = Some(Instant::now());
+    }
+
+    /// `reply` must hold no secret.
+    pub(super) fn note_refused(self, reply: &str) {
+        let mut state = self.gate.state.lock();
+        state.closed_for = Some(format!("the last login was refused with {reply}"));
+        state.unshared = state.unshared.saturating_add(1);
+    }
+}
