@@ -33,7 +33,7 @@ use time::OffsetDateTime;
 use tokio::time::Instant;
 
 /// Settings for that server, in clear text and with timeouts for a slow machine.
-fn settings(server: SocketAddr) -> config::SmtpProvider {
+pub fn settings(server: SocketAddr) -> config::SmtpProvider {
     config::SmtpProvider {
         host: server.ip().to_string(),
         port: Some(server.port()),
@@ -63,7 +63,7 @@ fn impatient(server: SocketAddr) -> config::SmtpProvider {
     config::SmtpProvider { connect_timeout: little, command_timeout: little, data_timeout: little, ..settings(server) }
 }
 
-fn provider(settings: &config::SmtpProvider) -> SmtpProvider {
+pub fn provider(settings: &config::SmtpProvider) -> SmtpProvider {
     let password = settings.username.as_ref().map(|_| SecretString::from("secret"));
     let settings = config::SmtpProvider { password, ..settings.clone() };
     SmtpProvider::new(ProviderName::new("relay"), &settings).expect("settings that work")

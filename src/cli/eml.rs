@@ -1,4 +1,4 @@
-//! Reads the .eml file of `postrider send --eml` as an email of the API.
+//! Reads the .eml file of `postrider send --eml` as a request of the API.
 
 use std::{panic, path::Path};
 
@@ -9,14 +9,16 @@ use crate::{
     proto::v1,
 };
 
-pub(super) fn read(path: &Path) -> Result<v1::Email, CommandError> {
+pub(super) fn read(path: &Path) -> Result<v1::SendEmailRequest, CommandError> {
     let file = read_file(path)?;
+    let sensitive = eml::is_sensitive(file.clone());
     // A panic of the parser is reported like any other mistake in the file, so the hook must not print it.
     let hook = panic::take_hook();
     panic::set_hook(Box::new(|_| {}));
     let draft = eml::read(file);
     panic::set_hook(hook);
-    draft.map(email).map_err(|cause| CommandError::Usage(format!("{}: {cause}", path.display())))
+    let draft = draft.map_err(|cause| CommandError::Usage(format!("{}: {cause}", path.display())))?;
+    Ok(v1::SendEmailRequest { email: Some(email(draft)), sensitive, ..Default::default() })
 }
 
 fn email(draft: Draft) -> v1::Email {

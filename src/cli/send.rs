@@ -181,7 +181,7 @@ impl Send {
     fn request(&self) -> Result<v1::SendEmailRequest, CommandError> {
         let mut request = match (&self.request, &self.eml) {
             (Some(path), _) => input_files::read(path)?,
-            (None, Some(path)) => v1::SendEmailRequest { email: Some(eml::read(path)?), ..Default::default() },
+            (None, Some(path)) => eml::read(path)?,
             (None, None) => v1::SendEmailRequest::default(),
         };
         self.add_envelope(&mut request)?;

@@ -7,7 +7,10 @@
 use std::iter;
 
 use super::{headers::Decoder, on_one_line};
-use crate::{message::EmailAddress, policy::MAX_DISPLAY_NAME};
+use crate::{
+    message::{AddressError, EmailAddress},
+    policy::MAX_DISPLAY_NAME,
+};
 
 /// The most bytes of a display name that are decoded.
 const MAX_NAME_BYTES: usize = 4 * 1024;
@@ -43,8 +46,18 @@ impl Entry {
 
     /// Its address, if it has a valid one.
     pub(super) fn address(&self) -> Option<EmailAddress> {
+        self.parsed()?.ok()
+    }
+
+    /// Its address, or why that is invalid; `None` if the entry is malformed.
+    pub(super) fn parsed(&self) -> Option<Result<EmailAddress, AddressError>> {
         let written = self.bracketed.as_ref().unwrap_or(&self.outside);
-        EmailAddress::parse(str::from_utf8(written).ok().filter(|_| !self.is_malformed)?).ok()
+        Some(EmailAddress::parse(str::from_utf8(written).ok().filter(|_| !self.is_malformed)?))
+    }
+
+    /// Whether it has angle brackets.
+    pub(super) fn is_bracketed(&self) -> bool {
+        self.bracketed.is_some()
     }
 
     /// Whether it has an `@`, so that some program may find an address in it.

@@ -11,8 +11,14 @@ use crate::{message::MediaType, policy::DraftAttachment};
 /// Alternative text formats that only some programs show.
 pub(super) const OTHER_FORMS: [&str; 4] = ["text/enriched", "text/richtext", "text/watch-html", "text/x-amp-html"];
 
+/// The name of a file that has none, and no well-known type.
+pub(super) const NO_NAME: &str = "attachment";
+
 /// The files of an email. The HTML is changed to refer to each inline image by its Content-ID.
 pub(super) fn read(source: &Source, message: &Message<'_>, html: &mut String) -> Vec<DraftAttachment> {
+    if message.attachments.is_empty() {
+        return Vec::new();
+    }
     let located = images::refer_by_id(html, message);
     let shown = images::shown_ids(html);
     let left_out = parts_left_out(message);
@@ -95,7 +101,7 @@ fn default_name(content_type: &str) -> String {
         "application/pdf" => "attachment.pdf".to_owned(),
         "image/jpeg" => "image.jpg".to_owned(),
         image @ ("image/png" | "image/gif" | "image/webp") => image.replace('/', "."),
-        _ => "attachment".to_owned(),
+        _ => NO_NAME.to_owned(),
     }
 }
 

@@ -1,52 +1,90 @@
 //! Makes the text and the HTML of an email. It may have several bodies of both kinds, with files between them.
 
-use mail_parser::{Message, MessagePartId, MimeHeaders as _, decoders::html::html_to_text};
+use std::borrow::Cow;
+
+use mail_parser::{Message, MessagePart, MessagePartId, MimeHeaders as _, decoders::html::html_to_text};
 
 use super::{Source, charset, content, declared_charset, flowed, images};
 
-enum Body {
+/// A decoded body.
+pub(super) enum Body {
     Text(String),
     Html(String),
 }
 
-/// The text, with each body that exists only as HTML converted. It is empty if the sender wrote none.
+impl Body {
+    pub(super) fn is_html(&self) -> bool {
+        matches!(self, Self::Html(_))
+    }
+
+    pub(super) fn as_str(&self) -> &str {
+        let (Self::Text(text) | Self::Html(text)) = self;
+        text
+    }
+
+    /// The body of this part with LF as line end, and a line for each flowed paragraph. Returns `None` for a blank one,
+    /// which some programs put around files.
+    pub(super) fn normalized(mut self, part: &MessagePart<'_>) -> Option<Self> {
+        let (Self::Text(text) | Self::Html(text)) = &mut self;
+        // An email must give the same request whatever line ends it was saved with.
+        *text = text.replace("\r\n", "\n");
+        let parameter = |name: &str| part.content_type().and_then(|declared| declared.attribute(name));
+        let is = |name: &str, value: &str| parameter(name).is_some_and(|given| given.eq_ignore_ascii_case(value));
+        if is("format", "flowed") {
+            *text = flowed::unwrap(text, is("delsp", "yes"));
+        }
+        let is_blank = text.trim().is_empty();
+        (!is_blank).then_some(self)
+    }
+}
+
+/// The text of a file.
 pub(super) fn text(source: &Source, message: &Message<'_>) -> Result<String, String> {
-    let bodies = read(source, message, &message.text_body)?;
-    let is_written = bodies.iter().any(|body| matches!(body, Body::Text(_)));
-    let texts = bodies.into_iter().filter(|_| is_written).map(|body| match body {
-        Body::Text(text) => text,
-        Body::Html(html) => to_text(&html),
-    });
-    Ok(texts.collect::<Vec<_>>().join("\n"))
+    Ok(as_text(&read(source, message, &message.text_body)?.iter().collect::<Vec<_>>()))
 }
 
-/// The HTML, with each body that exists only as text converted. It is empty if the sender wrote none.
+/// The HTML of a file.
 pub(super) fn html(source: &Source, message: &Message<'_>) -> Result<String, String> {
-    let bodies = read(source, message, &message.html_body)?;
-    let is_written = bodies.iter().any(|body| matches!(body, Body::Html(_)));
-    let pages = bodies.into_iter().filter(|_| is_written).map(|body| match body {
-        Body::Text(text) => to_html(&text),
-        Body::Html(html) => html,
-    });
-    Ok(pages.collect::<Vec<_>>().join("\n"))
+    Ok(as_html(&read(source, message, &message.html_body)?.iter().collect::<Vec<_>>()))
 }
 
-/// Decodes the bodies among these parts, except for blank ones, which some programs put around files.
+/// The bodies as one text, with each HTML body converted. It is empty if the sender wrote no text.
+pub(super) fn as_text(bodies: &[&Body]) -> String {
+    let is_written = bodies.iter().any(|body| !body.is_html());
+    let texts = bodies.iter().filter(|_| is_written).map(|body| match body {
+        Body::Text(text) => Cow::Borrowed(text.as_str()),
+        Body::Html(html) => Cow::Owned(to_text(html)),
+    });
+    texts.collect::<Vec<_>>().join("\n")
+}
+
+/// The bodies as HTML, with each text converted. It is empty if the sender wrote no HTML.
+pub(super) fn as_html(bodies: &[&Body]) -> String {
+    let is_written = bodies.iter().any(|body| body.is_html());
+    let pages = bodies.iter().filter(|_| is_written).map(|body| match body {
+        Body::Text(text) => Cow::Owned(to_html(text)),
+        Body::Html(html) => Cow::Borrowed(html.as_str()),
+    });
+    pages.collect::<Vec<_>>().join("\n")
+}
+
+/// How many bytes a text gains at most when [`as_html`] escapes it.
+pub(super) fn growth_as_html(text: &str) -> usize {
+    4 * text.bytes().filter(|byte| matches!(byte, b'&' | b'<' | b'>' | b'\n')).count()
+}
+
+/// Decodes the bodies among these parts.
 fn read(source: &Source, message: &Message<'_>, parts: &[MessagePartId]) -> Result<Vec<Body>, String> {
-    let parts = parts.iter().filter_map(|id| message.part(*id)).filter(|part| part.is_text());
-    let bodies = parts.map(|part| -> Result<Body, String> {
+    let mut bodies = Vec::new();
+    for part in parts.iter().filter_map(|id| message.part(*id)).filter(|part| part.is_text()) {
         let content = content(message, part);
         let of_page = || charset::of_page(&content).filter(|_| part.is_text_html());
         let charset = declared_charset(source, part).map(str::to_owned).or_else(of_page);
-        // An email must give the same request whatever line ends it was saved with.
-        let text = charset::decode(&content, charset.as_deref())?.replace("\r\n", "\n");
-        let parameter = |name: &str| part.content_type().and_then(|declared| declared.attribute(name));
-        let is = |name: &str, value: &str| parameter(name).is_some_and(|given| given.eq_ignore_ascii_case(value));
-        let text = if is("format", "flowed") { flowed::unwrap(&text, is("delsp", "yes")) } else { text };
-        Ok(if part.is_text_html() { Body::Html(text) } else { Body::Text(text) })
-    });
-    let is_blank = |body: &Body| matches!(body, Body::Text(text) | Body::Html(text) if text.trim().is_empty());
-    bodies.filter(|body| !body.as_ref().is_ok_and(is_blank)).collect()
+        let text = charset::decode(&content, charset.as_deref())?;
+        let body = if part.is_text_html() { Body::Html(text) } else { Body::Text(text) };
+        bodies.extend(body.normalized(part));
+    }
+    Ok(bodies)
 }
 
 fn to_html(text: &str) -> String {

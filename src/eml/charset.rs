@@ -1,6 +1,6 @@
-//! Decodes the parts of an .eml file by the charset that each one names.
+//! Decodes texts by the charset that each one names.
 //!
-//! Text that cannot be decoded is an error, so that no email is sent with wrong characters.
+//! In an .eml file, text that cannot be decoded is an error. A submitted email is read as a mail client shows it.
 
 use mail_parser::decoders::charsets::map::charset_decoder;
 
@@ -8,11 +8,6 @@ use mail_parser::decoders::charsets::map::charset_decoder;
 /// Japanese programs switch to that (RFC 1468).
 pub(super) fn decode(bytes: &[u8], charset: Option<&str>) -> Result<String, String> {
     let named = charset.map(str::trim).filter(|name| !name.is_empty());
-    // ASCII, and names that programs use for an unknown charset.
-    let is_unknown = |name: &str| {
-        let nothing = ["us-ascii", "ascii", "ansi_x3.4-1968", "unknown-8bit", "x-unknown", "unknown"];
-        nothing.iter().any(|known| name.eq_ignore_ascii_case(known))
-    };
     let is_japanese = || bytes.windows(2).any(|pair| matches!(pair, b"\x1b$" | b"\x1b("));
     let charset = named.filter(|name| !is_unknown(name));
     // The coloured output of a program has one of these sequences too.
@@ -28,6 +23,22 @@ pub(super) fn decode(bytes: &[u8], charset: Option<&str>) -> Result<String, Stri
         Some(name) => format!("a text cannot be read as {name:?}, the charset that it names"),
         None => "a text names no charset and is not UTF-8".to_owned(),
     })
+}
+
+/// Reads text that [`decode`] refuses. If it has characters of UTF-8, or names another known charset, each wrong byte
+/// becomes U+FFFD. Any other text is read as windows-1252.
+pub(super) fn decode_lossy(bytes: &[u8], charset: Option<&str>) -> String {
+    let named = charset.map(str::trim).filter(|name| !is_unknown(name) && !is_utf8(name));
+    match named.and_then(|name| read_lossy(bytes, name)) {
+        Some(text) if str::from_utf8(bytes).is_err() || bytes.is_ascii() => text,
+        _ if bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii()) => String::from_utf8_lossy(bytes).into_owned(),
+        _ => western(bytes),
+    }
+}
+
+/// Reads windows-1252, in which every byte is a character.
+pub(super) fn western(bytes: &[u8]) -> String {
+    encoding_rs::WINDOWS_1252.decode_without_bom_handling(bytes).0.into_owned()
 }
 
 /// The charset in the `<meta>` element of an HTML page, which is near its beginning.
@@ -46,6 +57,12 @@ pub(super) fn named(text: &[u8]) -> impl Iterator<Item = String> {
         name.take_while(|c| c.is_ascii_alphanumeric() || "-_:.".contains(*c)).take(64).collect::<String>()
     });
     names.filter(|name| !name.is_empty() && !name.to_ascii_lowercase().starts_with("utf-16"))
+}
+
+/// Whether the name is that of ASCII, or one that programs use for an unknown charset.
+fn is_unknown(charset: &str) -> bool {
+    let nothing = ["us-ascii", "ascii", "ansi_x3.4-1968", "unknown-8bit", "x-unknown", "unknown"];
+    nothing.iter().any(|known| charset.eq_ignore_ascii_case(known))
 }
 
 fn is_utf8(charset: &str) -> bool {
@@ -68,8 +85,12 @@ const ALIASES: [(&str, &str); 11] = [
 ];
 
 fn read(bytes: &[u8], charset: &str) -> Option<String> {
+    read_lossy(bytes, charset).filter(|text| !text.contains('\u{fffd}'))
+}
+
+/// Returns `None` if the charset is unknown.
+fn read_lossy(bytes: &[u8], charset: &str) -> Option<String> {
     let lower = charset.to_ascii_lowercase();
     let alias = ALIASES.iter().find(|(_, names)| names.split(' ').any(|name| name == lower));
-    let text = charset_decoder(alias.map_or(charset, |(known, _)| known).as_bytes())?(bytes);
-    (!text.contains('\u{fffd}')).then_some(text)
+    Some(charset_decoder(alias.map_or(charset, |(known, _)| known).as_bytes())?(bytes))
 }

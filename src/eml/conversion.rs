@@ -1,111 +1,91 @@
 //! Converts a submitted email to fields, for a provider that cannot carry its original, and for people to look at.
 
-use std::{
-    borrow::Cow,
-    collections::HashSet,
-    panic::{AssertUnwindSafe, catch_unwind},
-};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use bytes::Bytes;
-use mail_parser::{DateTime, Message, MessagePart, MimeHeaders as _, PartType};
+use mail_parser::{DateTime, MimeHeaders as _};
 
 use super::{
-    Source, attachments, bodies,
+    content::{self, Content},
     fields::{Head, OtherLine},
     headers::Decoder,
     on_one_line,
     structure::{Part, Reader, SMIME},
-    submitted::{MAX_SUBJECT_BYTES, subject},
+    submitted::{MAX_SUBJECT_BYTES, reply_to, subject},
 };
 use crate::{
     message::{
-        Attachment, ConversionError, Converted, Email, EmailHeader, HeaderKind, MAX_TOKEN, Origin, Original, unfold,
+        ConversionError, Converted, Email, EmailHeader, HeaderKind, MAX_TOKEN, Origin, Original, Repair, Repairs,
+        unfold,
     },
-    policy::{self, Draft, DraftHeader, DraftMailbox, PartRole, Policy, Violations, filled},
+    policy::{self, DraftHeader, MAX_HEADER_BYTES, MAX_HEADERS, MAX_SUBJECT},
 };
 
-const UNREADABLE: ConversionError = ConversionError::Invalid("its parts cannot be read");
-
 /// The most bytes of a header that is decoded. `SendEmail` refuses a larger one, however it was encoded.
-const MAX_HEADER_BYTES: usize = 40 * 1024;
+const MAX_ENCODED_BYTES: usize = 40 * 1024;
 
 /// The converted form of a submitted email, with [`Origin::Converted`]. It has the same mailboxes in the same order. It
 /// does not depend on the settings, so an email that could be converted when it was accepted always can.
 ///
-/// Any other email is returned as it is.
+/// Fails if it is signed or encrypted. Any other email than a submitted one is returned as it is.
 pub fn convert(email: &Email) -> Result<Email, ConversionError> {
     let Some(original) = email.original() else { return Ok(email.clone()) };
-    catch_unwind(AssertUnwindSafe(|| convert_original(email, original))).unwrap_or(Err(UNREADABLE))
+    let mut converted = read(email, original, protection)?;
+    if converted.text.is_none() && converted.html.is_none() {
+        // Emails from scanners contain only attachments, but most providers require a text.
+        converted.text = Some("\n".to_owned());
+    }
+    Ok(converted)
 }
 
 /// What can be read of a submitted email as fields, for people to look at. It also reads one that cannot be converted:
-/// signatures and the parts of reports are attachments, and a text that is not in its charset is read as windows-1252.
+/// signatures and encrypted parts are attachments.
 pub fn preview(email: &Email) -> Email {
     let Some(original) = email.original() else { return email.clone() };
-    let partly = || catch_unwind(AssertUnwindSafe(|| preview_original(email, original))).ok().flatten();
-    convert(email).ok().or_else(partly).unwrap_or_else(|| email.clone())
+    convert(email).or_else(|_| read(email, original, |_| None)).unwrap_or_else(|_| email.clone())
 }
 
-fn convert_original(email: &Email, original: &Original) -> Result<Email, ConversionError> {
-    let decoder = Decoder::new(&original.mime);
-    let head = Head::read(&original.mime, OtherLine::BeginsBody).ok_or(UNREADABLE)?;
-    let parts = Reader::new(&decoder).read(&original.mime).map_err(|_| UNREADABLE)?;
-    if let Some(obstacle) = parts.iter().find_map(obstacle) {
-        return Err(obstacle);
-    }
-    let mut draft = read_content(&parts, None)?;
-    if draft.text.is_empty() && draft.html.is_empty() {
-        if parts.iter().any(Part::is_other_form) {
-            return Err(ConversionError::Invalid("its text is neither plain text nor HTML"));
+/// Fails with the first error that `check` returns for a part. A panic of a decoder is an error too.
+fn read(
+    email: &Email,
+    original: &Original,
+    check: fn(&Part) -> Option<ConversionError>,
+) -> Result<Email, ConversionError> {
+    let read = || {
+        let decoder = Decoder::new(&original.mime);
+        let parts = Reader::new(&decoder).read(&original.mime).map_err(|_| ConversionError::Unreadable)?;
+        match parts.iter().find_map(check) {
+            Some(error) => Err(error),
+            None => as_fields(email, original, &parts, &decoder).ok_or(ConversionError::Unreadable),
         }
-        // Emails from scanners contain only attachments, but most providers require a text.
-        draft.text.push('\n');
-    }
-    if head.first("Subject").is_some_and(|value| value.len() > MAX_SUBJECT_BYTES) {
-        return Err(ConversionError::Invalid(LONG_SUBJECT));
-    }
-    if draft.attachments.iter().any(|file| file.content.is_empty()) {
-        return Err(ConversionError::Invalid("a file is empty"));
-    }
-    // The mailboxes were checked when the email was accepted. The sender stands in for them here.
-    let sender = DraftMailbox { address: email.from.address.as_str().to_owned(), name: String::new() };
-    (draft.from, draft.to) = (Some(sender.clone()), vec![sender]);
-    (draft.subject, draft.headers) = (subject(&head, &decoder), headers(&head, &decoder));
-    let Email { text, html, attachments, headers, .. } =
-        Policy::without_settings().admit(draft).map_err(|violations| refusal(&violations))?;
-    Ok(Email { text, html, attachments, headers, origin: origin(&head, original, &decoder), ..email.clone() })
+    };
+    catch_unwind(AssertUnwindSafe(read)).unwrap_or(Err(ConversionError::Unreadable))
 }
 
-fn preview_original(email: &Email, original: &Original) -> Option<Email> {
-    let decoder = Decoder::new(&original.mime);
+fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decoder<'_>) -> Option<Email> {
     let head = Head::read(&original.mime, OtherLine::BeginsBody)?;
-    let parts = Reader::new(&decoder).read(&original.mime).ok()?;
-    let draft = read_content(&parts, None).or_else(|_| read_content(&parts, Some(&decoder))).ok()?;
-    let attachments = draft.attachments.into_iter().map(|file| Attachment {
-        filename: file.filename,
-        content_type: filled(file.content_type).unwrap_or_else(|| "application/octet-stream".to_owned()),
-        content: file.content,
-        content_id: filled(file.content_id),
-    });
-    let headers = headers(&head, &decoder).into_iter().map(|DraftHeader { name, value }| EmailHeader { name, value });
-    Some(Email {
-        text: filled(draft.text),
-        html: filled(draft.html),
-        attachments: attachments.collect(),
-        headers: headers.collect(),
-        origin: origin(&head, original, &decoder),
-        ..email.clone()
-    })
+    let mut repairs = Repairs::new();
+    let Content { text, html, attachments } = content::read(parts, &mut repairs)?;
+    let headers = within_limits(headers(&head, decoder), &mut repairs);
+    // The subject and the mailboxes were read when the email was accepted.
+    let is_subject_cut = head.first("Subject").is_some_and(|value| value.len() > MAX_SUBJECT_BYTES)
+        || subject(&head, decoder).chars().count() > MAX_SUBJECT;
+    let found = [
+        (Repair::SubjectCut, is_subject_cut),
+        (Repair::ReplyTo, reply_to(&head, decoder).nth(email.reply_to.len()).is_some()),
+        (Repair::RepeatedHeader, ["Subject", "Content-Type"].iter().any(|name| head.all(name).count() > 1)),
+        (Repair::Report, parts.iter().any(|part| part.description.essence == "multipart/report")),
+    ];
+    repairs.extend(found.into_iter().filter_map(|(repair, is_made)| is_made.then_some(repair)));
+    Some(Email { text, html, attachments, headers, origin: origin(&head, original, decoder, repairs), ..email.clone() })
 }
 
 /// Why an email with this part cannot be converted.
-fn obstacle(part: &Part) -> Option<ConversionError> {
+fn protection(part: &Part) -> Option<ConversionError> {
     match part.description.essence.as_str() {
         "multipart/signed" => Some(ConversionError::Signed),
         "multipart/encrypted" => Some(ConversionError::Encrypted),
-        "multipart/report" => Some(ConversionError::Report),
         essence if SMIME.contains(&essence) => {
-            let parsed = MessagePart { headers: part.description.headers.clone(), ..Default::default() };
+            let parsed = part.parsed();
             let kind = parsed.content_type().and_then(|declared| declared.attribute("smime-type"));
             let is_signed = kind.is_some_and(|kind| kind.eq_ignore_ascii_case("signed-data"));
             Some(if is_signed { ConversionError::Signed } else { ConversionError::Encrypted })
@@ -114,57 +94,9 @@ fn obstacle(part: &Part) -> Option<ConversionError> {
     }
 }
 
-/// The text, the HTML and the attachments, made as from an .eml file. With `guess`, the bodies are read like headers,
-/// in whichever charset fits.
-fn read_content(parts: &[Part], guess: Option<&Decoder<'_>>) -> Result<Draft, ConversionError> {
-    let contents = parts.iter().map(|part| match (part.role, guess) {
-        (None, _) => Ok(Bytes::new()),
-        (Some(PartRole::Body), Some(decoder)) => part.content().map(|text| decoder.utf8(&text).into_owned().into()),
-        (Some(_), _) => part.content(),
-    });
-    let contents: Vec<Bytes> = contents.collect::<Result<_, _>>().map_err(|_| UNREADABLE)?;
-    let message = as_parsed(parts, &contents).ok_or(UNREADABLE)?;
-    let [of_bodies, of_files] =
-        [guess.is_some(), false].map(|is_utf8_throughout| Source { bytes: Vec::new(), is_utf8_throughout });
-    let mut html = bodies::html(&of_bodies, &message).map_err(|_| ConversionError::Charset)?;
-    let text = bodies::text(&of_bodies, &message).map_err(|_| ConversionError::Charset)?;
-    let attachments = attachments::read(&of_files, &message, &mut html);
-    Ok(Draft { text, html, attachments, ..Default::default() })
-}
-
-/// The parts in the form of the parser's result. Each is a body, an attachment, a multipart or another form of the
-/// text.
-fn as_parsed<'a>(parts: &[Part], contents: &'a [Bytes]) -> Option<Message<'a>> {
-    let is_body = |part: &Part| part.role == Some(PartRole::Body) && !part.is_other_form();
-    let is_html = |part: &Part| part.description.essence == "text/html";
-    let forms: HashSet<(usize, bool)> =
-        parts.iter().filter(|part| is_body(part)).filter_map(|part| Some((part.alternative?, is_html(part)))).collect();
-    let (mut message, mut texts) = (Message::default(), Vec::new());
-    for ((part, content), id) in parts.iter().zip(contents).zip(0..) {
-        let mut parsed = MessagePart { headers: part.description.headers.clone(), ..Default::default() };
-        if is_body(part) {
-            // The readers of bodies take the bytes from the raw message, and decode the charset themselves.
-            parsed.offset_body = texts.len().try_into().ok()?;
-            texts.extend_from_slice(content);
-            parsed.offset_end = texts.len().try_into().ok()?;
-            parsed.body = if is_html(part) { PartType::Html("".into()) } else { PartType::Text("".into()) };
-            // A body without an alternative of the other kind belongs to the text and to the HTML.
-            let is_alone = part.alternative.is_none_or(|around| !forms.contains(&(around, !is_html(part))));
-            message.html_body.extend((is_alone || is_html(part)).then_some(id));
-            message.text_body.extend((is_alone || !is_html(part)).then_some(id));
-        } else if part.role.is_some_and(|role| role != PartRole::Body) {
-            parsed.body = PartType::Binary(Cow::Borrowed(content));
-            message.attachments.push(id);
-        }
-        message.parts.push(parsed);
-    }
-    message.raw_message = texts.into();
-    Some(message)
-}
-
 /// The headers that `SendEmail` would accept, decoded.
-fn headers(head: &Head<'_>, decoder: &Decoder<'_>) -> Vec<DraftHeader> {
-    let headers = head.fields.iter().filter(|field| field.value.len() <= MAX_HEADER_BYTES).map(|field| {
+fn headers(head: &Head<'_>, decoder: &Decoder<'_>) -> Vec<EmailHeader> {
+    let headers = head.fields.iter().filter(|field| field.value.len() <= MAX_ENCODED_BYTES).map(|field| {
         let written = decoder.utf8(field.value);
         let value = match HeaderKind::of(field.name) == HeaderKind::Text || written.contains("=?") {
             true => on_one_line(&decoder.text(field.value)),
@@ -172,10 +104,27 @@ fn headers(head: &Head<'_>, decoder: &Decoder<'_>) -> Vec<DraftHeader> {
         };
         DraftHeader { name: field.name.to_owned(), value }
     });
-    headers.filter(policy::accepts_header).collect()
+    headers.filter_map(|header| policy::accepted_header(&header)).collect()
 }
 
-fn origin(head: &Head<'_>, original: &Original, decoder: &Decoder<'_>) -> Origin {
+/// As many headers as `SendEmail` would accept, in their order. Extensions (`X-…`) are left out first.
+fn within_limits(headers: Vec<EmailHeader>, repairs: &mut Repairs) -> Vec<EmailHeader> {
+    let count = headers.len();
+    let mut headers: Vec<(usize, EmailHeader)> = headers.into_iter().enumerate().collect();
+    headers.sort_by_key(|(_, header)| header.name.starts_with("X-") || header.name.starts_with("x-"));
+    let mut free_bytes = MAX_HEADER_BYTES;
+    headers.retain(|(_, EmailHeader { name, value })| {
+        let left = free_bytes.checked_sub(name.len() + value.len());
+        free_bytes = left.unwrap_or(free_bytes);
+        left.is_some()
+    });
+    headers.truncate(MAX_HEADERS);
+    headers.sort_by_key(|(index, _)| *index);
+    repairs.extend((headers.len() < count).then_some(Repair::HeaderLeftOut));
+    headers.into_iter().map(|(_, header)| header).collect()
+}
+
+fn origin(head: &Head<'_>, original: &Original, decoder: &Decoder<'_>, repairs: Repairs) -> Origin {
     let printable = |name: &str| {
         let value = decoder.text(head.first(name).filter(|value| value.len() <= 4 * MAX_TOKEN)?);
         (value.len() <= MAX_TOKEN && value.bytes().all(|byte| matches!(byte, b' '..=b'~'))).then_some(value)
@@ -186,21 +135,7 @@ fn origin(head: &Head<'_>, original: &Original, decoder: &Decoder<'_>) -> Origin
         (!id.is_empty() && !id.contains([' ', '<', '>'])).then(|| format!("<{id}>"))
     });
     let date = printable("Date").filter(|date| DateTime::parse_rfc822(date).is_some_and(|date| date.is_valid()));
-    Origin::Converted(Box::new(Converted { message_id, date, mail_from: original.mail_from.clone() }))
-}
-
-const LONG_SUBJECT: &str = "the subject is too long";
-
-/// The reason for which `SendEmail` would refuse the converted form.
-fn refusal(violations: &Violations) -> ConversionError {
-    let field = violations.listed().first().map_or("", |violation| violation.field.as_str());
-    ConversionError::Invalid(match field.rsplit('.').next().unwrap_or_default() {
-        "subject" => LONG_SUBJECT,
-        "headers" => "it has too many headers",
-        "filename" => "the name of a file is too long or invalid",
-        "content_id" => "a Content-ID is invalid, or two files have the same",
-        _ => "a part cannot be attached as a file",
-    })
+    Origin::Converted(Box::new(Converted { message_id, date, mail_from: original.mail_from.clone(), repairs }))
 }
 
 #[cfg(test)]

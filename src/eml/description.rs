@@ -18,6 +18,7 @@ const MAX_VALUE_BYTES: usize = 4 * 1024;
 const MAX_NAMES: usize = 4;
 
 /// What a part is.
+#[derive(Clone)]
 pub(super) struct Description {
     /// Type and subtype in lower case; empty if the header has no valid ones.
     pub(super) essence: String,
@@ -37,9 +38,11 @@ pub(super) struct Description {
 impl Description {
     /// `default_type` is that of a part without Content-Type. The error is the description of a violation.
     pub(super) fn read(head: &Head<'_>, default_type: &str, decoder: &Decoder<'_>) -> Result<Self, String> {
-        let (declared, disposition) = (only(head, "Content-Type")?, only(head, "Content-Disposition")?);
+        let (declared, disposition) =
+            (first(head, "Content-Type", is_same_type)?, first(head, "Content-Disposition", |_, _| false)?);
         let essence = if declared.is_empty() { default_type.to_owned() } else { essence(declared)? };
-        let encoding = String::from_utf8_lossy(only(head, "Content-Transfer-Encoding")?).to_ascii_lowercase();
+        let encoding = first(head, "Content-Transfer-Encoding", is_same_encoding)?;
+        let encoding = String::from_utf8_lossy(encoding).to_ascii_lowercase();
         if is_unsupported(&encoding) || encoding.contains("=?") {
             return Err("has a Content-Transfer-Encoding that cannot be decoded".to_owned());
         }
@@ -74,17 +77,36 @@ impl Description {
     }
 }
 
-/// The value of a header, or nothing. Of two different ones, some mail clients read the first and others the last.
-fn only<'a>(head: &Head<'a>, name: &str) -> Result<&'a [u8], String> {
-    let mut values = head.all(name).map(<[u8]>::trim_ascii);
-    let value = values.next().unwrap_or_default();
-    if values.any(|other| other != value) {
-        return Err(format!("has two different {name} headers"));
-    }
-    if value.len() > MAX_VALUE_BYTES {
+/// The first value of a header, or nothing. Of several, some mail clients read the first and others the last, so they
+/// must be equal or `agree` on what the parts are.
+fn first<'a>(head: &Head<'a>, name: &str, agree: fn(&[u8], &[u8]) -> bool) -> Result<&'a [u8], String> {
+    if head.all(name).any(|value| value.trim_ascii().len() > MAX_VALUE_BYTES) {
         return Err(format!("has a {name} header of more than {MAX_VALUE_BYTES} bytes"));
     }
+    let mut values = head.all(name).map(<[u8]>::trim_ascii);
+    let value = values.next().unwrap_or_default();
+    if values.any(|other| other != value && !agree(value, other)) {
+        return Err(format!("has two different {name} headers"));
+    }
     Ok(value)
+}
+
+/// Whether both types name no file, and are bodies, or the same type with the same boundary.
+fn is_same_type(one: &[u8], other: &[u8]) -> bool {
+    let kind = |declared: &[u8]| {
+        let essence = essence(declared).ok().filter(|essence| !essence.is_empty())?;
+        let boundary = essence.starts_with("multipart/").then(|| boundary(declared)).transpose().ok()?;
+        let is_body = matches!(essence.as_str(), "text/plain" | "text/html");
+        let mut parameters = declared.split(|byte| *byte == b'=').rev().skip(1);
+        (!parameters.any(|before| contains(before, "name"))).then(|| (Some(essence).filter(|_| !is_body), boundary))
+    };
+    kind(one).is_some_and(|one| kind(other) == Some(one))
+}
+
+/// Whether both leave the content as it is, or differ only in case.
+fn is_same_encoding(one: &[u8], other: &[u8]) -> bool {
+    let is_plain = |encoding: &[u8]| encoding.eq_ignore_ascii_case(b"7bit") || encoding.eq_ignore_ascii_case(b"8bit");
+    one.eq_ignore_ascii_case(other) || (is_plain(one) && is_plain(other))
 }
 
 fn first_word(value: &[u8]) -> String {

@@ -78,7 +78,7 @@ impl<'a> Head<'a> {
 
 /// The name of the header that the text begins with, and where its colon is. Blanks may stand before the colon
 /// (RFC 5322, section 4.5).
-fn name(text: &[u8]) -> Option<(&str, usize)> {
+pub(super) fn name(text: &[u8]) -> Option<(&str, usize)> {
     let length = text.iter().position(|byte| !byte.is_ascii_graphic() || *byte == b':')?;
     let colon = length + text[length..].iter().position(|byte| !matches!(byte, b' ' | b'\t'))?;
     let name = str::from_utf8(&text[..length]).ok()?;

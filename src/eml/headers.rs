@@ -12,7 +12,10 @@ use mail_parser::{
 };
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-use super::{FURTHER_HEADERS, charset};
+use super::{
+    FURTHER_HEADERS,
+    charset::{self, western},
+};
 
 const ADDRESSES: [&str; 5] = ["From", "To", "Cc", "Bcc", "Reply-To"];
 const WITH_PARAMETERS: [&str; 2] = ["Content-Type", "Content-Disposition"];
@@ -61,11 +64,12 @@ impl<'a> Decoder<'a> {
 
     /// A value with parameters, prepared for the parser.
     pub(super) fn parameters(&self, value: &[u8]) -> String {
-        join_sections(&as_parser_reads(&self.utf8(value)), read_or_western).unwrap_or_default()
+        join_sections(&as_parser_reads(&self.utf8(&with_escaped_words(value))), read_or_western).unwrap_or_default()
     }
 
     fn joined(&self, value: &[u8], separator: &str) -> String {
-        let unfolded = self.utf8(value).trim().lines().map(str::trim).collect::<Vec<_>>().join(separator);
+        let unfolded =
+            self.utf8(&with_escaped_words(value)).trim().lines().map(str::trim).collect::<Vec<_>>().join(separator);
         join_words(&unfolded, str::to_owned, read_or_western).unwrap_or(unfolded)
     }
 }
@@ -131,12 +135,39 @@ fn rewrite(name: &str, value: &[u8], email: &[u8]) -> Result<Vec<u8>, String> {
     // Besides UTF-8, programs write headers in the charset of the text, and file names in that of Western Windows.
     let of_files = is_one_of(&WITH_PARAMETERS).then(|| "windows-1252".to_owned());
     let mut charsets = iter::once(None).chain(charset::named(email).chain(of_files).map(Some));
+    let value = with_escaped_words(value);
     let value = charsets
-        .find_map(|charset| charset::decode(value, charset.as_deref()).ok())
+        .find_map(|charset| charset::decode(&value, charset.as_deref()).ok())
         .ok_or_else(|| format!("the header {name} names no charset and is not UTF-8"))?;
     let value = rewrite(&value)
         .map_err(|charset| format!("the header {name} cannot be read as {charset:?}, the charset that it names"))?;
     Ok(value.into_bytes())
+}
+
+/// Escapes the raw bytes that some programs write into Q-encoded words. They are in the charset of the word, and would
+/// be decoded twice otherwise.
+fn with_escaped_words(value: &[u8]) -> Cow<'_, [u8]> {
+    if value.is_ascii() {
+        return Cow::Borrowed(value);
+    }
+    let find = |text: &[u8], mark: &[u8]| text.windows(mark.len()).position(|it| it.eq_ignore_ascii_case(mark));
+    let (mut escaped, mut rest) = (Vec::with_capacity(value.len()), value);
+    while let Some(word) = find(rest, b"=?")
+        && let Some(start) = find(&rest[word..], b"?Q?").map(|mark| word + mark + "?Q?".len())
+        && let Some(length) = find(&rest[start..], b"?=")
+    {
+        escaped.extend_from_slice(&rest[..start]);
+        for &byte in &rest[start..start + length] {
+            if byte.is_ascii() {
+                escaped.push(byte);
+            } else {
+                escaped.extend(format!("={byte:02X}").bytes());
+            }
+        }
+        rest = &rest[start + length..];
+    }
+    escaped.extend_from_slice(rest);
+    Cow::Owned(escaped)
 }
 
 /// The decoded bytes of an encoded word, and their charset.
@@ -294,10 +325,6 @@ fn read(bytes: &[u8], charset: &str) -> Result<String, String> {
 
 fn read_or_western(bytes: &[u8], charset: &str) -> Result<String, String> {
     read(bytes, charset).or_else(|_| Ok(western(bytes)))
-}
-
-fn western(bytes: &[u8]) -> String {
-    encoding_rs::WINDOWS_1252.decode_without_bom_handling(bytes).0.into_owned()
 }
 
 /// Whether the sections of each parameter are numbered without a gap or a repetition. Otherwise mail clients differ in

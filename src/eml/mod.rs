@@ -1,20 +1,24 @@
 //! Reads emails of RFC 5322: an .eml file as a [`Draft`], and an email that was submitted by SMTP.
 //!
-//! [`read_submitted`] repairs a submitted email and finds its parts; [`convert`] makes fields of it when a provider
-//! needs them. Files and conversions share the code that decodes headers and makes bodies and attachments.
+//! [`read_submitted`] repairs a submitted email and finds its parts; [`mend`] repairs its headers for one provider,
+//! and [`convert`] makes fields of it. Files and conversions share the code that decodes headers and makes bodies and attachments.
 
 mod addresses;
 mod attachments;
 mod bodies;
 mod charset;
+mod content;
 mod conversion;
 mod copy;
 mod description;
 mod fields;
 mod flowed;
+mod head_end;
 mod headers;
 mod images;
+mod mending;
 mod parts;
+mod returned;
 mod source;
 mod structure;
 mod submitted;
@@ -30,7 +34,8 @@ use self::source::Source;
 pub use self::{
     conversion::{convert, preview},
     copy::copy_of_original,
-    submitted::read_submitted,
+    mending::{file_names, mend},
+    submitted::{read_submitted, repairs_at_intake},
 };
 use crate::{
     message::{
@@ -56,6 +61,11 @@ pub struct EmlError(String);
 pub fn read(file: Vec<u8>) -> Result<Draft, EmlError> {
     let source = Source::new(file).map_err(EmlError)?;
     panic::catch_unwind(|| parse(&source)).unwrap_or_else(|_| Err(Unreadable::Malformed.to_string())).map_err(EmlError)
+}
+
+/// Whether a file has the header that marks a sensitive email, even among its text.
+pub fn is_sensitive(file: Vec<u8>) -> bool {
+    Source::new(file).is_ok_and(|source| head_end::has_sensitive_mark(&source.bytes))
 }
 
 fn parse(source: &Source) -> Result<Draft, String> {

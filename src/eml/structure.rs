@@ -8,7 +8,7 @@ use std::borrow::Cow;
 
 use bytes::Bytes;
 use mail_parser::{
-    Encoding,
+    Encoding, MessagePart,
     decoders::{base64::base64_decode, quoted_printable::quoted_printable_decode},
 };
 use memchr::memmem;
@@ -53,6 +53,7 @@ const REPORT_PARTS: [&str; 8] = [
 ];
 
 /// A part of an email, which may be a multipart.
+#[derive(Clone)]
 pub(super) struct Part {
     /// Its number as in IMAP, such as `2.1`. It is empty for the multipart that is the whole email.
     number: String,
@@ -61,9 +62,12 @@ pub(super) struct Part {
     pub(super) role: Option<PartRole>,
     /// The index of the outermost `multipart/alternative` around it.
     pub(super) alternative: Option<usize>,
+    /// Its headers and its content.
+    pub(super) text: Bytes,
     /// Its content, still encoded.
     body: Bytes,
-    depth: usize,
+    /// How many multiparts and emails are around it.
+    pub(super) depth: usize,
 }
 
 /// Where in an email a part is.
@@ -99,16 +103,25 @@ impl<'a> Reader<'a> {
         self.read_part(email, &Place::default(), &mut parts).map(|()| parts)
     }
 
-    /// What the policy checks: the parts with content, and after each forwarded email the files in it. The bodies are
-    /// only checked, and stay encoded unless `bodies` says otherwise.
+    /// What the policy checks: the parts with content, and after each forwarded email the files in it. The bodies stay
+    /// encoded unless `bodies` says otherwise.
     pub(super) fn drafts(&mut self, parts: Vec<Part>, bodies: Bodies) -> Result<Vec<DraftPart>, Violation> {
-        let budget = MAX_DECODING * parts.iter().map(|part| part.body.len()).max().unwrap_or_default();
+        self.draft_all(parts.into_iter().rev().map(|part| (part, false)).collect(), bodies)
+    }
+
+    /// Like [`drafts`](Self::drafts), for one part, which may be inside a forwarded email.
+    pub(super) fn drafts_of(&mut self, part: Part, is_forwarded: bool) -> Result<Vec<DraftPart>, Violation> {
+        self.draft_all(vec![(part, is_forwarded)], Bodies::Encoded)
+    }
+
+    /// `left` has the first part last, each with whether it is inside a forwarded email.
+    fn draft_all(&mut self, mut left: Vec<(Part, bool)>, bodies: Bodies) -> Result<Vec<DraftPart>, Violation> {
+        let budget = MAX_DECODING * left.iter().map(|(part, _)| part.body.len()).max().unwrap_or_default();
         let mut drafts = Vec::new();
-        let mut left: Vec<(Part, bool)> = parts.into_iter().rev().map(|part| (part, false)).collect();
         while let Some((part, is_forwarded)) = left.pop() {
             let Some(role) = part.role.filter(|role| !is_forwarded || *role != PartRole::Body) else { continue };
             let mut content = match (role, bodies) {
-                (PartRole::Body, Bodies::Encoded) => part.checked_body()?,
+                (PartRole::Body, Bodies::Encoded) => part.body.clone(),
                 _ => part.content()?,
             };
             // The policy reads such an email too, with the parser of .eml files. This finds what that one overlooks.
@@ -145,14 +158,11 @@ impl<'a> Reader<'a> {
         let description = Description::read(&head, default_type, self.decoder).map_err(|it| refused(&it))?;
         let body = text.slice_ref(head.body());
         let (number, alternative, depth) = (place.number.clone(), place.alternative, place.depth);
-        let Some(boundary) = description.boundary.clone() else {
-            let hides_part = |it: &String| memmem::find(text, it.as_bytes()).is_some_and(|at| has_headers(&text[at..]));
-            if place.repeated.iter().any(hides_part) {
-                return Err(refused("contains the boundary of a multipart around it, followed by headers"));
-            }
-            let number = if place.parent.is_empty() { child_number(&number, 0) } else { number };
-            let part = Part { number, role: Some(role(&description, place)), description, alternative, body, depth };
-            parts.push(part.into_file_if_binary()?);
+        let mut part =
+            Part { number, description, role: None, alternative, text: text.clone(), body: body.clone(), depth };
+        let description = &part.description;
+        let Some(boundary) = &description.boundary else {
+            parts.push(part.into_leaf(place)?);
             return Ok(());
         };
         if description.encoding != Encoding::None {
@@ -163,7 +173,16 @@ impl<'a> Reader<'a> {
             return Err(refused("is a multipart, which must not have a file name"));
         }
         let delimiter = format!("--{boundary}");
-        let (children, is_repeated) = split(&body, &delimiter).map_err(refused)?;
+        let (children, is_repeated) = match split(&body, &delimiter) {
+            Ok(found) => found,
+            Err(description) if has_headers(&body) => return Err(refused(description)),
+            // No mail client can find more than text in it.
+            Err(_) => {
+                (part.description.essence, part.description.boundary) = ("text/plain".to_owned(), None);
+                parts.push(part.into_leaf(place)?);
+                return Ok(());
+            }
+        };
         let mut inner = Place {
             parent: description.essence.clone(),
             alternative: alternative.or((description.essence == "multipart/alternative").then_some(parts.len())),
@@ -171,7 +190,7 @@ impl<'a> Reader<'a> {
             ..place.clone()
         };
         inner.repeated.extend(is_repeated.then_some(delimiter));
-        parts.push(Part { number, description, role: None, alternative, body: body.clone(), depth });
+        parts.push(part);
         for (nth, child) in children.into_iter().enumerate() {
             (inner.number, inner.nth) = (child_number(&place.number, nth), nth);
             self.read_part(&body.slice_ref(child), &inner, parts)?;
@@ -217,6 +236,10 @@ impl Part {
     pub(super) fn content(&self) -> Result<Bytes, Violation> {
         let decoded = match self.description.encoding {
             Encoding::None => return Ok(self.body.clone()),
+            // The policy does not check a text, so nothing can hide in it.
+            Encoding::Base64 if self.role == Some(PartRole::Body) && !self.is_other_form() => {
+                base64_decode(&self.body).or_else(|| Some(text_after_base64(&self.body)))
+            }
             Encoding::Base64 => {
                 // Some mail clients end a file at the padding, and would get another one than was checked.
                 let padding = &self.body[memchr::memchr(b'=', &self.body).unwrap_or(self.body.len())..];
@@ -241,16 +264,28 @@ impl Part {
         }
     }
 
-    /// Its encoded content, if it can be decoded. Quoted-printable always can: a wrong `=` stands for itself.
-    fn checked_body(&self) -> Result<Bytes, Violation> {
-        let is_allowed =
-            |byte: u8| byte.is_ascii_alphanumeric() | matches!(byte, b'+' | b'/' | b'=' | b' ' | b'\t' | b'\r' | b'\n');
-        // Without an early exit, the compiler checks many bytes at once.
-        let is_base64 = || self.body.iter().fold(true, |all, byte| all & is_allowed(*byte));
-        match self.description.encoding != Encoding::Base64 || is_base64() {
-            true => Ok(self.body.clone()),
-            false => Err(self.undecodable()),
+    /// Its headers, as the parser would return them.
+    pub(super) fn parsed(&self) -> MessagePart<'static> {
+        MessagePart { headers: self.description.headers.clone(), ..Default::default() }
+    }
+
+    /// The same part with this content, which is not encoded.
+    pub(super) fn with_content(&self, body: Bytes) -> Self {
+        Self { body, description: Description { encoding: Encoding::None, ..self.description.clone() }, ..self.clone() }
+    }
+
+    /// Gives a part that is no multipart its role and its number.
+    fn into_leaf(mut self, place: &Place) -> Result<Self, Violation> {
+        let text = &self.text;
+        let hides_part = |it: &String| memmem::find(text, it.as_bytes()).is_some_and(|at| has_headers(&text[at..]));
+        if place.repeated.iter().any(hides_part) {
+            return Err(violation(&self.number, "contains the boundary of a multipart around it, followed by headers"));
         }
+        if place.parent.is_empty() {
+            self.number = child_number(&self.number, 0);
+        }
+        self.role = Some(role(&self.description, place));
+        self.into_file_if_binary()
     }
 
     /// Another form of the text is a file if it has a NUL, as archives and programs do.
@@ -271,11 +306,20 @@ impl Part {
     }
 
     /// Whether a mail client may open it as an email.
-    fn is_email(&self) -> bool {
+    pub(super) fn is_email(&self) -> bool {
         let is_named_so = |name: &String| name.trim_end_matches(['.', ' ']).to_ascii_lowercase().ends_with(".eml");
         let essence = &self.description.essence;
         essence.ends_with("rfc822") || essence.ends_with("eml") || self.description.filenames.iter().any(is_named_so)
     }
+}
+
+/// Decodes the lines of base64 and keeps the text after them, such as the footer of a mailing list.
+fn text_after_base64(body: &[u8]) -> Vec<u8> {
+    let is_base64 =
+        |line: &&[u8]| line.trim_ascii().iter().all(|byte| byte.is_ascii_alphanumeric() || b"+/=".contains(byte));
+    let length = body.split_inclusive(|byte| *byte == b'\n').take_while(is_base64).map(<[u8]>::len).sum();
+    let (encoded, text) = body.split_at(length);
+    base64_decode(encoded).map_or_else(|| body.to_vec(), |decoded| [&decoded, text].concat())
 }
 
 fn role(description: &Description, place: &Place) -> PartRole {

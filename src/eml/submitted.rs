@@ -1,6 +1,7 @@
 //! Repairs an email that a client has submitted by SMTP, and reads what the policy and the outbox need of it.
 //!
-//! The repairs change line ends, remove headers and add some on top. No other byte changes, so signatures stay valid.
+//! The repairs change line ends, remove headers and add some on top. A body changes only in a report that returns
+//! a refused part, so signatures stay valid.
 
 use std::{
     borrow::Cow,
@@ -9,28 +10,30 @@ use std::{
 };
 
 use bytes::Bytes;
+use memchr::memmem;
 use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc2822};
 
 use super::{
     addresses::{Entry, entries},
-    fields::{self, Field, Head, OtherLine, with_crlf},
+    fields::{Field, Head, with_crlf},
+    head_end::{self, read_head},
     headers::Decoder,
-    on_one_line,
+    on_one_line, returned,
     structure::{Bodies, Part, Reader},
 };
 use crate::{
     message::{
-        Email, EmailAddress, Mailbox, MessageId, Origin, Original, Priority, Requirement, mime, parser::Unreadable,
-        quoted,
+        AddressError, Email, EmailAddress, Mailbox, MessageId, Origin, Original, Priority, Repair, Repairs,
+        Requirement, mime, parser::Unreadable, quoted,
     },
     policy::{
-        EmailRequest, MAX_OTHER_ADDRESSES, MAX_REPLY_TO, MAX_SUBJECT, MimeDraft, MimeRequest, Violation, Violations,
-        filled, is_provider_instruction, own_headers,
+        EmailRequest, MAX_OTHER_ADDRESSES, MAX_REPLY_TO, MAX_SUBJECT, MimeDraft, MimeRequest, Policy, Violation,
+        Violations, filled, is_provider_instruction, own_headers,
     },
 };
 
 /// The longest line without its CRLF (RFC 5322, section 2.1.1).
-const MAX_LINE: usize = 998;
+pub(super) const MAX_LINE: usize = 998;
 
 /// The most bytes of a subject that are decoded: enough for the longest one in encoded words.
 pub(super) const MAX_SUBJECT_BYTES: usize = 20 * 1024;
@@ -41,92 +44,146 @@ const MAX_OWN_BYTES: usize = 8 * 1024;
 /// The headers besides From that say who sends.
 const SENDERS: [&str; 3] = ["Sender", "Resent-From", "Resent-Sender"];
 
+/// The header that names a repair in the original, for the history. It is near the top.
+const REPAIRED: &str = "X-Repaired-By-Postrider";
+
 /// Repairs a submitted email, and reads it for the policy. `id` and `now` are written into its headers. The bodies are
-/// decoded only for an idempotency key, or if the email has more than `max_bytes` and their size matters.
+/// decoded only for an idempotency key, or if the email is larger than the policy allows and their size matters.
 ///
 /// Fails if it has no single sender, or if its parts are unclear. A panic of a decoder is such a failure too.
 pub fn read_submitted(
     request: &MimeRequest,
     id: MessageId,
     now: OffsetDateTime,
-    max_bytes: usize,
+    policy: &Policy,
 ) -> Result<MimeDraft, Violations> {
-    catch_unwind(AssertUnwindSafe(|| read(request, id, now, max_bytes)))
+    catch_unwind(AssertUnwindSafe(|| read(request, id, now, policy)))
         .unwrap_or_else(|_| Err(violation("email", &format!("cannot be read: {}", Unreadable::Malformed))))
         .map_err(|Violation { field, description }| Violations::one(field, description))
 }
 
-fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, max_bytes: usize) -> Result<MimeDraft, Violation> {
+/// The repairs that were made when the email was accepted, and that its history names.
+pub fn repairs_at_intake(original: &Original) -> Repairs {
+    let top = &original.mime[..original.mime.len().min(512)];
+    let notes = memmem::find_iter(top, REPAIRED.as_bytes()).map(|at| &top[at..]);
+    let named = |note: &[u8]| {
+        let repairs = [Repair::BrokenHeader, Repair::ReturnedPart];
+        repairs.into_iter().find(|repair| note.starts_with(note_of(*repair).as_bytes()))
+    };
+    notes.filter_map(named).collect()
+}
+
+fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Policy) -> Result<MimeDraft, Violation> {
     let data = with_crlf(&request.data);
     let head = read_head(&data)?;
+    let rejoined = head_end::rejoined(&head);
+    let head = rejoined.as_deref().map_or(Ok(head), read_head)?;
+    if head_end::shows_bcc(&head) {
+        return Err(violation("Bcc", "follows a line that is not a header, so recipients would see it as text"));
+    }
     let decoder = Decoder::new(&data);
-    let mail_from = EmailAddress::parse(&request.mail_from).ok();
-    let (from, is_from_kept) = sender(&head, mail_from.as_ref(), &decoder)?;
+    let mail_from = EmailAddress::parse(&request.mail_from);
+    let (from, is_from_kept) = sender(&head, &mail_from, &decoder)?;
     let mut email = Email::new(from, Vec::new());
-    let own = read_own_headers(&head, &decoder, &mut email);
+    let mut own = read_own_headers(&head, &decoder, &mut email);
+    own.sensitive |= head_end::has_sensitive_mark(&head.rest[..head.rest.len().min(head_end::MAX_CUT_OFF_BYTES)]);
     let has_only_addresses = read_recipients(&head, &request.recipients, &decoder, &mut email);
-    email.reply_to = reply_to(&head, &decoder);
+    email.reply_to = reply_to(&head, &decoder).take(MAX_REPLY_TO).collect();
     email.subject = subject(&head, &decoder).chars().take(MAX_SUBJECT).collect();
 
-    let (mime, head_bytes) = repaired(&head, &email.from, is_from_kept, id, now);
-    let mut reader = Reader::new(&decoder);
-    let parts = reader.read(&mime)?;
+    let mut mime = repaired(&head, &email.from, is_from_kept, id, now);
+    if rejoined.is_some() {
+        mime = noted(&mime, Repair::BrokenHeader);
+    }
+    let (mut reader, parts) = read_parts(&mut mime, &decoder, policy)?;
     if matches!(data, Cow::Owned(_)) {
         parts.iter().try_for_each(Part::check_binary)?;
     }
-    let needs_bodies = !own.idempotency_key.is_empty() || mime.len() > max_bytes;
+    let needs_bodies = !own.idempotency_key.is_empty() || mime.len() > policy.max_message_bytes();
     let parts = reader.drafts(parts, if needs_bodies { Bodies::Decoded } else { Bodies::Encoded })?;
 
+    let head_bytes = memmem::find(&mime, b"\r\n\r\n").unwrap_or(mime.len());
     let requirement = if has_only_addresses { requirement(&mime, head_bytes) } else { Requirement::Conversion };
-    let other_addresses = other_addresses(&head, &email);
+    let (mail_from, other_addresses) = (mail_from.ok(), other_addresses(&head, &email));
     email.origin = Origin::Submitted(Box::new(Original { mime, requirement, mail_from, other_addresses }));
     let has_id_and_date = is_written(&head, "Message-ID") && is_written(&head, "Date");
     Ok(MimeDraft { email, request: own, senders: further_senders(&head), parts, has_id_and_date })
 }
 
-/// The headers of an email. One that was saved as a file may begin with a byte-order mark, or with the separator line
-/// of a mailbox (RFC 4155). These are dropped, since all headers would be sent as text otherwise.
-fn read_head(data: &[u8]) -> Result<Head<'_>, Violation> {
-    let read = |text| Head::read(text, OtherLine::BeginsBody).ok_or_else(|| violation("email", fields::TOO_MANY));
-    let data = data.strip_prefix("\u{feff}".as_bytes()).unwrap_or(data);
-    let mut head = read(data)?;
-    if head.fields.is_empty()
-        && data.starts_with(b"From ")
-        && let Some(end) = memchr::memchr(b'\n', data)
-    {
-        head = Some(read(&data[end + 1..])?).filter(|after| after.first("From").is_some()).unwrap_or(head);
+/// The parts of the original, and the reader that has counted them. A report first loses what the policy refuses.
+fn read_parts<'a>(
+    mime: &mut Bytes,
+    decoder: &'a Decoder<'a>,
+    policy: &Policy,
+) -> Result<(Reader<'a>, Vec<Part>), Violation> {
+    let mut reader = Reader::new(decoder);
+    let mut parts = reader.read(mime)?;
+    if let Some(allowed) = returned::without_refused(mime, &parts, decoder, policy) {
+        *mime = noted(&allowed, Repair::ReturnedPart);
+        reader = Reader::new(decoder);
+        parts = reader.read(mime)?;
     }
-    let has_ended_early = head.fields.is_empty() || !head.rest.starts_with(b"\r\n");
-    let mut paragraph = head.body().split(|byte| *byte == b'\n').take_while(|line| *line != b"\r");
-    let is_bcc = |line: &[u8]| line.get(..4).is_some_and(|start| start.eq_ignore_ascii_case(b"Bcc:"));
-    if has_ended_early && paragraph.any(is_bcc) {
-        return Err(violation("Bcc", "follows a line that is not a header, so recipients would see it as text"));
-    }
-    Ok(head)
+    Ok((reader, parts))
 }
 
-/// The sender, and whether the header From names it. Otherwise it has the address of `MAIL FROM`.
+/// The original with the repair named after its first header.
+fn noted(mime: &[u8], repair: Repair) -> Bytes {
+    let (first, rest) = mime.split_at(memchr::memchr(b'\n', mime).map_or(0, |end| end + 1));
+    [first, note_of(repair).as_bytes(), rest].concat().into()
+}
+
+fn note_of(repair: Repair) -> String {
+    format!("{REPAIRED}: {}\r\n", repair.as_str())
+}
+
+/// The sender, and whether the header From stays as it is. Without a valid address there, it has that of `MAIL FROM`.
 fn sender(
     head: &Head<'_>,
-    mail_from: Option<&EmailAddress>,
+    mail_from: &Result<EmailAddress, AddressError>,
     decoder: &Decoder<'_>,
 ) -> Result<(Mailbox, bool), Violation> {
     let all = || head.all("From").flat_map(entries);
     let Some((entry, address)) = all().find_map(|entry| entry.address().map(|address| (entry, address))) else {
-        let missing = || violation("From", "is missing or has no valid address, and MAIL FROM has none either");
         let name = all().next().and_then(|entry| entry.name(decoder));
-        return Ok((Mailbox { name, address: mail_from.cloned().ok_or_else(missing)? }, false));
+        let address = mail_from.clone().map_err(|error| no_sender(head, error))?;
+        return Ok((Mailbox { name, address }, false));
     };
-    let is_alone = head.all("From").count() == 1
-        && all().filter(Entry::has_at).count() == 1
-        && entry.addresses_in_name().all(|other| key(&other) == key(&address));
-    match is_alone {
-        true => {
-            let whole = head.first("From").map(Entry::single).filter(|it| it.address().as_ref() == Some(&address));
-            Ok((Mailbox { name: whole.unwrap_or(entry).name(decoder), address }, true))
-        }
-        false => Err(violation("From", "names more than one sender")),
+    if !head.all("From").all(|value| names_only(value, &address)) {
+        return Err(violation("From", "names more than one sender"));
     }
+    let whole = head.first("From").map(Entry::single).filter(|it| it.address().as_ref() == Some(&address));
+    Ok((Mailbox { name: whole.unwrap_or(entry).name(decoder), address }, head.all("From").count() == 1))
+}
+
+/// Whether a list has this address and no other sender. Entries before it may be the beginning of a display name that
+/// lacks its quotation marks.
+fn names_only(list: &[u8], address: &EmailAddress) -> bool {
+    let is_same = |other: EmailAddress| key(&other) == key(address);
+    let (mut all, mut has_name) = (entries(list), false);
+    let Some(entry) = all.find(|entry| {
+        let is_name = !entry.has_at() && !entry.is_bracketed();
+        has_name |= is_name;
+        !is_name
+    }) else {
+        return false;
+    };
+    let is_alone = all.next().is_none() && (entry.is_bracketed() || !has_name);
+    is_alone && entry.address().is_some_and(is_same) && entry.addresses_in_name().all(is_same)
+}
+
+/// `of_mail_from` is why the address of `MAIL FROM` is invalid.
+fn no_sender(head: &Head<'_>, of_mail_from: AddressError) -> Violation {
+    const NEEDS_DOT: &str = "an address whose domain needs a dot, as in example.com";
+    let of_header = head.all("From").flat_map(entries).filter(Entry::has_at).find_map(|entry| entry.parsed()?.err());
+    let description = match (of_header, of_mail_from) {
+        (Some(AddressError::SingleLabel), _) => format!("has {NEEDS_DOT}, and MAIL FROM has no valid address either"),
+        (Some(error), _) => format!("has an address that {error}, and MAIL FROM has no valid address either"),
+        (None, AddressError::SingleLabel) => {
+            format!("is missing or has no valid address, and MAIL FROM has {NEEDS_DOT}")
+        }
+        (None, _) => "is missing or has no valid address, and MAIL FROM has none either".to_owned(),
+    };
+    violation("From", &description)
 }
 
 /// The domains that the other headers of senders name; `None` for an entry without a valid address.
@@ -200,14 +257,13 @@ fn read_recipients(head: &Head<'_>, envelope: &[EmailAddress], decoder: &Decoder
     has_only_addresses
 }
 
-/// The mailboxes of Reply-To, up to one more than the policy allows.
-fn reply_to(head: &Head<'_>, decoder: &Decoder<'_>) -> Vec<Mailbox> {
+/// The distinct mailboxes of Reply-To.
+pub(super) fn reply_to(head: &Head<'_>, decoder: &Decoder<'_>) -> impl Iterator<Item = Mailbox> {
     let mut seen = HashSet::new();
-    let mailboxes = head.all("Reply-To").flat_map(entries).filter_map(|entry| {
+    head.all("Reply-To").flat_map(entries).filter_map(move |entry| {
         let address = entry.address().filter(|address| seen.insert(key(address)))?;
         Some(Mailbox { name: entry.name(decoder), address })
-    });
-    mailboxes.take(MAX_REPLY_TO + 1).collect()
+    })
 }
 
 pub(super) fn subject(head: &Head<'_>, decoder: &Decoder<'_>) -> String {
@@ -248,8 +304,8 @@ fn is_removed(field: &Field<'_>) -> bool {
         || is_provider_instruction(field.name)
 }
 
-/// The original, and the length of its headers.
-fn repaired(head: &Head<'_>, from: &Mailbox, is_from_kept: bool, id: MessageId, now: OffsetDateTime) -> (Bytes, usize) {
+/// The original.
+fn repaired(head: &Head<'_>, from: &Mailbox, is_from_kept: bool, id: MessageId, now: OffsetDateTime) -> Bytes {
     let mut added = format!("{}: {id}\r\n", own_headers::ID);
     if !is_written(head, "Date") {
         let date = now.to_offset(UtcOffset::UTC).format(&Rfc2822).expect("the present time has a year of four digits");
@@ -271,11 +327,10 @@ fn repaired(head: &Head<'_>, from: &Mailbox, is_from_kept: bool, id: MessageId, 
     mime.extend_from_slice(added.as_bytes());
     kept.for_each(|field| mime.extend_from_slice(field.bytes));
     end_line(&mut mime);
-    let head_bytes = mime.len();
     mime.extend_from_slice(b"\r\n");
     mime.extend_from_slice(head.body());
     end_line(&mut mime);
-    (mime.into(), head_bytes)
+    mime.into()
 }
 
 fn end_line(text: &mut Vec<u8>) {
@@ -294,7 +349,8 @@ pub(super) fn written(mailbox: &Mailbox) -> String {
     }
 }
 
-fn requirement(mime: &[u8], head_bytes: usize) -> Requirement {
+/// What a provider must support to carry this text, which begins with `head_bytes` of headers.
+pub(super) fn requirement(mime: &[u8], head_bytes: usize) -> Requirement {
     let (head, body) = mime.split_at(head_bytes);
     if has_long_line(mime) || memchr::memchr(0, mime).is_some() || str::from_utf8(head).is_err() {
         Requirement::Conversion

@@ -80,7 +80,7 @@ impl RequestParser {
                 .ok_or_else(|| Violations::one("email", "has too many headers"))?,
         };
         let id = MessageId::new_at(self.now);
-        let mut draft = eml::read_submitted(&submitted, id, self.now, self.policy.max_message_bytes())?;
+        let mut draft = eml::read_submitted(&submitted, id, self.now, &self.policy)?;
         drop(submitted);
         // The original does not have the headers that these came in.
         draft.email.tags.clone_from(&email.tags);

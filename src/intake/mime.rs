@@ -53,7 +53,7 @@ impl Intake {
 impl RequestParser {
     fn parse_mime(&self, request: MimeRequest) -> ParsedMime {
         let id = MessageId::new_at(self.now);
-        let draft = eml::read_submitted(&request, id, self.now, self.policy.max_message_bytes());
+        let draft = eml::read_submitted(&request, id, self.now, &self.policy);
         let key = draft.as_ref().ok().and_then(|draft| key(draft, &request.data));
         drop(request);
         let is_key_derived = key.is_some() && draft.as_ref().is_ok_and(|it| it.request.idempotency_key.is_empty());
@@ -106,7 +106,13 @@ mod tests {
         let recipients = recipients.split(' ').map(|text| EmailAddress::parse(text).expect("an address")).collect();
         let request = MimeRequest { mail_from: "a@shop.example".to_owned(), recipients, data: data.into() };
         let now = OffsetDateTime::now_utc();
-        let draft = eml::read_submitted(&request, MessageId::new_at(now), now, usize::MAX).expect("it can be read");
+        let draft = eml::read_submitted(
+            &request,
+            MessageId::new_at(now),
+            now,
+            &crate::policy::Policy::new(&Default::default()),
+        )
+        .expect("it can be read");
         key(&draft, &request.data).map(|key| (key.key, key.fingerprint))
     }
 

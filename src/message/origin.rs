@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::{Email, EmailAddress};
+use super::{Email, EmailAddress, Repairs};
 
 /// How an email came in, which decides where its content is.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -73,8 +73,8 @@ pub enum Requirement {
     EightBitBody,
     /// UTF-8 in the headers (RFC 6532).
     Utf8Headers,
-    /// No provider carries it: it has a line of over 998 bytes, a NUL, a header that is not UTF-8, or something in To
-    /// or Cc that is no address.
+    /// No provider carries it as it is: it has a line of over 998 bytes, a NUL, a header that is not UTF-8, or something
+    /// in To or Cc that is no address.
     Conversion,
 }
 
@@ -87,6 +87,8 @@ pub struct Converted {
     pub date: Option<String>,
     /// The address of `MAIL FROM`, if it is a valid one.
     pub mail_from: Option<EmailAddress>,
+    /// What the conversion has repaired.
+    pub repairs: Repairs,
 }
 
 /// Why an original cannot be converted to fields. The text has no content of the email.
@@ -98,13 +100,7 @@ pub enum ConversionError {
     /// The content cannot be read.
     #[error("a part is encrypted")]
     Encrypted,
-    /// Fields cannot express a report (RFC 6522).
-    #[error("it is a report")]
-    Report,
-    /// A text would be changed.
-    #[error("a text is not in its charset")]
-    Charset,
-    /// `SendEmail` would refuse the result, for this reason.
-    #[error("{0}")]
-    Invalid(&'static str),
+    /// Its parts cannot be read, although they could when it was accepted.
+    #[error("its parts cannot be read")]
+    Unreadable,
 }

@@ -22,7 +22,7 @@ pub(super) fn check_bodies(text: Option<&str>, html: Option<&str>, violations: &
     }
 }
 
-pub(super) const MAX_HEADERS: usize = 50;
+pub(crate) const MAX_HEADERS: usize = 50;
 
 /// The longest name: it must fit on one line with its colon.
 const MAX_NAME: usize = 76;
@@ -31,7 +31,7 @@ const MAX_NAME: usize = 76;
 const MAX_VALUE: usize = 2_000;
 
 /// The most bytes of all names and values: mail servers refuse messages with more than about 100 KB of headers.
-const MAX_TOTAL_BYTES: usize = 32 * 1024;
+pub(crate) const MAX_TOTAL_BYTES: usize = 32 * 1024;
 
 /// Headers that Postrider writes, that describe how a message was transported, or that change its recipients.
 const TAKEN: [&str; 24] = [
@@ -81,12 +81,12 @@ fn is_listed(name: &str, names: &[&str], families: &[&str]) -> bool {
     names.iter().any(|listed| listed.eq_ignore_ascii_case(name)) || families.iter().any(begins_with)
 }
 
-/// Whether a caller may set this header to this value.
-pub(crate) fn accepts_header(DraftHeader { name, value }: &DraftHeader) -> bool {
+/// The header as it is sent, if a caller may set it to this value.
+pub(crate) fn accepted_header(DraftHeader { name, value }: &DraftHeader) -> Option<EmailHeader> {
     let mut violations = Violations::default();
     check_name("", name, &mut violations);
-    parse_value("", name, value, &mut violations);
-    violations.is_empty()
+    let value = parse_value("", name, value, &mut violations);
+    violations.is_empty().then(|| EmailHeader { name: name.clone(), value })
 }
 
 pub(super) fn parse(drafts: Vec<DraftHeader>, violations: &mut Violations) -> Vec<EmailHeader> {

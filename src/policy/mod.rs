@@ -22,9 +22,11 @@ use time::OffsetDateTime;
 pub use self::request::{Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, Violation, Violations};
 pub use self::submitted::{DraftPart, MAX_OTHER_ADDRESSES, MimeDraft, MimeRequest, PartRole};
 pub(crate) use self::{
-    content::{MAX_SUBJECT, accepts_header, is_provider_instruction},
+    content::{
+        MAX_HEADERS, MAX_SUBJECT, MAX_TOTAL_BYTES as MAX_HEADER_BYTES, accepted_header, is_provider_instruction,
+    },
     mailboxes::{DomainPatterns, MAX_DISPLAY_NAME, MAX_REPLY_TO},
-    submitted::own_headers,
+    submitted::{content_type_of, own_headers},
 };
 use self::{mailboxes::RecipientAllowlist, media_type::AllowedTypes};
 use crate::{
@@ -102,19 +104,6 @@ impl Policy {
             attachment_types: AllowedTypes::new(
                 &[&settings.attachment_types[..], &settings.extra_attachment_types].concat(),
             ),
-        }
-    }
-
-    /// The policy that refuses only what no settings can allow.
-    pub(crate) fn without_settings() -> Self {
-        Self {
-            max_recipients: usize::MAX,
-            max_message_bytes: usize::MAX,
-            max_attachments: usize::MAX,
-            senders: DomainPatterns::new(&[]),
-            recipients: RecipientAllowlist::new(&[]),
-            document_types: HashSet::new(),
-            attachment_types: AllowedTypes::without_exception(),
         }
     }
 

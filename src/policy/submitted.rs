@@ -4,8 +4,8 @@ use bytes::Bytes;
 use time::OffsetDateTime;
 
 use super::{
-    EmailRequest, Policy, Violations, attachments, content,
-    mailboxes::{MAX_REPLY_TO, RECIPIENT_NOT_ALLOWED, SENDER_NOT_ALLOWED},
+    AllowedTypes, DraftAttachment, EmailRequest, Policy, Violations, attachments, content,
+    mailboxes::{RECIPIENT_NOT_ALLOWED, SENDER_NOT_ALLOWED},
 };
 use crate::message::{Email, EmailAddress};
 
@@ -101,6 +101,13 @@ impl Policy {
         if violations.is_empty() { Ok(()) } else { Err(violations) }
     }
 
+    /// Whether a part of a submitted email may be sent.
+    pub(crate) fn allows_part(&self, part: &DraftPart) -> bool {
+        let mut violations = Violations::default();
+        attachments::check_part(part, &self.attachment_types, &mut violations);
+        violations.is_empty()
+    }
+
     fn check_addresses(&self, MimeDraft { email, senders, .. }: &MimeDraft, violations: &mut Violations) {
         if !self.senders.matches(email.from.address.domain()) {
             violations.add("From", SENDER_NOT_ALLOWED);
@@ -117,9 +124,6 @@ impl Policy {
             }
             _ if email.recipients().all(|(_, mailbox)| self.allows_recipient(&mailbox.address)) => {}
             _ => violations.add("RCPT TO", RECIPIENT_NOT_ALLOWED),
-        }
-        if email.reply_to.len() > MAX_REPLY_TO {
-            violations.add("Reply-To", format!("names more than {MAX_REPLY_TO} mailboxes"));
         }
         if email.original().is_some_and(|original| original.other_addresses.len() > MAX_OTHER_ADDRESSES) {
             let description = format!("names more than {MAX_OTHER_ADDRESSES} addresses in headers besides recipients");
@@ -145,6 +149,12 @@ impl Policy {
             }
         }
     }
+}
+
+/// The Content-Type with which a file of a converted email is sent, whatever the settings; `None` if it is empty.
+pub(crate) fn content_type_of(file: DraftAttachment) -> Option<String> {
+    let all = AllowedTypes::without_exception();
+    attachments::parse(vec![file], 1, Some(&all), &mut Violations::default()).pop().map(|file| file.content_type)
 }
 
 /// The header that stands for a field of the API.

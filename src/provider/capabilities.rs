@@ -2,14 +2,17 @@
 
 use std::{collections::HashSet, time::Duration};
 
-use crate::message::{ConversionError, Email, Mailbox, RecipientIndex, Requirement, mime};
+use crate::message::{ConversionError, Email, EmailHeader, Mailbox, RecipientIndex, Requirement, mime};
+
+mod size;
 
 /// What a provider can carry. `None` means no limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Capabilities {
-    /// The largest message, in bytes as the adapter encodes it. The adapter refuses larger ones. A message that is too
-    /// large in any encoding is not offered at all.
+    /// The largest message, in bytes as the adapter encodes it.
     pub max_bytes: Option<u64>,
+    /// How the adapter encodes a message.
+    pub encoding: Encoding,
     /// The most recipients of one message.
     pub max_recipients: Option<usize>,
     /// Whether the envelope is separate from the headers, so that any part of the recipients can be offered. Otherwise
@@ -17,6 +20,8 @@ pub struct Capabilities {
     pub envelope_apart: bool,
     /// Whether it supports images inside the HTML.
     pub inline_images: bool,
+    /// Whether it accepts empty attachments, which only submitted emails have.
+    pub empty_files: bool,
     /// Which attachments it accepts.
     pub attachments: AttachmentNames,
     /// The longest display name, in characters.
@@ -35,11 +40,20 @@ pub struct Capabilities {
     pub without_subject: bool,
     /// Whether it supports non-ASCII local parts (RFC 6531).
     pub smtputf8: bool,
-    /// The most that the original of a submitted email may require; `None` if it takes no originals. It gets the
-    /// converted form of the others. Originals need a separate envelope, since their headers may name anybody.
+    /// The most that the original of a submitted email may require; `None` if it takes no originals. The others
+    /// are repaired or converted. Originals need a separate envelope, since their headers may name anybody.
     pub originals: Option<Requirement>,
     /// How long it remembers an idempotency key; `None` if it has none.
     pub idempotency: Option<Duration>,
+}
+
+/// The form of a message that a provider's limit of size applies to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Encoding {
+    /// Fields in JSON, with attachments in base64.
+    Json,
+    /// MIME.
+    Mime,
 }
 
 /// Which headers may occur more than once in a message.
@@ -132,9 +146,11 @@ impl Capabilities {
     pub fn unlimited() -> Self {
         Self {
             max_bytes: None,
+            encoding: Encoding::Json,
             max_recipients: None,
             envelope_apart: true,
             inline_images: true,
+            empty_files: true,
             attachments: AttachmentNames::Any,
             max_name: None,
             max_reply_to: None,
@@ -158,10 +174,12 @@ impl Capabilities {
         others: OtherRecipients,
     ) -> Option<MissingCapability> {
         use MissingCapability as Missing;
-        let is_partial = others == OtherRecipients::Reached && offered.len() < email.recipient_count();
+        let is_partial = others == OtherRecipients::Reached
+            && offered.len() < email.recipient_count()
+            && !self.sends_separately(email, offered);
         let has_images = || email.attachments.iter().any(|attachment| attachment.content_id.is_some());
         let refuses_a_file = || email.attachments.iter().any(|file| !self.attachments.take(&file.filename));
-        let too_large = self.max_bytes.filter(|limit| least_size(email) > *limit);
+        let too_large = self.max_bytes.filter(|limit| size::exceeds(self, email, offered, *limit));
         let too_many = self.max_recipients.filter(|limit| offered.len() > *limit);
         too_large
             .map(Missing::Size)
@@ -200,10 +218,10 @@ impl Capabilities {
             |index: usize| self.envelope_apart || offered.iter().any(|recipient| usize::from(recipient.0) == index);
         let list = |first: usize, list: &[Mailbox]| -> usize {
             let named = list.iter().enumerate().filter(|(nth, _)| is_named(first + nth));
-            named.map(|(_, mailbox)| written_length(mailbox) + ", ".len()).sum()
+            list_length(named.map(|(_, mailbox)| mailbox))
         };
         let lists = [list(0, &email.to), list(email.to.len(), &email.cc)];
-        let own = email.headers.iter().map(|header| header.name.len() + ": ".len() + header.value.len());
+        let own = email.headers.iter().map(header_length);
         own.chain(lists).max().unwrap_or_default()
     }
 
@@ -217,10 +235,18 @@ impl Capabilities {
     pub(super) fn end_of_to(&self, email: &Email, offered: &[RecipientIndex]) -> usize {
         let keeps_to = offered.iter().any(|recipient| usize::from(recipient.0) < email.to.len());
         match offered {
+            _ if self.sends_separately(email, offered) => email.recipient_count(),
             _ if keeps_to || self.without_to || self.envelope_apart || email.to.is_empty() => email.to.len(),
             [_] => email.recipient_count(),
             _ => email.to.len() + email.cc.len(),
         }
+    }
+
+    /// Whether each offered recipient gets a request of its own, as its To. This is for a submitted email whose headers
+    /// name none of them, at a provider that requires To.
+    pub(super) fn sends_separately(&self, email: &Email, offered: &[RecipientIndex]) -> bool {
+        let is_blind = |recipient: &RecipientIndex| usize::from(recipient.0) >= email.to.len() + email.cc.len();
+        !self.without_to && email.converted().is_some() && offered.iter().all(is_blind)
     }
 
     /// Whether an address in the headers or an offered recipient needs RFC 6531.
@@ -265,7 +291,7 @@ impl MissingCapability {
 }
 
 impl AttachmentNames {
-    fn take(self, filename: &str) -> bool {
+    pub(super) fn take(self, filename: &str) -> bool {
         let extension = filename.rsplit_once('.').map(|(_, extension)| extension.trim().to_ascii_lowercase());
         let among = |list: &[&str]| extension.as_deref().is_some_and(|extension| list.contains(&extension));
         match self {
@@ -278,7 +304,7 @@ impl AttachmentNames {
 
 impl RepeatedHeaders {
     /// `name` is in lowercase.
-    fn carries(self, name: &str) -> bool {
+    pub(super) fn carries(self, name: &str) -> bool {
         match self {
             Self::Any => true,
             Self::None => false,
@@ -295,7 +321,7 @@ fn repeated_headers(email: &Email) -> impl Iterator<Item = String> {
 }
 
 /// Whether a header needs encoded words (RFC 2047) for the value, or the value already has some.
-fn is_encoded(value: &str) -> bool {
+pub(super) fn is_encoded(value: &str) -> bool {
     !value.is_ascii() || value.contains("=?")
 }
 
@@ -307,6 +333,16 @@ fn count_reply_to(email: &Email) -> usize {
 
 fn is_named_longer(mailbox: &Mailbox, limit: usize) -> bool {
     mailbox.name.as_ref().is_some_and(|name| name.chars().count() > limit)
+}
+
+/// The approximate length of a custom header.
+pub(super) fn header_length(header: &EmailHeader) -> usize {
+    header.name.len() + ": ".len() + header.value.len()
+}
+
+/// The approximate length of a header that lists these mailboxes.
+pub(super) fn list_length<'a>(list: impl IntoIterator<Item = &'a Mailbox>) -> usize {
+    list.into_iter().map(|mailbox| written_length(mailbox) + ", ".len()).sum()
 }
 
 /// The length of a mailbox in a header: `"name" <address>`.
@@ -326,19 +362,6 @@ fn mailbox_field(email: &Email, part: &str, is_at_fault: impl Fn(&Mailbox) -> bo
         Some(format!("email.{name}[{nth}].{part}"))
     });
     found.unwrap_or_else(|| "email".to_owned())
-}
-
-/// The least size in any encoding: attachments in base64 without line ends, bodies and subject as they are. Messages
-/// close to the limit are left to the adapter, which knows its encoding to the byte: a stricter check here could fail a
-/// message that the provider would accept.
-fn least_size(email: &Email) -> u64 {
-    if email.original().is_some() {
-        return email.content_bytes();
-    }
-    let texts = [Some(&email.subject), email.text.as_ref(), email.html.as_ref()];
-    let texts = texts.into_iter().flatten().map(String::len).sum::<usize>();
-    let attachments = email.attachments.iter().map(|a| a.content.len().div_ceil(3) * 4).sum::<usize>();
-    u64::try_from(texts + attachments).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

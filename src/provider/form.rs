@@ -1,29 +1,53 @@
-//! Chooses the form in which a provider gets a submitted email: the original if it can carry that, else the converted
-//! form. Other emails have only one form.
+//! Chooses the form in which a provider gets a submitted email: the original if it can carry that, else the original
+//! with repaired headers, else the converted form with the repairs that this provider needs. Other emails have only one
+//! form.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
-use tokio::{sync::OnceCell, task::spawn_blocking};
+use parking_lot::Mutex;
+use time::OffsetDateTime;
+use tokio::task::spawn_blocking;
 
-use super::{Capabilities, MissingCapability, OtherRecipients, Submission};
+use super::{
+    AttachmentNames, Capabilities, MissingCapability, OtherRecipients, RepeatedHeaders, Submission, fitting::fit,
+};
 use crate::{
+    delivery::{Outcome, OutcomeClass, Verdict, one_line},
     eml,
-    message::{ConversionError, Email, Message, RecipientIndex, Requirement},
+    message::{ClientId, ConversionError, Email, Message, Origin, RecipientIndex, Repair, Repairs, mime::MimeCache},
 };
 
-/// Larger originals are converted on a blocking thread, so that they do not delay other messages.
+/// The forms of larger originals are made on a blocking thread, so that they do not delay other messages.
 const LARGE_BYTES: u64 = 256 * 1024;
 
-/// The converted form of one message, made when it is first needed. Clones share it, and all calls must pass the same
+/// The forms of one message, each made when it is first needed. Clones share them, and all calls must pass the same
 /// message.
 #[derive(Clone, Default)]
-pub struct ConversionCache(Arc<OnceCell<Result<Arc<Message>, ConversionError>>>);
+pub struct ConversionCache(Arc<Forms>);
+
+#[derive(Default)]
+struct Forms {
+    /// What they are made of.
+    submitted: OnceLock<Arc<Message>>,
+    /// The converted form without the repairs for any provider.
+    converted: OnceLock<Result<Form, ConversionError>>,
+    by_capabilities: Mutex<Vec<(Capabilities, Result<Form, ConversionError>)>>,
+}
+
+/// A submitted email as a provider gets it.
+#[derive(Clone)]
+struct Form {
+    message: Arc<Message>,
+    mime: MimeCache,
+    repairs: Repairs,
+}
 
 impl ConversionCache {
-    /// Converts the message if a provider with these capabilities needs that.
+    /// Makes the form of the message for a provider with these capabilities.
     pub async fn prepare(&self, message: &Arc<Message>, capabilities: &Capabilities) {
-        if needs_conversion(&message.email, capabilities.originals) {
-            self.get_or_convert(message).await;
+        if needs_form(&message.email, capabilities) {
+            // `missing` reports an error.
+            drop(self.get_or_make(message, capabilities).await);
         }
     }
 
@@ -36,66 +60,132 @@ impl ConversionCache {
         offered: &[RecipientIndex],
         others: OtherRecipients,
     ) -> Option<MissingCapability> {
-        if !needs_conversion(&message.email, capabilities.originals) {
+        if !needs_form(&message.email, capabilities) {
             return capabilities.missing(&message.email, offered, others);
         }
-        match self.0.get()? {
-            Ok(converted) => capabilities.missing(&converted.email, offered, others),
-            Err(error) => Some((*error).into()),
+        match self.get(capabilities)? {
+            Ok(form) => capabilities.missing(&form.message.email, offered, others),
+            Err(error) => Some(error.into()),
         }
     }
 
-    async fn get_or_convert(&self, message: &Arc<Message>) -> &Result<Arc<Message>, ConversionError> {
-        // Boxed, so that the futures of all other messages stay small.
-        Box::pin(self.0.get_or_init(|| convert(message.clone()))).await
+    fn get(&self, can: &Capabilities) -> Option<Result<Form, ConversionError>> {
+        self.0.by_capabilities.lock().iter().find(|(known, _)| known == can).map(|(_, form)| form.clone())
+    }
+
+    async fn get_or_make(&self, message: &Arc<Message>, can: &Capabilities) -> Result<Form, ConversionError> {
+        if let Some(form) = self.get(can) {
+            return form;
+        }
+        let message = self.0.submitted.get_or_init(|| message.clone());
+        let form = if message.email.content_bytes() > LARGE_BYTES {
+            let (forms, message, can) = (self.0.clone(), message.clone(), can.clone());
+            spawn_blocking(move || forms.make(&message, &can)).await.unwrap_or(Err(ConversionError::Unreadable))
+        } else {
+            self.0.make(message, can)
+        };
+        self.0.by_capabilities.lock().push((can.clone(), form.clone()));
+        form
+    }
+}
+
+impl Forms {
+    fn make(&self, message: &Arc<Message>, can: &Capabilities) -> Result<Form, ConversionError> {
+        if let Some(form) = mended(message, can) {
+            return Ok(form);
+        }
+        let convert = || {
+            let email = eml::convert(&message.email)?;
+            let repairs = email.converted().map(|converted| converted.repairs.clone()).unwrap_or_default();
+            Ok(Form::new(message, email, repairs))
+        };
+        let mut form = self.converted.get_or_init(convert).clone()?;
+        form.repairs.extend(can.originals.map(|_| Repair::Converted));
+        let mut email = form.message.email.clone();
+        let repairs = fit(&mut email, can);
+        if repairs.is_empty() {
+            return Ok(form);
+        }
+        Ok(Form::new(message, email, &form.repairs | &repairs))
+    }
+}
+
+impl Form {
+    fn new(submitted: &Message, email: Email, repairs: Repairs) -> Self {
+        Self { message: Arc::new(Message { email, ..submitted.clone() }), mime: MimeCache::default(), repairs }
     }
 }
 
 impl Submission {
-    /// Replaces the message by its converted form, unless the provider carries it as it is. `originals` is as in
-    /// [`Capabilities`]. Every adapter calls this before it reads the email.
-    pub(super) async fn choose_form(&mut self, originals: Option<Requirement>) -> Result<(), ConversionError> {
-        if needs_conversion(&self.message.email, originals) {
-            self.message = self.conversion.get_or_convert(&self.message).await.clone()?;
+    /// Replaces a submitted email by its form for a provider with these capabilities, and returns the repairs of that
+    /// form. Every adapter calls this before it reads the email, and again if it learns that it carries less.
+    pub(super) async fn choose_form(&mut self, can: &Capabilities) -> Result<Repairs, ConversionError> {
+        let message = self.conversion.0.submitted.get().unwrap_or(&self.message).clone();
+        let mut repairs = message.email.original().map(eml::repairs_at_intake).unwrap_or_default();
+        if needs_form(&message.email, can) {
+            // Boxed, so that the futures of all other messages stay small.
+            let form = Box::pin(self.conversion.get_or_make(&message, can)).await?;
+            (self.message, self.mime) = (form.message, form.mime);
+            repairs.extend(form.repairs);
         }
-        Ok(())
+        Ok(repairs)
     }
 }
 
+/// Names the repairs after the provider's text in each acceptance, which the history keeps.
+pub(super) fn with_repairs(mut outcome: Outcome, repairs: &Repairs) -> Outcome {
+    if repairs.is_empty() {
+        return outcome;
+    }
+    let names: Vec<&str> = repairs.iter().map(|repair| repair.as_str()).collect();
+    let note = format!("[repaired: {}]", names.join("; "));
+    for (_, verdict) in outcome.verdicts.iter_mut().filter(|(_, verdict)| verdict.class == OutcomeClass::Accepted) {
+        let of_provider = one_line(&verdict.detail, Verdict::DETAIL_LIMIT.saturating_sub(note.len() + 1));
+        verdict.detail = one_line(format!("{of_provider} {note}").trim_start(), Verdict::DETAIL_LIMIT);
+    }
+    outcome
+}
+
 /// What each of these providers lacks to carry an email to all of its recipients, in their order; `None` if one of them
-/// lacks nothing. Converts the email, on this thread, only if none of them carries the original.
+/// lacks nothing. Makes other forms, on this thread, only if none of them carries the email as it is.
 pub fn missing_at_all<'a>(
     email: &Email,
     providers: impl Iterator<Item = &'a Capabilities> + Clone,
 ) -> Option<Vec<MissingCapability>> {
     let all: Vec<RecipientIndex> = email.recipients().map(|(recipient, _)| recipient).collect();
     let missing = |can: &Capabilities, form: &Email| can.missing(form, &all, OtherRecipients::Refused);
-    if providers.clone().any(|can| !needs_conversion(email, can.originals) && missing(can, email).is_none()) {
+    if providers.clone().any(|can| !needs_form(email, can) && missing(can, email).is_none()) {
         return None;
     }
-    let mut converted = None;
+    let forms = Forms::default();
     let missing_for_its_form = |can: &Capabilities| {
-        if !needs_conversion(email, can.originals) {
+        if !needs_form(email, can) {
             return missing(can, email);
         }
-        match converted.get_or_insert_with(|| eml::convert(email)) {
-            Ok(converted) => missing(can, converted),
-            Err(error) => Some((*error).into()),
+        let message = Arc::new(Message::new(ClientId::new(""), OffsetDateTime::UNIX_EPOCH, email.clone()));
+        match forms.make(&message, can) {
+            Ok(form) => missing(can, &form.message.email),
+            Err(error) => Some(error.into()),
         }
     };
     providers.map(missing_for_its_form).collect()
 }
 
-/// Whether the email was submitted, and its original requires more than a provider supports.
-pub(super) fn needs_conversion(email: &Email, originals: Option<Requirement>) -> bool {
-    email.original().is_some_and(|original| originals.is_none_or(|supported| original.requirement > supported))
+/// Whether the email was submitted, and the provider may not carry its original as it is.
+pub(super) fn needs_form(email: &Email, can: &Capabilities) -> bool {
+    let has_rules = can.repeated_headers != RepeatedHeaders::Any || can.attachments != AttachmentNames::Any;
+    email.original().is_some_and(|original| has_rules || can.originals.is_none_or(|max| original.requirement > max))
 }
 
-async fn convert(message: Arc<Message>) -> Result<Arc<Message>, ConversionError> {
-    let is_large = message.email.content_bytes() > LARGE_BYTES;
-    let convert = move || Ok(Arc::new(Message { email: eml::convert(&message.email)?, ..Message::clone(&message) }));
-    match is_large {
-        true => spawn_blocking(convert).await.unwrap_or(Err(ConversionError::Invalid("its parts cannot be read"))),
-        false => convert(),
+/// The original with the headers that the provider carries; `None` if it needs the converted form.
+fn mended(message: &Message, can: &Capabilities) -> Option<Form> {
+    let (original, repairs) = eml::mend(&message.email, can.originals?, |name| can.repeated_headers.carries(name))?;
+    let takes_files = || eml::file_names(&original).iter().all(|name| can.attachments.take(name));
+    if can.attachments != AttachmentNames::Any && !takes_files() {
+        return None;
     }
+    let mut email = Email { origin: Origin::Submitted(Box::new(original)), ..message.email.clone() };
+    // Its header has lost these addresses.
+    email.reply_to.retain(|mailbox| can.smtputf8 || mailbox.address.is_ascii());
+    Some(Form::new(message, email, repairs))
 }

@@ -4,6 +4,7 @@ mod brevo;
 mod capabilities;
 mod check;
 pub mod events;
+mod fitting;
 mod form;
 pub mod gateway;
 mod graph;
@@ -21,7 +22,7 @@ mod suppression_lists;
 mod temporary_credentials;
 mod tls;
 
-pub use capabilities::{AttachmentNames, Capabilities, MissingCapability, OtherRecipients, RepeatedHeaders};
+pub use capabilities::{AttachmentNames, Capabilities, Encoding, MissingCapability, OtherRecipients, RepeatedHeaders};
 pub use form::{ConversionCache, missing_at_all};
 pub use http_api::{HttpApiProvider, Removal};
 pub(crate) use http_api::{
@@ -93,7 +94,7 @@ impl SettingsError {
 pub struct Submission {
     /// The message. A submitted email has no bodies or attachments until `choose_form` has converted it.
     pub message: Arc<Message>,
-    /// The converted form of a submitted email, which the attempts of a round share.
+    /// The forms of a submitted email, which the attempts of a round share.
     pub conversion: ConversionCache,
     /// Its MIME form, which the attempts of a round share.
     pub mime: MimeCache,

@@ -1,6 +1,7 @@
 //! Behaviour that all adapters of HTTP APIs share. The table of adapters and rows is printed.
 
 mod checks;
+mod damaged;
 mod rows;
 mod submitted;
 

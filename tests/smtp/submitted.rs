@@ -38,7 +38,7 @@ async fn sent(extensions: &str, message: Message) -> (Vec<String>, Vec<u8>) {
 #[tokio::test]
 async fn a_server_gets_the_original_if_it_offers_what_that_needs_and_is_asked_for_no_more() {
     const BOTH: &str = "8BITMIME SMTPUTF8";
-    // The parameters of MAIL for the original; `None` for the converted form.
+    // The parameters of MAIL for the original; `None` for another form.
     for (extensions, requirement, parameters) in [
         ("", SevenBit, Some("")),
         ("", EightBitBody, None),
@@ -59,6 +59,7 @@ async fn a_server_gets_the_original_if_it_offers_what_that_needs_and_is_asked_fo
         assert_eq!(envelope, expected, "{extensions} {requirement:?}");
         match parameters {
             Some(_) => assert_eq!(content, message.email.original().unwrap().mime, "{extensions} {requirement:?}"),
+            None if requirement == Utf8Headers => original::assert_mended(&content, &message),
             None => original::assert_converted(&content, &message.id.to_string(), requirement),
         }
     }
@@ -87,7 +88,7 @@ async fn a_signed_email_that_the_server_cannot_carry_is_unfit_and_leaves_the_con
     let peer = relay_with("").await;
     let relay = provider(&settings(peer.address));
     let signed = |requirement| original::message_of(original::signed(requirement).as_bytes(), requirement);
-    for requirement in [EightBitBody, Utf8Headers, Conversion] {
+    for requirement in [EightBitBody, Conversion] {
         let (_, verdict) = relay.send(submission(signed(requirement), &[0])).await.verdicts.remove(0);
         assert_eq!((verdict.class, verdict.code.as_str()), (OutcomeClass::UnfitHere, "capability"));
         assert!(verdict.detail.ends_with("cannot be converted: a part is signed"), "{}", verdict.detail);

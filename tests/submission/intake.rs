@@ -130,7 +130,11 @@ async fn a_refusal_names_what_is_at_fault_and_stores_nothing() {
         (ADA, "Sender: a@example.net\r\n".to_owned(), "Sender: has a domain that the settings do not allow"),
         (three, "Hello.".to_owned(), "RCPT TO: names more recipients than the limit of 2"),
         (ADA, with_file("a", "Content-Type: text/csv", "<?xml version=\"1.0\"?><a/>"), "part 2: is detected as"),
-        (ADA, with_file("a", "Content-Transfer-Encoding: base64", "Hello!"), "part 2: cannot be decoded"),
+        (
+            ADA,
+            with_file("a", "Content-Type: text/csv\r\nContent-Transfer-Encoding: base64", "a;b"),
+            "part 2: cannot be decoded",
+        ),
     ] {
         let reply = client.try_send(FROM, recipients, data).await;
         assert!(reply.starts_with(&format!("{invalid} {fault}")), "{reply}");

@@ -101,3 +101,12 @@ pub fn assert_converted(written: &[u8], id: &str, requirement: Requirement) {
     let files: Vec<_> = email.attachments().map(|file| (file.attachment_name(), file.contents())).collect();
     assert_eq!(files, [(Some("invoice.pdf"), PDF)]);
 }
+
+/// Checks that MIME is the original of a message with [`Requirement::Utf8Headers`], except for an encoded subject.
+#[track_caller]
+pub fn assert_mended(written: &[u8], message: &Message) {
+    let original = std::str::from_utf8(&message.email.original().unwrap().mime).unwrap();
+    let subject = subject(Requirement::Utf8Headers);
+    let encoded = format!("=?utf-8?b?{}?=", BASE64_STANDARD.encode(subject));
+    assert_eq!(String::from_utf8_lossy(written), original.replace(subject, &encoded));
+}

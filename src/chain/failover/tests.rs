@@ -93,7 +93,7 @@ async fn a_submitted_email_is_converted_only_when_a_provider_needs_it_and_must_t
     let was_converted = |provider: &str| {
         let (call, tiny) = (
             test.mock(provider).last_call().unwrap(),
-            Capabilities { max_bytes: Some(1), ..Capabilities::unlimited() },
+            Capabilities { max_bytes: Some(15), ..Capabilities::unlimited() },
         );
         call.conversion.missing(&call.message, &tiny, &call.recipients, OtherRecipients::Refused).is_some()
     };

@@ -149,31 +149,82 @@ fn a_valid_message_id_and_date_are_kept() {
 
 #[test]
 fn what_cannot_be_converted_has_a_reason_and_a_preview() {
-    let file = |headers: &str| multipart("mixed", &[TEXT, &format!("Content-Type: text/csv{headers}")]);
     for (data, reason, text) in [
         (signed(TEXT, "pgp"), "a part is signed", "Hello"),
         (multipart("mixed", &[&signed(TEXT, "pkcs7")]), "a part is signed", "Hello"),
         (smime("signed-data"), "a part is signed", ""),
         (smime("enveloped-data"), "a part is encrypted", ""),
         (pgp_encrypted(), "a part is encrypted", ""),
-        (report("Content-Type: text/rfc822-headers\n\nSubject: a"), "it is a report", "Hello"),
-        (encoded("Content-Type: text/plain; charset=utf-8", b"K\xf6ln"), "a text is not in its charset", "Köln"),
-        (encoded("Content-Type: text/plain; charset=x-klingon", "a"), "a text is not in its charset", "a"),
-        (file("\n"), "a file is empty", "Hello"),
-        (file(&format!("; name={}\n\na", "a".repeat(256))), "the name of a file is too long or invalid", "Hello"),
-        (format!("Subject: {}\n{TEXT}", "a".repeat(999)), "the subject is too long", "Hello\n"),
-        ("X-A: b\n".repeat(51) + TEXT, "it has too many headers", "Hello\n"),
-        (
-            multipart("alternative", &["Content-Type: text/enriched\n\na"]),
-            "its text is neither plain text nor HTML",
-            "",
-        ),
     ] {
         let email = submitted(&data);
         assert_eq!(convert(&email).expect_err(reason).to_string(), reason, "{data}");
         let shown = preview(&email);
         assert!(matches!(shown.origin, Origin::Converted(_)), "{data}");
         assert_eq!(shown.text.unwrap_or_default(), text, "{data}");
+    }
+}
+
+#[test]
+fn what_a_mail_client_can_show_is_repaired() {
+    let text = |charset: &str, bytes: &[u8]| encoded(&format!("Content-Type: text/plain{charset}"), bytes);
+    let file = |headers: &str| multipart("mixed", &[TEXT, &format!("Content-Type: text/csv{headers}")]);
+    let with_footer = multipart("mixed", &[HTML, "\nFooter"]);
+    let (long_name, cut_name) = (format!("a.{}.csv", "a".repeat(300)), format!("a_{}.csv (text/csv)", "a".repeat(249)));
+    let ampersands = format!("\n{}", "&".repeat(10_000));
+    for (data, expected, repair) in [
+        (text("; charset=utf-8", b"Gr\xc3\xbcn \xfc"), ["Grün \u{fffd}", "", ""], Some(Repair::Charset)),
+        (text("; charset=utf-8", b"K\xf6ln"), ["Köln", "", ""], Some(Repair::Charset)),
+        (text("; charset=x-klingon", b"a"), ["a", "", ""], Some(Repair::Charset)),
+        (encoded("Content-Type: text/html", b"<p>K\xf6ln"), ["", "<p>Köln", ""], Some(Repair::Charset)),
+        (text("", b"Hello\n") + "\n-- \nList", ["Hello\n-- \nList\n", "", ""], None),
+        ("Content-Type: multipart/mixed; boundary=b\n\nHello".to_owned(), ["Hello\n", "", ""], None),
+        (format!("Content-Type: text/html\n{TEXT}"), ["", "Hello\n", ""], Some(Repair::RepeatedHeader)),
+        (multipart("alternative", &["Content-Type: text/enriched\n\na"]), ["a", "", ""], None),
+        (
+            multipart("alternative", &["\nFirst", "Content-Type: text/html\n\nFirst", TEXT, HTML]),
+            ["Hello", "<p>Hi</p>", ""],
+            Some(Repair::Alternatives),
+        ),
+        (multipart("alternative", &[TEXT, &with_footer]), ["Hello\nFooter", "<p>Hi</p>", ""], None),
+        (file("; name=a.csv\n"), ["Hello", "", "a.csv (text/csv)"], None),
+        (file(&format!("; name={long_name}\n\na")), ["Hello", "", &cut_name], Some(Repair::FileRenamed)),
+        (
+            multipart("mixed", &[HTML, &ampersands]),
+            ["", "<p>Hi</p>", "text.txt (text/plain; charset=utf-8)"],
+            Some(Repair::TextAttached),
+        ),
+        (
+            report("Content-Type: text/rfc822-headers\n\nSubject: a"),
+            ["Hello", "", "delivery-status.txt (text/plain), headers.txt (text/plain)"],
+            Some(Repair::Report),
+        ),
+        (format!("Subject: {}\n{TEXT}", "a".repeat(999)), ["Hello\n", "", ""], Some(Repair::SubjectCut)),
+    ] {
+        let email = converted(&data);
+        assert_eq!(content(&email), expected, "{data}");
+        assert_eq!(kept(&email).repairs, Repairs::from_iter(repair), "{data}");
+    }
+}
+
+#[test]
+fn extensions_are_the_first_headers_to_be_left_out() {
+    let email = converted("X-A: b\n".repeat(60) + "Auto-Submitted: auto-generated\n" + TEXT);
+    assert_eq!((email.headers.len(), email.headers[49].name.as_str()), (50, "Auto-Submitted"));
+    assert_eq!(kept(&email).repairs, [Repair::HeaderLeftOut].into());
+}
+
+#[test]
+fn a_report_loses_only_the_returned_parts_that_the_policy_refuses() {
+    const PROGRAM: &str = "Content-Type: application/pdf\nContent-Transfer-Encoding: base64\n\nTVqQAAMAAAAEAAAA";
+    let with_program = multipart("mixed", &["\nYour file", PROGRAM]);
+    let unclear = format!("Content-Type: text/plain\n{with_program}");
+    for (returned, remains) in [(&*with_program, "Your file"), (PROGRAM, "Subject: Order"), (&*unclear, "failed")] {
+        let email = submitted(report(&format!("Content-Type: message/rfc822\n\nSubject: Order\n{returned}")));
+        let original = email.original().expect("an original");
+        let mime = String::from_utf8_lossy(&original.mime);
+        assert!(mime.contains(remains) && mime.contains("was left out") && !mime.contains("TVqQ"), "{mime}");
+        assert!(mime.ends_with("\r\n--report--\r\n"), "{mime}");
+        assert_eq!(crate::eml::repairs_at_intake(original), [Repair::ReturnedPart].into());
     }
 }
 

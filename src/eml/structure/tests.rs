@@ -113,7 +113,7 @@ fn encrypted_content_needs_its_type() {
 
 #[test]
 fn every_part_that_can_leave_is_checked() {
-    let [first, second, inner, deep] = ["1", "2", "2.1", "2.2"].map(|number| format!("part {number}: {IS_PROGRAM}"));
+    let [first, second, inner, deep] = ["1", "2", "2.1", "1.2.2"].map(|number| format!("part {number}: {IS_PROGRAM}"));
     let as_type = |essence: &str| PROGRAM.replace("application/pdf", essence);
     let inside = "part 2: is an email that contains application/vnd.microsoft.portable-executable";
     let named_page = "Content-Type: text/html; name=a.html\n\nHello";
@@ -131,7 +131,7 @@ fn every_part_that_can_leave_is_checked() {
             (after_text(PROGRAM).replace("--mixed\n", "--mixed \t\n"), &second),
             (multipart("signed", &[TEXT, &as_type("application/pkcs7-signature")]), &second),
             (multipart("report", &[TEXT, &as_type("message/delivery-status")]), &second),
-            (multipart("report", &[TEXT, &forwarded(&after_text(PROGRAM))]), &deep),
+            (signed(&multipart("report", &[TEXT, &forwarded(&after_text(PROGRAM))]), "pgp"), &deep),
             (after_text(&forwarded(&multipart("related", &[TEXT, PROGRAM]))), inside),
             (multipart("digest", &[TEXT, &format!("\n{PROGRAM}")]), inside),
             (after_text(&forwarded(named_page)), "the file name of part 2.1: ends in \".html\""),
@@ -161,7 +161,7 @@ fn an_archive_does_not_pass_as_a_text_and_a_reference_to_a_file_is_not_empty() {
             (after_text(&encoded("Content-Type: text/csv; name=a.zip", zip)), is_zip),
             (after_text("Content-Type: message/external-body; access-type=URL\n"), "the Content-Type of part 2: "),
             (after_text(&PDF.replace("application/pdf", "application/octate-stream")), ""),
-            ("Content-Type: multipart/mixed; boundary=b\n\nHello\n--b--\n".to_owned(), "email: is a multipart whose"),
+            ("Content-Type: multipart/mixed; boundary=b\n\nHello\n--b--\n".to_owned(), ""),
         ],
     );
 }
@@ -200,6 +200,12 @@ fn parts_that_mail_clients_read_differently_are_refused() {
         &config::Policy::default(),
         [
             (format!("Content-Type: text/plain\n{TEXT}"), ""),
+            (format!("Content-Type: text/html; charset=UTF-8\n{TEXT}"), ""),
+            (format!("Content-Type: Multipart/Mixed; charset=a; boundary=mixed\n{}", after_text(PDF)), ""),
+            (format!("Content-Transfer-Encoding: 7bit\nContent-Transfer-Encoding: 8bit\n{TEXT}"), ""),
+            (format!("Content-Type: multipart/mixed; boundary=a\n{}", after_text(PDF)), "email: has two different"),
+            (format!("Content-Type: text/plain; name=a.bat\n{TEXT}"), "email: has two different"),
+            (format!("Content-Type: application/pdf\n{TEXT}"), "email: has two different"),
             (after_text(PDF).replacen("\n\n", "\n\nThis is MIME.\n", 1) + "--mixed--\nFooter", ""),
             (multipart("mixed", &[&multipart("mixed.1", &[TEXT, TEXT]), PDF]), ""),
             (multipart("mixed.1", &[&multipart("mixed", &[TEXT, TEXT]), PDF]), ""),
@@ -241,7 +247,7 @@ fn a_part_that_cannot_be_decoded_is_refused() {
             (part("text/csv", "quoted-printable", "a = b=\n=3D="), ""),
             (part("text/plain", "8bits", "a"), ""),
             (part("text/plain", "binary", "a"), ""),
-            (part("text/html", "base64", "<p>Hello</p>"), damaged),
+            (part("text/html", "base64", "<p>Hello</p>"), ""),
             (part("application/pdf", "base64", "%PDF-1.4"), damaged),
             (part("application/pdf", "base64", "JVBERi0xLjQ=\nIQ=="), damaged),
             (part("text/plain", "x-uuencode", "begin 644 a.exe"), unknown),

@@ -6,9 +6,12 @@ use time::macros::datetime;
 use super::*;
 use crate::{
     config,
-    eml::{convert, preview},
+    eml::{
+        convert,
+        fields::{self, OtherLine},
+        preview,
+    },
     generated,
-    policy::Policy,
 };
 
 const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
@@ -23,8 +26,9 @@ pub(in crate::eml) fn request(recipients: &[&str], data: impl AsRef<[u8]>) -> Mi
 
 /// The draft if the policy accepts it, else the violations.
 pub(in crate::eml) fn checked(settings: &config::Policy, request: &MimeRequest) -> Result<MimeDraft, Violations> {
-    let draft = read_submitted(request, MessageId::new_at(NOW), NOW, settings.max_message_bytes)?;
-    Policy::new(settings).check_mime(&draft, NOW).map(|()| draft)
+    let policy = Policy::new(settings);
+    let draft = read_submitted(request, MessageId::new_at(NOW), NOW, &policy)?;
+    policy.check_mime(&draft, NOW).map(|()| draft)
 }
 
 /// The violations on one line; empty if there are none.
@@ -97,12 +101,25 @@ fn bcc_never_becomes_text() {
     for start in ["\u{feff}", "From a@shop.example Mon Jan  5 10:00:00 2026\n"] {
         assert_eq!(repaired_text(&format!("{start}{email}")), format!("{COMPLETE}\r\na\r\n"));
     }
-    for start in ["\n", "Subject: a\nfolded wrongly\n"] {
-        let found = refusal(&config::Policy::default(), &to_ada(format!("{start}{email}")));
-        assert!(found.starts_with("Bcc: follows a line that is not a header"), "{found}");
+    let noted = "X-Repaired-By-Postrider: broken header joined\r\n";
+    for (start, expected) in [("\n", ""), ("Subject: a\nfolded wrongly\n", "Subject: a\r\n folded wrongly\r\n")] {
+        assert_eq!(repaired_text(&format!("{start}{email}")), format!("{noted}{expected}{COMPLETE}\r\na\r\n"));
     }
+    let found = refusal(&config::Policy::default(), &to_ada(format!("no header\n{email}")));
+    assert!(found.starts_with("Bcc: follows a line that is not a header"), "{found}");
     assert!(repaired_text("From today\nPrice: 5\n").ends_with("\r\n\r\nFrom today\r\nPrice: 5\r\n"));
     assert!(repaired_text("Subject: a\n\nBcc: quoted\n").ends_with("\r\n\r\nBcc: quoted\r\n"));
+}
+
+#[test]
+fn a_line_break_in_the_subject_does_not_cut_off_the_mark_of_a_sensitive_email() {
+    for subject in ["Your code", "Your\ncode", "Your code\n", "Your\n\ncode"] {
+        for is_sensitive in [true, false] {
+            let data = format!("Subject: {subject}\nx-postrider-sensitive: {is_sensitive}\n\n4711");
+            assert_eq!(accepted(&to_ada(&data)).request.sensitive, is_sensitive, "{data}");
+            assert_eq!(crate::eml::is_sensitive(data.into()), is_sensitive);
+        }
+    }
 }
 
 #[test]
@@ -161,7 +178,12 @@ fn an_email_has_one_sender_of_an_allowed_domain() {
         ("", "From: A@shop.example <a@shop.example>", ""),
         ("", "From: \"b@other.example\" <a@shop.example>\nSender: b@shop.example", ""),
         ("", "Subject: a", none),
-        ("root@host", "From: root (Cron Daemon)", none),
+        ("", "From: a@shop.example\nFrom: Shop <a@shop.example>", ""),
+        ("", "From: www-data@3f2a1b9c0d4e", "From: has an address whose domain needs a dot"),
+        ("root@host", "From: root (Cron Daemon)", &format!("{none}, and MAIL FROM has an address whose domain needs")),
+        ("", "From: <boss>, a@shop.example", several),
+        ("", "From: boss, a@shop.example", several),
+        ("", "From: Shop <a@shop.example>, boss", several),
         ("", "From: <a@shop><.example>", none),
         ("", "From: a@shop.example, b@shop.example", several),
         ("", "From: a@shop.example, b@other.example c", several),
@@ -209,6 +231,8 @@ fn a_subject_is_read_in_any_charset() {
         (b"Subject: Gr\xfc\xdfe \x80\r\nContent-Type: text/plain; charset=utf-8", "Grüße €"),
         (b"Subject: \xcf\xf0\xe8\r\nContent-Type: text/plain; charset=windows-1251", "При"),
         (b"Subject:\r\n =?utf-8?Q?Gr=C3?=\r\n =?utf-8?Q?=BC=C3=9Fe?=\r\n\taus", "Grüße aus"),
+        (b"Subject: =?iso-8859-1?Q?Gr\xfc\xdfe?=", "Grüße"),
+        (b"Subject: K\xf6ln =?koi8-r?q?\xf0=D2\xc9?=", "Köln При"),
         (b"Subject: =?x-klingon?Q?K=F6ln=0Aa?=", "Köln a"),
         (b"To: ada@example.com", ""),
     ] {
@@ -260,8 +284,7 @@ fn lists_past_their_limit_refuse_the_whole_email() {
         (request(&["a@b.example"], "a"), "RCPT TO: is not a recipient that the settings allow (policy.recipients)"),
         (many("To", 1_000), ""),
         (many("Cc", 1_001), "email: names more than 1000 addresses in headers besides recipients"),
-        (many("Reply-To", 25), ""),
-        (many("Reply-To", 26), "Reply-To: names more than 25 mailboxes"),
+        (many("Reply-To", 26), ""),
         (to_ada("A: b\n".repeat(1_001)), format!("email: {}", fields::TOO_MANY).as_str()),
         (to_ada(format!("A: {}\n", "b".repeat(1 << 20))), format!("email: {}", fields::TOO_MANY).as_str()),
     ] {
@@ -387,14 +410,14 @@ fn an_email_damaged_by_machine_is_refused_or_converted_within_the_policy() {
         }
         let request = request(&["dan@example.com", "cy@example.com", "ada@example.com"], &data);
         // `read` does not hide a panic.
-        let Ok(draft) = read(&request, MessageId::new_at(NOW), NOW, usize::MAX) else { return Ok(()) };
+        let Ok(draft) = read(&request, MessageId::new_at(NOW), NOW, &Policy::new(&settings)) else { return Ok(()) };
         if Policy::new(&settings).check_mime(&draft, NOW).is_err() {
             return Ok(());
         }
         let recipients = |email: &Email| [&email.to, &email.cc, &email.bcc].map(|list| listed(list));
         prop_assert_eq!(draft.email.recipient_count(), 3);
         prop_assert!(matches!(preview(&draft.email).origin, Origin::Converted(_)), "nothing can be read");
-        let Ok(email) = convert(&draft.email) else { return Ok(()) };
+        let email = convert(&draft.email).expect("it is not signed");
         converted.set(converted.get() + 1);
         prop_assert_eq!(recipients(&email), recipients(&draft.email));
         for file in &email.attachments {

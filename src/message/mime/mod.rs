@@ -25,6 +25,9 @@ use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc2822};
 use super::{Attachment, EMAIL_TYPE, Email, EmailHeader, Mailbox, MediaType, Message, RecipientIndex};
 use body::{unencoded, write_base64, write_text};
 
+/// The header To of an email that names no recipient.
+pub(crate) const UNDISCLOSED: &str = "To: undisclosed-recipients:;\r\n";
+
 /// Why a message cannot be rendered. A message that passed [`crate::policy`] always can.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MimeError {
@@ -90,7 +93,7 @@ fn render_naming(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> Result<Ve
     headers::write_mailboxes(&mut out, "From", std::slice::from_ref(&email.from))?;
     if to.is_empty() && cc.is_empty() && bcc.is_empty() {
         // RFC 5322, section 3.6.3 does not require it, but many mail clients and spam filters expect it.
-        out.push_str("To: undisclosed-recipients:;\r\n");
+        out.push_str(UNDISCLOSED);
     }
     headers::write_mailboxes(&mut out, "To", to)?;
     headers::write_mailboxes(&mut out, "Cc", cc)?;
@@ -146,6 +149,18 @@ pub fn in_ascii(text: &str) -> String {
 /// the header allows them. For providers that write the header themselves.
 pub fn header_value(header: &EmailHeader) -> String {
     headers::unfolded(&header.name, &header.value)
+}
+
+/// A caller's header with its line ends, as [`render`] writes it.
+pub(crate) fn custom_header(name: &str, value: &str) -> Result<String, MimeError> {
+    let mut header = String::new();
+    headers::write_custom(&mut header, name, value).map(|()| header)
+}
+
+/// A header of mailboxes with its line ends, as [`render`] writes it. It is empty if there are none.
+pub(crate) fn address_header(name: &str, mailboxes: &[Mailbox]) -> Result<String, MimeError> {
+    let mut header = String::new();
+    headers::write_mailboxes(&mut header, name, mailboxes).map(|()| header)
 }
 
 fn date_header(message: &Message) -> Result<String, MimeError> {

@@ -10,7 +10,7 @@ use reqwest::header::HeaderName;
 use serde_json::Value;
 
 use super::{
-    AttachmentNames, Capabilities, RepeatedHeaders, SettingsError, Submission,
+    AttachmentNames, Capabilities, Encoding, RepeatedHeaders, SettingsError, Submission,
     check::Finding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
@@ -49,9 +49,11 @@ impl Api for Brevo {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             max_bytes: Some(20 * 1024 * 1024),
+            encoding: Encoding::Json,
             max_recipients: Some(99),
             envelope_apart: false,
             inline_images: false,
+            empty_files: false,
             attachments: AttachmentNames::Only(ALLOWED),
             max_name: Some(70),
             max_reply_to: Some(1),

@@ -8,7 +8,9 @@ fn nothing() -> Capabilities {
         max_bytes: Some(3_000),
         max_recipients: Some(2),
         envelope_apart: false,
+        encoding: Encoding::Json,
         inline_images: false,
+        empty_files: false,
         attachments: AttachmentNames::AllBut(&["exe"]),
         max_name: Some(10),
         max_reply_to: Some(1),
@@ -154,13 +156,14 @@ fn only_recipients_that_are_offered_are_counted() {
 }
 
 #[test]
-fn a_message_is_too_large_only_if_it_is_in_every_encoding() {
+fn the_size_of_json_counts_escapes_and_base64() {
     let can = Capabilities { max_bytes: Some(1_000_000), ..Capabilities::unlimited() };
     let text = |bytes: usize| email(|e| e.text = Some("x".repeat(bytes)));
     let file = |bytes: usize| email(|e| e.attachments.push(attachment(bytes, None)));
     for (email, expected) in [
         (text(990_000), None),
         (text(1_000_001), Some(Size(1_000_000))),
+        (email(|e| e.text = Some("\"".repeat(500_001))), Some(Size(1_000_000))),
         (file(740_000), None),
         (file(750_001), Some(Size(1_000_000))),
     ] {

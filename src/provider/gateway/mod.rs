@@ -31,6 +31,8 @@ pub fn provider(name: ProviderName, settings: &config::HttpProvider) -> Result<H
         headers: fields::json(authorization.transpose()?),
         capabilities: Capabilities {
             max_bytes: settings.max_bytes,
+            // `SendEmail` allows none, so a gateway may not expect one.
+            empty_files: false,
             idempotency: (!settings.idempotency.is_zero()).then_some(settings.idempotency),
             ..Capabilities::unlimited()
         },

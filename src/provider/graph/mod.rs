@@ -20,7 +20,7 @@ use url::form_urlencoded;
 
 use self::refusal::{Access, Refusal, TOKEN_ACCEPTED};
 use super::{
-    Capabilities, SettingsError, Submission,
+    Capabilities, Encoding, SettingsError, Submission,
     check::Finding,
     http_api::{
         Api, ApiResponse, Classification, Request, RequestBody, RequestContext, Unsupported, body::Piece, fields,
@@ -85,6 +85,7 @@ impl Api for Graph {
         Capabilities {
             // In base64 this is the 4 MiB that a request may have.
             max_bytes: Some(3 * 1024 * 1024),
+            encoding: Encoding::Mime,
             // The default of a mailbox.
             max_recipients: Some(500),
             envelope_apart: false,

@@ -10,6 +10,7 @@ pub(super) mod fields;
 mod removal;
 pub(super) mod request_context;
 pub(super) mod response;
+mod separately;
 
 use std::fmt;
 
@@ -35,12 +36,12 @@ pub(super) use self::{
 };
 use super::{
     Capabilities, MissingCapability, OtherRecipients, Provider, SettingsError, Submission, check::Finding,
-    temporary_credentials::NotIssued,
+    form::with_repairs, temporary_credentials::NotIssued,
 };
 use crate::{
     config::ApiProvider,
     delivery::{Check, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
-    message::{EmailAddress, RecipientIndex},
+    message::{EmailAddress, RecipientIndex, Repair},
 };
 
 /// The requests and responses of a provider. Knows nothing of connections and timeouts.
@@ -220,16 +221,26 @@ impl HttpApiProvider {
     }
 
     async fn deliver(&self, mut submission: Submission) -> Outcome {
-        if let Err(error) = submission.choose_form(self.capabilities.originals).await {
-            return Unsupported::from(MissingCapability::from(error)).outcome(&submission.recipients);
+        let mut repairs = match submission.choose_form(&self.capabilities).await {
+            Ok(repairs) => repairs,
+            Err(error) => return Unsupported::from(MissingCapability::from(error)).outcome(&submission.recipients),
+        };
+        if self.capabilities.sends_separately(&submission.message.email, &submission.recipients) {
+            repairs.insert(Repair::SentSeparately);
+            return with_repairs(Box::pin(self.send_separately(submission)).await, &repairs);
         }
+        with_repairs(self.send_together(&submission).await, &repairs)
+    }
+
+    /// Sends the message to all recipients of the submission in one request.
+    async fn send_together(&self, submission: &Submission) -> Outcome {
         let recipients = &submission.recipients;
         let end_of_to = self.capabilities.end_of_to(&submission.message.email, recipients);
         let context = RequestContext::new(&submission.message, recipients).with_end_of_to(end_of_to);
-        let mut response = self.post(&context, &submission).await;
+        let mut response = self.post(&context, submission).await;
         if response.as_ref().is_ok_and(|response| self.api.needs_other_credentials(response)) {
             self.api.forget_credentials();
-            response = self.post(&context, &submission).await;
+            response = self.post(&context, submission).await;
         }
         let outcome = match response {
             Ok(response) => self.api.outcome(&context, &response),

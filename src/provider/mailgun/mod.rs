@@ -13,7 +13,7 @@ use reqwest::header::CONTENT_TYPE;
 use secrecy::{ExposeSecret, SecretString};
 
 use super::{
-    Capabilities, SettingsError, Submission,
+    Capabilities, Encoding, SettingsError, Submission,
     check::Finding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, RemovalRequests, Request, RequestContext, Unsupported,
@@ -71,6 +71,7 @@ impl Api for Mailgun {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             max_bytes: Some(25 * 1024 * 1024),
+            encoding: Encoding::Mime,
             max_recipients: Some(1000),
             smtputf8: false,
             originals: Some(Requirement::EightBitBody),

@@ -52,6 +52,7 @@ impl Api for Postmark {
             max_bytes: Some(10 * 1024 * 1024),
             max_recipients: Some(50),
             envelope_apart: false,
+            empty_files: false,
             attachments: AttachmentNames::AllBut(FORBIDDEN),
             smtputf8: false,
             ..Capabilities::unlimited()

@@ -48,6 +48,7 @@ impl Api for Resend {
             // Documented for To, applied to all recipients.
             max_recipients: Some(50),
             envelope_apart: false,
+            empty_files: false,
             // Resend sends by Amazon SES, and documents the same list.
             attachments: AttachmentNames::AllBut(ses::REFUSED_EXTENSIONS),
             repeated_headers: RepeatedHeaders::None,

@@ -42,6 +42,7 @@ impl Api for Sendgrid {
             max_bytes: Some(30 * 1024 * 1024),
             max_recipients: Some(1000),
             envelope_apart: false,
+            empty_files: false,
             repeated_headers: RepeatedHeaders::None,
             without_to: false,
             without_subject: false,

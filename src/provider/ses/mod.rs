@@ -27,7 +27,7 @@ use self::{
     identity::RefusedIdentity,
 };
 use super::{
-    AttachmentNames, Capabilities, RepeatedHeaders, SettingsError, Submission,
+    AttachmentNames, Capabilities, Encoding, RepeatedHeaders, SettingsError, Submission,
     check::Finding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
@@ -73,17 +73,37 @@ pub(super) const REFUSED_EXTENSIONS: &[&str] = &[
     "vbe", "vbs", "vps", "vsmacros", "vss", "vst", "vsw", "vxd", "ws", "wsc", "wsf", "wsh", "xnk",
 ];
 
-/// Headers that may not occur twice (<https://docs.aws.amazon.com/ses/latest/dg/header-fields.html>), of those that a
-/// client can set.
+/// Headers that may not occur twice (<https://docs.aws.amazon.com/ses/latest/dg/header-fields.html>). To and Cc are
+/// not on that list, but RFC 5322 allows each only once.
 const SINGLE_HEADERS: &[&str] = &[
     "accept-language",
     "acceptlanguage",
     "archived-at",
     "auto-submitted",
     "bounces-to",
+    "cc",
     "comments",
+    "content-alternative",
+    "content-base",
+    "content-class",
+    "content-description",
+    "content-disposition",
+    "content-duration",
+    "content-id",
+    "content-language",
+    "content-length",
+    "content-location",
+    "content-md5",
+    "content-transfer-encoding",
+    "content-type",
+    "date",
+    "delivered-to",
     "disposition-notification-options",
     "disposition-notification-to",
+    "dkim-signature",
+    "domainkey-signature",
+    "errors-to",
+    "from",
     "importance",
     "in-reply-to",
     "keywords",
@@ -96,6 +116,8 @@ const SINGLE_HEADERS: &[&str] = &[
     "list-unsubscribe",
     "list-unsubscribe-post",
     "message-context",
+    "message-id",
+    "mime-version",
     "organization",
     "original-from",
     "original-message-id",
@@ -104,11 +126,15 @@ const SINGLE_HEADERS: &[&str] = &[
     "precedence",
     "priority",
     "references",
+    "reply-to",
     "return-receipt-to",
+    "sender",
     "sensitivity",
     "solicitation",
+    "subject",
     "thread-index",
     "thread-topic",
+    "to",
     "user-agent",
     "vbr-info",
 ];
@@ -175,6 +201,7 @@ impl Api for Ses {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
             max_bytes: Some(40 * 1024 * 1024),
+            encoding: Encoding::Mime,
             max_recipients: Some(50),
             attachments: AttachmentNames::AllBut(REFUSED_EXTENSIONS),
             repeated_headers: RepeatedHeaders::AllBut(SINGLE_HEADERS),

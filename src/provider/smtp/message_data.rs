@@ -8,7 +8,7 @@ use memchr::memmem;
 
 use super::{dkim::Keys, failure::LocalRefusal};
 use crate::{
-    message::{EmailAddress, Message, RecipientIndex, Requirement},
+    message::{EmailAddress, Message, RecipientIndex, Repairs, Requirement},
     provider::{Submission, ses::identity::RefusedIdentity},
 };
 
@@ -25,6 +25,8 @@ pub(super) struct MessageData {
     content: Bytes,
     /// Whether SMTPUTF8 is needed for every recipient.
     pub(super) needs_smtputf8: bool,
+    /// The repairs of a submitted email.
+    pub(super) repairs: Repairs,
     message: Arc<Message>,
 }
 
@@ -49,7 +51,8 @@ impl MessageData {
         let needs_smtputf8 = !from.is_ascii() || (has_eight_bit && !is_body_only);
         let from = path(from).ok_or(LocalRefusal::UnsafeContent)?;
         let size = signatures.len() + content.len();
-        Ok(Self { from, size, has_eight_bit, signatures, content: double_dots(content), needs_smtputf8, message })
+        let (content, repairs) = (double_dots(content), Repairs::new());
+        Ok(Self { from, size, has_eight_bit, signatures, content, needs_smtputf8, repairs, message })
     }
 
     /// All that is sent after DATA, with the final dot. The parts are not copied into one buffer.

@@ -45,7 +45,10 @@ use self::{
     transaction::PipeliningMemory,
     verp::Verp,
 };
-use super::{Capabilities, LoginGate, Provider, SettingsError, Submission, form::needs_conversion};
+use super::{
+    Capabilities, LoginGate, Provider, SettingsError, Submission,
+    form::{needs_form, with_repairs},
+};
 use crate::{
     config,
     delivery::{Check, Outcome, ProviderName, ProviderSignal},
@@ -125,7 +128,7 @@ impl Provider for SmtpProvider {
 
 impl SmtpProvider {
     async fn prepare_and_deliver(&self, mut submission: Submission) -> Outcome {
-        let message = match self.prepare(&mut submission, self.capabilities.originals).await {
+        let message = match self.prepare(&mut submission, &self.capabilities).await {
             Ok(message) => message,
             Err(meaning) => return outcome_of(&submission.recipients, &meaning),
         };
@@ -134,18 +137,15 @@ impl SmtpProvider {
         self.deliver(&mut submission, message, &limits).await
     }
 
-    /// The message in the form for a server that takes these originals.
-    async fn prepare(
-        &self,
-        submission: &mut Submission,
-        originals: Option<Requirement>,
-    ) -> Result<MessageData, ReplyMeaning> {
+    /// The message in the form for a server with these capabilities.
+    async fn prepare(&self, submission: &mut Submission, can: &Capabilities) -> Result<MessageData, ReplyMeaning> {
         let refused = |refusal| classify(&SmtpFailure::local(Stage::Connect, refusal));
         if submission.deadline <= Instant::now() {
             return Err(refused(LocalRefusal::TooLate));
         }
-        submission.choose_form(originals).await.map_err(|error| refused(LocalRefusal::Conversion(error)))?;
+        let repairs = submission.choose_form(can).await.map_err(|error| refused(LocalRefusal::Conversion(error)))?;
         let mut message = MessageData::new(submission, &self.keys).map_err(refused)?;
+        message.repairs = repairs;
         if let Some(sender) = self.verp.as_ref().and_then(|verp| verp.sender(&submission.message)) {
             message.from = sender;
         }
@@ -171,11 +171,11 @@ impl SmtpProvider {
             }
             outcome.provider_message_id = outcome.provider_message_id.or(part.provider_message_id);
         }
-        outcome
+        with_repairs(outcome, &message.repairs)
     }
 
     /// Sends one envelope. If a connection from the pool turns out to be closed, nothing was sent, and another one is
-    /// used. If the server cannot carry the original of a submitted email, `message` becomes the converted form.
+    /// used. If the server cannot carry this form of a submitted email, `message` becomes one that it can.
     async fn deliver_part(
         &self,
         submission: &mut Submission,
@@ -190,10 +190,11 @@ impl SmtpProvider {
                 Some(session) => session,
                 None => self.open(limits).await?,
             };
-            let originals = Some(session.offers.originals());
-            if needs_conversion(&submission.message.email, originals) {
-                match self.prepare(submission, originals).await {
-                    Ok(converted) => *message = converted,
+            let (originals, smtputf8) = (Some(session.offers.originals()), session.offers.smtputf8);
+            let (can, email) = (Capabilities { originals, smtputf8, ..self.capabilities }, &submission.message.email);
+            if needs_form(email, &can) || (email.converted().is_some() && message.needs_smtputf8 && !smtputf8) {
+                match self.prepare(submission, &can).await {
+                    Ok(form) => *message = form,
                     Err(meaning) => {
                         self.pool.give_back(session);
                         return Err(meaning);

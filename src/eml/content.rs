@@ -1,0 +1,178 @@
+//! Makes the text, the HTML and the attachments of a converted email from the parts of its original.
+
+use std::{
+    borrow::Cow,
+    collections::{BTreeSet, HashSet},
+};
+
+use bytes::Bytes;
+use mail_parser::{Message, MessagePart, MimeHeaders as _, PartType};
+
+use super::{
+    Source, attachments,
+    bodies::{self, Body},
+    charset,
+    structure::Part,
+};
+use crate::{
+    message::{Attachment, EMAIL_TYPE, Repair, Repairs, is_content_id, split_extension},
+    policy::{self, DraftAttachment, PartRole, filled},
+};
+
+/// How many bytes texts may gain as HTML, besides half of their size.
+const MAX_GROWTH_BYTES: usize = 16 * 1024;
+
+/// The longest file name in bytes, as in most file systems.
+const MAX_FILENAME: usize = 255;
+
+/// What an email shows.
+pub(super) struct Content {
+    pub(super) text: Option<String>,
+    pub(super) html: Option<String>,
+    pub(super) attachments: Vec<Attachment>,
+}
+
+/// A body, with the index of its part.
+type Numbered = (usize, Body);
+
+/// Reads the parts as a mail client shows them. Returns `None` if a file cannot be decoded.
+pub(super) fn read(parts: &[Part], repairs: &mut Repairs) -> Option<Content> {
+    let mut bodies = read_bodies(parts, |part| !part.is_other_form(), repairs)?;
+    if bodies.is_empty() {
+        bodies = read_bodies(parts, Part::is_other_form, repairs)?;
+    }
+    if keep_last_alternatives(parts, &mut bodies) {
+        repairs.insert(Repair::Alternatives);
+    }
+    // A body without an alternative of the other kind belongs to the text and to the HTML.
+    let forms: HashSet<(usize, bool)> =
+        bodies.iter().filter_map(|(index, body)| Some((parts[*index].alternative?, body.is_html()))).collect();
+    let is_alone = |(index, body): &Numbered| {
+        parts[*index].alternative.is_none_or(|around| !forms.contains(&(around, !body.is_html())))
+    };
+    let attached_texts = take_growing_texts(&mut bodies, is_alone);
+    repairs.extend((!attached_texts.is_empty()).then_some(Repair::TextAttached));
+    let of_kind = |is_html: bool| bodies.iter().filter(move |it| it.1.is_html() == is_html || is_alone(it));
+    let text = bodies::as_text(&of_kind(false).map(|(_, body)| body).collect::<Vec<_>>());
+    let mut html = bodies::as_html(&of_kind(true).map(|(_, body)| body).collect::<Vec<_>>());
+    let in_html = of_kind(true).filter_map(|(index, _)| u32::try_from(*index).ok()).collect();
+    drop(bodies);
+
+    let files = read_files(parts, in_html, &mut html)?;
+    let mut content_ids = HashSet::new();
+    let attachments = files.into_iter().chain(attached_texts).map(|file| attachment(file, &mut content_ids, repairs));
+    Some(Content { attachments: attachments.collect(), text: filled(text), html: filled(html) })
+}
+
+/// The wanted bodies that are not blank.
+fn read_bodies(parts: &[Part], is_wanted: impl Fn(&Part) -> bool, repairs: &mut Repairs) -> Option<Vec<Numbered>> {
+    let mut bodies = Vec::new();
+    for (index, part) in parts.iter().enumerate() {
+        if part.role != Some(PartRole::Body) || !is_wanted(part) {
+            continue;
+        }
+        let (parsed, content) = (part.parsed(), part.content().ok()?);
+        let is_html = part.description.essence.ends_with("html");
+        let declared = parsed.content_type().and_then(|declared| declared.attribute("charset"));
+        let charset = declared.map(str::to_owned).or_else(|| charset::of_page(&content).filter(|_| is_html));
+        let text = charset::decode(&content, charset.as_deref()).unwrap_or_else(|_| {
+            repairs.insert(Repair::Charset);
+            charset::decode_lossy(&content, charset.as_deref())
+        });
+        drop(content);
+        let body = if is_html { Body::Html(text) } else { Body::Text(text) };
+        bodies.extend(body.normalized(&parsed).map(|body| (index, body)));
+    }
+    Some(bodies)
+}
+
+/// Keeps the last alternative with HTML and the last one without (RFC 2046, section 5.1.4). An alternative may be a
+/// multipart with several bodies. Returns whether a body was removed.
+fn keep_last_alternatives(parts: &[Part], bodies: &mut Vec<Numbered>) -> bool {
+    let count = bodies.len();
+    for (start, around) in parts.iter().enumerate() {
+        if around.description.essence != "multipart/alternative" {
+            continue;
+        }
+        // For each part inside, the index of the alternative that it belongs to.
+        let inside = parts.iter().enumerate().skip(start + 1).take_while(|(_, part)| part.depth > around.depth);
+        let mut alternatives: Vec<usize> = Vec::new();
+        for (index, part) in inside {
+            let before = alternatives.last().filter(|_| part.depth > around.depth + 1);
+            alternatives.push(before.copied().unwrap_or(index));
+        }
+        let alternative = |(index, _): &Numbered| alternatives.get(index.checked_sub(start + 1)?).copied();
+        let with_html: BTreeSet<usize> = bodies.iter().filter(|it| it.1.is_html()).filter_map(alternative).collect();
+        let last_text = bodies.iter().filter_map(alternative).rfind(|it| !with_html.contains(it));
+        bodies.retain(|body| [None, last_text, with_html.last().copied()].contains(&alternative(body)));
+    }
+    bodies.len() < count
+}
+
+/// Takes out the texts that belong to the HTML too, as files, if escaping would multiply their size.
+fn take_growing_texts(bodies: &mut Vec<Numbered>, is_alone: impl Fn(&Numbered) -> bool) -> Vec<DraftAttachment> {
+    if !bodies.iter().any(|(_, body)| body.is_html()) {
+        return Vec::new();
+    }
+    let is_escaped = |body: &Numbered| !body.1.is_html() && is_alone(body);
+    let texts = || bodies.iter().filter(|body| is_escaped(body)).map(|(_, body)| body.as_str());
+    let (size, growth): (usize, usize) = (texts().map(str::len).sum(), texts().map(bodies::growth_as_html).sum());
+    if growth <= size / 2 + MAX_GROWTH_BYTES {
+        return Vec::new();
+    }
+    let file = |(_, Body::Text(text) | Body::Html(text)): Numbered| DraftAttachment {
+        filename: "text.txt".to_owned(),
+        content_type: "text/plain; charset=utf-8".to_owned(),
+        content: text.into(),
+        content_id: String::new(),
+    };
+    bodies.extract_if(.., |body| is_escaped(body)).map(file).collect()
+}
+
+/// The files, made as from an .eml file. `in_html` are the indexes of the parts that the HTML was made of.
+fn read_files(parts: &[Part], in_html: Vec<u32>, html: &mut String) -> Option<Vec<DraftAttachment>> {
+    let is_file = |part: &Part| part.role.is_some_and(|role| role != PartRole::Body);
+    let contents = parts.iter().map(|part| if is_file(part) { part.content().ok() } else { Some(Bytes::new()) });
+    let contents: Vec<Bytes> = contents.collect::<Option<_>>()?;
+    let mut message = Message { html_body: in_html, ..Message::default() };
+    for ((part, content), id) in parts.iter().zip(&contents).zip(0..) {
+        message.attachments.extend(is_file(part).then_some(id));
+        message.parts.push(MessagePart { body: PartType::Binary(Cow::Borrowed(content)), ..part.parsed() });
+    }
+    Some(attachments::read(&Source { bytes: Vec::new(), is_utf8_throughout: false }, &message, html))
+}
+
+/// The file with a name, a type and a Content-ID that `SendEmail` would accept.
+fn attachment(mut file: DraftAttachment, content_ids: &mut HashSet<String>, repairs: &mut Repairs) -> Attachment {
+    let essence = file.content_type.split(';').next().unwrap_or_default();
+    // The parts of a report are texts whose types no attachment may have.
+    let of_report = essence.strip_prefix("message/").or((essence == "text/rfc822-headers").then_some("headers"));
+    if let Some(kind) = of_report.filter(|_| essence != EMAIL_TYPE) {
+        if file.filename == attachments::NO_NAME {
+            file.filename = format!("{kind}.txt");
+        }
+        file.content_type = "text/plain".to_owned();
+    }
+    let filename = valid_name(&file.filename);
+    repairs.extend((filename != file.filename).then_some(Repair::FileRenamed));
+    let mut content_id = filled(file.content_id.clone());
+    if content_id.take_if(|id| !is_content_id(id) || !content_ids.insert(id.clone())).is_some() {
+        repairs.insert(Repair::ImageAttached);
+    }
+    let (content, declared) = (file.content.clone(), filled(file.content_type.clone()));
+    let content_type = policy::content_type_of(file).or(declared);
+    let content_type = content_type.unwrap_or_else(|| "application/octet-stream".to_owned());
+    Attachment { filename, content_type, content, content_id }
+}
+
+fn valid_name(name: &str) -> String {
+    if matches!(name.trim(), "" | "." | "..") {
+        return attachments::NO_NAME.to_owned();
+    }
+    if name.len() <= MAX_FILENAME {
+        return name.to_owned();
+    }
+    let (stem, extension) = split_extension(name);
+    // Without dots, the cut makes no extension that the policy has not seen.
+    stem[..stem.floor_char_boundary(MAX_FILENAME - extension.len())].replace('.', "_") + extension
+}

@@ -1,0 +1,71 @@
+//! Finds where the headers of a submitted email end. A program that writes a line break into a value ends them early.
+
+use memchr::memmem;
+
+use super::fields::{self, Head, OtherLine};
+use crate::policy::{Violation, own_headers};
+
+/// How much of a body may be headers that an empty line in a value has cut off.
+pub(super) const MAX_CUT_OFF_BYTES: usize = 16 * 1024;
+
+/// The headers of an email. One that was saved as a file may begin with a byte-order mark, or with the separator line
+/// of a mailbox (RFC 4155). These are dropped, since all headers would be sent as text otherwise.
+pub(super) fn read_head(data: &[u8]) -> Result<Head<'_>, Violation> {
+    let too_many = || Violation { field: "email".to_owned(), description: fields::TOO_MANY.to_owned() };
+    let read = |text| Head::read(text, OtherLine::BeginsBody).ok_or_else(too_many);
+    let data = data.strip_prefix("\u{feff}".as_bytes()).unwrap_or(data);
+    let head = read(data)?;
+    if head.fields.is_empty()
+        && data.starts_with(b"From ")
+        && let Some(end) = memchr::memchr(b'\n', data)
+    {
+        return Ok(Some(read(&data[end + 1..])?).filter(|after| after.first("From").is_some()).unwrap_or(head));
+    }
+    Ok(head)
+}
+
+/// The email with each line among its headers that is not a header as a continuation of the header before it. Returns
+/// `None` unless such a line has cut off a header that hardly any text has.
+pub(super) fn rejoined(head: &Head<'_>) -> Option<Vec<u8>> {
+    let is_telling = |line: &[u8]| ["Bcc:", "MIME-Version:", own_headers::PREFIX].iter().any(|it| begins(line, it));
+    let (last, _) = cut_off(head).enumerate().filter(|(_, line)| is_telling(line)).last()?;
+    let mut email: Vec<u8> = head.fields.iter().flat_map(|field| field.bytes).copied().collect();
+    let mut copied = 0;
+    for line in cut_off(head).take(last) {
+        if fields::name(line).is_none() {
+            // Before the first header, the line continues nothing.
+            email.first()?;
+            email.push(b' ');
+        }
+        email.extend_from_slice(line);
+        copied += line.len();
+    }
+    email.extend_from_slice(&head.body()[copied..]);
+    Some(email)
+}
+
+/// Whether recipients would see a header Bcc as text.
+pub(super) fn shows_bcc(head: &Head<'_>) -> bool {
+    cut_off(head).any(|line| begins(line, "Bcc:"))
+}
+
+/// Whether a line of the text is the header that marks a sensitive email. Any value but `false` counts, since a
+/// mistake would show the body to operators.
+pub(super) fn has_sensitive_mark(text: &[u8]) -> bool {
+    let starts = memmem::find_iter(text, b"\n").map(|end| end + 1).chain([0]);
+    starts.map(|start| &text[start..]).filter(|line| begins(line, own_headers::SENSITIVE)).any(|line| {
+        let value = line[own_headers::SENSITIVE.len()..].trim_ascii_start().strip_prefix(b":");
+        value.is_some_and(|value| !begins(value.trim_ascii_start(), "false"))
+    })
+}
+
+/// The lines up to the next empty one, if the headers have ended without one or there are none.
+fn cut_off<'a>(head: &Head<'a>) -> impl Iterator<Item = &'a [u8]> {
+    let has_ended_early = head.fields.is_empty() || !head.rest.starts_with(b"\r\n");
+    let body = if has_ended_early { head.body() } else { &[] };
+    body.split_inclusive(|byte| *byte == b'\n').take_while(|line| *line != b"\r\n")
+}
+
+fn begins(line: &[u8], start: &str) -> bool {
+    line.get(..start.len()).is_some_and(|found| found.eq_ignore_ascii_case(start.as_bytes()))
+}

@@ -1,0 +1,202 @@
+//! Repairs the headers of an original for a provider that takes MIME. The body stays as it is, so S/MIME and PGP
+//! signatures stay valid.
+
+use std::collections::HashSet;
+
+use super::{
+    addresses::entries,
+    fields::{Field, Head, OtherLine},
+    headers::Decoder,
+    on_one_line,
+    structure::Reader,
+    submitted::{MAX_LINE, requirement},
+};
+use crate::message::{Email, Mailbox, Original, Repair, Repairs, Requirement, mime};
+
+/// The headers that list mailboxes (RFC 5322, section 3.6).
+const ADDRESS_LISTS: [&str; 9] =
+    ["From", "Sender", "Reply-To", "To", "Cc", "Resent-From", "Resent-Sender", "Resent-To", "Resent-Cc"];
+
+/// The headers that allow no encoded words, and that an email cannot lose. Only a conversion repairs them.
+const NOT_ENCODABLE: [&str; 5] =
+    ["Content-Type", "Content-Disposition", "Content-Transfer-Encoding", "Date", "Message-ID"];
+
+/// The original of a submitted email with headers that require no more than `supported`, and what was changed.
+/// `may_repeat` gets the name of a header in lowercase. Returns `None` if other headers are not enough.
+pub fn mend(email: &Email, supported: Requirement, may_repeat: impl Fn(&str) -> bool) -> Option<(Original, Repairs)> {
+    let original = email.original()?;
+    let head = Head::read(&original.mime, OtherLine::BeginsBody)?;
+    let is_carried = original.requirement <= supported;
+    if !is_carried && requirement(head.rest, 0) > supported {
+        return None;
+    }
+    let decoder = Decoder::new(&original.mime);
+    let mut mender = Mender { email, decoder, supported, headers: Vec::new(), repairs: Repairs::new() };
+    mender.write_all(&head, may_repeat)?;
+    let Mender { headers, repairs, .. } = mender;
+    if repairs.is_empty() {
+        return is_carried.then(|| (original.clone(), repairs));
+    }
+    let mime = [&headers, head.rest].concat();
+    let requirement = requirement(&mime, headers.len());
+    (requirement <= supported).then(|| (Original { mime: mime.into(), requirement, ..original.clone() }, repairs))
+}
+
+/// Every name that a mail client may give a file of the original.
+pub fn file_names(original: &Original) -> Vec<String> {
+    let decoder = Decoder::new(&original.mime);
+    let parts = Reader::new(&decoder).read(&original.mime).unwrap_or_default();
+    parts.into_iter().flat_map(|part| part.description.filenames).collect()
+}
+
+/// The headers as far as they are written.
+struct Mender<'a> {
+    email: &'a Email,
+    decoder: Decoder<'a>,
+    supported: Requirement,
+    headers: Vec<u8>,
+    repairs: Repairs,
+}
+
+impl Mender<'_> {
+    fn write_all(&mut self, head: &Head<'_>, may_repeat: impl Fn(&str) -> bool) -> Option<()> {
+        let is_repeated = |name: &str| head.all(name).count() > 1 && !may_repeat(&name.to_ascii_lowercase());
+        let rewritten: Vec<&str> =
+            ADDRESS_LISTS.into_iter().filter(|name| is_repeated(name) || !self.carries_list(head, name)).collect();
+        let mut seen = HashSet::new();
+        for field in &head.fields {
+            let name = field.name.to_ascii_lowercase();
+            let is_first = seen.insert(name.clone());
+            match rewritten.iter().find(|list| field.is(list)) {
+                Some(list) if is_first => self.write_list(head, list)?,
+                None if is_first || may_repeat(&name) => self.write(field)?,
+                _ => _ = self.repairs.insert(Repair::RepeatedHeader),
+            }
+        }
+        Some(())
+    }
+
+    fn carries(&self, header: &[u8]) -> bool {
+        requirement(header, header.len()) <= self.supported
+    }
+
+    /// Whether the headers of this name need no more than folding.
+    fn carries_list(&self, head: &Head<'_>, name: &str) -> bool {
+        let names_recipients = matches!(name, "To" | "Cc");
+        head.fields.iter().filter(|field| field.is(name)).all(|field| {
+            let has_only_addresses = !names_recipients || entries(field.value).all(|entry| entry.address().is_some());
+            has_only_addresses && self.carries(&folded(field.bytes))
+        })
+    }
+
+    fn write(&mut self, field: &Field<'_>) -> Option<()> {
+        if self.carries(field.bytes) {
+            self.headers.extend_from_slice(field.bytes);
+            return Some(());
+        }
+        let folded = folded(field.bytes);
+        if self.carries(&folded) {
+            self.headers.extend(folded);
+            self.repairs.insert(Repair::FoldedHeader);
+            return Some(());
+        }
+        if NOT_ENCODABLE.iter().any(|name| field.is(name)) {
+            return None;
+        }
+        let encoded = mime::custom_header(field.name, &on_one_line(&self.decoder.text(field.value)));
+        self.repairs.insert(if encoded.is_ok() { Repair::EncodedHeader } else { Repair::HeaderLeftOut });
+        self.headers.extend(encoded.unwrap_or_default().bytes());
+        Some(())
+    }
+
+    /// Writes one header with the addresses of all headers of this name that the provider carries.
+    fn write_list(&mut self, head: &Head<'_>, name: &str) -> Option<()> {
+        let named = head.all(name).flat_map(entries);
+        let named =
+            named.filter_map(|entry| Some(Mailbox { address: entry.address()?, name: entry.name(&self.decoder) }));
+        // An entry that is no address, such as `root`, probably meant a recipient of the envelope.
+        let of_envelope = self.email.to.iter().filter(|_| name == "To").cloned();
+        let mut seen = HashSet::new();
+        let mut mailboxes: Vec<Mailbox> = named
+            .chain(of_envelope)
+            .filter(|mailbox| mailbox.address.is_ascii() || self.supported == Requirement::Utf8Headers)
+            .filter(|mailbox| seen.insert(mailbox.address.as_str().to_lowercase()))
+            .collect();
+        if name == "From" {
+            mailboxes = vec![self.email.from.clone()];
+        }
+        if name == "To" && mailboxes.is_empty() {
+            self.headers.extend_from_slice(mime::UNDISCLOSED.as_bytes());
+        }
+        self.headers.extend(mime::address_header(name, &mailboxes).ok()?.bytes());
+        self.repairs.insert(Repair::AddressHeader);
+        Some(())
+    }
+}
+
+/// The header with a line end before a blank wherever a line would be too long (RFC 5322, section 2.2.3).
+fn folded(header: &[u8]) -> Vec<u8> {
+    let is_blank = |byte: u8| matches!(byte, b' ' | b'\t');
+    let mut folded = Vec::with_capacity(header.len());
+    for mut line in header.split_inclusive(|byte| *byte == b'\n') {
+        while line.len() > MAX_LINE + "\r\n".len()
+            && let Some(end) = (1..=MAX_LINE).rfind(|at| is_blank(line[*at]) && !is_blank(line[at - 1]))
+        {
+            folded.extend([&line[..end], b"\r\n"].concat());
+            line = &line[end..];
+        }
+        folded.extend_from_slice(line);
+    }
+    folded
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        config,
+        eml::submitted::tests::{checked, request},
+    };
+
+    const TOP: &str = "Date: Mon, 5 Jan 2026 10:00:00 +0100\r\nMessage-ID: <1@shop>\r\nFrom: a@shop.example\r\n";
+
+    /// The headers after the usual ones, for a provider that takes only ASCII and no header twice.
+    fn mended(headers: &[u8], body: &str) -> Option<(String, Vec<Repair>)> {
+        let data = [TOP.as_bytes(), headers, b"\r\n\r\n", body.as_bytes()].concat();
+        let draft = checked(&config::Policy::default(), &request(&["ada@example.com"], data)).expect("it is accepted");
+        let (original, repairs) = mend(&draft.email, Requirement::SevenBit, |_| false)?;
+        let mime = str::from_utf8(&original.mime).expect("ASCII");
+        let headers = mime.split_once(TOP)?.1.strip_suffix(&format!("\r\n\r\n{body}\r\n")).expect("the same body");
+        Some((headers.to_owned(), repairs.into_iter().collect()))
+    }
+
+    #[test]
+    fn only_the_header_at_fault_changes() {
+        let (long, folded) = (" label".repeat(200), format!("{}\r\n{}", " label".repeat(165), " label".repeat(35)));
+        for (headers, expected, repair) in [
+            (format!("Subject:{long}").as_bytes(), format!("Subject:{folded}").as_str(), Repair::FoldedHeader),
+            ("Subject: Köln\r\nA:  b".as_bytes(), "Subject: =?utf-8?b?S8O2bG4=?=\r\nA:  b", Repair::EncodedHeader),
+            (b"Subject: K\xf6ln", "Subject: =?utf-8?b?S8O2bG4=?=", Repair::EncodedHeader),
+            (b"DKIM-Signature: a\r\ndkim-signature: b", "DKIM-Signature: a", Repair::RepeatedHeader),
+            (b"To: root", "To: ada@example.com", Repair::AddressHeader),
+            (b"Cc: K\xf6ln <b@example.com>, root", "Cc: =?utf-8?b?S8O2bG4=?= <b@example.com>", Repair::AddressHeader),
+        ] {
+            assert_eq!(mended(headers, "Hello"), Some((expected.to_owned(), vec![repair])));
+        }
+        assert_eq!(mended(b"Subject: a", "Hello"), Some(("Subject: a".to_owned(), Vec::new())));
+    }
+
+    #[test]
+    fn a_word_that_is_too_long_for_a_line_is_encoded() {
+        let (headers, repairs) = mended(format!("Subject: {}", "a".repeat(2_000)).as_bytes(), "b").expect("mended");
+        assert!(headers.lines().all(|line| line.len() <= 78), "{headers}");
+        assert_eq!(repairs, [Repair::EncodedHeader]);
+    }
+
+    #[test]
+    fn a_body_and_what_describes_it_need_a_conversion() {
+        assert_eq!(mended(b"Subject: a", "Köln"), None);
+        assert_eq!(mended(b"Subject: a", &"a".repeat(999)), None);
+        assert_eq!(mended("Content-Type: text/csv; name=Köln.csv".as_bytes(), "a;b"), None);
+    }
+}

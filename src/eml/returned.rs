@@ -1,0 +1,80 @@
+//! Removes the parts that the policy refuses from the email that a report returns. Refusing the whole report would
+//! hide from its recipient that an email has failed.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+
+use super::{
+    fields::{Head, OtherLine, with_crlf},
+    headers::Decoder,
+    structure::{Part, Reader},
+};
+use crate::policy::{PartRole, Policy};
+
+/// What stands in place of a part.
+const NOTICE: &str = "Content-Type: text/plain\r\n\r\n[A part of the returned email was left out: it may not be sent.]";
+
+/// The email without the returned parts that the policy refuses; `None` if it has none, or if it is signed. `parts` are
+/// those of `mime`.
+pub(super) fn without_refused(mime: &Bytes, parts: &[Part], decoder: &Decoder<'_>, policy: &Policy) -> Option<Bytes> {
+    let check = Check { decoder, policy };
+    let returned = parts.iter().filter(|part| part.role == Some(PartRole::Report) && part.is_email());
+    let replacements: Vec<_> = returned
+        .filter(|part| !check.allows(part, false))
+        .map(|part| (place(mime, &part.text), check.allowed_rest(part).unwrap_or_else(|| NOTICE.into())))
+        .collect();
+    let is_signed = || parts.iter().any(|part| part.description.essence == "multipart/signed");
+    (!replacements.is_empty() && !is_signed()).then(|| replaced(mime, replacements))
+}
+
+struct Check<'a> {
+    decoder: &'a Decoder<'a>,
+    policy: &'a Policy,
+}
+
+impl Check<'_> {
+    /// Whether the policy allows the part and all that is in it.
+    fn allows(&self, part: &Part, is_forwarded: bool) -> bool {
+        let drafts = Reader::new(self.decoder).drafts_of(part.clone(), is_forwarded);
+        drafts.is_ok_and(|drafts| drafts.iter().all(|draft| self.policy.allows_part(draft)))
+    }
+
+    /// A part that returns what the policy allows of the email; `None` if its parts are unclear.
+    fn allowed_rest(&self, returned: &Part) -> Option<Vec<u8>> {
+        let email = Bytes::from(with_crlf(&returned.content().ok()?).into_owned());
+        let parts = Reader::new(self.decoder).read(&email).ok()?;
+        let refused = parts.iter().filter(|part| !part.text.is_empty() && !self.allows(part, true));
+        let rest = replaced(&email, refused.map(|part| (place(&email, &part.text), notice_for(part))).collect());
+        let is_allowed = self.allows(&returned.with_content(rest.clone()), false);
+        is_allowed.then(|| [b"Content-Type: message/rfc822\r\n\r\n", &rest[..]].concat())
+    }
+}
+
+/// The part may be the whole returned email, whose other headers say which one has failed.
+fn notice_for(part: &Part) -> Vec<u8> {
+    let fields = Head::read(&part.text, OtherLine::IsSkipped).map(|head| head.fields).unwrap_or_default();
+    let kept = fields.iter().filter(|field| !field.name.to_ascii_lowercase().starts_with("content-"));
+    kept.flat_map(|field| field.bytes).copied().chain(NOTICE.bytes()).collect()
+}
+
+/// Where a slice of the text is. It must not be empty.
+fn place(text: &[u8], slice: &[u8]) -> Range<usize> {
+    let start = slice.as_ptr().addr() - text.as_ptr().addr();
+    start..start + slice.len()
+}
+
+/// The places must be in order, and must not overlap.
+fn replaced(text: &[u8], replacements: Vec<(Range<usize>, Vec<u8>)>) -> Bytes {
+    let (mut replaced, mut copied) = (Vec::new(), 0);
+    for (place, replacement) in replacements {
+        replaced.extend_from_slice(&text[copied..place.start]);
+        replaced.extend(replacement);
+        copied = place.end;
+    }
+    replaced.extend_from_slice(&text[copied..]);
+    if !replaced.ends_with(b"\r\n") {
+        replaced.extend_from_slice(b"\r\n");
+    }
+    replaced.into()
+}

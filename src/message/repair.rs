@@ -1,0 +1,85 @@
+//! The changes that let a submitted email arrive. The history of a message names them.
+
+use std::collections::BTreeSet;
+
+/// The repairs of one form of an email.
+pub type Repairs = BTreeSet<Repair>;
+
+/// A change to a submitted email.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Repair {
+    /// A line break in a header had ended the headers early.
+    BrokenHeader,
+    /// A report returned an email with a part that the policy refuses.
+    ReturnedPart,
+    /// A line of a header had more than 998 bytes.
+    FoldedHeader,
+    /// A header had bytes that the provider does not carry.
+    EncodedHeader,
+    /// A list of addresses had an entry that is no address, or that the provider does not carry.
+    AddressHeader,
+    /// A header occurred several times.
+    RepeatedHeader,
+    /// A header was past a limit.
+    HeaderLeftOut,
+    /// A provider that takes originals could not carry this one.
+    Converted,
+    /// Fields cannot express a report (RFC 6522).
+    Report,
+    /// A text was not in its charset.
+    Charset,
+    /// The email had several alternatives of one type.
+    Alternatives,
+    /// A text beside the HTML would have grown too much as HTML.
+    TextAttached,
+    /// The subject was too long for a field.
+    SubjectCut,
+    /// The provider requires a subject.
+    SubjectAdded,
+    /// The provider takes no empty file.
+    EmptyFile,
+    /// A file name was invalid, or the provider refuses its extension.
+    FileRenamed,
+    /// The provider refuses the extension of a file, and no other one fits its content.
+    FileZipped,
+    /// An image cannot be shown inside the HTML.
+    ImageAttached,
+    /// A display name was past a limit.
+    NameCut,
+    /// Reply-To had too many addresses, or one that the provider does not carry.
+    ReplyTo,
+    /// The provider requires To, and only Cc named recipients.
+    CcAsTo,
+    /// The provider requires To, and the recipients must not see each other.
+    SentSeparately,
+}
+
+impl Repair {
+    /// What the history says. It has no content of the email.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::BrokenHeader => "broken header joined",
+            Self::ReturnedPart => "part of the returned email left out",
+            Self::FoldedHeader => "long header folded",
+            Self::EncodedHeader => "header encoded",
+            Self::AddressHeader => "address header rewritten",
+            Self::RepeatedHeader => "repeated headers joined or left out",
+            Self::HeaderLeftOut => "headers left out",
+            Self::Converted => "converted",
+            Self::Report => "report sent as text and attachments",
+            Self::Charset => "bytes outside the charset replaced",
+            Self::Alternatives => "earlier alternatives left out",
+            Self::TextAttached => "text attached as a file",
+            Self::SubjectCut => "subject cut",
+            Self::SubjectAdded => "subject added",
+            Self::EmptyFile => "line end added to an empty file",
+            Self::FileRenamed => "file renamed",
+            Self::FileZipped => "file put into a ZIP archive",
+            Self::ImageAttached => "inline image attached",
+            Self::NameCut => "display name cut",
+            Self::ReplyTo => "Reply-To addresses left out",
+            Self::CcAsTo => "Cc sent as To",
+            Self::SentSeparately => "sent to each recipient separately",
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! Whether an email is too large for a provider. Only one that is near the limit is measured.
+
+use time::OffsetDateTime;
+
+use super::{Capabilities, Encoding};
+use crate::message::{ClientId, Email, Message, RecipientIndex, mime};
+
+/// How many times a text can grow: JSON writes a control character as `\u0001`.
+const MAX_TEXT_GROWTH: usize = 6;
+
+/// More bytes than a mailbox, a custom header or the headers of an attachment take in MIME.
+const MAX_ITEM_BYTES: usize = 16 * 1024;
+
+/// More bytes than the other headers take, lists of IDs included.
+const MAX_FIXED_BYTES: usize = 128 * 1024;
+
+/// Whether the email has more than `limit` bytes in the provider's encoding. This is exact for MIME. For JSON it counts
+/// the subject, the bodies and the attachments; the adapter counts the other fields too.
+pub(super) fn exceeds(can: &Capabilities, email: &Email, offered: &[RecipientIndex], limit: u64) -> bool {
+    if email.original().is_some() {
+        return email.content_bytes() > limit;
+    }
+    let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+    let texts = || [Some(&email.subject), email.text.as_ref(), email.html.as_ref()].into_iter().flatten();
+    let text_bytes: usize = texts().map(String::len).sum();
+    let base64_bytes: usize = email.attachments.iter().map(|file| file.content.len().div_ceil(3) * 4).sum();
+    if text_bytes + base64_bytes > limit {
+        return true;
+    }
+    let items = email.recipient_count() + email.reply_to.len() + email.headers.len() + email.attachments.len();
+    // MIME adds line ends to base64, and to a forwarded email.
+    let max_bytes = MAX_TEXT_GROWTH * text_bytes + base64_bytes / 2 * 3 + items * MAX_ITEM_BYTES + MAX_FIXED_BYTES;
+    if max_bytes <= limit {
+        return false;
+    }
+    match can.encoding {
+        Encoding::Json => texts().map(|text| json_length(text)).sum::<usize>() + base64_bytes > limit,
+        Encoding::Mime => mime_length(can, email, offered) > limit,
+    }
+}
+
+/// The length of a text in JSON (RFC 8259, section 7), without its quotation marks.
+fn json_length(text: &str) -> usize {
+    let length = |byte: u8| match byte {
+        b'"' | b'\\' | b'\x08' | b'\x0c' | b'\n' | b'\r' | b'\t' => 2,
+        ..b' ' => MAX_TEXT_GROWTH,
+        _ => 1,
+    };
+    text.bytes().map(length).sum()
+}
+
+/// The ID and the time of a message do not change the length. The adapter reports an email that cannot be rendered.
+fn mime_length(can: &Capabilities, email: &Email, offered: &[RecipientIndex]) -> usize {
+    let message = Message::new(ClientId::new(""), OffsetDateTime::UNIX_EPOCH, email.clone());
+    let rendered = if can.envelope_apart { mime::render(&message) } else { mime::render_for(&message, offered) };
+    rendered.map_or(0, |mime| mime.len())
+}

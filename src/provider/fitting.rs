@@ -1,0 +1,201 @@
+//! Repairs the converted form of a submitted email where it is past a provider's limits. Emails of `SendEmail` are
+//! never changed, since their callers read a refusal.
+
+use std::collections::HashMap;
+
+use bytes::{BufMut as _, Bytes};
+
+use super::{AttachmentNames, Capabilities, capabilities};
+use crate::message::{Attachment, Email, EmailHeader, HeaderKind, Mailbox, Repair, Repairs};
+
+const NO_SUBJECT: &str = "(no subject)";
+
+/// The longest value that repeated headers are joined to, in bytes, as for a header of `SendEmail`.
+const MAX_JOINED_BYTES: usize = 2_000;
+
+/// Media types, and the extension that a file of that type gets if the provider refuses its own.
+const EXTENSIONS: [(&str, &str); 6] = [
+    ("application/pdf", "pdf"),
+    ("image/gif", "gif"),
+    ("image/jpeg", "jpg"),
+    ("image/png", "png"),
+    ("text/calendar", "ics"),
+    ("text/csv", "csv"),
+];
+
+/// Changes what the provider would refuse, and returns the repairs. The recipients keep their indexes.
+pub(super) fn fit(email: &mut Email, can: &Capabilities) -> Repairs {
+    let mut repairs = Repairs::new();
+    if !can.without_subject && email.subject.trim().is_empty() {
+        NO_SUBJECT.clone_into(&mut email.subject);
+        repairs.insert(Repair::SubjectAdded);
+    }
+    if !can.without_to && email.to.is_empty() && !email.cc.is_empty() {
+        email.to = std::mem::take(&mut email.cc);
+        repairs.insert(Repair::CcAsTo);
+    }
+    fit_mailboxes(email, can, &mut repairs);
+    fit_headers(&mut email.headers, can, &mut repairs);
+    for file in &mut email.attachments {
+        fit_file(file, can, &mut repairs);
+    }
+    repairs
+}
+
+fn fit_mailboxes(email: &mut Email, can: &Capabilities, repairs: &mut Repairs) {
+    let count = email.reply_to.len();
+    email.reply_to.retain(|mailbox| can.smtputf8 || mailbox.address.is_ascii());
+    email.reply_to.truncate(can.max_reply_to.unwrap_or(count));
+    repairs.extend((email.reply_to.len() < count).then_some(Repair::ReplyTo));
+
+    let Email { from, to, cc, bcc, reply_to, .. } = email;
+    let mailboxes = [&mut *to, &mut *cc, bcc, reply_to].into_iter().flatten().chain([from]);
+    for name in mailboxes.filter_map(|mailbox| mailbox.name.as_mut()) {
+        if let Some((end, _)) = can.max_name.and_then(|max| name.char_indices().nth(max)) {
+            name.truncate(end);
+            repairs.insert(Repair::NameCut);
+        }
+    }
+    let is_too_long = |list: &[Mailbox]| can.max_header.is_some_and(|max| capabilities::list_length(list) > max);
+    for list in [to, cc].into_iter().filter(|list| is_too_long(list)) {
+        list.iter_mut().for_each(|mailbox| mailbox.name = None);
+        repairs.insert(Repair::NameCut);
+    }
+}
+
+fn fit_headers(headers: &mut Vec<EmailHeader>, can: &Capabilities, repairs: &mut Repairs) {
+    let mut first_of_name = HashMap::new();
+    for header in std::mem::take(headers) {
+        let is_too_long = can.max_header.is_some_and(|max| capabilities::header_length(&header) > max);
+        if is_too_long || (!can.non_ascii_headers && capabilities::is_encoded(&header.value)) {
+            repairs.insert(Repair::HeaderLeftOut);
+            continue;
+        }
+        let name = header.name.to_ascii_lowercase();
+        let may_repeat = can.repeated_headers.carries(&name);
+        let index = *first_of_name.entry(name).or_insert(headers.len());
+        let Some(first) = headers.get_mut(index).filter(|_| !may_repeat) else {
+            headers.push(header);
+            continue;
+        };
+        repairs.insert(Repair::RepeatedHeader);
+        let joined = format!("{}, {}", first.value, header.value);
+        let is_text = HeaderKind::of(&header.name) == HeaderKind::Text;
+        if is_text && first.value != header.value && joined.len() <= MAX_JOINED_BYTES {
+            first.value = joined;
+        }
+    }
+}
+
+fn fit_file(file: &mut Attachment, can: &Capabilities, repairs: &mut Repairs) {
+    if !can.inline_images && file.content_id.take().is_some() {
+        repairs.insert(Repair::ImageAttached);
+    }
+    if !can.empty_files && file.content.is_empty() {
+        file.content = Bytes::from_static(b"\n");
+        repairs.insert(Repair::EmptyFile);
+    }
+    if !can.attachments.take(&file.filename) {
+        repairs.extend(rename(file, can.attachments));
+    }
+}
+
+/// Appends an extension that says what the file is. A file that has none of these is put into an archive.
+fn rename(file: &mut Attachment, taken: AttachmentNames) -> Option<Repair> {
+    let essence = file.content_type.split(';').next().unwrap_or_default();
+    let with = |extension: &str| Some(format!("{}.{extension}", file.filename)).filter(|name| taken.take(name));
+    let own = EXTENSIONS.iter().find(|(known, _)| *known == essence);
+    if let Some(name) = own.and_then(|(_, extension)| with(extension)) {
+        file.filename = name;
+        return Some(Repair::FileRenamed);
+    }
+    let is_text = str::from_utf8(&file.content).is_ok_and(|text| !text.contains('\0'));
+    if let Some(name) = with("txt").filter(|_| is_text) {
+        (file.filename, file.content_type) = (name, "text/plain; charset=utf-8".to_owned());
+        return Some(Repair::FileRenamed);
+    }
+    let (filename, content) = (with("zip")?, zipped(&file.filename, &file.content)?);
+    *file = Attachment { filename, content_type: "application/zip".to_owned(), content, content_id: None };
+    Some(Repair::FileZipped)
+}
+
+/// A ZIP archive with one uncompressed file (PKWARE's APPNOTE, section 4.3). The same file gives the same bytes.
+fn zipped(name: &str, content: &[u8]) -> Option<Bytes> {
+    let mut crc = flate2::Crc::new();
+    crc.update(content);
+    let size = u32::try_from(content.len()).ok()?;
+    // What both headers have: version 2.0, a name in UTF-8, no compression, midnight of 1 January 1980.
+    let mut entry = b"\x14\0\0\x08\0\0\0\0\x21\0".to_vec();
+    [crc.sum(), size, size].into_iter().for_each(|number| entry.put_u32_le(number));
+    entry.put_u16_le(name.len().try_into().ok()?);
+    entry.put_u16_le(0);
+
+    let directory = [b"PK\x01\x02\x14\0".as_slice(), &entry, &[0; 14], name.as_bytes()].concat();
+    let directory_start = u32::try_from(4 + entry.len() + name.len() + content.len()).ok()?;
+    let mut end = b"PK\x05\x06\0\0\0\0\x01\0\x01\0".to_vec();
+    end.put_u32_le(directory.len().try_into().ok()?);
+    end.put_u32_le(directory_start);
+    end.put_u16_le(0);
+    Some([b"PK\x03\x04".as_slice(), &entry, name.as_bytes(), content, &directory, &end].concat().into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{message::EmailAddress, provider::RepeatedHeaders};
+
+    fn mailbox(name: &str, address: &str) -> Mailbox {
+        Mailbox { name: Some(name.to_owned()), address: EmailAddress::parse(address).expect("an address") }
+    }
+
+    fn email() -> Email {
+        let email = Email::new(mailbox("Shop", "a@shop.example"), vec![mailbox("Ada", "ada@example.com")]);
+        Email { subject: "Hello".to_owned(), ..email }
+    }
+
+    #[test]
+    fn headers_are_joined_or_left_out() {
+        let can = Capabilities {
+            repeated_headers: RepeatedHeaders::None,
+            non_ascii_headers: false,
+            max_header: Some(100),
+            ..Capabilities::unlimited()
+        };
+        let headers = |all: &[(&str, &str)]| -> Vec<EmailHeader> {
+            all.iter().map(|&(name, value)| EmailHeader { name: name.to_owned(), value: value.to_owned() }).collect()
+        };
+        let long = "a".repeat(100);
+        let given =
+            [("X-A", "1"), ("List-Id", "<a>"), ("x-a", "2"), ("List-Id", "<b>"), ("X-B", "ö"), ("X-C", long.as_str())];
+        let mut email = Email { headers: headers(&given), ..email() };
+        assert_eq!(fit(&mut email.clone(), &Capabilities::unlimited()), Repairs::new());
+        assert_eq!(fit(&mut email, &can), [Repair::RepeatedHeader, Repair::HeaderLeftOut].into());
+        assert!(email.headers == headers(&[("X-A", "1, 2"), ("List-Id", "<a>")]));
+    }
+
+    #[test]
+    fn a_refused_extension_gets_another_behind_it() {
+        let attachments = AttachmentNames::Only(&["pdf", "txt", "zip"]);
+        let can = Capabilities { attachments, ..Capabilities::unlimited() };
+        for (filename, content_type, content, expected) in [
+            ("Invoice shop.com", "application/pdf", &b"%PDF-1.4"[..], "Invoice shop.com.pdf"),
+            ("a.json", "application/json", b"{}", "a.json.txt"),
+            ("a.webp", "image/webp", b"RIFF\0", "a.webp.zip"),
+        ] {
+            let (filename, content_type) = (filename.to_owned(), content_type.to_owned());
+            let file = Attachment { filename, content_type, content: content.into(), content_id: None };
+            let mut email = Email { attachments: vec![file], ..email() };
+            assert_eq!(fit(&mut email, &can).len(), 1);
+            assert_eq!(email.attachments[0].filename, expected);
+        }
+    }
+
+    /// Python's module `zipfile` reads these bytes.
+    #[test]
+    fn an_archive_has_the_name_the_content_and_its_checksum() {
+        let expected = "504b0304140000080000000021006922de36020000000200000006000000c3a42e62696e0001504b\
+            01021400140000080000000021006922de3602000000020000000600000000000000000000000000\
+            00000000c3a42e62696e504b0506000000000100010034000000260000000000";
+        assert_eq!(zipped("ä.bin", b"\0\x01").map(hex::encode).as_deref(), Some(expected));
+    }
+}

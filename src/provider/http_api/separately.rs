@@ -1,0 +1,42 @@
+//! Sends a message with a request for each recipient: for a provider that requires To, when the recipients must not see
+//! each other.
+
+use super::HttpApiProvider;
+use crate::{
+    delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
+    provider::Submission,
+};
+
+impl HttpApiProvider {
+    /// Stops at the first failure that is not about its recipient. The outcome has the first ID of the provider.
+    pub(super) async fn send_separately(&self, mut submission: Submission) -> Outcome {
+        let mut outcome =
+            Outcome { verdicts: Vec::new(), provider_message_id: None, signal: ProviderSignal::Neutral, cause: None };
+        let mut left = std::mem::take(&mut submission.recipients).into_iter();
+        while let Some(recipient) = left.next() {
+            submission.recipients = vec![recipient];
+            let part = self.send_together(&submission).await;
+            let of_others = part.overall_verdict().and_then(verdict_of_others);
+            outcome.verdicts.extend(part.verdicts);
+            outcome.provider_message_id = outcome.provider_message_id.or(part.provider_message_id);
+            (outcome.signal, outcome.cause) = (part.signal, part.cause);
+            if let Some(verdict) = of_others {
+                outcome.verdicts.extend(left.by_ref().map(|recipient| (recipient, verdict.clone())));
+            }
+        }
+        outcome
+    }
+}
+
+/// What the verdict of one recipient means for those after it; `None` if they are still to be tried.
+fn verdict_of_others(verdict: &Verdict) -> Option<Verdict> {
+    match (verdict.class, verdict.scope) {
+        (OutcomeClass::OutcomeUnknown, _) => {
+            let detail = "not tried, since the outcome for another recipient is unknown";
+            Some(Verdict::new(OutcomeClass::Unavailable, OutcomeScope::Provider, &verdict.code, detail))
+        }
+        (OutcomeClass::Accepted | OutcomeClass::RecipientRejected, _)
+        | (_, OutcomeScope::Recipient | OutcomeScope::RecipientAtProvider) => None,
+        _ => Some(verdict.clone()),
+    }
+}
