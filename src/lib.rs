@@ -35,7 +35,7 @@
 //! | [`suppression_csv`] | the suppression list as CSV | provider, delivery, message |
 //! | [`chain`] | failover between providers, circuit breakers, rate and concurrency limits | provider, eml, delivery, message, provider_health |
 //! | [`checks`] | checks providers and sends test emails, regularly and on request; reports the results | store, chain, provider, policy, delivery, message, provider_health |
-//! | [`dispatcher`] | the claim loop, sending, settling, leases, draining | store, chain, provider, delivery, message |
+//! | [`dispatcher`] | the claim loop, sending, settling, leases, draining | store, chain, provider, policy, delivery, message |
 //! | [`webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, provider, delivery, message |
 //! | [`clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
 //! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message |
@@ -52,7 +52,7 @@
 //! | [`web`] | the HTTP port for metrics, health checks and the console | readiness, console |
 //! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery |
 //! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net |
-//! | [`app`] | assembles the service; startup and shutdown order | content_store, net, checks, operator, clients, status, readiness, message, delivery, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver |
+//! | [`app`] | assembles the service; startup and shutdown order | content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver |
 //! | [`bench`] | load tests, baselines with SQL of their own, the table of results | app, sql_intake, sandbox, message, delivery, store, provider, provider_health |
 //! | [`cli`] | the commands and their output | contract, app, sql_intake, web, sandbox, bench, suppression_csv, provider, eml, policy, delivery, message |
 //!

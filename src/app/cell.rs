@@ -136,6 +136,7 @@ impl<'a> Cell<'a> {
             suppressions: self.store.suppressions.clone(),
             statistics: self.store.statistics.clone(),
             chains: self.parts.chains.clone(),
+            policies: self.parts.policies.clone(),
             settings: settings.clone(),
             retry: RetryPolicy::from(&self.settings.retry),
             longest_wait: self.settings.retry.longest_wait,

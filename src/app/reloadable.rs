@@ -13,6 +13,7 @@ use crate::{
     config::{Changes, Fingerprint, Reloadable, Role, Settings},
     event_receiver::EventSources,
     intake::IntakeRules,
+    policy::Policies,
     provider::ProviderLists,
     provider_health::registry::ProviderRegistry,
     store::{Cluster, Member, Notifier, ReloadFailure, Store},
@@ -29,6 +30,7 @@ pub(super) struct ReloadableParts {
     pub(super) providers: ManagedProviders,
     pub(super) provider_lists: Reloadable<ProviderLists>,
     pub(super) chains: Reloadable<Chains>,
+    pub(super) policies: Reloadable<Policies>,
     pub(super) rules: Reloadable<IntakeRules>,
     pub(super) clients: Reloadable<ClientDirectory>,
     pub(super) event_sources: Reloadable<EventSources>,
@@ -61,6 +63,7 @@ impl ReloadableParts {
             providers: ManagedProviders::new([], registry, store.database.clock()),
             provider_lists: Reloadable::default(),
             chains: Reloadable::default(),
+            policies: Reloadable::new(Policies::new(settings)),
             rules: Reloadable::new(IntakeRules::new(settings, Chains::new())),
             clients: Reloadable::default(),
             event_sources: Reloadable::default(),
@@ -122,7 +125,9 @@ impl ReloadableParts {
         self.chains.set(chains.clone());
         self.event_sources.set(built.event_sources.with_metrics());
         self.webhooks.replace(built.webhooks);
-        self.rules.set(self.rules.get().reloaded(&settings, chains));
+        let rules = self.rules.get().reloaded(&settings, chains);
+        self.policies.set(rules.policies.clone());
+        self.rules.set(rules);
         self.clients.set(self.clients.get().reloaded(&settings.clients));
         if changes.affect("providers") || changes.affect("chains") {
             self.announce(&settings);

@@ -48,8 +48,8 @@ impl TestEmailResult {
     }
 }
 
-/// The test email for a provider. Fails if an address is invalid, or if the general policy does not allow it. The
-/// fields of the violations are `from` and `to`.
+/// The test email for a provider. Fails if an address is invalid, if no policy allows the sender, or if the general
+/// policy does not allow the recipient. The fields of the violations are `from` and `to`.
 pub fn test_message(
     settings: &Settings,
     provider: &str,
@@ -64,7 +64,8 @@ pub fn test_message(
         text: format!("Postrider sent this email to test the provider {provider}. No action is needed.\n"),
         ..Draft::default()
     };
-    let policy = Policy::new(&config::Policy { document_types: Vec::new(), ..settings.policy.clone() });
+    let sender_domains = all_sender_domains(settings);
+    let policy = Policy::new(&config::Policy { sender_domains, document_types: Vec::new(), ..settings.policy.clone() });
     let email = policy.admit(draft).map_err(|found| {
         let mut violations = Violations::default();
         for violation in found.listed() {
@@ -74,6 +75,13 @@ pub fn test_message(
         violations
     })?;
     Ok(Message::new(ClientId::new(CLIENT), now, email))
+}
+
+/// The sender domains of the general policy and of all clients. Empty, which means any, if one of the lists is.
+fn all_sender_domains(settings: &Settings) -> Vec<String> {
+    let of_clients = settings.clients.values().filter_map(|client| client.policy.sender_domains.as_ref());
+    let lists: Vec<&Vec<String>> = of_clients.chain([&settings.policy.sender_domains]).collect();
+    if lists.iter().any(|list| list.is_empty()) { Vec::new() } else { lists.into_iter().flatten().cloned().collect() }
 }
 
 /// Checks a provider, and sends it the test email if there is one. For a process that is not running as a service.
@@ -164,6 +172,31 @@ fn result_of(outcome: Outcome) -> TestEmailResult {
             let cause = outcome.why();
             let cause = cause.as_ref().map_or("no cause is known", HealthCause::as_str);
             TestEmailResult::failed(kind.unwrap_or(FailureKind::Refusal), cause, reply.trim())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_test_email_may_be_from_the_domain_of_any_client() {
+        for (of_client, from, is_allowed) in [
+            (Some(vec!["shop.example"]), "a@shop.example", true),
+            (Some(vec!["shop.example"]), "a@example.com", true),
+            (Some(vec!["shop.example"]), "a@other.example", false),
+            (Some(vec![]), "a@other.example", true),
+            (None, "a@other.example", false),
+        ] {
+            let mut client = config::Client::default();
+            client.policy.sender_domains = of_client.map(|domains| domains.into_iter().map(str::to_owned).collect());
+            let mut settings = Settings::default();
+            settings.policy.sender_domains = vec!["example.com".to_owned()];
+            settings.clients.insert("shop".to_owned(), client);
+            let addresses = TestAddresses { from: from.to_owned(), to: "ops@example.org".to_owned() };
+            let message = test_message(&settings, "relay", &addresses, OffsetDateTime::now_utc());
+            assert_eq!(message.is_ok(), is_allowed, "{from}");
         }
     }
 }

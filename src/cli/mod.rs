@@ -32,6 +32,7 @@ use std::{ffi::OsString, path::PathBuf, process::ExitCode};
 
 use clap::{Args, CommandFactory as _, Parser, Subcommand};
 use clap_complete::Shell;
+use rand::distr::{Alphanumeric, SampleString as _};
 
 use crate::{config::KeyHash, telemetry::version};
 pub use output::{CommandError, ExitStatus};
@@ -246,8 +247,8 @@ const PREFIX: &str = "postrider_";
 
 /// Creates a key of 256 random bits. Only the key goes to standard output, so that it can be redirected into a file.
 fn run_key() -> Result<ExitStatus, CommandError> {
-    let bits = [rand::random::<u128>(), rand::random()];
-    let key = format!("{PREFIX}{:032x}{:032x}", bits[0], bits[1]);
+    // 43 letters and digits hold the bits. Several applications cut a password after 64 characters.
+    let key = format!("{PREFIX}{}", Alphanumeric.sample_string(&mut rand::rng(), 43));
     output::print_result(&format!("{key}\n"))?;
     let hash = KeyHash::of(key.as_bytes());
     output::print_note(&format!(

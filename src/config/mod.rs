@@ -136,7 +136,7 @@ impl Settings {
             [database::warnings, server::warnings, providers::warnings, chains::warnings, policy::warnings];
         let warnings = of_sections.into_iter().flat_map(|warnings| warnings(self));
         let of_variables = source::warnings(&section::entries(Self::default()));
-        warnings.chain(credentials::warnings()).chain(of_variables).collect()
+        warnings.chain(credentials::warnings()).chain(of_variables).chain(policy::empty_recipient_variables()).collect()
     }
 
     /// Reads the tables of the file with the environment over them, and checks the result.

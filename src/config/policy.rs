@@ -1,6 +1,6 @@
 //! Settings of what may be sent, for everybody and for single clients.
 
-use std::ops::RangeInclusive;
+use std::{env, ops::RangeInclusive};
 
 use super::{
     Settings,
@@ -27,24 +27,35 @@ section! {
         recipients: Vec<String> => any,
         /// The document types allowed, each up to 64 of A–Z, 0–9 and _. Empty: any or none.
         document_types: Vec<String> => any,
-        /// The allowed media types of attachments: `application/pdf`, `image/*`.
+        /// The allowed media types of attachments: `application/pdf`, `image/*`. `*/*` turns the check off.
         attachment_types: Vec<String> = ATTACHMENT_TYPES.map(str::to_owned).to_vec() => any,
         /// Media types that are allowed besides those of `attachment_types`.
         extra_attachment_types: Vec<String> => any,
     }
 }
 
-/// The usual attachments of transactional email: documents, tables, appointments, contacts, tickets, and emails that
-/// contain only these. Left out, since they can hide or run code: archives, HTML and SVG, XML (browsers run scripts in
-/// it; to send electronic invoices as plain XML, add `application/xml`), the Office formats from before 2007, and
-/// everything with macros.
-const ATTACHMENT_TYPES: [&str; 14] = [
+/// Data that nothing runs, and emails that contain only such data. Left out, since they can hide or run code: archives,
+/// HTML and SVG, the Office formats from before 2007, and everything with macros. XML that a browser would run is
+/// detected as HTML.
+const ATTACHMENT_TYPES: [&str; 26] = [
     "application/pdf",
     "image/*",
+    "audio/*",
+    "video/*",
     "text/plain",
     "text/csv",
+    "text/tab-separated-values",
+    "text/markdown",
+    "text/x-diff",
+    "text/x-patch",
     "text/calendar",
     "text/vcard",
+    "application/xml",
+    "application/json",
+    "application/x-ndjson",
+    "application/yaml",
+    "application/pgp-keys",
+    "application/pgp-signature",
     "application/vnd.openxmlformats-officedocument.wordprocessingml.document",
     "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
     "application/vnd.openxmlformats-officedocument.presentationml.presentation",
@@ -140,6 +151,16 @@ pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     warnings
 }
 
+/// Warns of empty variables for the list of recipients. A test system whose template left one empty writes to anybody.
+pub(super) fn empty_recipient_variables() -> Vec<String> {
+    let variables = env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    variables
+        .filter(|(name, _)| name.starts_with("POSTRIDER_") && name.ends_with("_POLICY__RECIPIENTS"))
+        .filter(|(_, value)| value.split(',').all(|entry| entry.trim().is_empty()))
+        .map(|(name, _)| format!("{name}: is empty, so it does not limit who gets email"))
+        .collect()
+}
+
 fn is_document_type(word: &str) -> bool {
     (1..=64).contains(&word.len())
         && word.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit() || byte == b'_')
@@ -148,7 +169,8 @@ fn is_document_type(word: &str) -> bool {
 fn is_media_type(word: &str) -> bool {
     let allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"!#$&-^_.+".contains(&byte);
     let token = |part: &str| !part.is_empty() && part.bytes().all(allowed);
-    word.split_once('/').is_some_and(|(kind, subtype)| token(kind) && (subtype == "*" || token(subtype)))
+    let is_pattern = |(kind, subtype)| token(kind) && (subtype == "*" || token(subtype));
+    word == "*/*" || word.split_once('/').is_some_and(is_pattern)
 }
 
 fn is_recipient(word: &str) -> bool {

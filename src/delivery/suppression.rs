@@ -13,6 +13,9 @@ use crate::message::{ClientId, EmailAddress, MessageId, RecipientIndex};
 /// The code of a recipient that was rejected because it is on the list.
 pub const SUPPRESSED: &str = "SUPPRESSED";
 
+/// The code of a recipient that was rejected because `policy.recipients` does not allow it.
+const NOT_ALLOWED: &str = "NOT_ALLOWED";
+
 impl DeliveryEvent {
     /// Why its recipient must get no more email; `None` if it may.
     pub fn suppression_reason(&self) -> Option<SuppressionReason> {
@@ -74,10 +77,12 @@ impl SuppressedRecipients {
         (self, allowed)
     }
 
-    /// The entry of the history that rejects them; `None` if there are none. It is an attempt without a provider, which
-    /// versions without a suppression list can read too.
-    pub fn rejection(&self, now: OffsetDateTime) -> Option<Attempt> {
-        let verdicts: Vec<_> = self.0.iter().map(|&(recipient, reason)| (recipient, verdict(reason))).collect();
+    /// The entry of the history that rejects them, and those that the policy forbids; `None` if there are none. It is
+    /// an attempt without a provider, which every version can read.
+    pub fn rejection(&self, forbidden: &[RecipientIndex], now: OffsetDateTime) -> Option<Attempt> {
+        let mut verdicts: Vec<_> = self.0.iter().map(|&(recipient, reason)| (recipient, verdict(reason))).collect();
+        verdicts.extend(forbidden.iter().map(|&recipient| (recipient, not_allowed())));
+        verdicts.sort_by_key(|(recipient, _)| recipient.0);
         (!verdicts.is_empty()).then(|| Attempt {
             provider: None,
             started_at: now,
@@ -93,4 +98,9 @@ impl SuppressedRecipients {
 fn verdict(reason: SuppressionReason) -> Verdict {
     let detail = format!("the address is on the suppression list ({})", reason.as_str());
     Verdict::new(OutcomeClass::RecipientRejected, OutcomeScope::Recipient, SUPPRESSED, &detail)
+}
+
+fn not_allowed() -> Verdict {
+    let detail = "the address is not in policy.recipients";
+    Verdict::new(OutcomeClass::RecipientRejected, OutcomeScope::Recipient, NOT_ALLOWED, detail)
 }

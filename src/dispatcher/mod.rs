@@ -26,6 +26,7 @@ use crate::{
     chain::Chains,
     config::{self, Reloadable},
     delivery::RetryPolicy,
+    policy::Policies,
     store::{Notifier, Outbox, StatisticsStore, StoreError, SuppressionList},
     telemetry,
 };
@@ -52,6 +53,8 @@ pub struct Dispatcher {
     pub statistics: StatisticsStore,
     /// The chains. After replacing them, notify the dispatcher.
     pub chains: Reloadable<Chains>,
+    /// The policies, whose lists of recipients apply to each round.
+    pub policies: Reloadable<Policies>,
     /// How messages are claimed and sent.
     pub settings: config::Dispatch,
     /// How often and how long a message is tried.
@@ -89,6 +92,7 @@ impl Dispatcher {
             suppressions: self.suppressions.clone(),
             statistics: self.statistics.clone(),
             chains: self.chains.clone(),
+            policies: self.policies.clone(),
             retry: self.retry.clone(),
             longest_wait: self.longest_wait,
             suppresses_refusals: self.suppresses_refusals,

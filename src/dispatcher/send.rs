@@ -19,6 +19,7 @@ use crate::{
     config::Reloadable,
     delivery::{self, Attempt, DeliveryState, Next, RetryPolicy, Round, Status, SuppressedRecipients},
     message::{Message, MessageId, Priority, RecipientIndex, UnknownOutcome},
+    policy::Policies,
     store::{ClaimedMessage, MessageRead, Outbox, Settlement, StatisticsStore, StoreError, SuppressionList},
     telemetry,
 };
@@ -29,6 +30,7 @@ pub(super) struct Sender {
     pub(super) suppressions: SuppressionList,
     pub(super) statistics: StatisticsStore,
     pub(super) chains: Reloadable<Chains>,
+    pub(super) policies: Reloadable<Policies>,
     pub(super) retry: RetryPolicy,
     /// The maximum time that a message may wait in total. Used to calculate since when a message was due.
     pub(super) longest_wait: Duration,
@@ -176,7 +178,7 @@ impl Sender {
             }
         }
         if recipients.rejection.is_some() && may_not_duplicate(&claimed) {
-            return self.hold_for_suppression(&claimed, recipients.open).await;
+            return self.hold_for_suppression(&claimed, recipients).await;
         }
         let timing = self.timing(&claimed, &message);
         let attempt_log = Arc::new(self.attempt_log(chain, &claimed, &renewal, recipients.rejection.clone()));

@@ -1,5 +1,5 @@
-//! Applies the suppression list to a round: keeps suppressed recipients from all providers, and adds addresses that a
-//! provider refuses as unknown.
+//! Applies the suppression list and `policy.recipients` to a round: keeps the recipients that they exclude from all
+//! providers, and suppresses addresses that a provider refuses as unknown.
 
 use super::send::Sender;
 use crate::{
@@ -13,7 +13,7 @@ use crate::{
     telemetry,
 };
 
-/// The recipients of a round, after they were looked up in the suppression list.
+/// The recipients of a round, after they were checked against the policy and the suppression list.
 pub(super) struct CheckedRecipients {
     /// All that were open before the round.
     pub(super) open: Vec<RecipientIndex>,
@@ -22,6 +22,8 @@ pub(super) struct CheckedRecipients {
     /// Rejects the others in the history, if there are any.
     pub(super) rejection: Option<Attempt>,
     suppressed: SuppressedRecipients,
+    /// Whether the policy forbids any.
+    has_forbidden: bool,
 }
 
 impl CheckedRecipients {
@@ -35,7 +37,9 @@ impl CheckedRecipients {
                 *open = self.open;
                 return;
             }
-            Next::Failed { .. } if self.allowed.is_empty() => telemetry::count_suppressed_message(),
+            Next::Failed { .. } if self.allowed.is_empty() && !self.has_forbidden => {
+                telemetry::count_suppressed_message()
+            }
             _ => {}
         }
         self.suppressed.0.iter().for_each(|&(_, reason)| telemetry::count_suppressed_recipient(reason));
@@ -61,22 +65,43 @@ impl Sender {
             tracing::warn!(message_id = %message.id, %error, "suppression list not read; the message is released");
         });
         let open = claimed.open.clone().unwrap_or_else(|| message.email.recipients().map(|(index, _)| index).collect());
-        let (suppressed, allowed) = suppressed.ok()?.divide(&open);
+        let forbidden = self.forbidden_recipients(message, &open);
+        let (suppressed, allowed) = if forbidden.is_empty() {
+            suppressed.ok()?.divide(&open)
+        } else {
+            let others: Vec<_> = open.iter().copied().filter(|index| !forbidden.contains(index)).collect();
+            suppressed.ok()?.divide(&others)
+        };
         Some(CheckedRecipients {
             open,
             allowed,
-            rejection: suppressed.rejection(self.outbox.clock().now()),
+            rejection: suppressed.rejection(&forbidden, self.outbox.clock().now()),
             suppressed,
+            has_forbidden: !forbidden.is_empty(),
         })
     }
 
+    /// The open recipients that `policy.recipients` does not allow. The message may have been accepted under other
+    /// settings, as in a copy of a production database.
+    fn forbidden_recipients(&self, message: &Message, open: &[RecipientIndex]) -> Vec<RecipientIndex> {
+        let policies = self.policies.get();
+        let policy = policies.of(&message.client);
+        if !policy.limits_recipients() {
+            return Vec::new();
+        }
+        let recipients = message.email.recipients();
+        let forbidden = recipients.filter(|(_, mailbox)| !policy.allows_recipient(&mailbox.address));
+        forbidden.map(|(index, _)| index).filter(|index| open.contains(index)).collect()
+    }
+
     /// Leaves a message to an operator that a provider may have, and that must not be sent twice. The same request
-    /// could reach the suppressed recipient, and the provider would not recognize one without it as a repetition.
-    pub(super) async fn hold_for_suppression(&self, claimed: &ClaimedMessage, open: Vec<RecipientIndex>) {
-        let reason = "the request cannot be repeated: a recipient is on the suppression list".to_owned();
+    /// could reach the rejected recipient, and the provider would not recognize one without it as a repetition.
+    pub(super) async fn hold_for_suppression(&self, claimed: &ClaimedMessage, recipients: CheckedRecipients) {
+        let cause = if recipients.has_forbidden { "is not in policy.recipients" } else { "is on the suppression list" };
+        let reason = format!("the request cannot be repeated: a recipient {cause}");
         let skip = Skip { provider: claimed.provider.clone(), reason, until: SkipEnd::Never, cause: None };
         let round = Round { skipped: vec![skip], ..Round::default() };
-        let next = Next::Failed { status: Status::FailedOutcomeUnknown, open };
+        let next = Next::Failed { status: Status::FailedOutcomeUnknown, open: recipients.open };
         let settlement = Settlement::new(claimed.lease, claimed.state.rounds + 1, round, next);
         self.settler.settle(settlement, claimed.lane, None).await;
     }

@@ -4,7 +4,10 @@ use std::collections::HashSet;
 
 use super::{
     filled,
-    media_type::{AllowedTypes, MediaTypeCheck, check, check_exempt, parameters::parameters_of, refused_extension},
+    media_type::{
+        AllowedTypes, MediaTypeCheck, OCTET_STREAM, ProgramExtension, carries_program, check, check_exempt,
+        parameters::parameters_of, refused_extension,
+    },
     request::{DraftAttachment, Violations, check_bytes},
     submitted::{DraftPart, PartRole},
 };
@@ -15,11 +18,25 @@ const MAX_FILENAME: usize = 255;
 
 const CHANGES_DIRECTION: &str = "has a character that changes the direction of text";
 
-/// The attachments as they will be sent. `allowed` are the media types to accept; without it, types are not checked.
+/// The media types that a client may attach.
+#[derive(Clone, Debug)]
+pub(super) struct AttachmentRules {
+    pub(super) allowed: AllowedTypes,
+    /// The setting that allows this client more.
+    pub(super) setting: String,
+}
+
+impl AttachmentRules {
+    fn advice(&self, media_type: &str) -> String {
+        format!("to allow it, add {media_type} to {}", self.setting)
+    }
+}
+
+/// The attachments as they will be sent. Without `rules`, types are not checked.
 pub(super) fn parse(
     drafts: Vec<DraftAttachment>,
     max: usize,
-    allowed: Option<&AllowedTypes>,
+    rules: Option<&AttachmentRules>,
     violations: &mut Violations,
 ) -> Vec<Attachment> {
     if drafts.len() > max {
@@ -40,9 +57,9 @@ pub(super) fn parse(
         if draft.content.is_empty() {
             violations.add(format!("{field}.content"), "is empty");
         }
-        let Some(allowed) = allowed.filter(|_| !draft.content.is_empty()) else { continue };
-        let checked = check(&draft.content, &draft.filename, declared.as_ref(), allowed, 0);
-        report(|name| format!("{field}.{name}"), &checked, allowed, violations);
+        let Some(rules) = rules.filter(|_| !draft.content.is_empty()) else { continue };
+        let checked = check(&draft.content, &draft.filename, declared.as_ref(), &rules.allowed, 0);
+        report(|name| format!("{field}.{name}"), &checked, rules, violations);
         attachments.push(Attachment {
             content_type: content_type(&draft, declared.as_ref(), &checked),
             filename: draft.filename,
@@ -54,7 +71,8 @@ pub(super) fn parse(
 }
 
 /// Checks a part of a submitted email.
-pub(super) fn check_part(part: &DraftPart, allowed: &AllowedTypes, violations: &mut Violations) {
+pub(super) fn check_part(part: &DraftPart, rules: &AttachmentRules, violations: &mut Violations) {
+    let allowed = &rules.allowed;
     let DraftPart { label, role, content, .. } = part;
     // An external body is empty, but a mail client fetches the file that it names.
     let is_empty = content.is_empty() && !part.is_forwarded && part.content_type != "message/external-body";
@@ -64,8 +82,7 @@ pub(super) fn check_part(part: &DraftPart, allowed: &AllowedTypes, violations: &
     if let PartRole::Encrypted(essence) = role
         && !allowed.names(essence)
     {
-        let description = format!("cannot be checked; to allow it, add {essence} to policy.extra_attachment_types");
-        return violations.add(label, description);
+        return violations.add(label, format!("cannot be checked; {}", rules.advice(essence)));
     }
     let field = |name: &str| match name {
         "filename" => format!("the file name of {label}"),
@@ -84,8 +101,8 @@ pub(super) fn check_part(part: &DraftPart, allowed: &AllowedTypes, violations: &
     };
     // Mail clients cut a name at a control character, or replace it.
     let mut names = part.filenames.iter().flat_map(|name| name.trim_end_matches(['/', '\\']).split(char::is_control));
-    checked.refused_extension = names.find_map(|name| refused_extension(name, allowed));
-    report(field, &checked, allowed, violations);
+    checked.refused_extension = names.find_map(|name| refused_extension(name, checked.found, allowed));
+    report(field, &checked, rules, violations);
     if part.filenames.iter().any(|name| name.contains(is_bidi_control)) {
         violations.add(field("filename"), CHANGES_DIRECTION);
     }
@@ -109,30 +126,33 @@ fn content_type(draft: &DraftAttachment, declared: Option<&MediaType>, checked: 
 fn report(
     field: impl Fn(&str) -> String,
     checked: &MediaTypeCheck<'_>,
-    allowed: &AllowedTypes,
+    rules: &AttachmentRules,
     violations: &mut Violations,
 ) {
-    let MediaTypeCheck { found, declared, .. } = checked;
-    let allows = || format!("the settings allow {}, and policy.extra_attachment_types adds more", allowed.listed());
+    let MediaTypeCheck { found, declared, needed, .. } = checked;
     if !checked.content_allowed {
+        let danger = if carries_program(found) && *found != OCTET_STREAM { " (can run code)" } else { "" };
         let declared = declared.filter(|declared| declared != found);
         let declared = declared.map(|declared| format!(" and declared {declared}")).unwrap_or_default();
-        let description = format!("is detected as {found}{declared}; {}", allows());
+        let description = format!("is detected as {found}{danger}{declared}; {}", rules.advice(needed));
         violations.add(field("content"), description);
     }
     if let Some(inside) = &checked.inside {
-        let description = format!("is an email that contains {inside}, which may not be attached; {}", allows());
+        let setting = &rules.setting;
+        let description = format!("is an email that contains {inside}, which may not be attached; see {setting}");
         violations.add(field("content"), description);
     }
-    if let Some(extension) = checked.refused_extension {
-        let description = format!("ends in \".{extension}\" and may be run as a program");
+    if let Some(ProgramExtension { extension, media_type }) = checked.refused_extension {
+        let description = format!("ends in \".{extension}\" and may be run as a program; {}", rules.advice(media_type));
         violations.add(field("filename"), description);
     }
     // If the content has the same type, the problem has been reported already.
     let is_named = |declared: &str| !checked.content_allowed && declared == *found;
     if let Some(declared) = declared.filter(|declared| !checked.declared_allowed && !is_named(declared)) {
-        let description = format!("is {declared}, but the file is detected as {found}; {}", allows());
-        violations.add(field("content_type"), description);
+        // No setting lets a file pass as an email if it is none.
+        let is_no_email = declared == EMAIL_TYPE && *needed != EMAIL_TYPE;
+        let advice = if is_no_email { "declare that type".to_owned() } else { rules.advice(declared) };
+        violations.add(field("content_type"), format!("is {declared}, but the file is detected as {found}; {advice}"));
     }
     if checked.is_renamed {
         violations.add(field("content_type"), "has a name parameter that lets the file run as a program");

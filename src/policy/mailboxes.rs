@@ -135,11 +135,14 @@ impl RecipientAllowlist {
         Self { addresses, domains: DomainPatterns::new(&domains) }
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.addresses.is_empty() && self.domains.is_empty()
+    }
+
     /// Whether the address may get email. Case is ignored.
     pub(super) fn allows(&self, address: &EmailAddress) -> bool {
-        let is_open = self.addresses.is_empty() && self.domains.is_empty();
         let is_of_domain = self.domains.lists(address.domain()) && !is_route(address.local());
-        is_open || is_of_domain || self.addresses.contains(&address.key())
+        self.is_empty() || is_of_domain || self.addresses.contains(&address.key())
     }
 }
 

@@ -21,6 +21,7 @@ use time::OffsetDateTime;
 
 pub use self::request::{Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, Violation, Violations};
 pub use self::submitted::{DraftPart, MAX_OTHER_ADDRESSES, MimeDraft, MimeRequest, PartRole};
+use self::{attachments::AttachmentRules, mailboxes::RecipientAllowlist, media_type::AllowedTypes};
 pub(crate) use self::{
     content::{
         MAX_HEADERS, MAX_SUBJECT, MAX_TOTAL_BYTES as MAX_HEADER_BYTES, accepted_header, is_provider_instruction,
@@ -28,11 +29,13 @@ pub(crate) use self::{
     mailboxes::{DomainPatterns, MAX_DISPLAY_NAME, MAX_REPLY_TO},
     submitted::{content_type_of, own_headers},
 };
-use self::{mailboxes::RecipientAllowlist, media_type::AllowedTypes};
 use crate::{
     config,
     message::{ClientId, Email, EmailAddress, Origin},
 };
+
+/// The setting that allows more types of attachments.
+const EXTRA_TYPES: &str = "policy.extra_attachment_types";
 
 /// The policy of each client. Clones share their data.
 #[derive(Clone, Debug)]
@@ -45,7 +48,11 @@ impl Policies {
     /// Builds the general policy, and one for each client with settings of its own.
     pub fn new(settings: &config::Settings) -> Self {
         let own = settings.clients.iter().map(|(name, client)| {
-            let policy = Policy::new(&client.policy.over(&settings.policy));
+            let mut policy = Policy::new(&client.policy.over(&settings.policy));
+            // The general setting does not apply to a client with a list of its own.
+            if client.policy.attachment_types.is_some() || client.policy.extra_attachment_types.is_some() {
+                policy.attachment_types.setting = format!("clients.{name}.{EXTRA_TYPES}");
+            }
             (name.clone(), Arc::new(policy))
         });
         Self { all: Arc::new(Policy::new(&settings.policy)), own: Arc::new(own.collect()) }
@@ -71,7 +78,7 @@ pub struct Policy {
     senders: DomainPatterns,
     recipients: RecipientAllowlist,
     document_types: HashSet<String>,
-    attachment_types: AllowedTypes,
+    attachment_types: AttachmentRules,
 }
 
 /// The most entries in each list of an email.
@@ -94,6 +101,7 @@ pub struct ListLimits {
 impl Policy {
     /// Builds the policy from its settings.
     pub fn new(settings: &config::Policy) -> Self {
+        let allowed = AllowedTypes::new(&[&settings.attachment_types[..], &settings.extra_attachment_types].concat());
         Self {
             max_recipients: settings.max_recipients,
             max_message_bytes: settings.max_message_bytes,
@@ -101,9 +109,7 @@ impl Policy {
             senders: DomainPatterns::new(&settings.sender_domains),
             recipients: RecipientAllowlist::new(&settings.recipients),
             document_types: settings.document_types.iter().cloned().collect(),
-            attachment_types: AllowedTypes::new(
-                &[&settings.attachment_types[..], &settings.extra_attachment_types].concat(),
-            ),
+            attachment_types: AttachmentRules { allowed, setting: EXTRA_TYPES.to_owned() },
         }
     }
 
@@ -127,6 +133,11 @@ impl Policy {
     /// Whether `policy.recipients` allows this recipient.
     pub fn allows_recipient(&self, address: &EmailAddress) -> bool {
         self.recipients.allows(address)
+    }
+
+    /// Whether `policy.recipients` has entries.
+    pub fn limits_recipients(&self) -> bool {
+        !self.recipients.is_empty()
     }
 
     /// Checks a request, and parses its email. Returns all problems, those of the email first; `now` is the database's

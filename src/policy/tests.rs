@@ -284,9 +284,9 @@ fn attachments_are_refused_with_the_reason() {
     let id_alphabet = "[0].content_id must be at most 128 ASCII letters, digits, parentheses and the punctuation of \
                        an address, without angle brackets";
     let executable = b"MZ\x90\0\x03\0\0\0\x04\0\0\0\xff\xff\0\0";
-    let allowed = "pdf, image/*, txt, csv, ics, vcf, docx, xlsx, pptx, odt, ods, odp, pkpass, eml";
     let not_allowed =
-        |what: &str| format!("{what}; the settings allow {allowed}, and policy.extra_attachment_types adds more");
+        |what: &str, add: &str| format!("{what}; to allow it, add {add} to policy.extra_attachment_types");
+    let program = "application/vnd.microsoft.portable-executable";
     let table = [
         (vec![file("a.txt", b"x"); 51], " has 51 attachments; the limit is 50"),
         (vec![file("", b"x")], "[0].filename is empty"),
@@ -309,21 +309,35 @@ fn attachments_are_refused_with_the_reason() {
         ),
         (
             vec![typed("application/x-unknown")],
-            &not_allowed("[0].content_type is application/x-unknown, but the file is detected as text/plain"),
+            &not_allowed(
+                "[0].content_type is application/x-unknown, but the file is detected as text/plain",
+                "application/x-unknown",
+            ),
         ),
         (
-            vec![DraftAttachment { content_type: "application/json".into(), ..file("a.json", b"{}") }],
-            &not_allowed("[0].content is detected as application/json"),
+            vec![file("logo", b"<svg/>")],
+            &not_allowed("[0].content is detected as image/svg+xml (can run code)", "image/svg+xml"),
+        ),
+        (
+            vec![file("a.p7m", b"\x30\x82\x01\0\x06")],
+            &not_allowed("[0].content is detected as application/octet-stream", "application/pkcs7-mime"),
+        ),
+        (
+            vec![DraftAttachment { content_type: "message/rfc822".into(), ..file("a.eml", b"%PDF-1.7") }],
+            "[0].content_type is message/rfc822, but the file is detected as application/pdf; declare that type",
         ),
         (
             vec![typed("text/html")],
-            &not_allowed("[0].content_type is text/html, but the file is detected as text/plain"),
+            &not_allowed("[0].content_type is text/html, but the file is detected as text/plain", "text/html"),
         ),
         (
             vec![file("invoice.pdf", executable)],
-            &not_allowed("[0].content is detected as application/vnd.microsoft.portable-executable"),
+            &not_allowed(&format!("[0].content is detected as {program} (can run code)"), program),
         ),
-        (vec![file("invoice.pdf.exe", b"x")], "[0].filename ends in \".exe\" and may be run as a program"),
+        (
+            vec![file("invoice.pdf.exe", b"x")],
+            &not_allowed("[0].filename ends in \".exe\" and may be run as a program", program),
+        ),
     ];
     for (attachments, expected) in table {
         assert_eq!(problems(Draft { attachments, ..draft() }), [format!("email.attachments{expected}")]);
@@ -510,7 +524,7 @@ fn random_draft(rng: &mut StdRng) -> Draft {
 #[test]
 fn every_accepted_email_has_a_mime_form() {
     let mut rng = StdRng::seed_from_u64(11);
-    let everything = ["*/*", "application/octet-stream"].map(str::to_owned).to_vec();
+    let everything = vec!["*/*".to_owned()];
     let policies = [config::Policy::default(), config::Policy { attachment_types: everything, ..Default::default() }]
         .map(|s| Policy::new(&s));
     let mut admitted = 0;

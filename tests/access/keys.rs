@@ -178,15 +178,15 @@ async fn inspect_and_monitor_allow_only_their_reading_calls() {
     })
     .await;
     let channel = lazy(&service);
-    let changes = "RetryMessages CancelMessages EraseMessages RetryWebhooks AddSuppression RemoveSuppression \
+    let changes = "CancelMessages EraseMessages RetryWebhooks AddSuppression RemoveSuppression \
         RemoveSuppressions ImportSuppressions TestProvider SetProviderMode SetLaneMode";
     let reads = "ListMessages GetMessage ListFailedWebhooks ListSuppressions ExportSuppressions";
     // The scope that the error names for a client with read, with monitor and with inspect.
     for (part, methods, missing) in [
-        ("OperatorService", "GetOverview ListProviders ListLanes", [Some("operate"), None, None]),
-        ("OperatorService", reads, [Some("operate"), Some("inspect"), None]),
+        ("OperatorService", "GetOverview ListProviders ListLanes", [Some("monitor"), None, None]),
+        ("OperatorService", reads, [Some("inspect"), Some("inspect"), None]),
         ("OperatorService", changes, [Some("operate"); 3]),
-        ("OperatorService", "ResendMessage", [Some("operate"), Some("support"), Some("support")]),
+        ("OperatorService", "RetryMessages ResendMessage", [Some("support"); 3]),
         ("EmailService", "SendEmail CancelEmail", [Some("send"); 3]),
         ("EmailService", "GetStatus", [None, Some("read"), Some("read")]),
     ] {

@@ -181,22 +181,29 @@ async fn a_validated_email_is_not_stored() {
 #[tokio::test]
 async fn the_setting_that_a_refusal_names_adds_attachment_types() {
     let key = |client: &str| format!("keys = [\"{}\"]\n", KeyHash::of(client.as_bytes()));
-    let (shop, scanner, export) = (key("shop"), key("scanner"), key("export"));
+    let (shop, scanner, export, relay) = (key("shop"), key("scanner"), key("export"), key("relay"));
     let settings = format!(
-        "{NOBODY}[policy]\nextra_attachment_types = [\"application/xml\"]\n[clients.shop]\n{shop}\
+        "{NOBODY}[policy]\nextra_attachment_types = [\"image/svg+xml\"]\n[clients.shop]\n{shop}\
          [clients.scanner]\n{scanner}policy.attachment_types = [\"application/pdf\"]\n\
-         [clients.export]\n{export}policy.extra_attachment_types = [\"application/json\"]\n"
+         [clients.export]\n{export}policy.extra_attachment_types = [\"text/html\"]\n\
+         [clients.relay]\n{relay}policy.attachment_types = [\"*/*\"]\n"
     );
     let program = Program::serve(&settings).await;
     program.workspace.write("invoice.pdf", PDF);
-    program.workspace.write("invoice.xml", "<?xml version=\"1.0\"?><Invoice/>");
-    program.workspace.write("export.json", "{\"orders\": []}");
-    for (client, allowed) in [("shop", "pdf xml"), ("scanner", "pdf"), ("export", "pdf json")] {
-        for (file, extension) in [("invoice.pdf", "pdf"), ("invoice.xml", "xml"), ("export.json", "json")] {
+    program.workspace.write("logo.svg", "<svg/>");
+    program.workspace.write("export.html", "<!doctype html><html>");
+    for (client, allowed, table) in [
+        ("shop", "pdf svg", "policy"),
+        ("scanner", "pdf", "clients.scanner.policy"),
+        ("export", "pdf html", "clients.export.policy"),
+        ("relay", "pdf svg html", ""),
+    ] {
+        for (file, extension) in [("invoice.pdf", "pdf"), ("logo.svg", "svg"), ("export.html", "html")] {
             let options = ["--validate-only", "--api-key", client, "--attach", file];
             let output = program.run([&EMAIL[..], &options].concat()).await;
             assert_eq!(output.code == 0, allowed.contains(extension), "{client}, {file}: {output:?}");
-            assert_eq!(output.err.contains("policy.extra_attachment_types"), output.code != 0, "{output:?}");
+            let setting = format!(" to {table}.extra_attachment_types");
+            assert_eq!(output.err.contains(&setting), output.code != 0, "{output:?}");
         }
     }
     program.stop().await;

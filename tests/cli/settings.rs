@@ -281,6 +281,24 @@ async fn a_variable_without_the_table_of_its_setting_is_pointed_out() {
 }
 
 #[tokio::test]
+async fn variables_that_would_have_no_effect_are_pointed_out() {
+    let workspace = Workspace::new(NOBODY).await;
+    let unlimited = "is empty, so it does not limit who gets email";
+    for (name, value, code, expected) in [
+        ("POSTRIDER_ROUTES", "[{chain = \"bulk\"}]", 2, "routes cannot be set by a variable"),
+        ("POSTRIDER_CHAINS", "bulk=relay", 0, "is ignored, expected a variable for each setting"),
+        ("POSTRIDER_RETRY", "pause=1s", 0, "is ignored, expected a variable for each setting"),
+        ("POSTRIDER_POLICY__RECIPIENTS", "", 0, unlimited),
+        ("POSTRIDER_CLIENTS__SHOP__POLICY__RECIPIENTS", "", 0, unlimited),
+    ] {
+        let mut command = workspace.postrider(["check-config"]);
+        command.env(name, value);
+        let output = run(command).await;
+        assert!(output.code == code && output.err.contains(&format!("{name}: {expected}")), "{output:?}");
+    }
+}
+
+#[tokio::test]
 #[ignore = "slow"]
 async fn an_unreachable_database_is_retried_for_a_while_and_then_reported() {
     let workspace = Workspace::new(NOBODY).await;
@@ -333,7 +351,7 @@ async fn the_help_lists_the_exit_codes() {
 async fn a_key_is_printed_to_stdout_and_its_hash_to_stderr() {
     let [one, other] = [run(postrider(["key"])).await, run(postrider(["key"])).await];
     let key = one.well().trim_end();
-    assert!(key.starts_with("postrider_") && key.len() == 74 && key != other.well().trim_end(), "{one:?}");
+    assert!(key.starts_with("postrider_") && key.len() == 53 && key != other.well().trim_end(), "{one:?}");
     assert!(one.err.ends_with(&format!("\nkeys = [\"{}\"]\n", KeyHash::of(key.as_bytes()))), "{one:?}");
     assert!(!one.err.contains(key));
 }

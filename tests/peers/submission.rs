@@ -1,6 +1,7 @@
 //! Third-party clients that send through `submission.listen` and `submission.listen_tls`.
 
 mod clients;
+mod every_kind;
 mod postfix;
 mod signatures;
 

@@ -18,7 +18,7 @@ pub mod sendgrid;
 mod service;
 pub mod ses;
 pub mod smtp;
-mod subject;
+pub mod subject;
 mod verdicts;
 
 use std::{path::PathBuf, sync::Arc, time::Duration};

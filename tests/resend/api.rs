@@ -208,9 +208,13 @@ async fn support_retries_one_message_by_its_id_and_no_more() {
     let app = system.with_clients(|setup| setup).await;
     let by_ids = |ids: &[String]| Selection::Ids(MessageIds { message_ids: ids.to_vec() });
     let of_ada = Selection::Filter(MessageFilter { recipient: ADA.into(), ..Default::default() });
-    for (key, selection) in [("support", by_ids(&ids)), ("support", of_ada), ("inspect", by_ids(&ids[..1]))] {
+    for (key, selection, missing) in [
+        ("support", by_ids(&ids), "operate"),
+        ("support", of_ada, "operate"),
+        ("inspect", by_ids(&ids[..1]), "support"),
+    ] {
         let answer = operator(&app).retry_messages(with_key(retry(selection), key)).await;
-        assert_refused(answer.map_err(described), "SCOPE_MISSING: this client lacks the scope operate");
+        assert_refused(answer.map_err(described), &format!("SCOPE_MISSING: this client lacks the scope {missing}"));
     }
     operator(&app).retry_messages(with_key(retry(by_ids(&ids[..1])), "support")).await.unwrap();
     system.received(&ids[0]).await;

@@ -94,11 +94,10 @@ impl<S> Auth<S> {
         }
         let client = Credential::of(request).client(&clients)?;
         check_name(request.headers(), client)?;
-        // Whether `support` is enough depends on the request, which the service reads.
-        if depends_on_request(request.uri().path()) && client.has(ClientScope::Support) {
+        check_scope(client, needs)?;
+        // Whether `support` is enough depends on the request. The service reads it, and must ask `may_operate`.
+        if needs == RequiredAccess::Scope(ClientScope::Support) {
             request.extensions_mut().insert(MayOperate(client.has(ClientScope::Operate)));
-        } else {
-            check_scope(client, needs)?;
         }
         client.count_call()?;
         if needs == RequiredAccess::Scope(ClientScope::Monitor) && !client.has(ClientScope::Inspect) {
@@ -143,11 +142,6 @@ struct MayOperate(bool);
 /// Whether a client that may make this call may make it with any request. Without clients in the settings, all may.
 pub(in crate::api) fn may_operate<T>(request: &tonic::Request<T>) -> bool {
     request.extensions().get::<MayOperate>().is_none_or(|may| may.0)
-}
-
-/// Whether the scope `support` allows some requests of a call. Its service must ask [`may_operate`] for the others.
-fn depends_on_request(path: &str) -> bool {
-    matches!(path, "/postrider.v1.OperatorService/RetryMessages" | "/postrider.v1.OperatorService/ResendMessage")
 }
 
 /// Whether the answer to a call is a stream. Other calls end within `server.call_timeout`.
@@ -226,7 +220,7 @@ impl RequiredAccess {
                 "ListMessages" | "GetMessage" | "ListFailedWebhooks" | "ListSuppressions" | "ExportSuppressions" => {
                     ClientScope::Inspect
                 }
-                "ResendMessage" => ClientScope::Support,
+                "RetryMessages" | "ResendMessage" => ClientScope::Support,
                 _ => ClientScope::Operate,
             }),
             ("grpc.health.v1.Health", _) => Self::Nothing,

@@ -7,7 +7,7 @@ use super::auth::RequiredAccess;
 use crate::{
     api::{connections::connection::Peer, errors},
     clients::{ClientDirectory, Credential, KnownClient},
-    config::{ClientScope, KeyHash, Reloadable},
+    config::{KeyHash, Reloadable},
     message::ClientId,
 };
 
@@ -40,14 +40,10 @@ fn bearer(value: &HeaderValue) -> Option<&[u8]> {
     scheme.eq_ignore_ascii_case(b"Bearer ").then(|| key.trim_ascii())
 }
 
-/// A client without any access to `OperatorService` is told that it lacks `operate`, whichever of the calls it makes.
+/// A refusal names the least scope that allows the call.
 pub(super) fn check_scope(client: &KnownClient, needs: RequiredAccess) -> Result<(), Status> {
     let RequiredAccess::Scope(needed) = needs else { return Ok(()) };
-    if client.has(needed) {
-        return Ok(());
-    }
-    let lacks_all = ClientScope::Operate.includes(needed) && !client.has(ClientScope::Monitor);
-    Err(errors::scope_missing(if lacks_all { ClientScope::Operate } else { needed }))
+    if client.has(needed) { Ok(()) } else { Err(errors::scope_missing(needed)) }
 }
 
 /// Why a stream was allowed. Its call has it as an extension.

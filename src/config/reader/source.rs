@@ -2,7 +2,7 @@
 //! came from.
 
 use std::{
-    collections::{BTreeMap, btree_map::Entry},
+    collections::{BTreeMap, BTreeSet, btree_map::Entry},
     env,
     ffi::OsString,
     io,
@@ -21,6 +21,12 @@ const FILE_VARIABLE: &str = "POSTRIDER_CONFIG";
 
 /// Variables of the client commands whose names, without the prefix, are also those of settings.
 const OF_CLIENT_COMMANDS: [&str; 2] = ["CA_FILE", "KEY_FILE"];
+
+/// No variable can hold the routes.
+const ROUTES_VARIABLE: &str = "POSTRIDER_ROUTES";
+
+/// The tables that have no settings by default, only those under a name.
+const NAMED_TABLES: [&str; 4] = ["chains", "clients", "intake", "providers"];
 
 /// The prefix of variables that hold settings.
 const PREFIX: &str = "POSTRIDER_";
@@ -65,6 +71,10 @@ impl Environment {
     /// Overrides the tree with the variables. Names of providers and the like match those in the file regardless of
     /// case, and with `-` equal to `_`, since variable names cannot express either.
     pub fn overlay(&self, tree: &mut Table, problems: &mut Problems) {
+        if self.0.contains_key(ROUTES_VARIABLE) {
+            let what = "routes cannot be set by a variable, expected each under [[routes]] in the file";
+            problems.add_line("routes", format!("{ROUTES_VARIABLE}: {what}"));
+        }
         for (name, value) in &self.0 {
             // A variable without a separator is not a setting: Kubernetes adds several for a service named `postrider`.
             let Some((section, rest)) = name[PREFIX.len()..].split_once(SEPARATOR) else { continue };
@@ -104,7 +114,7 @@ impl Environment {
     }
 }
 
-/// Warns of variables that name one of these settings without its table. They have no effect.
+/// Warns of variables that name one of these settings without its table, or only a table. They have no effect.
 pub fn warnings(settings: &[SettingEntry]) -> Vec<String> {
     let warning = |SettingEntry { table, key, .. }: &SettingEntry| {
         let key = Some(key.to_uppercase()).filter(|key| !OF_CLIENT_COMMANDS.contains(&key.as_str()))?;
@@ -112,7 +122,15 @@ pub fn warnings(settings: &[SettingEntry]) -> Vec<String> {
         let meant = format!("{PREFIX}{}{SEPARATOR}{key}", table.to_uppercase());
         Some(format!("{PREFIX}{key}: is ignored, did you mean {meant}?"))
     };
-    settings.iter().filter(|setting| !setting.table.contains('.')).filter_map(warning).collect()
+    let of_tables = settings.iter().filter(|setting| !setting.table.contains('.'));
+    let tables: BTreeSet<&str> = of_tables.clone().map(|setting| setting.table.as_str()).chain(NAMED_TABLES).collect();
+    of_tables.filter_map(warning).chain(tables.into_iter().filter_map(table_warning)).collect()
+}
+
+fn table_warning(table: &str) -> Option<String> {
+    let name = format!("{PREFIX}{}", table.to_uppercase());
+    env::var_os(&name).filter(|value| !value.is_empty())?;
+    Some(format!("{name}: is ignored, expected a variable for each setting, beginning with {name}{SEPARATOR}"))
 }
 
 fn insert(table: &mut Table, path: &[String], above: &str, variable: &str, value: &str, problems: &mut Problems) {

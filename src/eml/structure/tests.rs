@@ -72,7 +72,7 @@ fn some_parts_need_no_setting() {
             (report("Content-Type: text/rfc822-headers\n\nSubject: a"), ""),
             (report(&forwarded(TEXT)), ""),
             (report(&forwarded("Content-Type: multipart/alternative; boundary=b\n\n")), ""),
-            (after_text(PDF), "part 2: is detected as application/pdf; the settings allow none"),
+            (after_text(PDF), "part 2: is detected as application/pdf; to allow it"),
             (after_text(amp), "part 2: is detected as text/html"),
             (after_text(&forwarded(TEXT)), "part 2: is detected as text/plain and declared message/rfc822"),
             (signed(&after_text(PDF), "pgp"), "part 1.2: is detected as application/pdf"),
@@ -84,10 +84,9 @@ fn some_parts_need_no_setting() {
 
 #[test]
 fn the_types_that_the_default_refuses_can_be_allowed() {
-    let files: [(&str, &str, &[u8]); 4] = [
+    let files: [(&str, &str, &[u8]); 3] = [
         ("application/zip", "a.zip", b"PK\x05\x06\0\0"),
-        ("application/xml", "a.xml", b"<?xml version=\"1.0\"?><a/>"),
-        ("application/json", "a.json", b"{}"),
+        ("image/svg+xml", "a.svg", b"<svg/>"),
         ("text/html", "a.html", b"<!doctype html><html>"),
     ];
     let extra_attachment_types = files.iter().map(|(essence, ..)| (*essence).to_owned()).collect();
@@ -107,7 +106,8 @@ fn encrypted_content_needs_its_type() {
         ..Default::default()
     };
     assert_answers(&with(&[]), table(refused));
-    assert_answers(&with(&["*/*"]), table(refused));
+    assert_answers(&with(&["application/*"]), table(refused));
+    assert_answers(&with(&["*/*"]), table(""));
     assert_answers(&with(&["application/pgp-encrypted", "application/pkcs7-mime"]), table(""));
 }
 
@@ -137,8 +137,9 @@ fn every_part_that_can_leave_is_checked() {
             (after_text(&forwarded(named_page)), "the file name of part 2.1: ends in \".html\""),
             (after_text(&encoded("Content-Type: application/octet-stream; name=a.eml", named_page)), "the file name"),
             (after_text(&encoded("Content-Type: application/zip", b"PK\x05\x06\0\0")), "part 2: is detected as"),
-            (file("application/xml", "<?xml version=\"1.0\"?><a/>"), "part 2: is detected as application/xml"),
-            (file("application/json; name=a.json", "{}"), "part 2: is detected as application/json"),
+            (file("application/xml", "<?xml version=\"1.0\"?><a/>"), ""),
+            (file("application/json; name=a.json", "{}"), ""),
+            (file("application/pdf; name=\"Invoice shop.example.com\"", "%PDF-1.4"), ""),
             (
                 file("text/html\nContent-Disposition: other", "<!doctype html><html>"),
                 "part 2: is detected as text/html",

@@ -87,7 +87,7 @@ impl<'a> Path<'a> {
 
     fn lenient(text: &'a str) -> Self {
         let (path, parameters) = match text.strip_prefix('<') {
-            Some(rest) => split_unquoted(rest, '>').unwrap_or((text, "")),
+            Some(rest) => split_after_path(rest).unwrap_or((text, "")),
             // Only parameters may follow. Otherwise the first of several addresses would be taken for all of them.
             None => split_unquoted(text, ' ').filter(|(_, rest)| are_parameters(rest)).unwrap_or((text, "")),
         };
@@ -96,6 +96,22 @@ impl<'a> Path<'a> {
             false => Self { address: text, parameters: "" },
         }
     }
+}
+
+/// Splits what follows the opening bracket into the address and the parameters. Some programs put a mailbox as a header
+/// has it between the brackets: `<Ada <ada@example.org>>`, `<ada@example.org (Ada)>`.
+fn split_after_path(text: &str) -> Option<(&str, &str)> {
+    let (mut path, mut parameters) = split_unquoted(text, '>')?;
+    if let Some((name, address)) = split_unquoted(path, '<') {
+        // A comma or a semicolon begins a second address.
+        if split_unquoted(name, ',').or_else(|| split_unquoted(name, ';')).is_some() {
+            return None;
+        }
+        (path, parameters) = (address, parameters.trim_ascii_start().strip_prefix('>')?);
+    }
+    let is_only_comment = |(_, rest): &(&str, &str)| rest.split_once(')').is_some_and(|(_, end)| end.trim().is_empty());
+    let address = split_unquoted(path, '(').filter(is_only_comment).map_or(path, |(address, _)| address);
+    Some((address.trim_ascii(), parameters))
 }
 
 /// Whether each word begins with a keyword (RFC 5321, section 4.1.2).
@@ -185,6 +201,16 @@ mod tests {
             ("FROM:\"a b\"@example.org", Some("\"a b\"@example.org")),
             ("FROM:<@relay.example:a@example.org>", Some("a@example.org")),
             ("FROM:<root>", Some("root")),
+            ("FROM:<Ada <a@example.org>>", Some("a@example.org")),
+            ("FROM:<<a@example.org>> SIZE=1", Some("a@example.org")),
+            ("FROM:< \"Lovelace, <Ada>\" <a@example.org> >", Some("a@example.org")),
+            ("FROM:<a@example.org (Ada)>", Some("a@example.org")),
+            ("FROM:<\"a(b)\"@example.org>", Some("\"a(b)\"@example.org")),
+            ("FROM:<<>>", Some("")),
+            ("FROM:<Ada <a@example.org>", Some("<Ada <a@example.org>")),
+            ("FROM:<a@example.org, B <b@example.org>>", Some("<a@example.org, B <b@example.org>>")),
+            ("FROM:<A <a@example.org>, B <b@example.org>>", Some("<A <a@example.org>, B <b@example.org>>")),
+            ("FROM:<a@example.org (A), b@example.org (B)>", Some("a@example.org (A), b@example.org (B)")),
             ("FROM:", Some("")),
             ("FROM:<a@example.org", Some("<a@example.org")),
             ("FROM:a@example.org b@example.org", Some("a@example.org b@example.org")),

@@ -3,7 +3,7 @@
 use super::{DOCX, PPTX, XLSX, archive};
 
 /// Registered types, and their other names.
-const ALIASES: [(&str, &str); 31] = [
+const ALIASES: [(&str, &str); 32] = [
     ("application/gzip", "application/x-gzip"),
     ("application/json", "text/json application/x-json text/x-json"),
     ("application/msword", "application/doc application/vnd.ms-word application/vnd.msword application/x-msword"),
@@ -27,6 +27,7 @@ const ALIASES: [(&str, &str); 31] = [
     (XLSX, "application/haansoftxlsx application/wps-office.xlsx application/xlsx"),
     (DOCX, "application/docx application/haansoftdocx application/wps-office.docx"),
     ("application/xml", "application/x-xml text/xml"),
+    ("application/yaml", "application/x-yaml text/x-yaml text/yaml"),
     ("application/zip", "application/x-zip application/x-zip-compressed"),
     ("audio/mpeg", "audio/mp3 audio/x-mp3 audio/x-mpeg"),
     ("audio/wav", "audio/vnd.wave audio/wave audio/x-wav"),
@@ -47,7 +48,7 @@ const ALIASES: [(&str, &str); 31] = [
         "application/csv application/x-csv text/comma-separated-values text/x-comma-separated-values text/x-csv",
     ),
     ("text/markdown", "text/x-markdown"),
-    ("text/plain", "application/text application/txt text/txt"),
+    ("text/plain", "application/text application/txt text/txt text/x-log"),
     ("text/vcard", "application/vcard application/x-vcard text/directory text/vcf text/x-vcard"),
 ];
 

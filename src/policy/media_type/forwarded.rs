@@ -48,7 +48,7 @@ fn refused_file(part: &MessagePart<'_>, allowed: &AllowedTypes, around: usize) -
     let is_refused = !checked.content_allowed && checked.found != OCTET_STREAM;
     match (checked.refused_extension, checked.inside) {
         (_, Some(inside)) => Some(inside),
-        (Some(extension), _) => Some(format!("a file \".{extension}\"")),
+        (Some(program), _) => Some(format!("a file \".{}\"", program.extension)),
         _ => is_refused.then(|| checked.found.to_owned()),
     }
 }

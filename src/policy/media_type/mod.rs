@@ -56,45 +56,20 @@ const PROGRAM_TYPES: [&str; 26] = [
     "text/livescript",
 ];
 
-/// Common names for types with long names.
-const SHORT_NAMES: [(&str, &str); 14] = [
-    ("application/pdf", "pdf"),
-    ("application/vnd.apple.pkpass", "pkpass"),
-    ("application/vnd.oasis.opendocument.presentation", "odp"),
-    ("application/vnd.oasis.opendocument.spreadsheet", "ods"),
-    ("application/vnd.oasis.opendocument.text", "odt"),
-    (PPTX, "pptx"),
-    (XLSX, "xlsx"),
-    (DOCX, "docx"),
-    ("application/xml", "xml"),
-    ("message/rfc822", "eml"),
-    ("text/calendar", "ics"),
-    ("text/csv", "csv"),
-    ("text/plain", "txt"),
-    ("text/vcard", "vcf"),
-];
-
 /// The media types that may be sent.
 #[derive(Clone, Debug, Default)]
 pub(super) struct AllowedTypes {
-    listed: String,
     names: HashSet<String>,
     kinds: HashSet<String>,
-    all: bool,
     /// Whether every type counts as named, also those that can carry a program.
-    is_without_exception: bool,
+    all: bool,
 }
 
 impl AllowedTypes {
-    /// Parses patterns such as `application/pdf`, `image/*` and `*/*`. A wildcard does not cover types that can carry a
-    /// program. An invalid pattern matches nothing.
+    /// Parses patterns such as `application/pdf` and `image/*`. Such a wildcard does not cover types that can carry a
+    /// program; `*/*` allows everything. An invalid pattern matches nothing.
     pub(super) fn new(patterns: &[String]) -> Self {
-        let short_name = |pattern: &String| {
-            let name = SHORT_NAMES.iter().find(|(media, _)| media == pattern).map(|(_, name)| *name);
-            name.unwrap_or(pattern).to_owned()
-        };
-        let listed = patterns.iter().map(short_name).collect::<Vec<_>>().join(", ");
-        let mut allowed = Self { listed, ..Self::default() };
+        let mut allowed = Self::default();
         for pattern in patterns {
             let pattern = pattern.trim().to_ascii_lowercase();
             match pattern.split_once('/') {
@@ -106,30 +81,31 @@ impl AllowedTypes {
         allowed
     }
 
-    /// Allows every type, as no settings can.
-    pub(super) fn without_exception() -> Self {
-        Self { is_without_exception: true, ..Self::default() }
-    }
-
-    /// The patterns, with common names.
-    pub(super) fn listed(&self) -> &str {
-        if self.listed.is_empty() { "none" } else { &self.listed }
+    /// Allows every type.
+    pub(super) fn all() -> Self {
+        Self { all: true, ..Self::default() }
     }
 
     /// Whether the settings name this type itself.
     pub(super) fn names(&self, essence: &str) -> bool {
-        self.is_without_exception || self.names.contains(essence)
+        self.all || self.names.contains(essence)
     }
 
     /// Whether this type (lower-case, without parameters) may be sent.
     fn covers(&self, essence: &str) -> bool {
         let kind = essence.split_once('/').map_or("", |(kind, _)| kind);
-        self.names(essence) || (!carries_program(essence) && (self.all || self.kinds.contains(kind)))
+        // A format that is written in XML or JSON says so by a suffix (RFC 6839).
+        let has_named_syntax = match essence.rsplit_once('+') {
+            Some((_, "xml")) => self.names("application/xml"),
+            Some((_, "json")) => self.names("application/json"),
+            _ => false,
+        };
+        self.names(essence) || (!carries_program(essence) && (self.kinds.contains(kind) || has_named_syntax))
     }
 }
 
 /// Whether content of this type can be executed.
-fn carries_program(essence: &str) -> bool {
+pub(super) fn carries_program(essence: &str) -> bool {
     let has_extension = PROGRAM_EXTENSIONS.iter().any(|(media, _)| *media == essence);
     has_extension || PROGRAM_TYPES.contains(&essence) || essence.contains("macroenabled")
 }
@@ -196,7 +172,7 @@ fn has_macros(content: &[u8]) -> bool {
 
 /// Extensions of files that some system executes, or opens in an application that runs code in them, with the media
 /// type that must be allowed for them.
-const PROGRAM_EXTENSIONS: [(&str, &str); 33] = [
+const PROGRAM_EXTENSIONS: [(&str, &str); 34] = [
     ("application/hta", "hta"),
     ("application/java-archive", "jar jnlp war ear class"),
     ("application/msword", "doc dot wbk wiz"),
@@ -212,10 +188,11 @@ const PROGRAM_EXTENSIONS: [(&str, &str); 33] = [
     ("application/x-bat", "bat cmd btm"),
     ("application/x-httpd-php", "php php3 php4 php5 php7 phtml phar asp aspx jsp cgi"),
     ("application/x-iso9660-image", "iso img vhd vhdx udf dmg"),
-    ("application/x-mach-binary", "app dylib scpt scptd applescript workflow action"),
+    ("application/x-mach-binary", "app dylib scpt scptd applescript workflow action terminal mobileconfig"),
     ("application/x-ms-shortcut", "lnk scf theme themepack deskthemepack application gadget rdp"),
     ("application/x-msaccess", "accdb accde mdb mde ade adp"),
     ("application/x-msi", "msi msp mst msix msixbundle appx appxbundle appinstaller"),
+    ("application/x-opendocument-macros", "fodt fods fodp fodg"),
     ("application/x-perl", "pl pm"),
     ("application/x-powershell", "ps1 ps1xml ps2 ps2xml psc1 psc2 psm1 psd1 msh msh1 msh2 cdxml"),
     ("application/x-python", "py pyc pyw pyz pyzw"),
@@ -223,9 +200,9 @@ const PROGRAM_EXTENSIONS: [(&str, &str); 33] = [
     ("application/x-software-package", "cab diagcab deb rpm pkg mpkg appimage snap flatpak vsix xpi crx"),
     (
         "application/x-url-shortcut",
-        "url website desktop webloc library-ms settingcontent-ms search-ms searchconnector-ms",
+        "url website desktop webloc inetloc fileloc library-ms settingcontent-ms search-ms searchconnector-ms",
     ),
-    ("application/x-windows-script", "wsf wsc wsh ws sct shb shs msc job xbap"),
+    ("application/x-windows-script", "wsf wsc wsh ws sct shb shs msc job xbap xaml vsto wsb proj csproj vbproj"),
     ("application/xhtml+xml", "xhtml xht xsl xslt"),
     ("image/svg+xml", "svg svgz"),
     ("text/html", "html htm shtml mht mhtml"),
@@ -270,13 +247,27 @@ const OLE_FILES: [(&str, &str); 9] = [
     ("xlsx", XLSX),
 ];
 
-/// The extension, if it makes the file executable, and its media type.
-fn program(filename: &str) -> Option<(&'static str, &'static str)> {
+/// Extensions of programs that also end the names of domains, as in `Invoice shop.example.com`. No interpreter runs
+/// such a file, as one would for `.pl` or `.sh`.
+const DOMAIN_EXTENSIONS: [&str; 2] = ["com", "app"];
+
+/// An extension that makes a file executable.
+#[derive(Clone, Copy)]
+pub(super) struct ProgramExtension {
+    pub(super) extension: &'static str,
+    /// The type that must be allowed for it.
+    pub(super) media_type: &'static str,
+}
+
+/// The extensions of a name that make the file executable.
+fn program_extensions(filename: &str) -> impl Iterator<Item = ProgramExtension> {
     // Windows ends the name at a colon, other systems do not.
-    filename.split(':').find_map(|name| {
-        let extension = extension(name)?;
-        let of_type = |extensions: &'static str| extensions.split(' ').find(|known| *known == extension);
-        PROGRAM_EXTENSIONS.iter().find_map(|(media, extensions)| Some((of_type(extensions)?, *media)))
+    filename.split(':').filter_map(|name| {
+        let given = extension(name)?;
+        PROGRAM_EXTENSIONS.iter().find_map(|&(media_type, extensions)| {
+            let extension = extensions.split(' ').find(|known| *known == given)?;
+            Some(ProgramExtension { extension, media_type })
+        })
     })
 }
 
@@ -293,7 +284,7 @@ fn extension(name: &str) -> Option<String> {
 }
 
 /// The type of unrecognized binary content.
-const OCTET_STREAM: &str = "application/octet-stream";
+pub(super) const OCTET_STREAM: &str = "application/octet-stream";
 
 /// The type of unrecognized text.
 const PLAIN_TEXT: &str = "text/plain";
@@ -304,6 +295,8 @@ pub(super) struct MediaTypeCheck<'a> {
     pub(super) found: &'a str,
     /// Whether the detected type may be sent.
     pub(super) content_allowed: bool,
+    /// The type that the settings must name for the content to pass.
+    pub(super) needed: &'a str,
     /// For an attached email: what it contains that may not be sent.
     pub(super) inside: Option<String>,
     /// The registered name of the declared type, unless that is generic.
@@ -313,7 +306,7 @@ pub(super) struct MediaTypeCheck<'a> {
     /// Whether a parameter of the declared type gives the file an executable name.
     pub(super) is_renamed: bool,
     /// The extension, if it makes the file executable and such files may not be sent.
-    pub(super) refused_extension: Option<&'static str>,
+    pub(super) refused_extension: Option<ProgramExtension>,
 }
 
 /// Checks a file by its content, its declared type and its name. `emails` is the number of attached emails around it.
@@ -324,19 +317,22 @@ pub(super) fn check<'a>(
     allowed: &AllowedTypes,
     emails: usize,
 ) -> MediaTypeCheck<'a> {
-    let is_renamed = declared.is_some_and(|media| names_program(media, allowed));
-    let declared = declared.map(|media| registered(media.essence())).filter(|essence| !is_generic(essence));
-    let found = found(content, filename, declared, allowed);
-    let declared = declared.map(|essence| if is_opened_alike(essence, found) { found } else { essence });
+    let given = declared.map(|media| registered(media.essence())).filter(|essence| !is_generic(essence));
+    let detected = detect(content);
+    let found = type_of(detected, filename, given, allowed);
+    let needed = type_of(detected, filename, given, &AllowedTypes::all());
+    let is_renamed = declared.is_some_and(|media| names_program(media, found, allowed));
+    let declared = given.map(|essence| if is_opened_alike(essence, found) { found } else { essence });
     MediaTypeCheck {
         found,
         content_allowed: allowed.covers(found),
-        inside: if found == EMAIL_TYPE { refused_inside(content, allowed, emails) } else { None },
+        needed,
+        inside: if found == EMAIL_TYPE && !allowed.all { refused_inside(content, allowed, emails) } else { None },
         declared,
         // A file can only be declared as an email if it is one.
         declared_allowed: declared.is_none_or(|it| allowed.covers(it) && (it != EMAIL_TYPE || found == EMAIL_TYPE)),
         is_renamed,
-        refused_extension: refused_extension(filename, allowed),
+        refused_extension: refused_extension(filename, found, allowed),
     }
 }
 
@@ -354,28 +350,30 @@ pub(super) fn check_exempt<'a>(
     checked
 }
 
-/// The extension of a file name, if it makes the file executable and such files may not be sent.
-pub(super) fn refused_extension(filename: &str, allowed: &AllowedTypes) -> Option<&'static str> {
-    program(filename).filter(|(_, media)| !allowed.covers(media)).map(|(extension, _)| extension)
+/// The extension of a file of the type `found`, if it makes the file executable and such files may not be sent.
+pub(super) fn refused_extension(filename: &str, found: &str, allowed: &AllowedTypes) -> Option<ProgramExtension> {
+    let is_document = || is_recognizable(found) && !carries_program(found);
+    program_extensions(filename)
+        .filter(|program| !(DOMAIN_EXTENSIONS.contains(&program.extension) && is_document()))
+        .find(|program| !allowed.covers(program.media_type))
 }
 
 /// Whether a parameter of the type gives the file an executable name. Some mail clients use that name.
-fn names_program(declared: &MediaType, allowed: &AllowedTypes) -> bool {
+fn names_program(declared: &MediaType, found: &str, allowed: &AllowedTypes) -> bool {
     let mut names = declared.parameters().filter(|(name, _)| name.starts_with("name") || name.starts_with("filename"));
-    names.any(|(_, value)| refused_extension(value, allowed).is_some())
+    names.any(|(_, value)| refused_extension(value, found, allowed).is_some())
 }
 
 /// The type of the content. If the content only shows that it is text, or nothing at all, the declared type is used,
 /// unless that type would have been recognized, or is a binary type that the settings do not name.
-fn found<'a>(content: &[u8], filename: &str, declared: Option<&'a str>, allowed: &AllowedTypes) -> &'a str {
+fn type_of<'a>(detected: Detected, filename: &str, declared: Option<&'a str>, allowed: &AllowedTypes) -> &'a str {
     let of_ole = declared.filter(|essence| OLE_FILES.iter().any(|(_, media)| media == essence));
     let declared = declared.filter(|essence| !is_recognizable(essence));
     // Only the caller vouches for such a type, so the settings must name it.
     let is_named = |essence: &&str| allowed.names(essence);
     let vouched = || declared.or_else(|| of_extension(&DATA, filename)).filter(is_named);
-    match detect(content) {
-        // Many formats are ZIP archives, but no text is.
-        Detected::Known(archive::ZIP) => vouched().filter(|it| !it.starts_with("text/")).unwrap_or(archive::ZIP),
+    match detected {
+        Detected::Known(archive::ZIP) => vouched().filter(|it| can_be_archive(it)).unwrap_or(archive::ZIP),
         Detected::Known(OLE_STORAGE) => {
             of_ole.or_else(|| of_extension(&OLE_FILES, filename)).filter(is_named).unwrap_or(OLE_STORAGE)
         }
@@ -388,8 +386,14 @@ fn found<'a>(content: &[u8], filename: &str, declared: Option<&'a str>, allowed:
     }
 }
 
+/// Many formats are ZIP archives, but no text is, nor anything of PGP.
+fn can_be_archive(essence: &str) -> bool {
+    let is_text = essence.starts_with("text/") || essence.ends_with("json") || essence == "application/yaml";
+    !is_text && essence != EMAIL_TYPE && !essence.starts_with("application/pgp-")
+}
+
 /// What the content alone shows.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Detected {
     Known(&'static str),
     Text,

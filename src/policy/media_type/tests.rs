@@ -5,7 +5,7 @@ use std::io::Write;
 use flate2::{Compression, write::DeflateEncoder};
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 
-use super::{AllowedTypes, DOCX, Detected, OCTET_STREAM, XLSX, carries_program, check, detect, program};
+use super::{AllowedTypes, DOCX, Detected, OCTET_STREAM, XLSX, carries_program, check, detect, program_extensions};
 use crate::{config, message::MediaType};
 
 const DOCM: &str = "application/vnd.ms-word.document.macroenabled.12";
@@ -314,12 +314,20 @@ fn content_declared_type_and_name_must_all_be_allowed() {
         (gif, "logo.js", "image/gif", "", "image/gif", [false, false, true]),
         (svg, "logo.svg", "image/svg+xml", "", "image/svg+xml", [true, true, true]),
         (svg, "logo.svg", "image/svg+xml", "image/svg+xml", "image/svg+xml", none),
-        (svg, "logo.svg", "image/svg+xml", "*/*", "image/svg+xml", [true, true, true]),
+        (svg, "logo.svg", "image/svg+xml", "*/*", "image/svg+xml", none),
         (b"a;b", "rows.csv", "", "", "text/csv", none),
         (b"a;b", "rows.csv", "text/csv; charset=utf-8", "", "text/csv", none),
         (b"a;b", "rows.txt", "", "", "text/plain", none),
-        (b"{}", "a.json", "application/json", "", "application/json", [true, true, false]),
-        (b"{}", "a.json", "application/json", "Application/JSON", "application/json", none),
+        (b"a {}", "a.css", "text/css", "", "text/css", [true, true, false]),
+        (b"a {}", "a.css", "text/css", "Text/CSS", "text/css", none),
+        (pdf, "Invoice shop.example.com", "application/pdf; name=shop.com", "", "application/pdf", none),
+        (pdf, "a.com:b.exe", "application/pdf", "", "application/pdf", [false, false, true]),
+        (pdf, "shop.pl", "application/pdf", "", "application/pdf", [false, false, true]),
+        (b"X5O!P%", "a.com", "image/x-a", "", "image/x-a", [false, false, true]),
+        (&exe, "shop.com", "application/pdf", "", EXE, [true, false, true]),
+        (&exe, "a.exe", "application/x-msdownload", "*/*", EXE, none),
+        (b"<Project/>", "a.csproj", "text/xml", "", "application/xml", [false, false, true]),
+        (b"<r/>", "a.xml", "application/xhtml+xml", "", "application/xml", [false, true, false]),
         (b"hello", "a.txt", "text/html", "", "text/plain", [false, true, false]),
         (b"hello", "a.html", "text/plain", "", "text/plain", [false, false, true]),
         (b"dir", "a.txt", "text/plain; name=\"a.bat\"", "", "text/plain", [false, true, false]),
@@ -340,6 +348,35 @@ fn content_declared_type_and_name_must_all_be_allowed() {
             (found.to_owned(), expected),
             "{filename} {declared} {more}"
         );
+    }
+}
+
+#[test]
+fn the_default_allows_data_that_nothing_runs_but_no_archive_of_its_type() {
+    let archive = zip(&[("invoice.exe", "MZ")]);
+    let table: [(&[u8], &str, &str); 15] = [
+        (b"<?xml version=\"1.0\"?><rsm:CrossIndustryInvoice xmlns:rsm=\"urn:un\"/>", "xrechnung.xml", "text/xml"),
+        (b"<?xml version=\"1.0\"?><gpx/>", "tour.gpx", "application/gpx+xml"),
+        (b"{\"orders\": []}", "export.json", "application/json"),
+        (b"{\"type\": \"Point\"}", "shop.geojson", "application/geo+json"),
+        (b"{}\n{}\n", "events.ndjson", "application/x-ndjson"),
+        (b"a: 1\n", "values.yml", "application/x-yaml"),
+        (b"a\tb\n", "rows.tsv", "text/tab-separated-values"),
+        (b"# Notes\n", "notes.md", "text/markdown"),
+        (b"started\n", "backup.log", "text/x-log"),
+        (b"--- a/run.sh\n+++ b/run.sh\n", "0001-run.patch", "text/x-patch"),
+        (b"diff --git a/a b/a\n", "a.diff", "text/x-diff"),
+        (b"RIFF\x24\0\0\0WAVEfmt \x10\0\0\0\x01\0", "msg0001.WAV", "audio/x-wav"),
+        (b"-----BEGIN PGP PUBLIC KEY BLOCK-----\n", "key.asc", "application/pgp-keys"),
+        (b"-----BEGIN PGP SIGNATURE-----\n", "invoice.pdf.asc", "application/pgp-signature"),
+        (b"Subject: a\r\n\r\nb", "a.eml", "message/rfc822"),
+    ];
+    for (content, filename, declared) in table {
+        for declared in [declared, OCTET_STREAM] {
+            assert_eq!(problems(content, filename, declared, "").1, [false; 3], "{filename} {declared}");
+            let (found, [is_refused, ..]) = problems(&archive, filename, declared, "");
+            assert_eq!((found.as_str(), is_refused), ("application/zip", true), "{filename} {declared}");
+        }
     }
 }
 
@@ -479,11 +516,11 @@ fn files_in_a_forwarded_email_are_checked() {
 #[test]
 fn no_default_type_and_no_wildcard_covers_a_program() {
     let defaults = AllowedTypes::new(&config::Policy::default().attachment_types);
-    let everything = AllowedTypes::new(&["*/*".to_owned(), "application/*".to_owned(), "text/*".to_owned()]);
+    let everything = AllowedTypes::new(&["image/*".to_owned(), "application/*".to_owned(), "text/*".to_owned()]);
     let names =
         ["a.exe", "a.bat", "a.PS1", "a.docm", "a.xls", "a.html", "a.svg", "a.jar", "a.lnk", "a.reg", "a.sh", "a.iso"];
     for name in names {
-        let (_, media) = program(name).unwrap_or_else(|| panic!("{name} is a program"));
+        let media = program_extensions(name).next().unwrap_or_else(|| panic!("{name} is a program")).media_type;
         assert!(carries_program(media) && !defaults.covers(media) && !everything.covers(media), "{name}");
     }
     for media in [OCTET_STREAM, "application/zip"] {

@@ -55,6 +55,29 @@ async fn a_scheduled_message_is_checked_when_it_is_due_and_can_be_retried_after_
 }
 
 #[tokio::test]
+async fn a_test_system_sends_the_emails_of_a_production_database_only_to_its_own_recipients() {
+    const TESTER: &str = "tester@example.org";
+    let production = TestApp::start(&Setup::new().set("process.roles", ["api"])).await;
+    suppress(&production, GONE).await;
+    let notice = production.send(pb::SendEmailRequest { ignore_suppression: true, ..to(ADA) }).await;
+    let mixed = production.send(email(ADA, &[TESTER], &[GONE])).await;
+    let database = production.database.clone();
+    production.finish().await;
+
+    let gateway = gateway().await;
+    let setup = Setup::new().http("first", &gateway.url()).set("policy.recipients", [TESTER, GONE]);
+    let app = TestApp::start_on(database, &setup).await;
+    let (notice, mixed) = (ended(&app, &notice).await, ended(&app, &mixed).await);
+    assert_eq!((notice.status(), notice.recipients[0].code.as_str()), (Status::FailedNotRetryable, "NOT_ALLOWED"));
+    assert_eq!(history(&notice), [REJECTION]);
+    assert_eq!((mixed.status(), mixed.recipients[0].code.as_str()), (Status::SuccessSent, "NOT_ALLOWED"));
+    assert_eq!(suppressed(&mixed), [GONE]);
+    let arrived: Vec<_> = gateway.inbox().all().iter().flat_map(|mail| mail.recipients.clone()).collect();
+    assert_eq!(arrived, [TESTER]);
+    app.finish().await;
+}
+
+#[tokio::test]
 async fn the_other_recipients_get_the_email_through_a_provider_without_an_envelope() {
     let down = HttpPeer::start(&[answer(503, "{}")]).await;
     let mut resend = HttpPeer::start(&[answer(200, r#"{"id":"re-1"}"#)]).await;

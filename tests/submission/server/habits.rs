@@ -59,6 +59,8 @@ async fn commands_are_understood_as_clients_write_them() {
         ("MAIL FROM: <shop@example.com>", "RCPT TO: <ada@example.org> "),
         ("MAIL FROM: shop@example.com SIZE=10", "RCPT TO: ada@example.org"),
         ("MAIL FROM:<shop@example.com> AUTH=<> BODY=8BITMIME SMTPUTF8", "RCPT TO:<ada@example.org> NOTIFY=NEVER"),
+        ("MAIL FROM:<<shop@example.com>>", "RCPT TO:<Ada <ada@example.org>>"),
+        ("MAIL FROM:<Shop <shop@example.com>> SIZE=10", "RCPT TO:<<ada@example.org>>"),
         ("MAIL FROM:shop@example.com BODY=7bit", "RCPT TO:<@relay.example:ada@example.org>"),
     ] {
         client.say(mail, "250").await;
