@@ -584,7 +584,7 @@ groups:
 
   - name: postrider-content-store
     rules:
-      # A postponed message is not due, so PostriderMailLate does not see it. It is counted again after each
+      # A postponed message is counted again at each try. That is at the latest after
       # `retry.pause`, one minute by default: keep the window longer than that pause, and `for` longer than the window.
       - alert: PostriderContentNotRead
         expr: sum by (job) (increase(postrider_content_store_missed_total{action="postponed"}[3m])) > 0

@@ -2,7 +2,7 @@
 //!
 //! Everything that can fail or wait comes first. Then all parts are replaced, without an await in between.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use tokio::time::timeout;
 
@@ -11,6 +11,7 @@ use crate::{
     chain::{Chains, ConfiguredProvider, ManagedProviders},
     clients::{ClientDirectory, DEFAULT_CLIENT},
     config::{Changes, Fingerprint, Reloadable, Role, Settings},
+    content_store::ContentStore,
     event_receiver::EventSources,
     intake::IntakeRules,
     policy::Policies,
@@ -38,7 +39,8 @@ pub(super) struct ReloadableParts {
     /// What this process tells others about itself.
     pub(super) member: Reloadable<Member>,
     /// Of the settings that the parts were built from.
-    fingerprint: Reloadable<Fingerprint>,
+    pub(super) fingerprint: Reloadable<Fingerprint>,
+    content_store: Option<Arc<ContentStore>>,
     cluster: Cluster,
     notifier: Notifier,
 }
@@ -70,6 +72,7 @@ impl ReloadableParts {
             webhooks: Webhooks::new(settings, &store.webhooks),
             member: Reloadable::new(Member::new(&settings.process.roles, [])),
             fingerprint: Reloadable::default(),
+            content_store: store.outbox.content_store().cloned(),
             cluster: store.cluster.clone(),
             notifier: notifier.clone(),
         };
@@ -121,6 +124,9 @@ impl ReloadableParts {
     /// A part comes before those that lead to it: a chain before its routes, and a policy before the client's key.
     fn replace(&self, built: Built, settings: Settings, changes: &Changes) -> Result<(), StartError> {
         let chains = self.providers.replace(built.providers, &settings.chains)?;
+        if let Some(store) = &self.content_store {
+            store.replace_keys(&settings.content_store).map_err(StartError::ContentStore)?;
+        }
         self.provider_lists.set(ProviderLists(self.providers.adapters()));
         self.chains.set(chains.clone());
         self.event_sources.set(built.event_sources.with_metrics());

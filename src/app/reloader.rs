@@ -1,7 +1,8 @@
 //! Decides when the settings are reloaded, and reports the result.
 //!
 //! SIGHUP reads the settings file again. A change of a file that the settings name reloads with the settings file as it
-//! was last accepted, so an edit that nobody has signalled is not applied.
+//! was last accepted, so an edit that nobody has signalled is not applied. If that edit is in the table that names the
+//! file, the file waits for the signal too.
 
 use std::{collections::BTreeSet, fs, path::PathBuf, time::Duration};
 
@@ -87,13 +88,15 @@ impl Reloader {
     /// Files are written in parts, and one after the other. So a change counts once two checks in a row have found the
     /// same content.
     async fn check_files(&mut self) {
-        let files = self.files.clone();
-        let Ok(found) = spawn_blocking(move || hash_files(&files)).await else { return };
+        let (source, files) = (self.source.clone(), self.files.clone());
+        let Ok(found) = spawn_blocking(move || hash_files(&source, &files)).await else { return };
         if self.seen.replace(found) != Some(found) || self.tried == Some(found) {
             return;
         }
         let (source, in_use, files) = (self.source.clone(), self.parts.settings.get(), self.files.clone());
-        let read = move || source.reload(&in_use).map(|reloaded| (reloaded, hash_files(&files)));
+        let applied = self.parts.fingerprint.get();
+        let read =
+            move || source.reload_files(&in_use, &applied).map(|reloaded| (reloaded, hash_files(&source, &files)));
         let result = match read_files(read).await {
             Ok((_, afterwards)) if afterwards != found => return,
             Ok((Reloaded { settings, files, .. }, _)) => {
@@ -124,10 +127,11 @@ async fn read_files<T: Send + 'static, E: ToString>(
     spawn_blocking(|| read().map_err(|error| error.to_string())).await.map_err(|error| error.to_string())?
 }
 
-/// Follows symbolic links. A file that is missing, unreadable or a pipe counts as empty.
-fn hash_files(files: &BTreeSet<PathBuf>) -> FilesHash {
+/// Follows symbolic links. A file that is missing, unreadable or a pipe counts as empty. The settings file is
+/// included, since taking an edit back lets a changed file apply.
+fn hash_files(source: &SettingsSource, files: &BTreeSet<PathBuf>) -> FilesHash {
     let mut all = Sha256::new();
-    for file in files {
+    for file in files.iter().map(PathBuf::as_path).chain(source.regular_file()) {
         let content = if file.is_file() { fs::read(file).unwrap_or_default() } else { Vec::new() };
         all.update(Sha256::digest(content));
     }

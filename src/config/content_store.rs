@@ -47,6 +47,13 @@ section! {
     }
 }
 
+impl ContentStoreSettings {
+    /// Whether both reach the same bucket in the same way, so that the access key of one is meant for the other.
+    pub(super) fn is_same_store(&self, other: &Self) -> bool {
+        self.url == other.url && self.region == other.region && self.bucket == other.bucket && self.role == other.role
+    }
+}
+
 /// What happens to an email whose content cannot be uploaded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd)]
 pub enum WhenUnavailable {

@@ -1,11 +1,26 @@
 //! The requests to a bucket, each with a time limit and metrics.
 
-use std::{error::Error, fmt, ops::Range, panic::AssertUnwindSafe, sync::Arc, time::Duration};
+use std::{
+    error::Error,
+    fmt,
+    ops::Range,
+    panic::AssertUnwindSafe,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 use bytes::Bytes;
-use futures_util::{FutureExt as _, StreamExt as _, TryStreamExt as _, future::BoxFuture, stream};
+use futures_util::{
+    FutureExt as _, StreamExt as _, TryStreamExt as _,
+    future::BoxFuture,
+    stream::{self, BoxStream},
+};
 use object_store::{
-    BackoffConfig, ClientOptions, CredentialProvider, ObjectStore as _, ObjectStoreExt as _, PutPayload, RetryConfig,
+    BackoffConfig, ClientOptions, CredentialProvider, ObjectMeta, ObjectStore as _, ObjectStoreExt as _, PutPayload,
+    RetryConfig,
     aws::{AmazonS3, AmazonS3Builder, AwsCredential},
     client::{HttpClient, HttpConnector},
     list::{PaginatedListOptions, PaginatedListStore as _},
@@ -16,7 +31,7 @@ use url::Url;
 
 use super::{RequestError, RequestErrorKind};
 use crate::{
-    config::{AwsPartition, ContentStoreSettings},
+    config::{AwsPartition, ContentStoreSettings, Reloadable},
     provider::{AwsKeys, SettingsError, http_client_builder},
     telemetry,
 };
@@ -35,17 +50,22 @@ pub(super) struct Bucket {
     /// Its URL, for messages.
     pub(super) address: String,
     client: AmazonS3,
+    /// Deletes with a request for each object, since some stores lack `DeleteObjects`.
+    single_delete_client: AmazonS3,
+    needs_single_deletes: AtomicBool,
+    keys: Reloadable<AwsKeys>,
     timeout: Duration,
 }
 
 impl Bucket {
     pub(super) fn new(name: &str, settings: &ContentStoreSettings) -> Result<Self, SettingsError> {
-        let region = settings.region.as_deref().unwrap_or(DEFAULT_REGION);
+        let region = region(settings);
         let http = http_client_builder(settings.ca_file.as_deref())?.build();
         let http = http.map_err(|error| SettingsError::new("url", error))?;
         let (endpoint, has_bucket) = endpoint(name, region, settings.url.as_deref())?;
         let address = if has_bucket { endpoint.clone() } else { format!("{endpoint}/{name}") };
-        let client = AmazonS3Builder::new()
+        let keys = Reloadable::new(AwsKeys::of_content_store(settings, region)?);
+        let builder = AmazonS3Builder::new()
             .with_bucket_name(name)
             .with_region(region)
             // Without TLS, only the signature tells the store that an upload was not damaged on its way.
@@ -53,16 +73,30 @@ impl Bucket {
             .with_endpoint(endpoint)
             .with_virtual_hosted_style_request(has_bucket)
             // Without them the client would ask the instance metadata.
-            .with_credentials(Arc::new(Credentials(AwsKeys::of_content_store(settings, region)?)))
+            .with_credentials(Arc::new(Credentials(keys.clone())))
             .with_http_connector(Connector(HttpClient::new(http)))
-            .with_retry(RetryConfig { backoff: BACKOFF, max_retries: RETRIES, retry_timeout: settings.timeout })
-            .build();
-        let client = client.map_err(|error| SettingsError::new("url", error))?;
-        Ok(Self { address, client, timeout: settings.timeout })
+            .with_retry(RetryConfig { backoff: BACKOFF, max_retries: RETRIES, retry_timeout: settings.timeout });
+        let build = |builder: AmazonS3Builder| builder.build().map_err(|error| SettingsError::new("url", error));
+        Ok(Self {
+            address,
+            client: build(builder.clone())?,
+            single_delete_client: build(builder.with_disable_bulk_delete(true))?,
+            needs_single_deletes: AtomicBool::new(false),
+            keys,
+            timeout: settings.timeout,
+        })
     }
 
-    pub(super) async fn write(&self, path: &Path, parts: PutPayload) -> Result<(), RequestError> {
-        self.request("write", parts.content_length() as u64, self.client.put(path, parts)).await.map(drop)
+    pub(super) fn replace_keys(&self, settings: &ContentStoreSettings) -> Result<(), SettingsError> {
+        self.keys.set(AwsKeys::of_content_store(settings, region(settings))?);
+        Ok(())
+    }
+
+    /// Returns the version of the object, if the bucket has versions.
+    pub(super) async fn write(&self, path: &Path, parts: PutPayload) -> Result<Option<String>, RequestError> {
+        let written = self.request("write", parts.content_length() as u64, self.client.put(path, parts)).await?;
+        // While versioning is suspended, the version of each object is `null`.
+        Ok(written.version.filter(|version| !version.is_empty() && version != "null"))
     }
 
     pub(super) async fn read(&self, path: &Path, range: Range<u64>) -> Result<Bytes, RequestError> {
@@ -84,25 +118,47 @@ impl Bucket {
         &self,
         folder: &Path,
         after: Option<&Path>,
-    ) -> Result<(Vec<Path>, Option<Path>), RequestError> {
+    ) -> Result<(Vec<ObjectMeta>, Option<Path>), RequestError> {
         let options = PaginatedListOptions { offset: after.map(Path::to_string), ..Default::default() };
         let prefix = format!("{folder}/");
         let page = self.request("list", 0, self.client.list_paginated(Some(&prefix), options)).await?;
-        let files: Vec<Path> = page.result.objects.into_iter().map(|object| object.location).collect();
+        let files = page.result.objects;
         let has_more = page.page_token.is_some_and(|token| !token.is_empty());
         // A store that ignores `after` would be listed for ever.
-        let last = files.last().filter(|last| has_more && Some(*last) > after).cloned();
+        let last = files.last().map(|file| &file.location).filter(|last| has_more && Some(*last) > after).cloned();
         Ok((files, last))
     }
 
     /// Deletes by few enough files at a time that a slow store answers within the time limit.
     pub(super) async fn delete(&self, paths: Vec<Path>) -> Result<(), RequestError> {
         for chunk in paths.chunks(100) {
-            let paths: Vec<object_store::Result<Path>> = chunk.iter().cloned().map(Ok).collect();
-            let deleted = self.client.delete_stream(stream::iter(paths).boxed());
-            self.request("delete", 0, deleted.try_collect::<Vec<Path>>()).await?;
+            if !self.needs_single_deletes.load(Relaxed) {
+                // Stores without `DeleteObjects` refuse it with various statuses.
+                match self.delete_together(chunk).await {
+                    Ok(()) => continue,
+                    Err(error) if error.kind == RequestErrorKind::Timeout => return Err(error),
+                    Err(_) => {}
+                }
+            }
+            let deleted = self.delete_singly(chunk).await;
+            self.needs_single_deletes.store(deleted.is_ok(), Relaxed);
+            deleted?;
         }
         Ok(())
+    }
+
+    async fn delete_together(&self, paths: &[Path]) -> Result<(), RequestError> {
+        let deleted = self.client.delete_stream(stream_of(paths));
+        self.request("delete", 0, deleted.try_collect::<Vec<Path>>()).await.map(drop)
+    }
+
+    async fn delete_singly(&self, paths: &[Path]) -> Result<(), RequestError> {
+        let deleted = self.single_delete_client.delete_stream(stream_of(paths)).map(|result| match result {
+            // Another process has deleted it.
+            Ok(_) | Err(object_store::Error::NotFound { .. }) => Ok(()),
+            Err(error) => Err(error),
+        });
+        self.request("delete", 0, deleted.try_collect::<()>()).await
     }
 
     /// The time for a request that carries this many bytes.
@@ -127,6 +183,15 @@ impl Bucket {
         telemetry::note_content_request(operation, began.elapsed(), outcome);
         result
     }
+}
+
+fn stream_of(paths: &[Path]) -> BoxStream<'static, object_store::Result<Path>> {
+    let paths: Vec<object_store::Result<Path>> = paths.iter().cloned().map(Ok).collect();
+    stream::iter(paths).boxed()
+}
+
+fn region(settings: &ContentStoreSettings) -> &str {
+    settings.region.as_deref().unwrap_or(DEFAULT_REGION)
 }
 
 /// The address of the store, and whether it has the name of the bucket.
@@ -170,7 +235,7 @@ impl From<object_store::Error> for RequestError {
             _ if reason.starts_with("416 ") => RequestErrorKind::NotFound,
             _ => RequestErrorKind::Other,
         };
-        Self { kind, reason }
+        Self::new(kind, reason)
     }
 }
 
@@ -195,7 +260,7 @@ impl HttpConnector for Connector {
     }
 }
 
-struct Credentials(AwsKeys);
+struct Credentials(Reloadable<AwsKeys>);
 
 impl fmt::Debug for Credentials {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -210,7 +275,8 @@ impl CredentialProvider for Credentials {
         &'this self,
     ) -> BoxFuture<'future, object_store::Result<Arc<AwsCredential>>> {
         async {
-            let keys = self.0.get().await.map_err(|error| object_store::Error::Unauthenticated {
+            let source = self.0.get();
+            let keys = source.get().await.map_err(|error| object_store::Error::Unauthenticated {
                 path: String::new(),
                 source: error.cause().into(),
             })?;

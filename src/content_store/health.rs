@@ -1,203 +1,283 @@
-//! Pauses reads or uploads while they fail, so that not every email waits for a timeout, and checks the store. Only a
-//! check ends a pause.
+//! Pauses reads or uploads while they fail, so that not every email waits for a timeout. Only a check ends a pause.
+//!
+//! One failed read pauses nothing, since the fault may be its object's. Reads are paused if the store does not answer the
+//! check that follows, or if several objects fail in a row.
 
 use std::{
-    sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
+    collections::HashMap,
+    sync::atomic::{AtomicU64, Ordering::Relaxed},
     time::Duration,
 };
 
-use bytes::Bytes;
+use object_store::path::Path;
 use parking_lot::Mutex;
-use tokio::{
-    sync::watch,
-    time::{Instant, sleep},
-};
+use tokio::time::Instant;
 
 use super::{ContentStore, RequestError, RequestErrorKind};
-use crate::delivery::{CheckStep, StepResult};
 
-/// The time between checks: of a store that works, of one whose check fails, and while requests are paused.
-const CHECK_INTERVAL: Duration = Duration::from_secs(60);
-const FAILING_INTERVAL: Duration = Duration::from_secs(10);
-const PAUSED_INTERVAL: Duration = Duration::from_secs(1);
+/// Reads are paused when this many objects have begun to fail since the last successful read.
+const MAX_FAILURES: u32 = 3;
 
-const CHECK_BYTES: &[u8] = b"Postrider checks its content store with this object, and deletes it.";
+/// How many failing objects are remembered.
+const MAX_FAILING_OBJECTS: usize = 10_000;
 
 /// Reads and uploads are paused separately: a store that is full can still be read.
 #[derive(Default)]
 pub(super) struct Health {
-    reads: Pause,
-    writes: Pause,
-    has_failed_check: AtomicBool,
+    reads: Mutex<Reads>,
+    /// Why uploads are paused.
+    write_pause: Mutex<Option<RequestError>>,
+    successful_writes: AtomicU64,
 }
 
 #[derive(Default)]
-struct Pause {
-    /// Why it is paused, and since when.
-    cause: Mutex<Option<(RequestError, Instant)>>,
-    successes: AtomicU64,
+struct Reads {
+    pause: Option<ReadPause>,
+    /// The objects whose last read has failed, and since when their reads fail.
+    failing: HashMap<Path, Instant>,
+    /// How many of them were added since the last successful read, except those that were denied.
+    failures: u32,
+    /// Whether a read has failed since the last check.
+    needs_check: bool,
+}
+
+enum ReadPause {
+    /// The store did not answer its check.
+    StoreDown(RequestError),
+    /// Several objects have failed in a row; the last one at that time.
+    ReadsFail(RequestError, Instant),
 }
 
 impl Health {
-    /// Makes a read, unless reads are paused. A missing object says nothing about the others.
+    /// Reads from that object, unless reads are paused.
     pub(super) async fn read<T>(
         &self,
+        path: &Path,
         request: impl Future<Output = Result<T, RequestError>>,
     ) -> Result<T, RequestError> {
-        self.reads.guard("read", request, |error| error.kind != RequestErrorKind::NotFound).await
-    }
-
-    /// Makes an upload, unless uploads are paused.
-    pub(super) async fn write(
-        &self,
-        request: impl Future<Output = Result<(), RequestError>>,
-    ) -> Result<(), RequestError> {
-        self.writes.guard("write", request, |_| true).await
-    }
-
-    fn is_paused(&self) -> bool {
-        self.reads.check().is_err() || self.writes.check().is_err()
-    }
-}
-
-impl Pause {
-    /// Fails with the cause of the pause, if there is one.
-    fn check(&self) -> Result<(), RequestError> {
-        self.cause.lock().as_ref().map_or(Ok(()), |(error, _)| Err(error.clone()))
-    }
-
-    /// A fault begins a pause unless another request has succeeded meanwhile.
-    async fn guard<T>(
-        &self,
-        operation: &'static str,
-        request: impl Future<Output = Result<T, RequestError>>,
-        is_fault: fn(&RequestError) -> bool,
-    ) -> Result<T, RequestError> {
-        self.check()?;
-        let successes = self.successes.load(Relaxed);
+        self.reads.lock().check()?;
         let result = request.await;
+        let mut reads = self.reads.lock();
+        match result {
+            Ok(value) => {
+                reads.note_success(path);
+                Ok(value)
+            }
+            Err(error) => Err(reads.note_failure(path, error)),
+        }
+    }
+
+    /// Makes an upload, unless uploads are paused. A failure begins a pause unless another upload has succeeded meanwhile.
+    pub(super) async fn write<T>(
+        &self,
+        request: impl Future<Output = Result<T, RequestError>>,
+    ) -> Result<(), RequestError> {
+        self.check_writes()?;
+        let successes = self.successful_writes.load(Relaxed);
+        let result = request.await.map(drop);
         match &result {
-            Ok(_) => _ = self.successes.fetch_add(1, Relaxed),
-            Err(error) if is_fault(error) && self.check().is_ok() => {
-                tracing::warn!(operation, %error, "a request to the content store failed");
-                if self.successes.load(Relaxed) == successes {
-                    *self.cause.lock() = Some((error.clone(), Instant::now()));
+            Ok(()) => _ = self.successful_writes.fetch_add(1, Relaxed),
+            Err(error) if self.check_writes().is_ok() => {
+                log_failure("write", error);
+                if self.successful_writes.load(Relaxed) == successes {
+                    self.set_write_pause(Some(error.clone()));
                 }
             }
             Err(_) => {}
         }
         result
     }
+
+    fn check_writes(&self) -> Result<(), RequestError> {
+        self.write_pause.lock().clone().map_or(Ok(()), Err)
+    }
+
+    pub(super) fn set_write_pause(&self, cause: Option<RequestError>) {
+        *self.write_pause.lock() = cause;
+    }
+
+    /// Notes that the store has answered a check. Reads that have timed out stay paused for `timeout_pause`: they may
+    /// still hang, each in a send slot, so other emails get their turn first.
+    pub(super) fn note_answered(&self, timeout_pause: Duration) {
+        let mut reads = self.reads.lock();
+        reads.needs_check = false;
+        match &reads.pause {
+            // The failures were not those of the objects.
+            Some(ReadPause::StoreDown(_)) => *reads = Reads::default(),
+            Some(ReadPause::ReadsFail(error, at))
+                if error.kind == RequestErrorKind::Timeout && at.elapsed() < timeout_pause => {}
+            Some(ReadPause::ReadsFail(..)) | None => reads.pause = None,
+        }
+    }
+
+    /// Notes that the store has not answered a check. Reads that work go on.
+    pub(super) fn note_unanswered(&self, error: RequestError) {
+        let mut reads = self.reads.lock();
+        reads.needs_check = false;
+        if reads.failures > 0 || reads.pause.is_some() {
+            reads.pause = Some(ReadPause::StoreDown(error));
+        }
+    }
+
+    pub(super) fn is_paused(&self) -> bool {
+        self.check_writes().is_err() || self.reads.lock().pause.is_some()
+    }
+
+    pub(super) fn needs_check(&self) -> bool {
+        self.is_paused() || self.reads.lock().needs_check
+    }
+
+    fn is_readable(&self) -> bool {
+        let reads = self.reads.lock();
+        reads.pause.is_none() && reads.failures < MAX_FAILURES
+    }
+}
+
+impl Reads {
+    /// Fails with the cause of the pause, if there is one.
+    fn check(&self) -> Result<(), RequestError> {
+        match &self.pause {
+            Some(ReadPause::StoreDown(error) | ReadPause::ReadsFail(error, _)) => Err(error.clone()),
+            None => Ok(()),
+        }
+    }
+
+    fn note_success(&mut self, path: &Path) {
+        self.failures = 0;
+        if self.failing.len() >= MAX_FAILING_OBJECTS {
+            self.failing.clear();
+        }
+        self.failing.remove(path);
+    }
+
+    /// Returns the error for the messages of the object. It has the name, which an operator needs to repair the object.
+    fn note_failure(&mut self, path: &Path, error: RequestError) -> RequestError {
+        let named = RequestError::new(error.kind, format!("{path}: {error}"));
+        // A missing object says nothing about the others.
+        if error.kind == RequestErrorKind::NotFound {
+            return named;
+        }
+        if self.pause.is_none() {
+            log_failure("read", &named);
+        }
+        self.needs_check = true;
+        if let Some(since) = self.failing.get(path) {
+            return RequestError { failing_for: Some(since.elapsed()), ..named };
+        }
+        // A denial is quick, so it keeps no other email waiting.
+        if error.kind != RequestErrorKind::Denied {
+            self.failures = self.failures.saturating_add(1);
+            if self.failures >= MAX_FAILURES && self.pause.is_none() {
+                self.pause = Some(ReadPause::ReadsFail(error, Instant::now()));
+            }
+        }
+        if self.failing.len() >= MAX_FAILING_OBJECTS {
+            return RequestError { failing_for: Some(Duration::MAX), ..named };
+        }
+        self.failing.insert(path.clone(), Instant::now());
+        RequestError { failing_for: Some(Duration::ZERO), ..named }
+    }
 }
 
 impl ContentStore {
     /// Fails if uploads are paused, so that a caller need not prepare one.
     pub(crate) fn check_uploads(&self) -> Result<(), RequestError> {
-        self.health.writes.check()
+        self.health.check_writes()
     }
 
-    /// Whether the last check has passed, and nothing is paused.
-    pub fn is_up(&self) -> bool {
-        !self.health.has_failed_check.load(Relaxed) && !self.health.is_paused()
-    }
-
-    /// Lists the folder. If content is written to the store, also writes, reads and deletes a small object. Pauses what
-    /// does not work, and resumes what does.
-    pub async fn check(&self) -> Vec<CheckStep> {
-        let folder = format!("{}/{}", self.bucket.address, self.settings.prefix.trim_matches('/'));
-        let listed = self.days().await.map(drop);
-        let listed = listed.map_err(|error| RequestError::new(error.kind, format!("{folder}: {error}")));
-        // A key that may not list may still read.
-        let is_answered = listed.as_ref().err().is_none_or(|error| error.kind == RequestErrorKind::Denied);
-        let mut steps = vec![step("list", &listed, &format!("{folder} was listed"))];
-        if is_answered {
-            // Reads may still hang, and each takes a send slot until its timeout. So other emails get their turn first.
-            let is_over = |(error, since): &mut (RequestError, Instant)| {
-                error.kind != RequestErrorKind::Timeout || since.elapsed() >= 2 * self.settings.timeout
-            };
-            self.health.reads.cause.lock().take_if(is_over);
-        }
-        if self.settings.write {
-            let written = if is_answered { self.check_writing(&mut steps).await } else { listed };
-            *self.health.writes.cause.lock() = written.err().map(|error| (error, Instant::now()));
-        }
-        self.health.has_failed_check.store(steps.iter().any(|step| step.result == StepResult::Failed), Relaxed);
-        steps
-    }
-
-    /// Fails unless an object can be written and read back. One that is left behind is removed with its day.
-    async fn check_writing(&self, steps: &mut Vec<CheckStep>) -> Result<(), RequestError> {
-        let path = self.path_of(self.clock.now().to_utc().date(), self.new_object());
-        let written = self.bucket.write(&path, Bytes::from_static(CHECK_BYTES).into()).await;
-        steps.push(step("write", &written, "an object was written"));
-        written?;
-        let differs = || RequestError::new(RequestErrorKind::Other, "the object has other bytes");
-        let read = self.bucket.read(&path, 1..CHECK_BYTES.len() as u64).await;
-        let read = read.and_then(|bytes| if bytes == CHECK_BYTES[1..] { Ok(()) } else { Err(differs()) });
-        steps.push(step("read", &read, "a range of it was read"));
-        steps.push(step("delete", &self.bucket.delete(vec![path]).await, "it was deleted"));
-        read
-    }
-
-    /// Checks the store, reports whether it [is up](Self::is_up), and logs if that has changed.
-    pub async fn check_and_report(&self, is_up: &watch::Sender<bool>) {
-        let failed = self.check().await.into_iter().find(|step| step.result == StepResult::Failed);
-        let works = self.is_up();
-        match (is_up.send_replace(works), failed) {
-            (true, Some(step)) => {
-                tracing::warn!(step = step.name, error = step.detail, "the content store has failed its check");
-            }
-            (false, _) if works => tracing::info!("the content store works again"),
-            _ => {}
-        }
-    }
-
-    /// Repeats [`check_and_report`](Self::check_and_report) until dropped.
-    pub async fn watch(&self, is_up: watch::Sender<bool>) {
-        let mut checked_at = Instant::now();
-        loop {
-            sleep(PAUSED_INTERVAL).await;
-            let interval = if self.is_up() { CHECK_INTERVAL } else { FAILING_INTERVAL };
-            if self.health.is_paused() || checked_at.elapsed() >= interval {
-                self.check_and_report(&is_up).await;
-                checked_at = Instant::now();
-            }
-        }
+    /// Whether reads are expected to work. After several objects have failed, that takes a successful read.
+    pub(crate) fn is_readable(&self) -> bool {
+        self.health.is_readable()
     }
 }
 
-fn step(name: &'static str, result: &Result<(), RequestError>, passed: &str) -> CheckStep {
-    match result {
-        Ok(()) => CheckStep::new(name, StepResult::Passed, passed),
-        Err(error) => CheckStep::new(name, StepResult::Failed, error.to_string()),
-    }
+fn log_failure(operation: &'static str, error: &RequestError) {
+    tracing::warn!(operation, %error, "a request to the content store failed");
 }
 
 #[cfg(test)]
 mod tests {
     use std::future::{pending, ready};
 
-    use super::*;
+    use super::{
+        RequestErrorKind::{Denied, NotFound, Other, Timeout},
+        *,
+    };
 
-    fn failure(kind: RequestErrorKind) -> Result<(), RequestError> {
-        Err(RequestError::new(kind, "failed"))
+    const SECOND: Duration = Duration::from_secs(1);
+
+    fn error(kind: RequestErrorKind) -> RequestError {
+        RequestError::new(kind, "failed")
+    }
+
+    /// Returns for how long the object has failed.
+    async fn fail(health: &Health, object: &str, kind: RequestErrorKind) -> Option<Duration> {
+        health.read(&object.into(), ready(Err::<(), _>(error(kind)))).await.expect_err("it fails").failing_for
+    }
+
+    async fn can_read(health: &Health, object: &str) -> bool {
+        health.read(&object.into(), ready(Ok(()))).await.is_ok()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_object_that_keeps_failing_pauses_nothing() {
+        for kind in [Denied, Timeout, Other] {
+            let health = Health::default();
+            for round in 0..10 {
+                assert_eq!(fail(&health, "bad", kind).await, Some(round * SECOND));
+                assert!(health.is_readable() && health.needs_check());
+                health.note_answered(SECOND);
+                tokio::time::advance(SECOND).await;
+            }
+            assert!(can_read(&health, "good").await);
+        }
     }
 
     #[tokio::test]
-    async fn a_fault_pauses_only_its_own_kind_of_request() {
+    async fn missing_and_denied_objects_pause_nothing() {
         let health = Health::default();
-        assert!(health.read(ready(failure(RequestErrorKind::NotFound))).await.is_err());
-        assert!(!health.is_paused());
-        assert!(health.write(ready(failure(RequestErrorKind::Timeout))).await.is_err());
-        assert_eq!(health.write(pending()).await, failure(RequestErrorKind::Timeout));
-        assert_eq!(health.read(ready(Ok(()))).await, Ok(()));
+        for object in ["a", "b", "c", "d"] {
+            fail(&health, object, NotFound).await;
+            fail(&health, object, Denied).await;
+        }
+        assert!(health.is_readable());
     }
 
     #[tokio::test]
-    async fn a_fault_beside_a_success_pauses_nothing() {
+    async fn a_failed_read_and_an_unanswered_check_pause_reads_until_a_check_is_answered() {
         let health = Health::default();
-        let slow = async { health.read(ready(Ok(()))).await.and(failure(RequestErrorKind::Timeout)) };
-        assert!(health.read(slow).await.is_err());
+        health.note_unanswered(error(Timeout));
+        assert!(can_read(&health, "a").await);
+        fail(&health, "a", Timeout).await;
+        health.note_unanswered(error(Timeout));
+        assert_eq!(fail(&health, "a", Timeout).await, None);
+        health.note_answered(Duration::MAX);
+        assert!(health.is_readable());
+        assert_eq!(fail(&health, "a", Other).await, Some(Duration::ZERO), "the outage was not its fault");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn several_failing_objects_pause_reads_and_only_a_read_shows_that_they_work() {
+        let health = Health::default();
+        for object in ["a", "b", "c"] {
+            assert!(fail(&health, object, Timeout).await.is_some());
+        }
+        health.note_answered(SECOND);
+        assert!(!can_read(&health, "d").await);
+        tokio::time::advance(SECOND).await;
+        health.note_answered(SECOND);
+        assert!(!health.is_paused() && !health.is_readable());
+        assert!(can_read(&health, "d").await && health.is_readable());
+    }
+
+    #[tokio::test]
+    async fn a_failed_upload_pauses_only_uploads_and_only_if_none_succeeded_meanwhile() {
+        let health = Health::default();
+        let slow = async { health.write(ready(Ok(()))).await.and(Err::<(), _>(error(Timeout))) };
+        assert!(health.write(slow).await.is_err());
         assert!(!health.is_paused());
+        assert!(health.write(ready(Err::<(), _>(error(Timeout)))).await.is_err());
+        assert_eq!(health.write::<()>(pending()).await, Err(error(Timeout)));
+        assert!(can_read(&health, "a").await);
     }
 }

@@ -4,11 +4,13 @@
 //! the part, and no object is ever rewritten. An object is parts one after another, without a header. Its name is
 //! `PREFIX/OUTBOX/YYYYMMDD/UUID`, with the day of the ids of its messages.
 //!
-//! `bucket.rs` makes the requests, `uploads.rs` collects parts into objects, and `health.rs` pauses requests while they
-//! fail and checks the store.
+//! `bucket.rs` makes the requests, `uploads.rs` collects parts into objects, `health.rs` pauses requests while they
+//! fail, `check.rs` checks the store, and `marks.rs` shows which databases use the folder.
 
 mod bucket;
+mod check;
 mod health;
+mod marks;
 mod uploads;
 
 use std::{
@@ -32,7 +34,9 @@ use crate::{
     telemetry,
 };
 use bucket::Bucket;
+use check::CheckState;
 use health::Health;
+pub(crate) use marks::Mark;
 use uploads::UploadQueue;
 
 const DAY_FOLDER: &[BorrowedFormatItem<'_>] = format_description!("[year][month][day]");
@@ -49,6 +53,7 @@ pub struct ContentStore {
     clock: Clock,
     uploads: UploadQueue,
     health: Health,
+    checks: CheckState,
 }
 
 /// Why a request to the store has failed. The text has no secret.
@@ -58,6 +63,8 @@ pub struct RequestError {
     /// The kind.
     pub kind: RequestErrorKind,
     reason: String,
+    /// For how long reads of this object have failed; `None` if no read was made, since reads are paused.
+    pub(crate) failing_for: Option<Duration>,
 }
 
 /// The kinds of failed requests.
@@ -75,7 +82,7 @@ pub enum RequestErrorKind {
 
 impl RequestError {
     fn new(kind: RequestErrorKind, reason: impl Into<String>) -> Self {
-        Self { kind, reason: reason.into() }
+        Self { kind, reason: reason.into(), failing_for: None }
     }
 
     fn no_answer(limit: Duration) -> Self {
@@ -131,6 +138,7 @@ impl ContentStore {
             clock: Clock::default(),
             uploads: UploadQueue::new(settings.concurrency),
             health: Health::default(),
+            checks: CheckState::default(),
             settings: settings.clone(),
         }))
     }
@@ -138,6 +146,11 @@ impl ContentStore {
     /// The same store for the outbox with this identity and clock.
     pub(crate) fn of_outbox(self, outbox: Uuid, clock: Clock) -> Self {
         Self { outbox, clock, ..self }
+    }
+
+    /// Signs further requests with the access key of these settings. The keys of a role renew themselves.
+    pub(crate) fn replace_keys(&self, settings: &ContentStoreSettings) -> Result<(), SettingsError> {
+        if settings.role.is_none() { self.bucket.replace_keys(settings) } else { Ok(()) }
     }
 
     /// Whether content of this size belongs in the store.
@@ -174,12 +187,7 @@ impl ContentStore {
 
     async fn read_ranges(self: Arc<Self>, path: Path, ranges: Vec<Range<u64>>) -> Result<Arc<[Bytes]>, RequestError> {
         let request = coalesce_ranges(&ranges, |range| self.bucket.read(&path, range), LARGEST_GAP);
-        let parts = self.health.read(request).await.map_err(|error| match error.kind {
-            // An operator needs the name to put it back.
-            RequestErrorKind::NotFound => RequestError::new(error.kind, format!("{path}: {error}")),
-            _ => error,
-        });
-        Ok(parts?.into())
+        Ok(self.health.read(&path, request).await?.into())
     }
 
     /// The days that have a folder.
@@ -203,8 +211,8 @@ impl ContentStore {
         };
         let (folder, mut after, mut deleted) = (self.folder_of(day), None, 0);
         loop {
-            let (mut files, last) = self.bucket.files(&folder, after.as_ref()).await?;
-            files.retain(is_unneeded);
+            let (files, last) = self.bucket.files(&folder, after.as_ref()).await?;
+            let files: Vec<Path> = files.into_iter().map(|file| file.location).filter(is_unneeded).collect();
             deleted += files.len() as u64;
             self.bucket.delete(files).await?;
             after = last;
@@ -215,7 +223,7 @@ impl ContentStore {
     }
 
     /// A name for an object. Like the id of a message, it begins with the time.
-    fn new_object(&self) -> Uuid {
+    pub(crate) fn new_object(&self) -> Uuid {
         MessageId::new_at(self.clock.now()).as_uuid()
     }
 

@@ -3,27 +3,32 @@
 //! No timer delays anything: an upload begins as soon as one may run, with all that waits by then. The callers of an
 //! object are answered together, so their rows are committed together too.
 
-use std::{collections::VecDeque, ops::Range, sync::Arc};
+use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
 use time::Date;
 use tokio::{
     sync::{Semaphore, oneshot},
-    time::timeout,
+    time::{Instant, timeout},
 };
 use uuid::Uuid;
 
 use super::{ContentStore, Location, RequestError, RequestErrorKind, SealedPart};
+use crate::config::WhenUnavailable;
 
 /// The limits of an object. A larger part is an object by itself.
 const OBJECT_PARTS: usize = 128;
 const OBJECT_BYTES: usize = 4 * 1024 * 1024;
 
+/// The least time between two warnings about slow uploads.
+const WARNING_INTERVAL: Duration = Duration::from_secs(10);
+
 /// The parts that wait. Their callers limit how much that is.
 pub(super) struct UploadQueue {
     waiting: Mutex<VecDeque<Upload>>,
     running: Semaphore,
+    warned_at: Mutex<Option<Instant>>,
 }
 
 struct Upload {
@@ -34,7 +39,18 @@ struct Upload {
 
 impl UploadQueue {
     pub(super) fn new(concurrency: usize) -> Self {
-        Self { waiting: Mutex::default(), running: Semaphore::new(concurrency) }
+        Self { waiting: Mutex::default(), running: Semaphore::new(concurrency), warned_at: Mutex::default() }
+    }
+
+    /// The error for a caller that has waited this long in vain. Logs it, unless another was just logged.
+    fn too_slow(&self, limit: Duration) -> RequestError {
+        let error = RequestError::no_answer(limit);
+        let mut warned_at = self.warned_at.lock();
+        if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+            *warned_at = Some(Instant::now());
+            tracing::warn!(%error, "an upload to the content store took longer than its caller can wait");
+        }
+        error
     }
 
     /// The parts of the next object, which are all of one day. Those whose callers have gone are dropped.
@@ -60,17 +76,35 @@ impl UploadQueue {
 
 impl ContentStore {
     /// Writes the part of a message of that day. When it returns a location, the store has confirmed the object.
-    pub(crate) async fn upload(self: &Arc<Self>, day: Date, part: SealedPart) -> Result<Location, RequestError> {
+    /// It returns early enough for a call that must be answered by `deadline`.
+    pub(crate) async fn upload(
+        self: &Arc<Self>,
+        day: Date,
+        part: SealedPart,
+        deadline: Option<Instant>,
+    ) -> Result<Location, RequestError> {
         let (answer, answered) = oneshot::channel();
         // It may wait for its turn as long as a request may take. So a store that is too slow counts as unavailable.
         let limit = self.settings.timeout + self.bucket.time_limit(part.bytes.len() as u64);
+        let limit = deadline.map_or(limit, |deadline| limit.min(self.time_for_upload(deadline)));
         self.uploads.waiting.lock().push_back(Upload { day, bytes: part.bytes, answer });
         // Each part brings a task, and each task takes at least one part if any waits. So none is left behind.
         tokio::spawn(self.clone().upload_next());
-        let answer = timeout(limit, answered).await.map_err(|_| RequestError::no_answer(limit))?;
+        let answer = timeout(limit, answered).await.map_err(|_| self.uploads.too_slow(limit))?;
         let aborted = |_| RequestError::new(RequestErrorKind::Other, "the upload was aborted");
         let (object, range) = answer.map_err(aborted)??;
         Ok(Location { day, object, range, key: part.key })
+    }
+
+    /// The part of a call's remaining time that its upload may take, in whole milliseconds. The rest is for the commit,
+    /// which takes longer if it has the body.
+    fn time_for_upload(&self, deadline: Instant) -> Duration {
+        let left = deadline.saturating_duration_since(Instant::now());
+        let share = match self.settings.when_unavailable {
+            WhenUnavailable::Database => left / 2,
+            WhenUnavailable::Refuse => left - left / 10,
+        };
+        Duration::new(share.as_secs(), share.subsec_millis() * 1_000_000)
     }
 
     async fn upload_next(self: Arc<Self>) {

@@ -9,6 +9,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     Dispatcher,
     capacity::{ChainCapacities, UnassignedSlot},
+    content_wait::ContentWait,
     express::MAX_OVER_CAPACITY,
     lane_index::{ClaimPlan, SharedLaneIndex},
     leases::DatabaseOutage,
@@ -41,6 +42,7 @@ pub(super) struct ClaimLoop<'a> {
     reclaim_from: Option<Instant>,
     lane_index: SharedLaneIndex,
     obstacles: ObstacleTracker,
+    content_wait: ContentWait,
     poll_schedule: PollSchedule,
     /// Whether the last claim left due messages behind.
     has_backlog: bool,
@@ -65,6 +67,7 @@ impl<'a> ClaimLoop<'a> {
         Self {
             dispatcher,
             chains: Arc::default(),
+            content_wait: ContentWait::new(dispatcher.outbox.clone(), sender.settler.blocked_by_store.clone()),
             sender,
             outage,
             reclaim_from: None,
@@ -114,6 +117,8 @@ impl<'a> ClaimLoop<'a> {
             self.scan_lanes().await?;
         }
         self.unblock_messages().await?;
+        let unblocked = self.content_wait.unblock().await?;
+        self.note_unblocked(unblocked);
         if !self.dispatcher.notifier.is_listening() && self.poll_schedule.poll_at <= Instant::now() {
             self.lane_index.lock().mark_all();
             self.poll_schedule.polled();
@@ -280,6 +285,7 @@ impl ClaimLoop<'_> {
         // Blocked messages have a due time like all others, so without due times there are no obstacles.
         if seen.iter().any(|lane| lane.earliest.is_some()) {
             self.obstacles.learn(self.dispatcher.outbox.obstacles().await?);
+            self.content_wait.look_again();
         }
         self.poll_schedule.scanned(began.elapsed(), self.processes());
         self.lane_index.lock().refresh(seen, now);
@@ -298,14 +304,17 @@ impl ClaimLoop<'_> {
             if lanes.iter().map(|lane| lane.count).sum::<usize>() < unblocked.count {
                 self.obstacles.forget(&unblocked);
             }
-            let now = self.now();
-            for Unblocked { lane, due_at, .. } in lanes {
-                if !self.lane_index.lock().add_due(lane, due_at, now) {
-                    self.poll_schedule.scan_soon();
-                }
-            }
+            self.note_unblocked(lanes);
         }
         Ok(())
+    }
+
+    fn note_unblocked(&mut self, lanes: Vec<Unblocked>) {
+        for Unblocked { lane, due_at, .. } in lanes {
+            if !self.lane_index.lock().add_due(lane, due_at, self.now()) {
+                self.poll_schedule.scan_soon();
+            }
+        }
     }
 
     async fn expire_unclaimed(&mut self, capacities: &ChainCapacities) -> Result<(), StoreError> {
@@ -390,6 +399,9 @@ impl ClaimLoop<'_> {
         }
         if !self.obstacles.is_empty() {
             next = next.min(now + MAX_CHECK_PAUSE);
+        }
+        if let Some(unblock_at) = self.content_wait.next_at() {
+            next = next.min(unblock_at);
         }
         if let Some(check_at) = self.dispatcher.outbox.check_unconfirmed_at() {
             next = next.min(check_at);

@@ -7,6 +7,7 @@ mod attempt_log;
 mod capacity;
 mod claim_loop;
 mod claim_plan;
+mod content_wait;
 mod express;
 mod lane_index;
 mod leases;

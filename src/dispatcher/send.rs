@@ -11,6 +11,7 @@ use tracing::{Instrument as _, Span};
 use super::{
     attempt_log::{LeasedAttemptLog, RoundProgress, StopReason},
     capacity::{ContentMemory, ContentMemoryPermit, SendSlot, SendSlots},
+    content_wait::Postponement,
     leases::{Leases, RenewalGuard},
     settler::{SendTiming, SettlerHandle},
 };
@@ -20,7 +21,9 @@ use crate::{
     delivery::{self, Attempt, DeliveryState, Next, RetryPolicy, Round, Status, SuppressedRecipients},
     message::{Message, MessageId, Priority, RecipientIndex, UnknownOutcome},
     policy::Policies,
-    store::{ClaimedMessage, MessageRead, Outbox, Settlement, StatisticsStore, StoreError, SuppressionList},
+    store::{
+        ClaimedMessage, ContentFault, MessageRead, Outbox, Settlement, StatisticsStore, StoreError, SuppressionList,
+    },
     telemetry,
 };
 
@@ -280,28 +283,31 @@ impl Sender {
     /// Postpones a message that can be read later or by another process, without a round. A damaged one fails.
     async fn handle_unread(&self, claimed: &ClaimedMessage, error: &StoreError) {
         let message_id = claimed.lease.id;
-        match error {
+        let delay = self.retry.pause;
+        let postponement = match error {
             StoreError::NewerVersion { .. } => {
                 tracing::warn!(%message_id, %error, "the message needs a newer version of Postrider; it is postponed");
+                Postponement { fault: ContentFault::Other, delay }
             }
             StoreError::ContentMissing(_) => {
                 telemetry::count_content_missed("postponed");
                 tracing::warn!(%message_id, %error, "the content of a message was not found; it is postponed");
+                let has_store = self.outbox.content_store().is_some();
+                Postponement { fault: if has_store { ContentFault::Missing } else { ContentFault::Other }, delay }
             }
             // The store logs its failures, and not once for each message.
-            StoreError::ContentStoreUnavailable(_) => {
+            StoreError::ContentStoreUnavailable(failure) => {
                 telemetry::count_content_missed("postponed");
                 tracing::debug!(%message_id, %error, "the content of a message was not read; it is postponed");
+                Postponement::after_read(failure.failing_for, delay)
             }
             _ => {
                 tracing::error!(%message_id, %error, "the content of a message cannot be read; the message fails");
                 let open = claimed.open.clone().unwrap_or_default();
                 return self.fail(claimed, Status::FailedNotRetryable, open).await;
             }
-        }
-        if let Err(error) = self.outbox.postpone(&[claimed.lease], self.retry.pause).await {
-            tracing::warn!(%message_id, %error, "the message cannot be postponed; it is reclaimed when its lease expires");
-        }
+        };
+        self.settler.postpone(claimed.lease, claimed.lane, postponement).await;
     }
 
     /// Fails a message without a round, since it would otherwise be claimed again and again.

@@ -1,7 +1,7 @@
 //! Writes the results of sends to the outbox in batches, and keeps them while the database is unavailable.
 
 use std::{
-    collections::HashMap,
+    collections::{BTreeMap, HashMap},
     sync::{
         Arc,
         atomic::{AtomicUsize, Ordering},
@@ -14,12 +14,16 @@ use tokio::{sync::mpsc, task::JoinHandle};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::Span;
 
-use super::{leases::DatabaseOutage, obstacles::ObstacleTracker};
+use super::{
+    content_wait::{BlockedByStore, Postponement},
+    leases::DatabaseOutage,
+    obstacles::ObstacleTracker,
+};
 use crate::{
     config,
     delivery::{Next, Status},
     message::Priority,
-    store::{LaneId, Lease, Notifier, Outbox, SettleResult, Settlement, StoreError},
+    store::{ContentFault, LaneId, Lease, Notifier, Outbox, SettleResult, Settlement, StoreError},
     telemetry,
 };
 
@@ -35,6 +39,7 @@ pub(super) struct SendTiming {
 enum PendingWrite {
     Settle(Box<Settlement>, LaneId, Option<SendTiming>),
     Release(Lease, LaneId),
+    Postpone(Lease, LaneId, Postponement),
 }
 
 pub(super) struct Settler {
@@ -46,6 +51,7 @@ pub(super) struct Settler {
 pub(super) struct SettlerHandle {
     sender: mpsc::Sender<PendingWrite>,
     unwritten: Arc<AtomicUsize>,
+    pub(super) blocked_by_store: BlockedByStore,
 }
 
 impl SettlerHandle {
@@ -57,6 +63,11 @@ impl SettlerHandle {
     /// Queues the release of a message, which makes it due again.
     pub(super) async fn release(&self, lease: Lease, lane: LaneId) {
         self.queue(PendingWrite::Release(lease, lane)).await;
+    }
+
+    /// Queues the postponement of a message whose content could not be read.
+    pub(super) async fn postpone(&self, lease: Lease, lane: LaneId, postponement: Postponement) {
+        self.queue(PendingWrite::Postpone(lease, lane, postponement)).await;
     }
 
     pub(super) fn has_written_all(&self) -> bool {
@@ -84,9 +95,10 @@ impl Settler {
         let (sender, receiver) = mpsc::channel(settings.settle_size);
         let unwritten = Arc::<AtomicUsize>::default();
         let (size, delay) = (settings.settle_size, settings.settle_delay);
-        let worker =
-            Worker { outbox, outage, notifier, obstacles, receiver, unwritten: unwritten.clone(), size, delay };
-        Self { handle: SettlerHandle { sender, unwritten }, task: tokio::spawn(worker.run(ended.drop_guard())) }
+        let blocked_by_store = BlockedByStore::default();
+        let handle = SettlerHandle { sender, unwritten: unwritten.clone(), blocked_by_store: blocked_by_store.clone() };
+        let worker = Worker { outbox, outage, notifier, obstacles, blocked_by_store, receiver, unwritten, size, delay };
+        Self { handle, task: tokio::spawn(worker.run(ended.drop_guard())) }
     }
 
     pub(super) fn handle(&self) -> SettlerHandle {
@@ -117,6 +129,7 @@ struct Worker {
     outage: DatabaseOutage,
     notifier: Notifier,
     obstacles: ObstacleTracker,
+    blocked_by_store: BlockedByStore,
     receiver: mpsc::Receiver<PendingWrite>,
     unwritten: Arc<AtomicUsize>,
     size: usize,
@@ -128,6 +141,7 @@ impl Worker {
         while let Some(first) = self.receiver.recv().await {
             let mut settlements = Vec::new();
             let mut releases = Vec::new();
+            let mut postponed = Vec::new();
             let mut again = Vec::new();
             let (mut timings, mut obstacles) = (HashMap::new(), Vec::new());
             let mut sort = |pending| match pending {
@@ -143,6 +157,7 @@ impl Worker {
                     again.push((lane, OffsetDateTime::UNIX_EPOCH));
                     releases.push(lease);
                 }
+                PendingWrite::Postpone(lease, lane, postponement) => postponed.push((lease, lane, postponement)),
             };
             sort(first);
             let deadline = tokio::time::Instant::now() + self.delay;
@@ -152,9 +167,10 @@ impl Worker {
                     Ok(None) | Err(_) => break,
                 }
             }
-            let count = settlements.len() + releases.len();
+            let count = settlements.len() + releases.len() + postponed.len();
             self.write(settlements, &timings).await;
             self.release(releases).await;
+            self.postpone(postponed).await;
             self.unwritten.fetch_sub(count, Ordering::SeqCst);
             // Only after the write: before it, the outbox has no message with this obstacle.
             obstacles.into_iter().for_each(|obstacle| self.obstacles.note(obstacle));
@@ -206,6 +222,28 @@ impl Worker {
                 %error, messages = leases.len(),
                 "messages cannot be released; they are reclaimed when their leases expire"
             );
+        }
+    }
+
+    /// One statement for all messages with the same fault and delay.
+    async fn postpone(&self, messages: Vec<(Lease, LaneId, Postponement)>) {
+        let mut groups: BTreeMap<Postponement, (Vec<Lease>, Vec<LaneId>)> = BTreeMap::new();
+        for (lease, lane, postponement) in messages {
+            groups.entry(postponement).or_default().extend([(lease, lane)]);
+        }
+        for (Postponement { fault, delay }, (leases, lanes)) in groups {
+            let postpone = || self.outbox.postpone(&leases, delay, fault);
+            if let Err(error) = self.retry_while_unavailable("postpone", postpone).await {
+                tracing::warn!(
+                    %error, messages = leases.len(),
+                    "messages cannot be postponed; they are reclaimed when their leases expire"
+                );
+            }
+            if fault == ContentFault::StoreUnavailable {
+                self.blocked_by_store.note();
+            }
+            let due_at = self.outbox.clock().now() + delay;
+            lanes.into_iter().for_each(|lane| self.notifier.add_due(lane, due_at));
         }
     }
 

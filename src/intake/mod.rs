@@ -44,6 +44,8 @@ pub use refusal_log::{Protocol, RecordedRefusal, RefusalLog};
 use routes::Routes;
 pub use rules::IntakeRules;
 
+pub(crate) use crate::store::with_call_limit;
+
 /// Larger requests are hashed and checked on a blocking thread, so that they do not delay other calls.
 pub const LARGE_BYTES: usize = 256 * 1024;
 

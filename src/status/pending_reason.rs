@@ -11,7 +11,7 @@ use crate::{
         registry::{ProviderRegistry, rfc3339_rounded_up},
         with_cause,
     },
-    store::MessageStatus,
+    store::{ContentFault, MessageStatus},
 };
 
 /// What the message is waiting for; `None` once it is finished.
@@ -29,9 +29,10 @@ pub(super) fn pending_reason(
         Status::FailedNotRetryable => Some(format!("manual action: {}", rejection_text(message))),
         Status::FailedRetriesExhausted => {
             let words = "manual action: the retries or the time to wait are used up";
-            Some(match message.skipped.is_empty() {
-                true => words.to_owned(),
-                false => format!("{words}; {}", skips_text(message)),
+            Some(match message.content_fault {
+                Some(fault) => format!("{words}; its content could not be read{}", fault_text(fault)),
+                None if message.skipped.is_empty() => words.to_owned(),
+                None => format!("{words}; {}", skips_text(message)),
             })
         }
         Status::FailedOutcomeUnknown => {
@@ -83,17 +84,27 @@ fn waiting_for_dispatcher(message: &MessageStatus, registry: &ProviderRegistry, 
     let due = message.due_at.filter(|due| *due > now).map(|due| due_text(message, due));
     let dispatcher = (message.lacks_dispatcher && due.is_none())
         .then(|| format!("a dispatcher for chain {}: no running process that sends has this chain", message.chain));
-    let words: Vec<String> =
-        paused.into_iter().chain(dispatcher).chain(unavailable_providers(message, registry, now)).chain(due).collect();
+    let content =
+        message.content_fault.map(|fault| format!("its content, which could not be read{}", fault_text(fault)));
+    let providers = unavailable_providers(message, registry, now);
+    let words: Vec<String> = [paused, dispatcher, providers, content, due].into_iter().flatten().collect();
     if words.is_empty() { "a free dispatcher".to_owned() } else { words.join("; ") }
 }
 
 fn due_text(message: &MessageStatus, due: OffsetDateTime) -> String {
     let at = rfc3339_rounded_up(due);
     match message.status {
-        _ if message.is_postponed => format!("its content, which could not be read; the next try is at {at}"),
+        _ if message.content_fault.is_some() => format!("the next try is at {at}"),
         Status::NotYetSent if message.skipped.is_empty() => format!("its scheduled time, {at}"),
         _ => format!("round {} at {at}", message.rounds + 1),
+    }
+}
+
+fn fault_text(fault: ContentFault) -> &'static str {
+    match fault {
+        ContentFault::StoreUnavailable => " because the content store is unavailable",
+        ContentFault::Missing => " because its body is missing from the content store",
+        ContentFault::Other => "",
     }
 }
 
@@ -108,7 +119,7 @@ fn unavailable_providers(message: &MessageStatus, registry: &ProviderRegistry, n
     };
     let of_row = |provider: &ProviderName| {
         // A message behind an obstacle has no due time, and stays there even when the time in the skip has passed.
-        let is_behind_obstacle = message.due_at.is_none();
+        let is_behind_obstacle = message.due_at.is_none() && message.content_fault.is_none();
         let skip = message.skipped.iter().rev().find(|skip| skip.provider == *provider)?;
         let may_have_ended = match skip.until {
             SkipEnd::At(until) => until <= now,

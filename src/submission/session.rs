@@ -15,7 +15,7 @@ use super::{
     wait::{End, Timer},
 };
 use crate::{
-    intake::{self, Caller, Protocol, Submitted},
+    intake::{self, Caller, Protocol, Submitted, with_call_limit},
     message::MessageId,
     net::{
         UnauthenticatedConnection,
@@ -383,7 +383,9 @@ impl Session {
         let Collected { request, memory } = transaction.finish()?;
         let trace = telemetry::accept_context(&HeaderMap::new());
         let caller = Caller { client, correlation_id: telemetry::trace_id(&trace).map(str::to_owned), trace };
-        let answer = self.timer.within(self.server.call_timeout, self.server.intake.submit_mime(caller, request)).await;
+        let limit = self.server.call_timeout;
+        let answer =
+            self.timer.within(limit, with_call_limit(limit, self.server.intake.submit_mime(caller, request))).await;
         drop(memory);
         match answer.ok_or(Refusal::DeadlinePassed)? {
             Ok(Submitted::New(id) | Submitted::Duplicate { id, .. }) => Ok(id),

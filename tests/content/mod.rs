@@ -2,6 +2,9 @@
 
 mod access;
 mod compression;
+mod copies;
+mod faults;
+mod faulty_store;
 mod operating;
 mod outages;
 mod sweep;

@@ -3,7 +3,7 @@
 use postrider::{
     delivery::{OutcomeClass, ProviderName, Status},
     message::{RecipientIndex, UnknownOutcome},
-    store::{HistoryKind, Lease, LeaseStatus, SettleResult},
+    store::{ContentFault, HistoryKind, Lease, LeaseStatus, SettleResult},
 };
 
 use super::{Draft, HOUR, SECOND, attempt, claim, claimed_one, let_leases_run_out, let_pauses_pass, settlement};
@@ -88,7 +88,7 @@ async fn a_postponed_message_is_due_after_the_pause_or_when_it_has_to_end() {
     let claimed = claim(&db.outbox, 10).await;
     let leases: Vec<Lease> = claimed.iter().map(|one| one.lease).collect();
     db.execute(&format!("update pending set cancel_requested = true where id = '{}'", ids[2])).await;
-    assert_eq!(db.outbox.postpone(&leases, 2 * HOUR).await.unwrap(), 3);
+    assert_eq!(db.outbox.postpone(&leases, 2 * HOUR, ContentFault::Other).await.unwrap(), 3);
     let statuses = db.outbox.status(&ids, None).await.unwrap();
     assert!(statuses.iter().all(|one| (one.status, one.rounds, one.events.len()) == (Status::NotYetSent, 0, 0)));
     let minutes: Vec<f64> =
@@ -96,7 +96,7 @@ async fn a_postponed_message_is_due_after_the_pause_or_when_it_has_to_end() {
     for (minutes, expected) in minutes.iter().zip([120.0, 60.0, 0.0]) {
         assert!((minutes - expected).abs() < 2.0, "{minutes} is not about {expected}");
     }
-    assert_eq!(db.outbox.postpone(&leases, HOUR).await.unwrap(), 0, "the leases have ended");
+    assert_eq!(db.outbox.postpone(&leases, HOUR, ContentFault::Other).await.unwrap(), 0, "the leases have ended");
 }
 
 #[tokio::test]

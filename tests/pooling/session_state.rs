@@ -2,7 +2,7 @@
 
 use postrider::{
     config::{self, Pooling},
-    store::Store,
+    store::{ContentFault, Store},
 };
 use tokio::task::JoinSet;
 
@@ -118,7 +118,7 @@ async fn session_state_of_other_clients_does_not_affect_us() {
         assert_eq!(outbox.status(&ids, None).await.unwrap().len(), 3);
         assert_eq!(outbox.release(&[claimed[0].lease]).await.unwrap(), 1);
         let leases = [claimed[1].lease, claimed[2].lease];
-        assert_eq!(outbox.postpone(&leases, std::time::Duration::from_secs(60)).await.unwrap(), 2);
+        assert_eq!(outbox.postpone(&leases, std::time::Duration::from_secs(60), ContentFault::Other).await.unwrap(), 2);
         claim_of(&outbox, "default", 3).await;
     }
     outbox.database().close().await;

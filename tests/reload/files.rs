@@ -62,6 +62,29 @@ async fn a_changed_secret_is_used_and_an_edit_of_the_settings_file_is_not() {
 }
 
 #[tokio::test]
+async fn a_changed_secret_waits_for_the_signal_if_the_settings_beside_it_were_edited() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("token");
+    fs::write(&file, "first").unwrap();
+    let setup = without_sending().set("providers.primary.token_file", file.to_str());
+    let moved = setup.clone().set("providers.primary.url", "http://127.0.0.1:1/moved");
+    let server = Server::start(&setup).await;
+
+    server.write(&moved);
+    let line = result_of(&server, "file", || replace(&file, "second")).await;
+    assert!(line["message"] == REFUSED && line["error"].to_string().contains("send SIGHUP"), "{line}");
+    server.shows_failure(true).await;
+    let line = result_of(&server, "file", || server.write(&setup)).await;
+    assert_eq!(line["changed"], "providers.primary.token", "the edit was taken back");
+
+    server.write(&moved);
+    assert_eq!(result_of(&server, "file", || replace(&file, "third")).await["message"], REFUSED);
+    assert_eq!(server.reload(&moved).await["changed"], "providers.primary.token, providers.primary.url");
+    server.shows_failure(false).await;
+    server.finish().await;
+}
+
+#[tokio::test]
 async fn a_changed_secret_does_not_hide_that_the_settings_file_was_refused() {
     let server = Server::start(&without_sending()).await;
     let file = server.settings_file().with_file_name("token");

@@ -71,10 +71,13 @@ impl Bucket {
         outbox
     }
 
+    /// All except the marks.
     pub async fn objects(&self) -> BTreeSet<String> {
         let listed = self.client.list(Some(&Path::from(PREFIX)));
         let names = listed.map_ok(|object| object.location.as_ref()[PREFIX.len() + 1..].to_owned());
-        names.try_collect().await.expect("the objects are listed")
+        let mut names: BTreeSet<String> = names.try_collect().await.expect("the objects are listed");
+        names.retain(|name| !name.contains("/marks/"));
+        names
     }
 
     pub async fn read(&self, name: &str) -> Vec<u8> {

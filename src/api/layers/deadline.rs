@@ -13,7 +13,7 @@ use http::{HeaderMap, Request, Response};
 use tonic::body::Body;
 use tower::Service;
 
-use crate::api::errors;
+use crate::{api::errors, intake::with_call_limit};
 
 /// Ends each call at the caller's deadline or after `longest`, whichever comes first.
 #[derive(Clone, Debug)]
@@ -44,7 +44,7 @@ where
             // Timers round up to the next tick, which may be after the caller's deadline, so this uses none.
             return Box::pin(async move { answer.now_or_never().unwrap_or_else(overdue) });
         }
-        let answer = tokio::time::timeout(limit, answer);
+        let answer = tokio::time::timeout(limit, with_call_limit(limit, answer));
         Box::pin(async move { answer.await.unwrap_or_else(|_| overdue()) })
     }
 }

@@ -36,7 +36,20 @@ macro_rules! reloaded {
     };
 }
 
-reloaded!(clients, providers, chains, routes, policy, checks, events.webhook, console.keys, telemetry.log_level);
+reloaded!(
+    clients,
+    providers,
+    chains,
+    routes,
+    policy,
+    checks,
+    events.webhook,
+    console.keys,
+    telemetry.log_level,
+    content_store.access_key_id,
+    content_store.key,
+    content_store.session_token
+);
 
 /// The settings file as it was at one moment, and the environment. The files that they name are read at each use.
 #[derive(Clone)]
@@ -99,7 +112,11 @@ impl SettingsSource {
     /// authentication off.
     pub fn reload(&self, in_use: &Settings) -> Result<Reloaded, SettingsErrors> {
         let (read, mut problems) = self.check()?;
-        let settings = in_use.clone().with_reloaded(read.clone());
+        let mut settings = in_use.clone().with_reloaded(read.clone());
+        // The keys of another store must not go to the one in use.
+        if !read.content_store.is_same_store(&in_use.content_store) {
+            settings.content_store = in_use.content_store.clone();
+        }
         let need_restart = Fingerprint::of(&read).changes_since(&Fingerprint::of(&settings)).all();
         // A file that was cut short, or the wrong file, must not open the server to everyone.
         if settings.process.roles.has(Role::Api) && settings.clients.is_empty() && !in_use.clients.is_empty() {
@@ -119,10 +136,54 @@ impl SettingsSource {
         }
     }
 
+    /// Like [`reload`](Self::reload), after a file that the settings name has changed. `applied` is the fingerprint from
+    /// when `in_use` was taken over.
+    ///
+    /// # Errors
+    ///
+    /// Also if the settings file has an edit in the table that names the changed file. Both belong together: a token
+    /// for another address must not go to the one in use.
+    pub fn reload_files(&self, in_use: &Settings, applied: &Fingerprint) -> Result<Reloaded, SettingsErrors> {
+        let reloaded = self.reload(in_use)?;
+        let changed = Fingerprint::of(&reloaded.settings).changes_since(applied).all();
+        if changed.is_empty() {
+            return Ok(reloaded);
+        }
+        let (edits, mut problems) = (self.edits(), Problems::default());
+        for path in changed.iter().filter(|path| edits.affect(table_of(path))) {
+            let table = table_of(path);
+            let line =
+                format!("{path}: has changed, and so has {table} in the settings file; send SIGHUP to apply both");
+            problems.add_line("", line);
+        }
+        if problems.is_empty() { Ok(reloaded) } else { Err(problems.into_errors(self.file.clone())) }
+    }
+
+    /// The settings file, unless it is a pipe or missing.
+    pub fn regular_file(&self) -> Option<&Path> {
+        self.file.as_deref().filter(|file| file.is_file())
+    }
+
+    /// What was edited in the settings file since it was read, even if the result is invalid. Nothing if it is not TOML.
+    fn edits(&self) -> Changes {
+        let Some(Ok(current)) = self.regular_file().map(|_| self.read_again()) else { return Changes::default() };
+        current.fingerprint().changes_since(&self.fingerprint())
+    }
+
+    fn fingerprint(&self) -> Fingerprint {
+        let problems = &mut Problems::default();
+        Fingerprint::of(&Settings::read(self.tree.clone(), self.file.as_deref(), &self.environment, problems))
+    }
+
     /// Valid settings, and where each came from.
     fn check(&self) -> Result<(Settings, Problems), SettingsErrors> {
         let mut problems = Problems::default();
         let settings = Settings::read(self.tree.clone(), self.file.as_deref(), &self.environment, &mut problems);
         if problems.is_empty() { Ok((settings, problems)) } else { Err(problems.into_errors(self.file.clone())) }
     }
+}
+
+/// The table with the settings that belong to this one: `providers.backup` for all in it and below it.
+fn table_of(path: &str) -> &str {
+    path.match_indices('.').take(2).last().map_or(path, |(end, _)| &path[..end])
 }

@@ -25,7 +25,7 @@ pub fn message(status: Status, events: Vec<HistoryEntry>) -> MessageStatus {
         priority: None,
         is_paused: false,
         lacks_dispatcher: false,
-        is_postponed: false,
+        content_fault: None,
         skipped: vec![skip("backup", SkipEnd::Never)],
         bound_to: None,
         provider: None,

@@ -28,9 +28,9 @@ use write_probe::WriteHealth;
 
 pub(crate) use accept::{CommitError, NewRow, StoredMessages};
 pub(super) use content::NEWEST_VERSION;
-pub(crate) use content::{MessageRead, RowContent, encode_message as encode_content};
+pub(crate) use content::{MessageRead, RowContent, encode_message as encode_content, with_call_limit};
 pub(super) use dispatch::history::{VerdictColumns, read_provider};
-pub use dispatch::obstacles::Unblocked;
+pub use dispatch::obstacles::{ContentFault, Unblocked};
 pub use dispatch::{Accepted, IdempotencyKey, Lane, LaneId};
 pub use dispatch::{ClaimRequest, ClaimResult, ClaimedMessage, LaneClaim, LaneResult, Remaining};
 pub use dispatch::{

@@ -32,8 +32,8 @@ use crate::{
 };
 pub(crate) use encoding::encode_message;
 pub(super) use encoding::{parse, remove_body};
-pub(crate) use packing::RowContent;
 pub(super) use packing::{Packing, into_location};
+pub(crate) use packing::{RowContent, with_call_limit};
 
 /// The newest version of content that can be read. Fields may be added within a version; a row has a later version only
 /// if an older reader would send something else than what was accepted.

@@ -6,11 +6,13 @@ use std::{
         Arc,
         atomic::{AtomicI16, Ordering},
     },
+    time::Duration,
 };
 
 use bytes::Bytes;
 use prost::Message as _;
 use time::Date;
+use tokio::time::Instant;
 use uuid::Uuid;
 use zstd::bulk::{Compressor, Decompressor};
 
@@ -45,6 +47,16 @@ thread_local! {
     static COMPRESSOR: RefCell<Compressor<'static>> =
         RefCell::new(Compressor::new(ZSTD_LEVEL).expect("zstd has this level"));
     static DECOMPRESSOR: RefCell<Decompressor<'static>> = RefCell::default();
+}
+
+tokio::task_local! {
+    /// When the call that this task serves must be answered.
+    static CALL_DEADLINE: Instant;
+}
+
+/// Runs a call that is cut off after `limit`. If the content store is slow, its uploads give up in time for the answer.
+pub(crate) fn with_call_limit<F: Future>(limit: Duration, call: F) -> impl Future<Output = F::Output> {
+    CALL_DEADLINE.scope(Instant::now() + limit, call)
 }
 
 /// How an outbox stores content. Clones share the version.
@@ -188,7 +200,8 @@ async fn upload(
         return (plain, Err(paused));
     }
     let (part, plain) = run_by_size(plain.bytes.len(), || (SealedPart::seal(compress(plain.body())), plain)).await;
-    (plain, store.upload(day, part).await)
+    let deadline = CALL_DEADLINE.try_with(|deadline| *deadline).ok();
+    (plain, store.upload(day, part, deadline).await)
 }
 
 fn compress(body: &[u8]) -> Vec<u8> {

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     delivery::{self, Attempt, Next, ProviderName, Round},
     message::{MessageId, RecipientIndex},
-    store::{Lease, LeaseStatus, Outbox, Settlement, StoreError, error::interval},
+    store::{ContentFault, Lease, LeaseStatus, Outbox, Settlement, StoreError, error::interval},
 };
 
 impl Outbox {
@@ -151,15 +151,25 @@ impl Outbox {
     /// Releases messages whose sending has not begun: they are due at once, as before the claim, and no round counts.
     /// Returns how many were released; for the others the lease was lost. One statement.
     pub async fn release(&self, leases: &[Lease]) -> Result<u64, StoreError> {
-        self.postpone(leases, Duration::ZERO).await
+        self.release_after(leases, Duration::ZERO, None).await
     }
 
-    /// Releases messages like [`release`](Self::release), but they are due only after a pause, or at the end of their
-    /// time if that is earlier. For messages that this process cannot send and another one may.
-    pub async fn postpone(&self, leases: &[Lease], pause: Duration) -> Result<u64, StoreError> {
+    /// Releases messages like [`release`](Self::release), but they are due only after a delay, or at the end of their
+    /// time if that is earlier. For messages whose content may be read later or by another process.
+    pub async fn postpone(&self, leases: &[Lease], delay: Duration, fault: ContentFault) -> Result<u64, StoreError> {
+        self.release_after(leases, delay, Some(fault)).await
+    }
+
+    async fn release_after(
+        &self,
+        leases: &[Lease],
+        delay: Duration,
+        fault: Option<ContentFault>,
+    ) -> Result<u64, StoreError> {
         let (ids, tokens) = lease_columns(leases);
+        let fault = fault.map(|fault| fault.as_str());
         let statement = || {
-            sqlx::query_file_scalar!("src/store/outbox/dispatch/release.sql", &ids, &tokens, interval(pause))
+            sqlx::query_file_scalar!("src/store/outbox/dispatch/release.sql", &ids, &tokens, interval(delay), fault)
                 .fetch_one(&self.database.general)
         };
         let released = self.database.general.repeat("lease", statement).await?;

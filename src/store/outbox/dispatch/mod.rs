@@ -235,8 +235,8 @@ pub struct MessageStatus {
     pub is_paused: bool,
     /// Whether it waits in a chain that no running dispatcher has in its settings.
     pub lacks_dispatcher: bool,
-    /// Whether `due_at` is the next try after its content could not be read.
-    pub is_postponed: bool,
+    /// Why its content was not read at the last try, if that is so.
+    pub content_fault: Option<obstacles::ContentFault>,
     /// The providers that the last round skipped since its last attempt.
     pub skipped: Vec<Skip>,
     /// The only provider that may be tried, if there is one: it may already have the message, which must not be sent

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
-use crate::delivery::{Obstacle, ProviderName};
+use crate::delivery::{Obstacle, ProviderName, named_enum};
 use crate::store::{LaneId, Outbox, StoreError};
 
 /// The longest obstacle that is stored: a longer one would not fit into the index.
@@ -20,6 +20,20 @@ struct StoredObstacle {
     unfit: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     sender_domain: Option<String>,
+}
+
+named_enum! {
+    /// Why the content of a message was not read. It is stored in place of an obstacle, so whatever sends, releases or
+    /// retries the message clears it. An older version ignores these words.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum ContentFault {
+        /// Reads from the content store are paused. The message is unblocked when they work.
+        StoreUnavailable = "CONTENT_STORE_UNAVAILABLE",
+        /// Its object is gone, or too short.
+        Missing = "CONTENT_MISSING",
+        /// Anything else that may pass, or that another process may not meet.
+        Other = "CONTENT_NOT_READ",
+    }
 }
 
 /// The messages of one lane that were unblocked.
@@ -75,6 +89,15 @@ impl Outbox {
     /// came after them. Returns how many there were in each lane. One statement.
     pub async fn unblock(&self, obstacle: &Obstacle, limit: usize) -> Result<Vec<Unblocked>, StoreError> {
         let Some(word) = write(obstacle) else { return Ok(Vec::new()) };
+        self.unblock_by_word(&word, limit).await
+    }
+
+    /// The same for messages that wait for the content store.
+    pub(crate) async fn unblock_for_store(&self, limit: usize) -> Result<Vec<Unblocked>, StoreError> {
+        self.unblock_by_word(ContentFault::StoreUnavailable.as_str(), limit).await
+    }
+
+    async fn unblock_by_word(&self, word: &str, limit: usize) -> Result<Vec<Unblocked>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let statement = || {
             sqlx::query!(

@@ -2,6 +2,7 @@
 --
 --  $1, $2  messages and tokens
 --  $3      after what time they are due
+--  $4      why their content was not read, if that is the reason
 with held as materialized (
     select pending.id
     from unnest($1::uuid[], $2::bigint[]) as lease (id, token)
@@ -24,7 +25,7 @@ released as (
         token = null,
         begun_at = null,
         provider = case when pending.ask_first then pending.provider end,
-        obstacle = null
+        obstacle = $4
     from held
     where pending.id = held.id
     returning pending.id, pending.status

@@ -16,7 +16,10 @@ select
     coalesce(pending.status, final.status)::text as "status!",
     message.accepted_at as "accepted_at!",
     -- A message that is blocked by an obstacle continues when that is gone, not at this time.
-    case when pending.obstacle is null or pending.status = 'IN_PROCESS' then pending.due_at end as "due_at?",
+    case
+        when pending.obstacle is null or pending.status = 'IN_PROCESS' then pending.due_at
+        when pending.obstacle in ('CONTENT_MISSING', 'CONTENT_NOT_READ') then pending.due_at
+    end as "due_at?",
     final.finished_at as "finished_at?",
     coalesce(pending.rounds, final.rounds) as "rounds!",
     coalesce(lane.chain, message.chain) as "chain!",
@@ -32,7 +35,9 @@ select
             ))
         else false
     end as "lacks_dispatcher!",
-    coalesce(pending.postponed_until = pending.due_at, false) as "is_postponed!",
+    -- An older version records only until when it has postponed a message.
+    coalesce(pending.obstacle, case when pending.postponed_until = pending.due_at then 'CONTENT_NOT_READ' end)
+        as "obstacle?",
     pending.provider as "provider?", message.correlation_id as "correlation_id!",
     message.document_type as "document_type?",
     cardinality(message.recipients) as "recipient_count!",

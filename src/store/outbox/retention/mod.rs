@@ -2,6 +2,7 @@
 //! days past retention, their idempotency keys, aliases and links to copies, their partitions, and their objects.
 
 mod expire_day;
+mod ownership;
 pub(super) mod purge;
 mod sensitive;
 mod sweep;

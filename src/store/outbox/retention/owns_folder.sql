@@ -1,7 +1,10 @@
--- Whether this database may delete objects in the outbox's folder. The first that asks becomes the owner.
+-- Whether this database owns the outbox's folder, and whether it has run long enough to delete objects in it. The first
+-- that asks becomes the owner, and need not wait.
 --
--- A database is known by the identifier of its cluster, its OID and that of a table. A standby has the same. A copy that
--- was made from a dump or a template differs in at least one.
+-- A database is known by the identifier of its cluster, its OID and that of a table. A copy that was made from a dump or a
+-- template differs in at least one. A standby or a copy of the files differs only in when its server was started.
+--
+--  $1  how long the owner waits after its server has changed
 with this as (
     select concat_ws('/', (pg_control_system()).system_identifier, oid, 'outbox_identity'::regclass::oid) as name
     from pg_database
@@ -9,9 +12,16 @@ with this as (
 ),
 claimed as (
     update outbox_identity
-    set owner = this.name
+    set
+        owner = this.name,
+        server_started_at = pg_postmaster_start_time(),
+        sweeps_from = case when owner is null then now() else now() + $1::interval end
     from this
     where owner is null
+        or (owner = this.name and server_started_at is distinct from pg_postmaster_start_time())
 )
-select owner is null or owner = this.name as "is_owner!"
+select
+    owner is null as "was_unowned!",
+    owner is null or owner = this.name as "is_owner!",
+    coalesce(server_started_at = pg_postmaster_start_time() and sweeps_from <= now(), false) as "has_waited!"
 from outbox_identity, this

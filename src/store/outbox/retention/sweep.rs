@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use uuid::Uuid;
 
-use super::{LOG_TARGET, RetentionJob};
+use super::RetentionJob;
 use crate::store::{
     Outbox, StoreError,
     day::Day,
@@ -19,7 +19,7 @@ impl RetentionJob {
     /// each such day once a day, since its failed messages are removed later.
     pub async fn sweep(&mut self) -> Result<u64, StoreError> {
         let Some(store) = self.outbox.content_store().cloned() else { return Ok(0) };
-        if !self.may_sweep().await? {
+        if !self.may_sweep(&store).await? {
             return Ok(0);
         }
         let Some(now) = self.ran_at else { return Ok(0) };
@@ -48,21 +48,6 @@ impl RetentionJob {
             }
         }
         failure.map_or(Ok(deleted), Err)
-    }
-
-    /// Whether this database owns the folder. Logs once if it does not.
-    async fn may_sweep(&mut self) -> Result<bool, StoreError> {
-        let database = &self.outbox.database.general;
-        let statement = || sqlx::query_file_scalar!("src/store/outbox/retention/owns_folder.sql").fetch_one(database);
-        let is_owner = database.repeat("remove", statement).await?;
-        if !std::mem::replace(&mut self.is_copy, !is_owner) && !is_owner {
-            tracing::warn!(
-                target: LOG_TARGET,
-                "this database is a copy, so nothing is deleted from the content store; if it replaces the original, \
-                 set outbox_identity.owner to null"
-            );
-        }
-        Ok(is_owner)
     }
 }
 

@@ -1,0 +1,133 @@
+//! Checks the store regularly and after failed requests, and ends the pauses of requests that work again.
+
+use std::{
+    sync::atomic::{AtomicBool, Ordering::Relaxed},
+    time::Duration,
+};
+
+use bytes::Bytes;
+use object_store::path::Path;
+use parking_lot::Mutex;
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep},
+};
+
+use super::{ContentStore, RequestError, RequestErrorKind};
+use crate::delivery::{CheckStep, StepResult};
+
+/// The released name of this module in logs and log filters.
+const LOG_TARGET: &str = "postrider::content_store::health";
+
+/// The time between checks: of a store that works, of one whose check fails, and while requests fail or are paused.
+const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+const FAILING_INTERVAL: Duration = Duration::from_secs(10);
+const PAUSED_INTERVAL: Duration = Duration::from_secs(1);
+
+const CHECK_BYTES: &[u8] = b"Postrider checks its content store with this object, and deletes it.";
+
+const KEEPS_VERSIONS: &str = "the bucket has versions, so deleting frees no space unless a lifecycle rule removes old \
+                              versions (NoncurrentVersionExpiration)";
+
+/// What one check leaves to the next.
+#[derive(Default)]
+pub(super) struct CheckState {
+    has_failed: AtomicBool,
+    has_warned_of_versions: AtomicBool,
+    /// The object that was not deleted. The next check overwrites it, so that failing checks do not fill the bucket.
+    left_behind: Mutex<Option<Path>>,
+}
+
+impl ContentStore {
+    /// Whether the last check has passed, and nothing is paused.
+    pub fn is_up(&self) -> bool {
+        !self.checks.has_failed.load(Relaxed) && !self.health.is_paused()
+    }
+
+    /// Lists the folder. If content is written to the store, also writes, reads and deletes a small object. Pauses what
+    /// does not work, and resumes what does.
+    pub async fn check(&self) -> Vec<CheckStep> {
+        let folder = format!("{}/{}", self.bucket.address, self.settings.prefix.trim_matches('/'));
+        let listed = self.days().await.map(drop);
+        let listed = listed.map_err(|error| RequestError::new(error.kind, format!("{folder}: {error}")));
+        let mut steps = vec![step("list", &listed, &format!("{folder} was listed"))];
+        // A key that may not list may still read.
+        let unanswered = listed.err().filter(|error| error.kind != RequestErrorKind::Denied);
+        match &unanswered {
+            Some(error) => self.health.note_unanswered(error.clone()),
+            None => self.health.note_answered(2 * self.settings.timeout),
+        }
+        if self.settings.write {
+            let failure = if unanswered.is_some() { unanswered } else { self.check_writing(&mut steps).await.err() };
+            self.health.set_write_pause(failure);
+        }
+        self.checks.has_failed.store(steps.iter().any(|step| step.result == StepResult::Failed), Relaxed);
+        steps
+    }
+
+    /// Fails unless an object can be written and read back. One that is left behind is removed with its day.
+    async fn check_writing(&self, steps: &mut Vec<CheckStep>) -> Result<(), RequestError> {
+        let new_path = || self.path_of(self.clock.now().to_utc().date(), self.new_object());
+        let path = self.checks.left_behind.lock().get_or_insert_with(new_path).clone();
+        let written = self.bucket.write(&path, Bytes::from_static(CHECK_BYTES).into()).await;
+        steps.push(step("write", &written, "an object was written"));
+        let version = written?;
+
+        let differs = || RequestError::new(RequestErrorKind::Other, "the object has other bytes");
+        let read = self.bucket.read(&path, 1..CHECK_BYTES.len() as u64).await;
+        let read = read.and_then(|bytes| if bytes == CHECK_BYTES[1..] { Ok(()) } else { Err(differs()) });
+        steps.push(step("read", &read, "a range of it was read"));
+
+        let deleted = self.bucket.delete(vec![path]).await;
+        if deleted.is_ok() {
+            *self.checks.left_behind.lock() = None;
+        }
+        steps.push(match (&deleted, version) {
+            // The key may not read the lifecycle rules.
+            (Ok(()), Some(_)) => CheckStep::new("delete", StepResult::Inconclusive, KEEPS_VERSIONS),
+            _ => step("delete", &deleted, "it was deleted"),
+        });
+        read
+    }
+
+    /// Checks the store, reports whether it [is up](Self::is_up), and logs if that has changed.
+    pub async fn check_and_report(&self, is_up: &watch::Sender<bool>) {
+        let steps = self.check().await;
+        let has_versions = steps.iter().any(|step| step.detail == KEEPS_VERSIONS);
+        if has_versions && !self.checks.has_warned_of_versions.swap(true, Relaxed) {
+            tracing::warn!(target: LOG_TARGET, "content store: {KEEPS_VERSIONS}");
+        }
+        let failed = steps.into_iter().find(|step| step.result == StepResult::Failed);
+        let works = self.is_up();
+        match (is_up.send_replace(works), failed) {
+            (true, Some(step)) => {
+                tracing::warn!(
+                    target: LOG_TARGET, step = step.name, error = step.detail,
+                    "the content store has failed its check"
+                );
+            }
+            (false, _) if works => tracing::info!(target: LOG_TARGET, "the content store works again"),
+            _ => {}
+        }
+    }
+
+    /// Runs [`check_and_report`](Self::check_and_report) whenever a check is due, until dropped.
+    pub async fn watch(&self, is_up: watch::Sender<bool>) {
+        let mut checked_at = Instant::now();
+        loop {
+            sleep(PAUSED_INTERVAL).await;
+            let interval = if self.is_up() { CHECK_INTERVAL } else { FAILING_INTERVAL };
+            if self.health.needs_check() || checked_at.elapsed() >= interval {
+                self.check_and_report(&is_up).await;
+                checked_at = Instant::now();
+            }
+        }
+    }
+}
+
+fn step<T>(name: &'static str, result: &Result<T, RequestError>, passed: &str) -> CheckStep {
+    match result {
+        Ok(_) => CheckStep::new(name, StepResult::Passed, passed),
+        Err(error) => CheckStep::new(name, StepResult::Failed, error.to_string()),
+    }
+}

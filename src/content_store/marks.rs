@@ -1,0 +1,53 @@
+//! Marks: empty objects named `PREFIX/OUTBOX/marks/UUID`, by which databases that share a folder notice each other.
+
+use std::time::Duration;
+
+use object_store::{PutPayload, path::Path};
+use uuid::Uuid;
+
+use super::{ContentStore, RequestError};
+
+/// A mark in the folder.
+pub(crate) struct Mark {
+    pub id: Uuid,
+    /// How much older it is than the newest mark. The times are the store's, which a wrong clock of a database does not
+    /// affect.
+    pub age: Duration,
+}
+
+impl ContentStore {
+    pub(crate) async fn write_mark(&self, id: Uuid) -> Result<(), RequestError> {
+        self.bucket.write(&self.path_of_mark(id), PutPayload::new()).await.map(drop)
+    }
+
+    /// The marks of all databases.
+    pub(crate) async fn marks(&self) -> Result<Vec<Mark>, RequestError> {
+        let (folder, mut files, mut after) = (self.folder_of_marks(), Vec::new(), None);
+        loop {
+            let (page, last) = self.bucket.files(&folder, after.as_ref()).await?;
+            files.extend(page);
+            after = last;
+            if after.is_none() {
+                break;
+            }
+        }
+        let newest = files.iter().map(|file| file.last_modified).max().unwrap_or_default();
+        let marks = files.iter().filter_map(|file| {
+            let id = Uuid::try_parse(file.location.filename()?).ok()?;
+            Some(Mark { id, age: (newest - file.last_modified).to_std().unwrap_or_default() })
+        });
+        Ok(marks.collect())
+    }
+
+    pub(crate) async fn delete_marks(&self, marks: &[Mark]) -> Result<(), RequestError> {
+        self.bucket.delete(marks.iter().map(|mark| self.path_of_mark(mark.id)).collect()).await
+    }
+
+    fn folder_of_marks(&self) -> Path {
+        self.folder().join("marks")
+    }
+
+    fn path_of_mark(&self, id: Uuid) -> Path {
+        self.folder_of_marks().join(id.to_string())
+    }
+}

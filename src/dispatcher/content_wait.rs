@@ -1,0 +1,123 @@
+//! When messages whose content could not be read are tried again.
+//!
+//! While reads from the content store are paused, its messages are blocked in the outbox, so that they are not claimed
+//! again and again. They are unblocked as soon as the store can be read.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering::SeqCst},
+    },
+    time::Duration,
+};
+
+use tokio::time::Instant;
+
+use crate::store::{ContentFault, Outbox, StoreError, Unblocked};
+
+/// When a blocked message is due even if no process unblocks it.
+const BLOCKED_FOR: Duration = Duration::from_secs(60 * 60);
+
+/// The delay after the first failed read of an object.
+const FIRST_DELAY: Duration = Duration::from_secs(1);
+
+/// How many messages one statement unblocks.
+const UNBLOCK_SIZE: usize = 1_000;
+
+/// While the store cannot be read, one message is unblocked this often. It probes the store, and keeps the metric of
+/// postponed messages growing.
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How often the claim loop asks whether the store can be read. That takes no request.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Why a message is postponed, and for how long.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Postponement {
+    pub(super) fault: ContentFault,
+    pub(super) delay: Duration,
+}
+
+impl Postponement {
+    /// After a read from the store whose object has failed for this long; `None` if reads are paused. The delay doubles
+    /// up to `max_delay`. It is in whole seconds, so that one statement postpones many messages.
+    pub(super) fn after_read(failing_for: Option<Duration>, max_delay: Duration) -> Self {
+        let Some(failing_for) = failing_for else {
+            return Self { fault: ContentFault::StoreUnavailable, delay: BLOCKED_FOR };
+        };
+        let delay = Duration::from_secs(failing_for.as_secs()).max(FIRST_DELAY).min(max_delay);
+        Self { fault: ContentFault::Other, delay }
+    }
+}
+
+/// Whether messages may be blocked by the content store. Clones share it.
+#[derive(Clone, Default)]
+pub(super) struct BlockedByStore(Arc<AtomicBool>);
+
+impl BlockedByStore {
+    /// Call this after the messages were written.
+    pub(super) fn note(&self) {
+        self.0.store(true, SeqCst);
+    }
+}
+
+/// Unblocks the messages that wait for the content store.
+pub(super) struct ContentWait {
+    outbox: Outbox,
+    blocked: BlockedByStore,
+    probe_at: Instant,
+}
+
+impl ContentWait {
+    pub(super) fn new(outbox: Outbox, blocked: BlockedByStore) -> Self {
+        Self { outbox, blocked, probe_at: Instant::now() }
+    }
+
+    /// Makes the next step look for messages that another process has blocked.
+    pub(super) fn look_again(&self) {
+        self.blocked.note();
+    }
+
+    /// Unblocks a batch of messages if the store can be read, and otherwise one if a probe is due.
+    pub(super) async fn unblock(&mut self) -> Result<Vec<Unblocked>, StoreError> {
+        let limit = match self.is_store_readable() {
+            Some(true) => UNBLOCK_SIZE,
+            Some(false) if self.probe_at <= Instant::now() => 1,
+            Some(false) | None => return Ok(Vec::new()),
+        };
+        self.probe_at = Instant::now() + PROBE_INTERVAL;
+        // Cleared first, so that messages that are blocked during the statement are not forgotten.
+        self.blocked.0.store(false, SeqCst);
+        let lanes = self.outbox.unblock_for_store(limit).await.inspect_err(|_| self.blocked.note())?;
+        if lanes.iter().map(|lane| lane.count).sum::<usize>() == limit {
+            self.blocked.note();
+        }
+        Ok(lanes)
+    }
+
+    /// When to call [`unblock`](Self::unblock) again.
+    pub(super) fn next_at(&self) -> Option<Instant> {
+        let delay = if self.is_store_readable()? { Duration::ZERO } else { POLL_INTERVAL };
+        Some(Instant::now() + delay)
+    }
+
+    /// `None` if no message waits for it, or the process has no store.
+    fn is_store_readable(&self) -> Option<bool> {
+        self.outbox.content_store().filter(|_| self.blocked.0.load(SeqCst)).map(|store| store.is_readable())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_delay_grows_with_the_time_that_an_object_has_failed() {
+        let minute = Duration::from_secs(60);
+        for (failing_ms, expected) in [(0, 1), (1_400, 1), (8_900, 8), (u64::MAX, 60)] {
+            let postponement = Postponement::after_read(Some(Duration::from_millis(failing_ms)), minute);
+            assert_eq!(postponement, Postponement { fault: ContentFault::Other, delay: Duration::from_secs(expected) });
+        }
+        assert_eq!(Postponement::after_read(None, minute).fault, ContentFault::StoreUnavailable);
+    }
+}

@@ -1,0 +1,105 @@
+//! Decides whether this database may delete objects in its folder of the content store. A copy of the database has the
+//! same folder, but does not know which objects the original needs.
+//!
+//! A copy from a dump knows that it is one. A copy of the server's files does not: it looks like a promoted standby. So
+//! before each sweep the owner records a random mark and writes it to the folder. A mark that it has not recorded shows
+//! that another database is running. Neither can tell which is the original, so both stop deleting.
+
+use std::time::Duration;
+
+use uuid::Uuid;
+
+use super::{LOG_TARGET, RetentionJob};
+use crate::{
+    content_store::{ContentStore, Mark},
+    store::{Outbox, StoreError, error::interval},
+};
+
+/// How long a server that was started or promoted deletes nothing, besides one `retention.interval`. If it is a copy, the
+/// original writes a mark meanwhile.
+const WAIT_ON_NEW_SERVER: Duration = Duration::from_secs(60 * 60);
+
+/// How long the mark of another database counts. That may be a former primary whose last commit the standby has missed,
+/// or an original that is down for some days.
+const MARK_LIFETIME: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+
+impl RetentionJob {
+    /// Marks the folder if this database owns it, and returns whether it may delete objects. Logs once if it is a copy
+    /// or has one.
+    pub(super) async fn may_sweep(&mut self, store: &ContentStore) -> Result<bool, StoreError> {
+        let (database, wait) = (&self.outbox.database.general, WAIT_ON_NEW_SERVER + self.settings.interval);
+        let statement =
+            || sqlx::query_file!("src/store/outbox/retention/owns_folder.sql", interval(wait)).fetch_one(database);
+        let folder = database.repeat("remove", statement).await?;
+        if !folder.is_owner {
+            self.warn_of_copy(
+                "this database is a copy, so nothing is deleted from the content store; if it replaces the original, \
+                 set outbox_identity.owner to null",
+            );
+            return Ok(false);
+        }
+        let foreign = self.outbox.mark_folder(store).await?;
+        // Whoever removes the owner says that no other database is in use.
+        let (recent, obsolete): (Vec<Mark>, Vec<Mark>) =
+            foreign.into_iter().partition(|mark| !folder.was_unowned && mark.age < MARK_LIFETIME);
+        store.delete_marks(&obsolete).await?;
+        if !recent.is_empty() {
+            self.warn_of_copy(
+                "another database uses the same folder, so nothing is deleted from the content store; once only this \
+                 one is left, set outbox_identity.owner to null",
+            );
+            return Ok(false);
+        }
+        self.is_copy = false;
+        Ok(folder.was_unowned || folder.has_waited)
+    }
+
+    fn warn_of_copy(&mut self, warning: &str) {
+        if !std::mem::replace(&mut self.is_copy, true) {
+            tracing::warn!(target: LOG_TARGET, "{warning}");
+        }
+    }
+}
+
+impl Outbox {
+    /// Replaces this database's mark in the folder, and returns the marks of other databases.
+    async fn mark_folder(&self, store: &ContentStore) -> Result<Vec<Mark>, StoreError> {
+        let (database, id) = (&self.database.general, store.new_object());
+        // It is recorded first, so that no other process of this database takes it for a copy's.
+        let record =
+            || sqlx::query!("insert into content_mark (id) values ($1) on conflict do nothing", id).execute(database);
+        database.repeat("remove", record).await?;
+        store.write_mark(id).await?;
+
+        let marks = store.marks().await?;
+        let recorded = self.recorded_marks(&marks).await?;
+        let (mut own, foreign): (Vec<Mark>, Vec<Mark>) =
+            marks.into_iter().partition(|mark| recorded.contains(&mark.id));
+        // Processes that do this concurrently leave the last of their marks.
+        own.retain(|mark| mark.id < id);
+        store.delete_marks(&own).await?;
+        Ok(foreign)
+    }
+
+    /// Which of the marks in the folder this database has recorded. Forgets old ones that are gone from the folder.
+    async fn recorded_marks(&self, marks: &[Mark]) -> Result<Vec<Uuid>, StoreError> {
+        let ids: Vec<Uuid> = marks.iter().map(|mark| mark.id).collect();
+        let statement = || {
+            sqlx::query_scalar!(
+                r#"
+                with forgotten as (
+                    delete from content_mark
+                    where id <> all ($1)
+                        and created_at < now() - interval '1 hour'
+                )
+                select id
+                from content_mark
+                where id = any ($1)
+                "#,
+                &ids
+            )
+            .fetch_all(&self.database.general)
+        };
+        self.database.general.repeat("remove", statement).await
+    }
+}
