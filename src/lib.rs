@@ -40,16 +40,16 @@
 //! | [`clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
 //! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message |
 //! | [`status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, delivery, message, provider_health |
-//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule | checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health |
+//! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | |
+//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule | net, checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health |
 //! | [`contract`] | conversion between protobuf and domain types; requests as JSON | status, intake, store, policy, delivery, message, provider_health |
 //! | [`readiness`] | what the readiness of a process depends on, and its problems in words | |
-//! | [`net`] | parts of servers: TLS certificates that are reloaded, the closing of unauthenticated connections, the memory of all requests, the wire format of SMTP | |
 //! | [`refusal`] | why a request to send is refused: the reasons and messages that all ways in share | operator, net, intake, clients, policy, message |
 //! | [`api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | refusal, operator, status, contract, readiness, net, intake, clients, provider, suppression_csv, store, policy, delivery, message, provider_health |
 //! | [`submission`] | the SMTP server: sessions, logins, limits, replies | refusal, net, intake, clients, policy, message |
 //! | [`sql_intake`] | accepts emails that callers send by a SQL function in their own databases | contract, intake, store, message |
-//! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | operator, status, clients, policy, readiness, store, provider_health, delivery, message |
-//! | [`web`] | the HTTP port for metrics, health checks and the console | readiness, console |
+//! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | operator, net, status, clients, policy, readiness, store, provider_health, delivery, message |
+//! | [`web`] | the HTTP port for metrics, health checks and the console | net, readiness, console |
 //! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery |
 //! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net |
 //! | [`app`] | assembles the service; startup and shutdown order | content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver |

@@ -47,7 +47,7 @@ pub(crate) enum Refusal {
     QuotaUsedUp { messages_per_day: u64, retry_after: Duration },
     #[error("too many messages are waiting to be stored; repeat the call later")]
     QueueFull { retry_after: Duration },
-    #[error("other requests take all the memory that is allowed; repeat the call later")]
+    #[error("{}", operator::Error::MemoryFull)]
     MemoryFull,
     #[error("the deadline passed before the call was answered; its emails may have been accepted")]
     DeadlinePassed,

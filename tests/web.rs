@@ -6,9 +6,10 @@ use postrider::sandbox::{
     http::{Fault, HttpOptions, HttpServer},
     postgres::Mode,
 };
+use tokio::{io::AsyncReadExt as _, net::TcpStream, time::timeout};
 
 use crate::support::{
-    caller::{emails, until},
+    caller::{PATIENCE, emails, until},
     own_server::own_server,
     postgres::Database,
     process::Process,
@@ -53,6 +54,22 @@ async fn the_address_in_the_log_leads_to_the_console() {
     service.wrote(&format!("\"console\":\"{}/console/\"", web.url)).await;
     let (status, page) = web.get("/").await;
     assert!(status == 200 && page.contains("No key can sign in yet"), "{status}: {page}");
+    service.finish().await;
+}
+
+#[tokio::test]
+async fn silent_connections_make_room_for_a_probe() {
+    let (database, gateway) = (Database::new().await, gateway().await);
+    let service = Process::start(&database, &setup(&gateway)).await;
+    let web = WebPort::of(&service).await;
+    let mut silent = Vec::new();
+    for _ in 0..130 {
+        silent.push(TcpStream::connect(web.url.trim_start_matches("http://")).await.expect("it listens"));
+    }
+    assert_eq!(web.get("/livez").await.0, 200);
+    for oldest in &mut silent[..3] {
+        assert_eq!(timeout(PATIENCE, oldest.read(&mut [0])).await.expect("it is closed").expect("in order"), 0);
+    }
     service.finish().await;
 }
 

@@ -14,7 +14,7 @@ use crate::{
     contract::to_proto,
     intake::{Caller, Intake},
     message::{ClientId, MessageId, TraceContext},
-    net::MemoryBudget,
+    net::{AnswerMemory, MemoryBudget},
     operator::Operator,
     policy::request::is_correlation_id,
     proto::v1 as pb,
@@ -30,6 +30,15 @@ const CORRELATION_IDS: [&str; 2] = ["x-correlation-id", "x-request-id"];
 
 /// What a call returns.
 pub(super) type Reply<T> = Result<Response<T>, Status>;
+
+/// An answer whose memory stays reserved until it is sent.
+pub(super) fn with_memory<T>(answer: T, memory: Option<AnswerMemory>) -> Response<T> {
+    let mut response = Response::new(answer);
+    if let Some(memory) = memory {
+        response.extensions_mut().insert(memory);
+    }
+    response
+}
 
 /// The client that calls, and its request.
 pub(super) fn of_client<T>(request: Request<T>) -> Result<(ClientId, T), Status> {
@@ -96,11 +105,18 @@ pub struct ApiContext {
     pub operator: Operator,
     /// How many calls may watch messages at once.
     pub max_watchers: usize,
-    /// The memory of all requests.
+    /// The memory of all requests and answers.
     pub memory: MemoryBudget,
 }
 
 impl ApiContext {
+    /// The answer to a call that has only read. A large one counts against the memory until it is sent, or is refused.
+    pub(super) fn counted<T: prost::Message>(&self, answer: T) -> Reply<T> {
+        // As a message, and encoded.
+        let memory = self.memory.reserve_answer(2 * answer.encoded_len());
+        Ok(with_memory(answer, memory.map_err(|_| errors::requests_too_large_together())?))
+    }
+
     /// The status of a message under the id that was `asked` for, which may be an alias.
     pub(super) fn status_response(
         &self,

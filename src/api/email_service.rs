@@ -20,8 +20,12 @@ use crate::{
     delivery,
     intake::{self, Caller, Protocol},
     message::MessageId,
+    policy::request::cut,
     proto::{v1 as pb, v1::email_service_server::EmailService},
 };
+
+/// How much of an invalid message ID an answer quotes.
+const QUOTED_ID_BYTES: usize = 255;
 
 /// The implementation of `EmailService`.
 #[derive(Clone)]
@@ -108,7 +112,7 @@ impl EmailService for EmailApi {
                 }
             }
         }
-        Ok(Response::new(response))
+        self.context.counted(response)
     }
 
     async fn watch_status(&self, request: Request<pb::WatchStatusRequest>) -> Reply<Self::WatchStatusStream> {
@@ -158,6 +162,7 @@ fn distinct(message_ids: Vec<String>) -> Vec<(String, Result<MessageId, Status>)
     let mut seen = HashSet::new();
     let parsed = message_ids.into_iter().filter_map(|text| {
         let id = read_id(&text);
+        let text = cut(text, QUOTED_ID_BYTES);
         seen.insert(id.as_ref().map_or(text.clone(), MessageId::to_string)).then_some((text, id))
     });
     parsed.collect()

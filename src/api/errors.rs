@@ -250,8 +250,8 @@ pub(super) fn stream_needs_grpc() -> Status {
     CALL_NOT_IMPLEMENTED.status("this call is a stream, which needs gRPC")
 }
 
-pub(super) fn compression_needs_grpc() -> Status {
-    CALL_NOT_IMPLEMENTED.status("the only supported content-encoding is identity; compression needs gRPC")
+pub(super) fn unsupported_encoding() -> Status {
+    CALL_NOT_IMPLEMENTED.status("the supported values of content-encoding are gzip and identity")
 }
 
 pub(super) fn origin_not_allowed() -> Status {
@@ -267,6 +267,7 @@ impl From<operator::Error> for Status {
             operator::Error::Resend(refusal) => refusal.into(),
             operator::Error::DatabaseUnavailable => DATABASE_UNAVAILABLE.retryable(&error.to_string()),
             operator::Error::ContentStoreUnavailable => CONTENT_STORE_UNAVAILABLE.retryable(&error.to_string()),
+            operator::Error::MemoryFull => Refusal::MemoryFull.into(),
             operator::Error::Internal(message) => INTERNAL_ERROR.status(&message),
         }
     }

@@ -28,6 +28,7 @@ use super::{
 use crate::{
     clients::ClientDirectory,
     config::{self, Reloadable},
+    net::AnswerMemory,
     proto,
     proto::v1::{email_service_server::EmailServiceServer, operator_service_server::OperatorServiceServer},
 };
@@ -91,7 +92,9 @@ impl Api {
         let translator = Arc::new(Translator::new(clients.clone(), server.max_request_bytes, memory));
         let refusals = email.as_ref().map(|email| email.context.intake.refusals().clone()).unwrap_or_default();
         let service = ServiceBuilder::new()
-            // Outermost, so that it sees the refusals of all other layers.
+            // Outermost, where an answer has the form in which it is sent.
+            .map_response(hold_memory)
+            // Outside the following layers, so that it sees their refusals.
             .layer_fn(|inner| RecordRefusals { inner, clients: clients.clone(), log: refusals.clone() })
             // Outside the remaining layers, so that they see only gRPC.
             .layer_fn(|inner| Connect { inner, translator: translator.clone() })
@@ -171,6 +174,14 @@ fn reflection() -> tonic_reflection::server::Builder<'static> {
         .register_encoded_file_descriptor_set(proto::DESCRIPTORS)
         .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
         .register_encoded_file_descriptor_set(tonic_types::pb::FILE_DESCRIPTOR_SET)
+}
+
+/// Keeps the memory that a service has reserved for its answer until that is sent.
+fn hold_memory(mut response: Response<Body>) -> Response<Body> {
+    match response.extensions_mut().remove::<AnswerMemory>() {
+        Some(memory) => response.map(|body| Body::new(memory.hold_until_sent(body))),
+        None => response,
+    }
 }
 
 /// Replaces the errors of tonic itself. They have no details, which distinguishes them from those of the services.

@@ -261,10 +261,17 @@ impl<'a> Cell<'a> {
         let statuses = StatusLookup::new(store.outbox.clone(), self.registry.clone(), &settings.retention);
         let provider_lists = self.parts.provider_lists.clone();
         let (current, notifier) = (&self.parts.settings, self.notifier.clone());
-        let operator =
-            Operator::new(current, store.clone(), statuses.clone(), intake.clone(), provider_lists, notifier);
-        let operator = operator.with_checker(self.checker());
         let memory = MemoryBudget::new(settings.server.max_inflight_bytes);
+        let operator = Operator::new(
+            current,
+            store.clone(),
+            statuses.clone(),
+            intake.clone(),
+            provider_lists,
+            notifier,
+            memory.clone(),
+        );
+        let operator = operator.with_checker(self.checker());
         ApiContext { store, intake, statuses, operator, max_watchers: settings.server.max_watchers, memory }
     }
 }

@@ -176,14 +176,17 @@ impl App {
         let intake = cell.intake(express);
         let sql_intake = cell.sql_intake(intake.as_ref(), &stop)?;
         let context = intake.clone().map(|intake| cell.api_context(intake));
+        let mut revocations = async {}.boxed();
         if let Some(context) = context.clone().filter(|_| web.is_some() && settings.has_console()) {
-            lifecycle.set_console(Console::new(&cell.parts.settings, context.operator));
+            let console = Console::new(&cell.parts.settings, context.operator);
+            revocations = console.end_revoked_sessions().boxed();
+            lifecycle.set_console(console);
         }
         let submission = serve_submission(ports, context.as_ref(), &cell, stop.clone())?;
         let api = context.map_or_else(Api::of_health, Api::new);
         lifecycle.set_running(inputs.current());
         let readiness = readiness::report(inputs, api.readiness(), lifecycle.clone());
-        let watching = async { tokio::join!(monitor.run(), readiness, watching_content) };
+        let watching = async { tokio::join!(monitor.run(), readiness, watching_content, revocations) };
         let watching = stop.clone().run_until_cancelled_owned(watching);
         let api = serve_api(api, listener, cell.parts.clone(), stop.clone());
         let failed = CancellationToken::new();

@@ -43,6 +43,11 @@ pub use output::{CommandError, ExitStatus};
 /// `main.rs`, and much of it in the library as well.
 #[tokio::main]
 pub async fn run(arguments: Vec<OsString>) -> ExitCode {
+    let arguments = command_first(arguments);
+    // A reload may be requested right after the start, and parsing the command line takes a while.
+    if arguments.get(1).is_some_and(|command| command == "serve") {
+        serve::survive_hangups();
+    }
     let cli = match Cli::read(arguments) {
         Ok(cli) => cli,
         Err(error) => {

@@ -37,13 +37,13 @@ pub(super) struct Serve {
 
 impl Serve {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
+        // Before the settings are read, so that no change is missed. A SIGHUP during the start is handled after it.
+        let hangups = listen(SignalKind::hangup())?;
         let source = read_source(&self.file, self.roles.as_ref())?;
         let (settings, files) = source.load().map_err(CommandError::usage)?;
         let telemetry = telemetry::init(&settings.telemetry, &settings.web).map_err(CommandError::usage)?;
         settings.warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
         let mut signals = StopSignals::new()?;
-        // Before the start, which a SIGHUP would otherwise end. One that arrives during the start is handled after it.
-        let hangups = listen(SignalKind::hangup())?;
         let app = tokio::select! {
             app = self.start(&settings) => app?,
             // The start waits for an unavailable database, and a signal must end that wait.
@@ -147,6 +147,12 @@ impl StopSignals {
             _ = self.interrupt.recv() => {}
         }
     }
+}
+
+/// Keeps SIGHUP from ending the process. tokio's handler stays installed when its listener is dropped.
+pub(super) fn survive_hangups() {
+    // A failure is reported when the command listens.
+    drop(listen(SignalKind::hangup()));
 }
 
 fn listen(kind: SignalKind) -> Result<Signal, CommandError> {

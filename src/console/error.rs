@@ -17,6 +17,7 @@ pub(super) enum PageError {
     MethodNotAllowed,
     DatabaseUnavailable,
     ContentStoreUnavailable,
+    MemoryFull,
     TooSlow,
     /// The cause has been logged.
     Internal,
@@ -62,6 +63,10 @@ impl PageError {
                 let text = "it has the body and the attachments of this email. Try again later";
                 (StatusCode::SERVICE_UNAVAILABLE, "The content store is not available", paragraph(text))
             }
+            Self::MemoryFull => {
+                let text = "other requests take the memory that this email needs. Try again later";
+                (StatusCode::SERVICE_UNAVAILABLE, "The process is busy", paragraph(text))
+            }
             Self::TooSlow => {
                 let text = "nothing was changed. Try again. With a filter, a shorter range of time helps";
                 (StatusCode::GATEWAY_TIMEOUT, "The database took too long", paragraph(text))
@@ -106,6 +111,7 @@ impl From<operator::Error> for PageError {
             operator::Error::Resend(refusal) => Self::invalid("id", refusal.to_string()),
             operator::Error::DatabaseUnavailable => Self::DatabaseUnavailable,
             operator::Error::ContentStoreUnavailable => Self::ContentStoreUnavailable,
+            operator::Error::MemoryFull => Self::MemoryFull,
             operator::Error::Internal(_) => Self::Internal,
         }
     }

@@ -1,6 +1,7 @@
 //! What a page returns, and the layout around it: head, search box, navigation, the result of the last action, footer.
 
 use axum::{
+    body::Body,
     extract::Request,
     response::{Html, IntoResponse as _, Redirect, Response},
 };
@@ -19,7 +20,7 @@ use super::{
     parameters::{Parameters, link, page_name},
     session::{Access, Session},
 };
-use crate::telemetry::version;
+use crate::{net::AnswerMemory, telemetry::version};
 
 /// The links of the navigation: text, who sees it, and the pages that belong to it. It leads to the first one.
 const NAVIGATION: [(&str, Access, &[&str]); 6] = [
@@ -72,6 +73,7 @@ impl Page {
 pub(super) struct Reply {
     body: ReplyBody,
     cookies: Vec<(Cookie, String)>,
+    memory: Option<AnswerMemory>,
 }
 
 enum ReplyBody {
@@ -92,6 +94,11 @@ impl Reply {
         Self::redirect(to).with_cookie(Cookie::Notice, format!("{}.{text}", severity.class()))
     }
 
+    /// Keeps the memory of an email reserved until the answer is sent.
+    pub fn with_memory(self, memory: Option<AnswerMemory>) -> Self {
+        Self { memory, ..self }
+    }
+
     pub fn with_cookie(mut self, cookie: Cookie, value: String) -> Self {
         self.cookies.push((cookie, value));
         self
@@ -100,13 +107,13 @@ impl Reply {
 
 impl From<Page> for Reply {
     fn from(page: Page) -> Self {
-        Self { body: ReplyBody::Page(page), cookies: Vec::new() }
+        Self { body: ReplyBody::Page(page), cookies: Vec::new(), memory: None }
     }
 }
 
 impl From<Response> for Reply {
     fn from(response: Response) -> Self {
-        Self { body: ReplyBody::Complete(response), cookies: Vec::new() }
+        Self { body: ReplyBody::Complete(response), cookies: Vec::new(), memory: None }
     }
 }
 
@@ -126,7 +133,7 @@ impl Layout {
     }
 
     pub fn render(&self, reply: Reply) -> Response {
-        let Reply { body, mut cookies } = reply;
+        let Reply { body, mut cookies, memory } = reply;
         let mut response = match body {
             ReplyBody::Complete(response) => response,
             ReplyBody::Page(page) => {
@@ -142,7 +149,10 @@ impl Layout {
         for (cookie, value) in cookies {
             response.headers_mut().append(SET_COOKIE, cookie.set(&value, &self.request_headers));
         }
-        response
+        match memory {
+            Some(memory) => response.map(|body| Body::new(memory.hold_until_sent(body))),
+            None => response,
+        }
     }
 
     fn notice(&self) -> Option<Markup> {

@@ -23,6 +23,7 @@ mod pages;
 mod parameters;
 mod preview;
 mod request;
+mod revocation;
 mod session;
 
 use std::{sync::Arc, time::Duration};
@@ -88,6 +89,11 @@ impl Console {
             page_permits: Semaphore::new(PAGES_AT_ONCE),
             count_permit: Arc::new(Semaphore::new(1)),
         }
+    }
+
+    /// The work that ends the sessions of removed keys for good. It never returns.
+    pub fn end_revoked_sessions(&self) -> impl Future<Output = ()> + Send + use<> {
+        revocation::end_revoked_sessions(self.settings.clone(), self.store().sessions.clone())
     }
 
     /// Answers a request for `/console/` or a page in it.

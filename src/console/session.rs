@@ -3,6 +3,7 @@
 //! The cookie is a random value, signed with the hash of the key that was used. The key that verifies it identifies the
 //! client. So a session ends when its key is removed from the settings, and a made-up cookie costs no query. The
 //! database has the hash of the whole cookie, so that all processes know the session and its end.
+//! `revocation.rs` keeps a session ended if its key is put back.
 //!
 //! A trusted proxy sends its key and the user's name with each request. The name is signed with the cookie, so such a
 //! session works only through the proxy, and only for that user.
@@ -86,6 +87,9 @@ pub(super) struct Sessions {
     log_lines: DefaultDirectRateLimiter,
 }
 
+/// Names a key in the database.
+pub(super) type KeyId = Vec<u8>;
+
 /// A key that may sign in.
 struct SignInKey {
     hash: KeyHash,
@@ -108,27 +112,10 @@ impl Sessions {
         }
     }
 
-    /// The keys of the current settings that may sign in.
-    fn keys(&self) -> Vec<SignInKey> {
-        let settings = self.settings.get();
-        let of_clients = settings.clients.iter().filter_map(|(name, client)| {
-            let mut levels = [Access::Operate, Access::Support, Access::Inspect, Access::Monitor].into_iter();
-            let access = levels.find(|level| client.scopes.contains(&level.scope()))?;
-            Some((name.as_str(), &client.keys, access, &client.user_header))
-        });
-        let mut keys = Vec::new();
-        let without_clients = (DEFAULT_CLIENT, &settings.console.keys, Access::Operate, &None);
-        for (name, hashes, access, user_header) in of_clients.chain([without_clients]) {
-            let key = |hash| SignInKey { hash, client: ClientId::new(name), access, user_header: user_header.clone() };
-            keys.extend(hashes.iter().cloned().map(key));
-        }
-        keys
-    }
-
     /// The keys that count for a request. If it comes from a proxy, that is only the proxy's key, for the user that it
     /// names. Otherwise they are the keys of people.
     fn keys_for(&self, request: &HeaderMap) -> Vec<SignInKey> {
-        let keys = self.keys().into_iter();
+        let keys = sign_in_keys(&self.settings.get()).into_iter();
         let Some(sent) = request.get(PROXY_KEY_HEADER) else {
             return keys.filter(|key| key.user_header.is_none()).collect();
         };
@@ -142,7 +129,7 @@ impl Sessions {
 
     /// Whether anybody can sign in.
     pub fn has_keys(&self) -> bool {
-        !self.keys().is_empty()
+        !sign_in_keys(&self.settings.get()).is_empty()
     }
 
     /// Signs in with a key, or as the user of a proxy. `None` if the key is unknown, or its client has no scope for the
@@ -160,7 +147,7 @@ impl Sessions {
         let random = random_token();
         let signature = URL_SAFE_NO_PAD.encode(hmac::sign(&known.signing_key(), random.as_bytes()));
         let session = known.session(format!("{random}.{signature}"));
-        self.store.begin_session(&session.hash(), self.lifetime).await?;
+        self.store.begin_session(&session.hash(), &known.id(), self.lifetime).await?;
         self.audit.record(&session.actor(), AuditAction::SignIn, None).await?;
         Ok(Some(session))
     }
@@ -217,6 +204,11 @@ impl Sessions {
 }
 
 impl SignInKey {
+    /// Not the hash itself, which signs cookies.
+    fn id(&self) -> KeyId {
+        Sha256::digest(format!("console session {}", self.hash)).to_vec()
+    }
+
     fn signing_key(&self) -> hmac::Key {
         let user = if self.user_header.is_some() { self.client.as_str() } else { "" };
         hmac::Key::new(hmac::HMAC_SHA256, format!("{}{user}", self.hash).as_bytes())
@@ -225,6 +217,27 @@ impl SignInKey {
     fn session(&self, cookie: String) -> Session {
         Session { client: self.client.clone(), access: self.access, is_by_proxy: self.user_header.is_some(), cookie }
     }
+}
+
+/// The keys of the settings that may sign in.
+fn sign_in_keys(settings: &Settings) -> Vec<SignInKey> {
+    let of_clients = settings.clients.iter().filter_map(|(name, client)| {
+        let mut levels = [Access::Operate, Access::Support, Access::Inspect, Access::Monitor].into_iter();
+        let access = levels.find(|level| client.scopes.contains(&level.scope()))?;
+        Some((name.as_str(), &client.keys, access, &client.user_header))
+    });
+    let mut keys = Vec::new();
+    let without_clients = (DEFAULT_CLIENT, &settings.console.keys, Access::Operate, &None);
+    for (name, hashes, access, user_header) in of_clients.chain([without_clients]) {
+        let key = |hash| SignInKey { hash, client: ClientId::new(name), access, user_header: user_header.clone() };
+        keys.extend(hashes.iter().cloned().map(key));
+    }
+    keys
+}
+
+/// The IDs of the keys that may sign in.
+pub(super) fn key_ids(settings: &Settings) -> Vec<KeyId> {
+    sign_in_keys(settings).iter().map(SignInKey::id).collect()
 }
 
 /// Whether a request claims to come from a trusted proxy.

@@ -19,7 +19,10 @@ use serde::Deserialize;
 use serde_json::Value;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::from_proto;
+use super::{
+    from_proto,
+    json_text::{count_values, shortened, syntax_error},
+};
 use crate::{
     policy::{EmailRequest, Violations},
     proto::v1,
@@ -27,6 +30,9 @@ use crate::{
 
 /// The most values in a request. A decoded value takes far more memory than its shortest text.
 pub(crate) const MAX_VALUES: usize = 50_000;
+
+/// How much of a value an error quotes.
+const QUOTED_BYTES: usize = 255;
 
 /// Why a text is not a request. Its `Display` may quote the request; converted to [`Violations`] it quotes no value.
 #[derive(Debug, thiserror::Error)]
@@ -74,22 +80,39 @@ pub(crate) fn read(json: &[u8], folder: Option<&Path>) -> Result<v1::SendEmailRe
     if json.len() > MAX_VALUES && count_values(json) > MAX_VALUES {
         return Err(JsonError::of_value("request", "it", &format!("has more than {MAX_VALUES} values")));
     }
-    let request: JsonRequest = serde_json::from_slice(json).or_else(|_| {
-        // Null means that a field is not set, as in protobuf's JSON mapping.
-        let mut value: Value = serde_json::from_slice(json).map_err(JsonError::Syntax)?;
-        let request = match remove_nulls(&mut value) {
-            true => serde_path_to_error::deserialize(value),
-            false => serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_slice(json)),
-        };
-        request.map_err(|error| JsonError::of_structure(error.path().to_string(), error.inner()))
-    })?;
+    let request = match shortened(json) {
+        Some(short) if serde_json::from_slice::<JsonRequest>(&short).is_err() => {
+            read_with_nulls(&short).map_err(|error| syntax_error(json).map_or(error, JsonError::Syntax))?;
+            read_with_nulls(json)?
+        }
+        _ => serde_json::from_slice(json).or_else(|_| read_with_nulls(json))?,
+    };
     request.into_proto(folder)
+}
+
+/// The slower way, which names the field of an error. Null means that a field is not set, as in protobuf's JSON mapping.
+fn read_with_nulls(json: &[u8]) -> Result<JsonRequest, JsonError> {
+    let mut value: Value = serde_json::from_slice(json).map_err(JsonError::Syntax)?;
+    let request = match remove_nulls(&mut value) {
+        true => serde_path_to_error::deserialize(value),
+        false => {
+            drop(value);
+            serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_slice(json))
+        }
+    };
+    request.map_err(|error| JsonError::of_structure(error.path().to_string(), error.inner()))
+}
+
+/// The part of a value that an error quotes.
+fn excerpt(text: &str) -> &str {
+    &text[..text.floor_char_boundary(QUOTED_BYTES)]
 }
 
 /// Parses a time of RFC 3339.
 pub(crate) fn timestamp(field: &str, text: &str) -> Result<Timestamp, JsonError> {
-    let time = OffsetDateTime::parse(text, &Rfc3339)
-        .map_err(|_| JsonError::of_value(field, &format!("{text:?}"), "is not a time like 2026-12-24T18:00:00Z"))?;
+    let time = OffsetDateTime::parse(text, &Rfc3339).map_err(|_| {
+        JsonError::of_value(field, &format!("{:?}", excerpt(text)), "is not a time like 2026-12-24T18:00:00Z")
+    })?;
     Ok(Timestamp { seconds: time.unix_timestamp(), nanos: i32::try_from(time.nanosecond()).unwrap_or(0) })
 }
 
@@ -227,7 +250,8 @@ impl ProtoTime {
             Self::Text(text) => timestamp(field, &text),
             Self::Parts { seconds: ProtoInteger::Number(seconds), nanos } => Ok(Timestamp { seconds, nanos }),
             Self::Parts { seconds: ProtoInteger::Text(text), nanos } => {
-                let invalid = |_| JsonError::of_value(field, &format!("{text:?}"), "is not a number of seconds");
+                let invalid =
+                    |_| JsonError::of_value(field, &format!("{:?}", excerpt(&text)), "is not a number of seconds");
                 Ok(Timestamp { seconds: text.parse().map_err(invalid)?, nanos })
             }
         }
@@ -240,7 +264,8 @@ impl ProtoEnum {
         match self {
             Self::Number(number) => T::try_from(number).map_err(|_| number.to_string()),
             Self::Word(word) => {
-                let name = word.trim().to_ascii_uppercase();
+                let word = excerpt(word.trim());
+                let name = word.to_ascii_uppercase();
                 let name = if name.starts_with(prefix) { name } else { format!("{prefix}{name}") };
                 named(&name).ok_or_else(|| format!("{word:?}"))
             }
@@ -276,7 +301,7 @@ impl Attachment {
         let wrong = |cause: &str| JsonError::Field {
             field: format!("email.attachments[{nth}]"),
             cause: cause.to_owned(),
-            message: format!("attachment {:?}: {cause}", self.filename),
+            message: format!("attachment {:?}: {cause}", excerpt(&self.filename)),
         };
         let content = match (&self.content, &self.path, folder) {
             (Some(content), None, _) => decode_base64(content).ok_or_else(|| wrong("content is not base64"))?,
@@ -296,27 +321,6 @@ impl Attachment {
             content_id: self.content_id,
         })
     }
-}
-
-/// Counts the commas and opening brackets outside of strings: one precedes each value in a list or an object.
-pub(crate) fn count_values(mut json: &[u8]) -> usize {
-    let mut count = 0;
-    while let Some((byte, rest)) = json.split_first() {
-        count += usize::from(matches!(byte, b',' | b'[' | b'{'));
-        json = if *byte == b'"' { after_string(rest) } else { rest };
-    }
-    count
-}
-
-/// What follows the closing quote of a string.
-fn after_string(mut json: &[u8]) -> &[u8] {
-    while let Some(at) = memchr::memchr2(b'"', b'\\', json) {
-        if json[at] == b'"' {
-            return &json[at + 1..];
-        }
-        json = json.get(at + 2..).unwrap_or_default();
-    }
-    &[]
 }
 
 /// Removes fields that are null. Returns whether there were any.
@@ -358,9 +362,32 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_are_counted_outside_of_strings() {
-        for (json, expected) in [(r#"{"a": [1, 2]}"#, 3), (r#"["{,[\\", "\",", 3]"#, 3), (r#"["a,\"#, 1), ("", 0)] {
-            assert_eq!(count_values(json.as_bytes()), expected, "{json}");
+    fn an_error_quotes_only_the_beginning_of_a_long_name_or_value() {
+        let long = "x".repeat(100_000);
+        for (json, expected) in [
+            (r#"{"LONG": 1}"#, "…: is not a known field"),
+            (r#"{"sendAt": null, "email": {"text": "LONG", "LONG": 1}}"#, "…: is not a known field"),
+            (r#"{"email": {"to": "LONG"}}"#, "email.to: is not a list"),
+            (r#"{"email": {"metadata": {"LONG": 1}}}"#, "…: is not a string"),
+            (r#"{"email": {"attachments": [{"filename": "LONG", "content": "?"}]}}"#, "content is not base64"),
+            (r#"{"priority": "LONG"}"#, "priority: is not one of HIGH, NORMAL, BULK"),
+            (r#"{"sendAt": "LONG"}"#, "send_at: is not a time like 2026-12-24T18:00:00Z"),
+            (r#"{"sendAt": {"seconds": "LONG"}}"#, "send_at: is not a number of seconds"),
+            (r#"{"email": {"text": "LONG"]"#, "at line 1 column 100022"),
+        ] {
+            let error = read(json.replace("LONG", &long).as_bytes(), None).expect_err(json);
+            assert!(format!("{error:?}").len() < 1_500, "{json}");
+            let summary = Violations::from(error).summary();
+            assert!(summary.ends_with(expected), "{json}: {summary}");
+        }
+    }
+
+    #[test]
+    fn long_strings_are_read_whole_with_and_without_nulls() {
+        let long = "x".repeat(100_000);
+        for more in ["", r#", "html": null"#] {
+            let request = read(format!(r#"{{"email": {{"text": "{long}"{more}}}}}"#).as_bytes(), None);
+            assert!(request.expect("it is valid").email.expect("an email").text == long);
         }
     }
 

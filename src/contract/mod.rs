@@ -2,4 +2,5 @@
 
 pub(crate) mod from_proto;
 pub(crate) mod json_request;
+pub(crate) mod json_text;
 pub(crate) mod to_proto;

@@ -1,12 +1,20 @@
-//! Parts of a server that do not depend on what it serves: TLS certificates that are reloaded, the closing of
-//! unauthenticated connections, the memory of all requests, and the wire format of SMTP.
+//! Parts of a server that do not depend on what it serves: the accept loop, TLS certificates that are reloaded, the
+//! closing of unauthenticated connections, the memory of requests and answers, HTTP/1.1, and the wire format of SMTP.
 
+mod answer;
+mod http;
+mod listener;
 mod memory;
 pub(crate) mod smtp;
 mod tls;
 mod unauthenticated;
 
+pub(crate) use self::http::{HttpHandler, HttpLimits, serve_http};
+pub(crate) use answer::AnswerMemory;
+pub(crate) use listener::{Accepted, Connections, Protocol};
 pub use memory::MemoryBudget;
 pub(crate) use memory::{MemoryFull, ReservedMemory};
 pub(crate) use tls::Tls;
-pub(crate) use unauthenticated::{UnauthenticatedConnection, UnauthenticatedConnections, UnfinishedHeaders};
+#[cfg(test)]
+pub(crate) use unauthenticated::UnauthenticatedConnections;
+pub(crate) use unauthenticated::{UnauthenticatedConnection, UnfinishedHeaders};

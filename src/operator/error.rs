@@ -2,7 +2,7 @@
 //! or a panic.
 
 use super::ResendRefusal;
-use crate::{policy::Violations, status::NotFound, store::StoreError};
+use crate::{net::MemoryFull, policy::Violations, status::NotFound, store::StoreError};
 
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::api::errors";
@@ -24,6 +24,8 @@ pub(crate) enum Error {
     DatabaseUnavailable,
     #[error("the content store is not available; repeat the call")]
     ContentStoreUnavailable,
+    #[error("other requests take all the memory that is allowed; repeat the call later")]
+    MemoryFull,
     /// The cause has been logged.
     #[error("{0}")]
     Internal(String),
@@ -38,6 +40,12 @@ impl Error {
     pub fn panicked() -> Self {
         tracing::error!(target: LOG_TARGET, "a call failed: one of its tasks panicked");
         Self::Internal(SEE_THE_LOG.to_owned())
+    }
+}
+
+impl From<MemoryFull> for Error {
+    fn from(_: MemoryFull) -> Self {
+        Self::MemoryFull
     }
 }
 

@@ -9,12 +9,17 @@ use crate::{
     eml,
     intake::{DERIVED_KEY_PREFIX, LARGE_BYTES},
     message::{ClientId, EmailAddress, Message, MessageId, mime::MimeCache},
+    net::AnswerMemory,
     policy::{Violations, filled},
     store::{Acceptance, Actor, Filter, LastProvider, ListQuery, MessageStatus, Page, PageCursor, StoreError},
 };
 
 /// The most bytes of a search term: more than any value in a message has.
 const WORD_LIMIT: usize = 1_000;
+
+/// What is reserved for each byte of content that is read. The content, its MIME form and an answer with both take five
+/// times its size. Text that JSON and MIME both escape takes three times as much, as requests may.
+const RESERVED_PER_BYTE: usize = 5;
 
 /// Whose messages were searched, for the error about one that is missing.
 const OWNER: &str = "any client";
@@ -35,6 +40,8 @@ pub(crate) struct Content {
     pub message: Message,
     /// The original of a submitted email. Empty if the email is sensitive, or has no MIME form.
     pub mime: Bytes,
+    /// An answer that is made of the content keeps this until it is sent.
+    pub memory: AnswerMemory,
 }
 
 impl Operator {
@@ -72,15 +79,24 @@ impl Operator {
         id: MessageId,
     ) -> Result<(MessageStatus, Option<Content>), Error> {
         let found = self.message(id).await?;
+        let memory = self.reserve_content(found.id).await?;
         let contents = self.store.outbox.contents(&[found.id]).await?;
         let (_, message) = contents.into_iter().next().ok_or_else(|| self.statuses.not_found(id, OWNER))?;
         let content = match message {
             Err(StoreError::Erased) => return Ok((found, None)),
-            Ok(message) if message.sensitive => return Ok((found, Some(Content { message, mime: Bytes::new() }))),
-            message => render(message?).await?,
+            Ok(message) if message.sensitive => {
+                return Ok((found, Some(Content { message, mime: Bytes::new(), memory })));
+            }
+            message => render(message?, memory).await?,
         };
         self.record_view(actor, found.id).await;
         Ok((found, Some(content)))
+    }
+
+    /// Waits until there is memory to read the content of a message.
+    pub(super) async fn reserve_content(&self, id: MessageId) -> Result<AnswerMemory, Error> {
+        let size_bytes = self.store.outbox.content_size(id).await?;
+        Ok(self.memory.reserve_content(size_bytes.saturating_mul(RESERVED_PER_BYTE)).await?)
     }
 }
 
@@ -116,14 +132,14 @@ impl FilterText {
     }
 }
 
-async fn render(mut message: Message) -> Result<Content, Error> {
+async fn render(mut message: Message, memory: AnswerMemory) -> Result<Content, Error> {
     let is_large = message.email.content_bytes() > LARGE_BYTES as u64;
     let render = move || {
         let mime = MimeCache::default().get_or_render(&message).unwrap_or_default();
         if message.email.original().is_some() {
             message.email = eml::preview(&message.email);
         }
-        Content { message, mime }
+        Content { message, mime, memory }
     };
     match is_large {
         true => tokio::task::spawn_blocking(render).await.map_err(|_| Error::panicked()),

@@ -28,6 +28,7 @@ use crate::{
     checks::Checker,
     config::{Reloadable, Settings},
     intake::Intake,
+    net::MemoryBudget,
     provider::ProviderLists,
     status::StatusLookup,
     store::{BacklogCache, Notifier, Store},
@@ -60,6 +61,7 @@ pub struct Operator {
     intake: Intake,
     provider_lists: Reloadable<ProviderLists>,
     notifier: Notifier,
+    memory: MemoryBudget,
     settings: Reloadable<Settings>,
     /// Set if this process sends.
     checker: Option<Checker>,
@@ -76,6 +78,7 @@ pub(crate) struct ListPage<T> {
 
 impl Operator {
     /// `provider_lists` are the suppression lists that providers keep. `notifier` tells dispatchers about changes.
+    /// Content that is read counts against `memory`.
     pub fn new(
         settings: &Reloadable<Settings>,
         store: Store,
@@ -83,6 +86,7 @@ impl Operator {
         intake: Intake,
         provider_lists: Reloadable<ProviderLists>,
         notifier: Notifier,
+        memory: MemoryBudget,
     ) -> Self {
         Self {
             backlog: BacklogCache::new(store.outbox.clone()),
@@ -91,6 +95,7 @@ impl Operator {
             intake,
             provider_lists,
             notifier,
+            memory,
             longest_wait: settings.get().retry.longest_wait,
             settings: settings.clone(),
             checker: None,

@@ -109,12 +109,17 @@ pub(super) fn parse(drafts: Vec<DraftHeader>, violations: &mut Violations) -> Ve
 /// The value without white space at its ends. Values of structured headers are normalized.
 fn parse_value(field: &str, name: &str, value: &str, violations: &mut Violations) -> String {
     let kind = HeaderKind::of(name);
+    let max_chars = if kind == HeaderKind::Text { MAX_VALUE } else { MAX_TOTAL_BYTES };
+    // It has too many characters in any case, and each step below would make another copy.
+    if value.len() > 4 * MAX_TOTAL_BYTES {
+        check_line(field, value, max_chars, violations);
+        return String::new();
+    }
     let value = if kind == HeaderKind::Text { value.to_owned() } else { unfold(value.trim()) };
     let value = value.trim_matches(' ');
     if value.is_empty() {
         violations.add(field, "is empty");
     }
-    let max_chars = if kind == HeaderKind::Text { MAX_VALUE } else { MAX_TOTAL_BYTES };
     check_line(field, value, max_chars, violations);
     let spelled = kind.spell(value).unwrap_or_else(|error| {
         violations.add(field, error.to_string());

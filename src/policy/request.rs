@@ -260,6 +260,7 @@ pub fn cut(mut text: String, limit: usize) -> String {
     if text.len() > limit {
         text.truncate(text.floor_char_boundary(limit));
         text.push('…');
+        text.shrink_to_fit();
     }
     text
 }

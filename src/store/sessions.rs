@@ -15,17 +15,23 @@ pub struct SessionStore {
 
 impl SessionStore {
     /// Stores a session, and removes those that have expired.
-    pub(crate) async fn begin_session(&self, cookie_hash: &[u8], lifetime: Duration) -> Result<(), StoreError> {
+    pub(crate) async fn begin_session(
+        &self,
+        cookie_hash: &[u8],
+        key_id: &[u8],
+        lifetime: Duration,
+    ) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
                 "with expired as (
                     delete from console_session
                     where expires_at < now()
                 )
-                insert into console_session (cookie_hash, expires_at)
-                values ($1, now() + make_interval(secs => $2))
+                insert into console_session (cookie_hash, key_id, expires_at)
+                values ($1, $2, now() + make_interval(secs => $3))
                 on conflict do nothing",
                 cookie_hash,
+                key_id,
                 lifetime.as_secs_f64()
             )
             .execute(&self.database.general)
@@ -83,6 +89,14 @@ impl SessionStore {
             REMEMBERED_FORMS
         );
         Ok(statement.execute(&self.database.general).await?.rows_affected() > 0)
+    }
+
+    /// Removes the sessions that began with another key than these. Those of an older version name none, and stay.
+    pub(crate) async fn end_sessions_except(&self, key_ids: &[Vec<u8>]) -> Result<(), StoreError> {
+        let statement =
+            sqlx::query!("delete from console_session where key_id is not null and key_id <> all ($1)", key_ids);
+        statement.execute(&self.database.general).await?;
+        Ok(())
     }
 
     /// Removes a session.

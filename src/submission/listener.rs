@@ -1,13 +1,10 @@
-//! Opens the ports, gives each connection a task, limits their number, and waits for them when the process stops.
+//! Opens the ports, begins a session for each connection, and waits for them when the process stops.
 
-use std::{future::pending, io, net::SocketAddr, sync::Arc, time::Duration};
+use std::{future::pending, io, net::SocketAddr, sync::Arc};
 
-use tokio::{
-    net::{TcpListener, TcpStream},
-    sync::Semaphore,
-    time::{sleep, timeout},
-};
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use futures_util::future::BoxFuture;
+use tokio::{net::TcpListener, sync::Semaphore, time::timeout};
+use tokio_util::sync::CancellationToken;
 
 use super::{
     SubmissionServer, reply,
@@ -15,12 +12,9 @@ use super::{
 };
 use crate::{
     config::{Role, Settings},
-    net::UnauthenticatedConnections,
+    net::{Accepted, Connections, Protocol},
     telemetry,
 };
-
-/// The pause after a failed accept. Usually the process has too many open files, and an immediate retry would fail too.
-const AFTER_FAILURE: Duration = Duration::from_millis(100);
 
 /// How many connections beyond the limit may be in a TLS handshake at once, only to be told that the server is full.
 const REFUSED_HANDSHAKES: usize = 32;
@@ -94,11 +88,9 @@ impl SubmissionServer {
     /// has begun is finished first, within `server.call_timeout`.
     pub async fn serve(self, ports: SubmissionPorts, stop: CancellationToken) {
         let sessions = Sessions {
-            permits: Arc::new(Semaphore::new(self.max_connections)),
+            connections: Connections::new(self.max_connections),
             refused_handshakes: Arc::new(Semaphore::new(REFUSED_HANDSHAKES)),
             server: Arc::new(self),
-            unauthenticated: UnauthenticatedConnections::default(),
-            tasks: TaskTracker::new(),
             overdue: CancellationToken::new(),
             stop,
         };
@@ -117,10 +109,8 @@ impl SubmissionServer {
 /// The sessions of both ports.
 struct Sessions {
     server: Arc<SubmissionServer>,
-    permits: Arc<Semaphore>,
+    connections: Connections,
     refused_handshakes: Arc<Semaphore>,
-    unauthenticated: UnauthenticatedConnections,
-    tasks: TaskTracker,
     stop: CancellationToken,
     /// Canceled when the time for stopping is over.
     overdue: CancellationToken,
@@ -128,8 +118,8 @@ struct Sessions {
 
 impl Sessions {
     fn announce(&self, addresses: SubmissionAddresses) {
-        let (permits, most) = (self.permits.clone(), self.server.max_connections);
-        telemetry::observe_submission_sessions(move || most - permits.available_permits());
+        let connections = self.connections.clone();
+        telemetry::observe_submission_sessions(move || connections.count());
         reply::start_counts();
         if let Some(address) = addresses.plain {
             tracing::info!(%address, "emails are accepted by SMTP");
@@ -142,52 +132,7 @@ impl Sessions {
     /// Never returns.
     async fn accept_all(&self, port: Option<Port>, encryption: Encryption) {
         let Some(port) = port else { return pending().await };
-        loop {
-            match port.socket.accept().await {
-                Ok((stream, address)) => self.begin(stream, address, encryption).await,
-                Err(error) => {
-                    tracing::warn!(%error, "a connection for SMTP could not be accepted; trying again");
-                    sleep(AFTER_FAILURE).await;
-                }
-            }
-        }
-    }
-
-    async fn begin(&self, stream: TcpStream, address: SocketAddr, encryption: Encryption) {
-        let permit = self.unauthenticated.make_room(&self.permits).await;
-        // Each session has tokens of its own, so that sessions do not share a lock.
-        let connection = Connection {
-            address,
-            encryption,
-            unauthenticated: self.unauthenticated.register(),
-            stop: self.stop.child_token(),
-            overdue: self.overdue.child_token(),
-        };
-        let Some(permit) = permit else { return self.refuse(stream, connection) };
-        let session = Session::new(self.server.clone(), stream, connection);
-        self.tasks.spawn(async move {
-            // The session leaves the list of unauthenticated ones first: whoever evicts one waits for its permit.
-            session.serve().await;
-            drop(permit);
-        });
-    }
-
-    /// Tells a client that the server is full. Without TLS, that does not wait for the client.
-    fn refuse(&self, stream: TcpStream, connection: Connection) {
-        // It must not be evicted: it has no permit that another connection could get.
-        connection.unauthenticated.mark_authenticated();
-        let permit = match connection.encryption {
-            Encryption::None => None,
-            Encryption::Tls => {
-                let Ok(permit) = self.refused_handshakes.clone().try_acquire_owned() else { return };
-                Some(permit)
-            }
-        };
-        let session = Session::new(self.server.clone(), stream, connection);
-        self.tasks.spawn(async move {
-            session.refuse().await;
-            drop(permit);
-        });
+        self.connections.accept_all(port.socket, &SmtpPort { sessions: self, encryption }).await;
     }
 
     async fn follow_certificates(&self) {
@@ -198,16 +143,53 @@ impl Sessions {
     }
 
     async fn drain(&self) {
-        self.tasks.close();
         let drained = async {
-            self.tasks.wait().await;
+            self.connections.closed().await;
             // Commits go on after their sessions have given up waiting.
             self.server.intake.finished().await;
         };
         if timeout(self.server.call_timeout, drained).await.is_err() {
             tracing::warn!("the time limit for stopping has passed; open SMTP sessions are cut off");
             self.overdue.cancel();
-            self.tasks.wait().await;
+            self.connections.closed().await;
         }
+    }
+}
+
+/// One of the two ports.
+struct SmtpPort<'a> {
+    sessions: &'a Sessions,
+    encryption: Encryption,
+}
+
+impl SmtpPort<'_> {
+    fn session(&self, Accepted { stream, address, unauthenticated }: Accepted) -> Session {
+        // Each session has tokens of its own, so that sessions do not share a lock.
+        let (stop, overdue) = (self.sessions.stop.child_token(), self.sessions.overdue.child_token());
+        let connection = Connection { address, encryption: self.encryption, unauthenticated, stop, overdue };
+        Session::new(self.sessions.server.clone(), stream, connection)
+    }
+}
+
+impl Protocol for SmtpPort<'_> {
+    fn serve(&self, connection: Accepted) -> BoxFuture<'static, ()> {
+        Box::pin(self.session(connection).serve())
+    }
+
+    /// Tells the client that the server is full. Without TLS, that does not wait for the client.
+    fn refuse(&self, connection: Accepted) -> Option<BoxFuture<'static, ()>> {
+        let permit = match self.encryption {
+            Encryption::None => None,
+            Encryption::Tls => Some(self.sessions.refused_handshakes.clone().try_acquire_owned().ok()?),
+        };
+        let session = self.session(connection);
+        Some(Box::pin(async move {
+            session.refuse().await;
+            drop(permit);
+        }))
+    }
+
+    fn log_accept_error(&self, error: &io::Error) {
+        tracing::warn!(%error, "a connection for SMTP could not be accepted; trying again");
     }
 }

@@ -1,7 +1,7 @@
 //! The SMTP server, to which applications submit emails. [`crate::intake`] accepts them.
 //!
 //! It shares the clients, the memory budget, the certificates and the wording of refusals with the API server.
-//! `listener.rs` accepts connections, `session.rs` answers commands, `login.rs` knows who the client is,
+//! `listener.rs` opens the ports, `session.rs` answers commands, `login.rs` knows who the client is,
 //! `transaction.rs` collects one email, and `reply.rs` has the codes of refusals.
 
 mod listener;

@@ -94,8 +94,6 @@ impl From<End> for Failure {
 
 impl Session {
     pub(super) fn new(server: Arc<SubmissionServer>, stream: TcpStream, connection: Connection) -> Self {
-        // It fails only for a connection that has ended, which the first read finds.
-        stream.set_nodelay(true).unwrap_or_default();
         Self {
             stream: SmtpStream::new(Box::new(stream), Syntax::Lenient),
             timer: Timer::new(),

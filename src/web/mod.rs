@@ -15,7 +15,7 @@
 
 mod probe;
 
-use std::{io, net::SocketAddr, sync::Arc};
+use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
 use axum::{
     Router,
@@ -27,23 +27,35 @@ use axum::{
     response::{IntoResponse, Redirect, Response},
     routing::{any, get},
 };
+use hyper::body::Incoming;
 use parking_lot::Mutex;
 use time::OffsetDateTime;
 use tokio::net::TcpListener;
-use tokio_util::task::AbortOnDropHandle;
+use tokio_util::sync::{CancellationToken, DropGuard};
+use tower::ServiceExt as _;
 
 use crate::{
     console::{Console, ProcessState},
+    net::{HttpHandler, HttpLimits, UnauthenticatedConnection, serve_http},
     readiness::{DatabaseState, Readiness},
     telemetry,
 };
 pub use probe::{ReadinessAnswer, ask_readiness};
 
+const LIMITS: HttpLimits = HttpLimits {
+    // Few, so that this port cannot use up the open files that the others need.
+    connections: 128,
+    // A link can have 1,000 message IDs, and a proxy may add large cookies.
+    buffer_bytes: 128 * 1024,
+    // Time for the download of a large email.
+    last_request: Duration::from_secs(5 * 60),
+};
+
 /// The HTTP server. Dropping it closes the port.
 pub struct WebServer {
     /// The address that it listens on.
     pub address: SocketAddr,
-    _serving: AbortOnDropHandle<io::Result<()>>,
+    _stop: DropGuard,
 }
 
 impl WebServer {
@@ -62,9 +74,23 @@ impl WebServer {
             .route("/console/", any(console))
             .route("/console/{page}", any(console))
             .with_state(lifecycle.clone());
-        // It ends only when the port is closed; broken connections are not errors.
-        let serving = tokio::spawn(axum::serve(listener, router).into_future());
-        Ok(Self { address, _serving: AbortOnDropHandle::new(serving) })
+        let stop = CancellationToken::new();
+        tokio::spawn(serve_http(listener, WebPort(router), LIMITS, stop.clone()));
+        Ok(Self { address, _stop: stop.drop_guard() })
+    }
+}
+
+struct WebPort(Router);
+
+impl HttpHandler for WebPort {
+    /// No connection counts as authenticated. So the oldest always makes room, and a probe is never refused.
+    async fn answer(&self, request: Request<Incoming>, _: &UnauthenticatedConnection) -> Response {
+        let Ok(response) = self.0.clone().oneshot(request).await;
+        response
+    }
+
+    fn log_accept_error(&self, error: &io::Error) {
+        tracing::warn!(%error, "a connection for metrics and probes could not be accepted; trying again");
     }
 }
 

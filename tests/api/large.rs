@@ -1,4 +1,4 @@
-//! Many large requests at once: their memory is bounded, and requests beyond the limit may be retried.
+//! Many large requests and answers: their memory is bounded, and calls beyond the limit wait or may be retried.
 
 use std::{
     convert::Infallible,
@@ -9,14 +9,16 @@ use std::{
 
 use bytes::Bytes;
 use http_body::Frame;
-use postrider::proto::v1::{Attachment, SendEmailRequest};
+use postrider::proto::v1::{Attachment, BatchGetStatusRequest, SendEmailRequest};
 use prost::Message as _;
-use tokio::{sync::mpsc, task::JoinHandle, time::timeout};
+use serde_json::json;
+use tokio::{net::TcpStream, sync::mpsc, task::JoinHandle, time::timeout};
 use tonic::{Code, codec::CompressionEncoding};
 
 use super::{client, refused, request};
 use crate::support::{
     caller::PATIENCE,
+    json_caller::{JsonAnswer, JsonCaller},
     service::{Service, service_with},
 };
 
@@ -135,4 +137,48 @@ async fn a_compressed_request_counts_with_its_uncompressed_size() {
             compressed.send_email(large(6 * MEGABYTE)).await.expect("accepted, since all memory was released");
         }
     }
+}
+
+#[tokio::test]
+async fn content_counts_until_its_answer_is_read_and_further_reads_wait() {
+    let service = small_service().await;
+    let id = client(&service).await.send_email(large(MEGABYTE)).await.expect("accepted").into_inner().message_id;
+    let (caller, which) = (JsonCaller::new(service.address), json!({"messageId": id}));
+    let length = u8::try_from(id.len()).unwrap();
+    let framed = [&[0, 0, 0, 0, length + 2, 0x0a, length][..], id.as_bytes()].concat();
+    for (content_type, body) in [("application/grpc", framed), ("application/json", which.to_string().into_bytes())] {
+        // The window of this client is far smaller than the answer.
+        let (h2, connection) = h2::client::handshake(TcpStream::connect(service.address).await.unwrap()).await.unwrap();
+        tokio::spawn(connection);
+        let head = http::Request::post("http://localhost/postrider.v1.OperatorService/GetMessage");
+        let head = head.header("content-type", content_type).body(()).unwrap();
+        let (answer, mut upload) = h2.ready().await.unwrap().send_request(head, false).unwrap();
+        upload.send_data(body.into(), true).unwrap();
+        let mut unread = timeout(PATIENCE, answer).await.expect("in time").unwrap().into_body();
+
+        for call in ["OperatorService/GetMessage", "OperatorService/ResendMessage"] {
+            let waiting = caller.post(call).header("connect-timeout-ms", 200).json(&which);
+            assert_eq!(JsonAnswer::to(waiting).await.error().2, "DEADLINE_PASSED", "{call}");
+        }
+        let status = client(&service).await.send_email(large(4 * MEGABYTE)).await.expect_err("the memory is in use");
+        refused(&status, Code::ResourceExhausted, "OVERLOADED");
+        client(&service).await.send_email(large(MEGABYTE)).await.expect("the other half is free");
+
+        let mut received = 0;
+        while let Some(piece) = timeout(PATIENCE, unread.data()).await.expect("in time") {
+            let bytes = piece.expect("the answer is whole").len();
+            unread.flow_control().release_capacity(bytes).unwrap();
+            received += bytes;
+        }
+        assert!(received > 2 * MEGABYTE, "{received}");
+        caller.call("OperatorService/GetMessage", &which).await.ok();
+    }
+}
+
+#[tokio::test]
+async fn an_answer_quotes_only_the_beginning_of_a_long_message_id() {
+    let service = small_service().await;
+    let request = BatchGetStatusRequest { message_ids: vec!["x".repeat(MEGABYTE)] };
+    let answer = client(&service).await.batch_get_status(request).await.expect("answered").into_inner();
+    assert_eq!(answer.errors[0].message_id, "x".repeat(255) + "…");
 }

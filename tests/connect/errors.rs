@@ -120,16 +120,15 @@ async fn other_methods_and_types_are_told_what_to_send() {
 }
 
 #[tokio::test]
-async fn streams_compression_and_unknown_paths_are_not_implemented() {
+async fn streams_other_codings_and_unknown_paths_are_not_implemented() {
     let service = service().await;
     for caller in JsonCaller::of_both_versions(service.address) {
         let at = |path: &str| caller.client.post(format!("{}{path}", caller.url)).json(&json!({}));
         for (request, cause) in [
             (caller.post("EmailService/WatchStatus").json(&json!({})), "stream"),
-            (caller.post("EmailService/StreamEvents").header("content-type", "application/connect+json"), "stream"),
             (at("/grpc.health.v1.Health/Watch"), "stream"),
             (at("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"), "stream"),
-            (caller.post(SEND).header("content-encoding", "gzip").json(&email()), "identity"),
+            (caller.post(SEND).header("content-encoding", "br").json(&email()), "gzip and identity"),
             (at("/postrider.v1.EmailService/SendFax"), "no call at this path"),
             (at("/v1/emails"), "no call at this path"),
         ] {
@@ -138,6 +137,29 @@ async fn streams_compression_and_unknown_paths_are_not_implemented() {
             assert!(answer.body["message"].as_str().unwrap().contains(cause), "{answer:?}");
         }
         JsonAnswer::to(caller.post(SEND).header("content-encoding", "identity").json(&email())).await.ok();
+    }
+}
+
+#[tokio::test]
+async fn a_stream_of_connect_gets_its_error_as_the_last_message() {
+    let service = service().await;
+    for caller in JsonCaller::of_both_versions(service.address) {
+        for (call, content_type, cause) in [
+            ("EmailService/StreamEvents", "application/connect+json", "needs gRPC"),
+            ("EmailService/WatchStatus", "application/connect+proto", "needs gRPC"),
+            ("EmailService/WatchFaxes", "application/connect+proto", "no call at this path"),
+        ] {
+            let response =
+                caller.post(call).header("content-type", content_type).body(vec![0; 5]).send().await.unwrap();
+            assert_eq!(response.status(), 200);
+            assert_eq!(response.headers()["content-type"], content_type);
+            let body = response.bytes().await.unwrap();
+            assert_eq!((body[0], &body[1..5]), (2, &u32::try_from(body.len() - 5).unwrap().to_be_bytes()[..]));
+            let end: serde_json::Value = serde_json::from_slice(&body[5..]).unwrap();
+            assert_eq!(end["error"]["code"], "unimplemented");
+            assert_eq!(end["error"]["details"][0]["debug"]["reason"], "CALL_NOT_IMPLEMENTED");
+            assert!(end["error"]["message"].as_str().unwrap().contains(cause), "{end}");
+        }
     }
 }
 

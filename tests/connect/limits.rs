@@ -1,8 +1,10 @@
 //! The limits on the size and the memory of requests.
 
-use std::future::poll_fn;
+use std::{future::poll_fn, io::Write as _};
 
+use flate2::{Compression, write::GzEncoder};
 use postrider::proto::v1::email_service_client::EmailServiceClient;
+use prost::Message as _;
 use serde_json::{Value, json};
 use tokio::{net::TcpStream, time::timeout};
 use tonic::Code;
@@ -45,6 +47,33 @@ async fn the_limit_of_a_request_applies_to_its_json() {
     }
     let endless = head(&["Transfer-Encoding: chunked"]) + &format!("400\r\n{}\r\n", " ".repeat(1024)).repeat(257);
     assert_eq!(Socket::with(service.address, &endless).await.answer().await.error().2, "REQUEST_TOO_LARGE");
+}
+
+fn gzip(content: impl AsRef<[u8]>) -> Vec<u8> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+    encoder.write_all(content.as_ref()).unwrap();
+    encoder.finish().unwrap()
+}
+
+#[tokio::test]
+async fn gzip_is_read_and_the_limits_count_its_content() {
+    let service = small_service().await;
+    let caller = JsonCaller::new(service.address);
+    let post = |call: &str, codec: &str, body: Vec<u8>| {
+        let request = caller.post(call).header("content-type", format!("application/{codec}"));
+        request.header("content-encoding", "gzip").body(body)
+    };
+    let send = |body| JsonAnswer::to(post(SEND, "json", body));
+    send(gzip(of_size(LIMIT).to_string())).await.ok();
+    assert_eq!(send(gzip(of_size(LIMIT + 1).to_string())).await.error().2, "REQUEST_TOO_LARGE");
+    let binary = post(SEND, "proto", gzip(email_to("ada@example.net").encode_to_vec()));
+    assert_eq!(binary.send().await.unwrap().status(), 200);
+    JsonAnswer::to(post("OperatorService/ListLanes", "json", Vec::new())).await.ok();
+    let whole = gzip(email().to_string());
+    for damaged in [&whole[..whole.len() - 1], &b"{}"[..]] {
+        assert!(send(damaged.to_vec()).await.violation().starts_with("request: is not gzip"));
+    }
+    assert_eq!(service.database.count("message").await, 2);
 }
 
 /// curl loses the response if the stream is reset. The body is larger than the windows of HTTP/2.

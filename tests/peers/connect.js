@@ -10,7 +10,7 @@ const { setTimeout: sleep } = require("node:timers/promises");
 const { createFileRegistry, fromBinary, fromJson, toJson } = require("@bufbuild/protobuf");
 const { FileDescriptorSetSchema } = require("@bufbuild/protobuf/wkt");
 const { Code, createClient } = require("@connectrpc/connect");
-const { createConnectTransport } = require("@connectrpc/connect-node");
+const { compressionGzip, createConnectTransport } = require("@connectrpc/connect-node");
 
 const [codec, httpVersion, descriptorsFile, address, caFile, key] = process.argv.slice(2);
 const registry = createFileRegistry(fromBinary(FileDescriptorSetSchema, fs.readFileSync(descriptorsFile)));
@@ -20,6 +20,8 @@ const transport = createConnectTransport({
   useBinaryFormat: codec === "binary",
   jsonOptions: { ignoreUnknownFields: false },
   nodeOptions: { ca: fs.readFileSync(caFile) },
+  // It compresses only requests of more than a kilobyte.
+  sendCompression: compressionGzip,
   defaultTimeoutMs: 60_000,
 });
 
@@ -144,6 +146,9 @@ async function main() {
     ["NotFound", "MESSAGE_NOT_FOUND"]);
   assert.deepEqual(await refusal(call("SendEmail", request("anna@example.com"), {})),
     ["Unauthenticated", "CREDENTIALS_MISSING"]);
+  const emails = services.find((service) => service.name === "EmailService");
+  const changes = createClient(emails, transport).watchStatus({ messageId: messages.sent });
+  assert.deepEqual(await refusal(changes[Symbol.asyncIterator]().next()), ["Unimplemented", "CALL_NOT_IMPLEMENTED"]);
   assert.deepEqual([...left], []);
 }
 

@@ -5,7 +5,10 @@ use tonic::{Code, Streaming};
 use tonic_types::StatusExt as _;
 
 use super::{Server, with_client, with_key, without_sending};
-use crate::support::caller::{PATIENCE, email_to};
+use crate::support::{
+    caller::{PATIENCE, email_to, until},
+    process::Process,
+};
 
 const USUAL: &[&str] = &["send", "read"];
 
@@ -53,6 +56,25 @@ async fn a_revoked_key_ends_its_streams_calls_and_sessions_and_no_others() {
     let cancel = postrider::proto::v1::CancelEmailRequest { message_id: id };
     connection.cancel_email(with_key("new", cancel)).await.unwrap();
     assert_eq!(end_of(kept).await, "no error");
+    server.finish().await;
+}
+
+#[tokio::test]
+async fn a_session_stays_ended_when_its_key_is_put_back() {
+    let with_keys = |keys| with_client(without_sending(), "ops", keys, &["monitor"]);
+    let server = Server::start(&with_keys(&["ada", "bob"])).await;
+    let (ada, bob) = (server.console("ada").await, server.console("bob").await);
+    let sessions = async || server.database.count("console_session").await;
+    server.reload(&with_keys(&["bob"])).await;
+    until("one session is removed", async || sessions().await == 1).await;
+    server.reload(&with_keys(&["ada", "bob"])).await;
+    assert_eq!((ada.is_signed_in().await, bob.is_signed_in().await), (false, true));
+
+    let ada = server.console("ada").await;
+    let restarted = Process::start(&server.database, &super::with_web(&with_keys(&["ada"]))).await;
+    until("one session is removed", async || sessions().await == 1).await;
+    assert_eq!((ada.is_signed_in().await, bob.is_signed_in().await), (true, false));
+    restarted.finish().await;
     server.finish().await;
 }
 

@@ -3,13 +3,16 @@
 use std::fs;
 
 use postrider::sandbox::Inbox;
+use rustix::process::{Pid, Signal, kill_process};
 use secrecy::ExposeSecret as _;
+use tokio::{net::unix::pipe, process::Command};
 use tonic::Code;
 
 use super::{REFUSED, Server, gateway, result_of, with_client, without_sending};
 use crate::support::{
     caller::{email_to, until},
     process::Process,
+    program::postrider,
     setup::Setup,
 };
 
@@ -130,4 +133,20 @@ async fn a_key_can_be_revoked_while_the_database_does_not_answer() {
     assert_eq!(server.send_with("old", email_to("ada@example.net")).await.unwrap_err().code(), Code::Unauthenticated);
     lock.rollback().await.unwrap();
     server.finish().await;
+}
+
+#[tokio::test]
+async fn a_hangup_before_the_settings_are_read_does_not_end_the_process() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("postrider.toml");
+    assert!(Command::new("mkfifo").arg(&file).status().await.unwrap().success());
+    let process = postrider(["serve", "--config"]).arg(&file).spawn().unwrap();
+    // Opening fails until the process reads, and the process waits until the pipe is closed.
+    let writer = std::sync::OnceLock::new();
+    let open = async || pipe::OpenOptions::new().open_sender(&file).is_ok_and(|opened| writer.set(opened).is_ok());
+    until("it reads the settings", open).await;
+    kill_process(Pid::from_raw(process.id().unwrap().cast_signed()).unwrap(), Signal::HUP).unwrap();
+    drop(writer);
+    let output = process.wait_with_output().await.unwrap();
+    assert_eq!(output.status.code(), Some(2), "it goes on to refuse the empty settings: {output:?}");
 }

@@ -58,6 +58,7 @@ async fn start(database: Arc<Database>, store: Store, change: impl FnOnce(&mut S
     let rules = Reloadable::new(IntakeRules::new(&settings, Chains::new()));
     let clients = Reloadable::new(ClientDirectory::default().reloaded(&settings.clients));
     let intake = Intake::new(&settings, store.outbox.clone(), rules, None, wake.clone());
+    let memory = MemoryBudget::new(settings.server.max_inflight_bytes);
     let api = Api::new(ApiContext {
         intake: intake.clone(),
         operator: Operator::new(
@@ -67,11 +68,12 @@ async fn start(database: Arc<Database>, store: Store, change: impl FnOnce(&mut S
             intake,
             Default::default(),
             wake.clone(),
+            memory.clone(),
         ),
         store,
         statuses,
         max_watchers: settings.server.max_watchers,
-        memory: MemoryBudget::new(settings.server.max_inflight_bytes),
+        memory,
     });
     let readiness = api.readiness();
     readiness.set_serving().await;

@@ -5,24 +5,30 @@
 
 use std::{
     future::poll_fn,
+    io::Read as _,
     pin::Pin,
     task::{Context, Poll, ready},
 };
 
 use bytes::Bytes;
+use flate2::bufread::MultiGzDecoder;
 use futures_util::future::BoxFuture;
 use http_body::{Body as _, Frame};
 use prost_reflect::MessageDescriptor;
 use tonic::{Status, body::Body};
 
-use super::{Codec, PREFIX_BYTES, convert, json::JsonRequest};
+use super::{Codec, PREFIX_BYTES, convert, json::JsonRequest, on_blocking_thread};
 use crate::{api::errors, net::ReservedMemory};
+
+/// How many bytes are decompressed between two checks of the limits.
+const GZIP_STEP_BYTES: u64 = 32 * 1024;
 
 /// The body of a call, of which nothing is read yet.
 pub(super) struct Upload {
     pub(super) body: Body,
     /// Its `Content-Length`.
     pub(super) length: Option<usize>,
+    pub(super) is_gzip: bool,
     pub(super) limits: Limits,
 }
 
@@ -39,13 +45,13 @@ impl Upload {
         Body::new(OneFrame(Some(Box::pin(self.translate(message, codec)))))
     }
 
-    async fn translate(mut self, message: MessageDescriptor, codec: Codec) -> Result<Bytes, Status> {
+    async fn translate(self, message: MessageDescriptor, codec: Codec) -> Result<Bytes, Status> {
         let prefix = vec![0; PREFIX_BYTES];
         let mut framed = match codec {
-            Codec::Proto => self.read(prefix).await?,
+            Codec::Proto => self.read(prefix).await?.0,
             Codec::Json => {
-                let json = self.read(Vec::new()).await?;
-                let (bytes, limits) = (json.len(), self.limits);
+                let (json, limits) = self.read(Vec::new()).await?;
+                let bytes = json.len();
                 // The conversion owns the reservation, since it goes on after a deadline.
                 let conversion = move || {
                     let request = JsonRequest::new(json, message)?;
@@ -60,8 +66,19 @@ impl Upload {
         Ok(framed.into())
     }
 
-    /// Appends the body to the buffer.
-    async fn read(&mut self, mut buffer: Vec<u8>) -> Result<Vec<u8>, Status> {
+    /// Appends the decompressed body to the buffer. Also returns the limits, which hold its reservation.
+    async fn read(mut self, buffer: Vec<u8>) -> Result<(Vec<u8>, Limits), Status> {
+        if !self.is_gzip {
+            return Ok((self.receive(buffer).await?, self.limits));
+        }
+        let compressed = self.receive(Vec::new()).await?;
+        let limits = self.limits;
+        // Even a small body can take long.
+        on_blocking_thread(move || Ok((decompress(&compressed, buffer, &limits)?, limits))).await
+    }
+
+    /// Appends the body to the buffer, as it is sent.
+    async fn receive(&mut self, mut buffer: Vec<u8>) -> Result<Vec<u8>, Status> {
         // Before the first read, at which a client that expects `100 Continue` is told to send.
         self.limits.check_size(self.length.unwrap_or(0))?;
         let mut received = 0;
@@ -89,6 +106,23 @@ impl Limits {
             return Err(errors::request_takes_too_much(most));
         }
         memory.grow_to(bytes).map_err(|_| errors::requests_too_large_together())
+    }
+}
+
+/// Appends the content of gzip to the buffer. The protocol allows an empty body for an empty message.
+fn decompress(compressed: &[u8], mut buffer: Vec<u8>, limits: &Limits) -> Result<Vec<u8>, Status> {
+    if compressed.is_empty() {
+        return Ok(buffer);
+    }
+    let (mut decoder, mut decompressed) = (MultiGzDecoder::new(compressed), 0);
+    loop {
+        match decoder.by_ref().take(GZIP_STEP_BYTES).read_to_end(&mut buffer) {
+            Ok(0) => return Ok(buffer),
+            Ok(bytes) => decompressed += bytes,
+            Err(_) => return Err(errors::invalid_field("request", "is not gzip, which content-encoding names")),
+        }
+        limits.check_size(decompressed)?;
+        limits.reserve(decompressed)?;
     }
 }
 

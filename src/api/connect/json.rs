@@ -12,7 +12,10 @@ use tonic::Status;
 
 use crate::{
     api::{context::check_count, errors},
-    contract::json_request::{self, JsonError},
+    contract::{
+        json_request::{self, JsonError},
+        json_text,
+    },
     policy::Violations,
     proto::v1 as pb,
 };
@@ -45,7 +48,7 @@ impl JsonRequest {
             errors::invalid_field("request", format!("is not UTF-8 at byte {position}"))
         })?;
         let limit = if message.full_name() == SEND_EMAIL_BATCH { MAX_BATCH_VALUES } else { json_request::MAX_VALUES };
-        let values = json_request::count_values(text.as_bytes());
+        let values = json_text::count_values(text.as_bytes());
         if values > limit {
             return Err(errors::invalid_field("request", format!("has more than {limit} values")));
         }
@@ -62,12 +65,27 @@ impl JsonRequest {
         let Self { text, message, .. } = self;
         let json = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&text);
         let json = if json.is_empty() { "{}" } else { json };
+        // `json_request` does the same for an email.
+        if message.full_name() != SEND_EMAIL {
+            check_shortened(json, &message)?;
+        }
         Ok(match message.full_name() {
             SEND_EMAIL => encode(read_email(json)?, text, buffer),
             SEND_EMAIL_BATCH => encode(read_batch(json)?, text, buffer),
             _ => encode(read_message(json, &message)?, text, buffer),
         })
     }
+}
+
+/// Finds the errors that would quote a long string, without that string.
+fn check_shortened(json: &str, message: &MessageDescriptor) -> Result<(), Violations> {
+    let Some(short) = json_text::shortened(json.as_bytes()) else { return Ok(()) };
+    let short = String::from_utf8_lossy(&short);
+    let checked = match message.full_name() {
+        SEND_EMAIL_BATCH => split_batch(&short).map(drop),
+        _ => read_message(&short, message).map(drop),
+    };
+    checked.map_err(|violations| json_text::syntax_error(json.as_bytes()).map_or(violations, not_json))
 }
 
 /// Frees the text first, so that only two forms of a request are in memory at once.
@@ -90,8 +108,7 @@ struct Batch<'a> {
     requests: Option<Vec<&'a RawValue>>,
 }
 
-/// A request that cannot be read fails the whole batch, as invalid protobuf does.
-fn read_batch(json: &str) -> Result<pb::SendEmailBatchRequest, Status> {
+fn split_batch(json: &str) -> Result<Vec<&RawValue>, Violations> {
     let mut reader = serde_json::Deserializer::from_str(json);
     let batch: Batch<'_> = serde_path_to_error::deserialize(&mut reader).map_err(|error| {
         Violations::from(match error.inner().is_data() {
@@ -100,7 +117,12 @@ fn read_batch(json: &str) -> Result<pb::SendEmailBatchRequest, Status> {
         })
     })?;
     reader.end().map_err(not_json)?;
-    let texts = batch.requests.unwrap_or_default();
+    Ok(batch.requests.unwrap_or_default())
+}
+
+/// A request that cannot be read fails the whole batch, as invalid protobuf does.
+fn read_batch(json: &str) -> Result<pb::SendEmailBatchRequest, Status> {
+    let texts = split_batch(json)?;
     check_count("requests", texts.len())?;
     let read = |(nth, text): (usize, &RawValue)| read_email(text.get()).map_err(|wrong| in_batch(nth, &wrong));
     Ok(pb::SendEmailBatchRequest { requests: texts.into_iter().enumerate().map(read).collect::<Result<_, _>>()? })

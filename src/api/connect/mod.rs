@@ -75,6 +75,7 @@ enum Codec {
 struct Call {
     method: MethodDescriptor,
     codec: Codec,
+    is_gzip: bool,
     timeout_ms: Option<u64>,
 }
 
@@ -82,6 +83,8 @@ struct Call {
 enum Rejection {
     Method,
     ContentType,
+    /// The request is a stream of Connect, whose errors have a form of their own.
+    Stream(Status, Codec),
     Other(Status),
 }
 
@@ -133,18 +136,21 @@ impl Translator {
         if request.method() != Method::POST {
             return Err(Rejection::Method);
         }
-        let method = descriptors::method(request.uri().path()).ok_or_else(errors::unknown_path)?;
+        let not_implemented = |error| match Codec::of(headers, Codec::stream_media_type) {
+            Some(codec) => Rejection::Stream(error, codec),
+            None => Rejection::Other(error),
+        };
+        let method =
+            descriptors::method(request.uri().path()).ok_or_else(|| not_implemented(errors::unknown_path()))?;
         if method.is_client_streaming() || method.is_server_streaming() {
-            return Err(errors::stream_needs_grpc().into());
+            return Err(not_implemented(errors::stream_needs_grpc()));
         }
-        let codec = Codec::of(headers).ok_or(Rejection::ContentType)?;
-        if headers.get_all(CONTENT_ENCODING).iter().any(|coding| !coding.as_bytes().eq_ignore_ascii_case(b"identity")) {
-            return Err(errors::compression_needs_grpc().into());
-        }
+        let codec = Codec::of(headers, Codec::media_type).ok_or(Rejection::ContentType)?;
+        let is_gzip = is_gzip(headers)?;
         if headers.get(PROTOCOL_VERSION).is_some_and(|version| version != "1") {
             return Err(errors::invalid_field(PROTOCOL_VERSION, "is not 1").into());
         }
-        Ok(Call { method, codec, timeout_ms: timeout_ms(headers)? })
+        Ok(Call { method, codec, is_gzip, timeout_ms: timeout_ms(headers)? })
     }
 
     /// Reads nothing: the body is read and converted when the service asks for it.
@@ -164,22 +170,29 @@ impl Translator {
         }
         parts.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
         parts.extensions.insert(Translated);
-        let upload = Upload { body, length, limits };
+        let upload = Upload { body, length, is_gzip: call.is_gzip, limits };
         Request::from_parts(parts, upload.into_grpc(call.method.input(), call.codec))
     }
 }
 
 impl Codec {
     /// Parameters are ignored: JSON is UTF-8, and `charset` has no effect on it (RFC 8259, sections 8.1 and 11).
-    fn of(headers: &HeaderMap) -> Option<Self> {
+    fn of(headers: &HeaderMap, type_of: fn(Self) -> &'static str) -> Option<Self> {
         let media_type = headers.get(CONTENT_TYPE)?.to_str().ok()?.split(';').next()?.trim();
-        [Self::Json, Self::Proto].into_iter().find(|codec| media_type.eq_ignore_ascii_case(codec.media_type()))
+        [Self::Json, Self::Proto].into_iter().find(|codec| media_type.eq_ignore_ascii_case(type_of(*codec)))
     }
 
     fn media_type(self) -> &'static str {
         match self {
             Self::Json => "application/json",
             Self::Proto => "application/proto",
+        }
+    }
+
+    fn stream_media_type(self) -> &'static str {
+        match self {
+            Self::Json => "application/connect+json",
+            Self::Proto => "application/connect+proto",
         }
     }
 }
@@ -194,6 +207,17 @@ impl From<Status> for Rejection {
 fn is_grpc<B>(request: &Request<B>) -> bool {
     let rest = request.headers().get(CONTENT_TYPE).and_then(|value| value.as_bytes().strip_prefix(b"application/grpc"));
     request.version() == Version::HTTP_2 && matches!(rest, Some([] | [b'+' | b';', ..]))
+}
+
+/// Whether the body is compressed. Fails for any other coding than gzip.
+fn is_gzip(headers: &HeaderMap) -> Result<bool, Status> {
+    let codings = headers.get_all(CONTENT_ENCODING).iter().map(HeaderValue::as_bytes);
+    let mut codings = codings.filter(|coding| !coding.eq_ignore_ascii_case(b"identity"));
+    match (codings.next(), codings.next()) {
+        (None, _) => Ok(false),
+        (Some(coding), None) if coding.eq_ignore_ascii_case(b"gzip") => Ok(true),
+        _ => Err(errors::unsupported_encoding()),
+    }
 }
 
 fn timeout_ms(headers: &HeaderMap) -> Result<Option<u64>, Status> {
@@ -213,7 +237,13 @@ async fn convert<T: Send + 'static>(
     if bytes <= INLINE_BYTES {
         return conversion();
     }
-    tokio::task::spawn_blocking(conversion).await.unwrap_or_else(|_| Err(errors::panicked()))
+    on_blocking_thread(conversion).await
+}
+
+async fn on_blocking_thread<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, Status> + Send + 'static,
+) -> Result<T, Status> {
+    tokio::task::spawn_blocking(work).await.unwrap_or_else(|_| Err(errors::panicked()))
 }
 
 #[cfg(test)]

@@ -16,21 +16,37 @@ use tonic::{Code, Status, body::Body};
 use tonic_types::StatusExt as _;
 
 use super::{Codec, PREFIX_BYTES, Rejection, convert, descriptors};
-use crate::{api::errors, operator};
+use crate::{api::errors, net::AnswerMemory, operator};
 
 /// Scripts can then read every field without a test for its presence.
 const WITH_DEFAULTS: SerializeOptions = SerializeOptions::new().skip_default_fields(false);
 
+/// The flag of the last message of a stream.
+const END_OF_STREAM: u8 = 0b10;
+
 /// The response to a call whose answer is a `message`.
 pub(super) async fn from_grpc(response: Response<Body>, message: MessageDescriptor, codec: Codec) -> Response<Body> {
+    let memory = response.extensions().get::<AnswerMemory>().cloned();
     let content = match (read_message(response).await, codec) {
-        (Ok(encoded), Codec::Json) => convert(encoded.len(), move || to_json(encoded, message)).await,
+        (Ok(encoded), Codec::Json) => {
+            // The conversion holds the reservation too, since it goes on after the client has left.
+            let memory = memory.clone();
+            convert(encoded.len(), move || {
+                let _memory = memory;
+                to_json(encoded, message)
+            })
+            .await
+        }
         (encoded, _) => encoded,
     };
-    match content {
-        Ok(content) => with_content(content, codec),
-        Err(status) => failed(&status),
+    let mut response = match content {
+        Ok(content) => with_content(content, codec.media_type()),
+        Err(status) => return failed(&status),
+    };
+    if let Some(memory) = memory {
+        response.extensions_mut().insert(memory);
     }
+    response
 }
 
 /// The response to a request that is not a call.
@@ -43,6 +59,7 @@ pub(super) fn rejected(rejection: Rejection) -> Response<Body> {
             "accept-post",
             "application/json, application/proto",
         ),
+        Rejection::Stream(error, codec) => return failed_stream(&error, codec),
         Rejection::Other(error) => return failed(&error),
     };
     let mut response = failed(&error);
@@ -82,9 +99,9 @@ fn to_json(encoded: Bytes, message: MessageDescriptor) -> Result<Bytes, Status> 
     Ok(json.into())
 }
 
-fn with_content(content: Bytes, codec: Codec) -> Response<Body> {
+fn with_content(content: Bytes, media_type: &'static str) -> Response<Body> {
     let mut response = Response::new(Body::new(axum::body::Body::from(content)));
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(codec.media_type()));
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(media_type));
     response
 }
 
@@ -94,6 +111,20 @@ struct ErrorBody<'a> {
     code: &'static str,
     message: &'a str,
     details: Vec<Detail>,
+}
+
+impl<'a> From<&'a Status> for ErrorBody<'a> {
+    fn from(status: &'a Status) -> Self {
+        let (code, _) = code_and_status(status.code());
+        let details = tonic_types::Status::decode(status.details()).unwrap_or_default().details;
+        Self { code, message: status.message(), details: details.into_iter().map(Detail::from).collect() }
+    }
+}
+
+/// The last message of a stream that has failed.
+#[derive(Serialize)]
+struct EndOfStream<'a> {
+    error: ErrorBody<'a>,
 }
 
 #[derive(Serialize)]
@@ -113,13 +144,19 @@ impl From<prost_types::Any> for Detail {
     }
 }
 
+/// A stream has status 200, and its error in the last message. Clients show status 501 as `unknown`.
+fn failed_stream(status: &Status, codec: Codec) -> Response<Body> {
+    let end = EndOfStream { error: status.into() };
+    let json = serde_json::to_vec(&end).expect("details have only strings and valid durations");
+    let length = u32::try_from(json.len()).expect("an error is short").to_be_bytes();
+    with_content([&[END_OF_STREAM][..], &length, &json].concat().into(), codec.stream_media_type())
+}
+
 fn failed(status: &Status) -> Response<Body> {
-    let (code, http_status) = code_and_status(status.code());
-    let details = tonic_types::Status::decode(status.details()).unwrap_or_default().details;
-    let error = ErrorBody { code, message: status.message(), details: details.into_iter().map(Detail::from).collect() };
-    let mut json = serde_json::to_vec(&error).expect("details have only strings and valid durations");
+    let (_, http_status) = code_and_status(status.code());
+    let mut json = serde_json::to_vec(&ErrorBody::from(status)).expect("details have only strings and valid durations");
     json.push(b'\n');
-    let mut response = with_content(json.into(), Codec::Json);
+    let mut response = with_content(json.into(), Codec::Json.media_type());
     *response.status_mut() = StatusCode::from_u16(http_status).expect("the statuses have three digits");
     // For the layer that records refusals.
     response.extensions_mut().insert(status.clone());

@@ -1,4 +1,4 @@
-//! Accepts connections. Each handshake runs in its own task, so that no client waits for another.
+//! Sets up the connections of the API. Each handshake runs in its own task, so that no client waits for another.
 
 mod activity;
 mod authority;
@@ -7,15 +7,12 @@ mod http1;
 mod http2;
 mod stream;
 
-use std::{convert::Infallible, io, net::SocketAddr, sync::Arc, time::Duration};
+use std::{convert::Infallible, io, sync::Arc};
 
+use futures_util::future::BoxFuture;
 use http::{Request, Response};
-use tokio::{
-    net::{TcpListener, TcpStream},
-    sync::Semaphore,
-    time::{sleep, timeout},
-};
-use tokio_util::{either::Either, sync::CancellationToken, task::TaskTracker};
+use tokio::{net::TcpListener, time::timeout};
+use tokio_util::{either::Either, sync::CancellationToken};
 use tonic::body::Body;
 use tower::Service;
 
@@ -25,11 +22,8 @@ use self::{
 };
 use crate::{
     config::{self, CertificateError},
-    net::{Tls, UnauthenticatedConnection, UnauthenticatedConnections},
+    net::{Accepted, Connections, Protocol, Tls},
 };
-
-/// The pause after a failed accept. Usually the process has too many open files, and an immediate retry would fail too.
-const AFTER_FAILURE: Duration = Duration::from_millis(100);
 
 /// The names of the protocols in ALPN.
 const HTTP2: &str = "h2";
@@ -38,8 +32,12 @@ const HTTP1: &str = "http/1.1";
 pub(super) struct Listener {
     socket: TcpListener,
     handshake: Arc<Handshake>,
-    permits: Arc<Semaphore>,
-    unauthenticated: UnauthenticatedConnections,
+}
+
+/// The port, with the service that answers its calls.
+struct ApiPort<S> {
+    handshake: Arc<Handshake>,
+    service: S,
 }
 
 /// Sets up and serves each accepted connection.
@@ -56,15 +54,9 @@ impl Listener {
         settings: &config::Server,
         stopping: CancellationToken,
     ) -> Result<Self, CertificateError> {
-        let permits = Arc::new(Semaphore::new(settings.max_connections));
         let handshake =
             Handshake { tls: Tls::new(&settings.tls, &[HTTP2, HTTP1])?, settings: settings.clone(), stopping };
-        Ok(Self {
-            socket,
-            handshake: Arc::new(handshake),
-            permits,
-            unauthenticated: UnauthenticatedConnections::default(),
-        })
+        Ok(Self { socket, handshake: Arc::new(handshake) })
     }
 
     /// Answers every call with that service. Returns when the last connection has ended.
@@ -73,71 +65,53 @@ impl Listener {
         S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
         S::Future: Send + 'static,
     {
-        let connections = TaskTracker::new();
-        let handshake = self.handshake.clone();
+        let Self { socket, handshake } = self;
+        let connections = Connections::new(handshake.settings.max_connections);
+        let port = ApiPort { handshake, service };
         tokio::select! {
-            () = self.take_all(&connections, service) => {}
-            () = handshake.follow_certificates() => {}
-            () = handshake.stopping.cancelled() => {}
+            () = connections.accept_all(socket, &port) => {}
+            () = port.handshake.follow_certificates() => {}
+            () = port.handshake.stopping.cancelled() => {}
         }
-        // The socket is closed here, so new clients connect to another process at once.
-        connections.close();
-        connections.wait().await;
+        // The socket is closed here, so new clients connect to another process immediately.
+        connections.closed().await;
+    }
+}
+
+impl<S> Protocol for ApiPort<S>
+where
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
+    S::Future: Send + 'static,
+{
+    fn serve(&self, connection: Accepted) -> BoxFuture<'static, ()> {
+        let (handshake, service) = (self.handshake.clone(), self.service.clone());
+        let (address, evicted) = (connection.address, connection.unauthenticated.given_up.clone());
+        Box::pin(async move {
+            match evicted.run_until_cancelled(handshake.accept(connection, service)).await {
+                Some(Ok(())) => {}
+                Some(Err(error)) => tracing::debug!(%address, %error, "a connection was closed: the handshake failed"),
+                None => tracing::debug!(%address, "an unauthenticated connection was closed to make room for others"),
+            }
+        })
     }
 
-    async fn take_all<S>(self, connections: &TaskTracker, service: S)
-    where
-        S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
-        S::Future: Send + 'static,
-    {
-        loop {
-            let (stream, address) = match self.socket.accept().await {
-                Ok(accepted) => accepted,
-                Err(error) => {
-                    tracing::warn!(%error, "a connection could not be accepted; trying again");
-                    sleep(AFTER_FAILURE).await;
-                    continue;
-                }
-            };
-            let Some(permit) = self.unauthenticated.make_room(&self.permits).await else {
-                tracing::debug!(%address, "a connection was closed: server.max_connections is reached");
-                continue;
-            };
-            let (handshake, service, unauthenticated) =
-                (self.handshake.clone(), service.clone(), self.unauthenticated.register());
-            connections.spawn(async move {
-                tokio::select! {
-                    served = handshake.accept(stream, address, unauthenticated.clone(), service) => {
-                        if let Err(error) = served {
-                            tracing::debug!(%address, %error, "a connection was closed: the handshake failed");
-                        }
-                    }
-                    () = unauthenticated.given_up.cancelled() => {
-                        tracing::debug!(%address, "an unauthenticated connection was closed to make room for others");
-                    }
-                }
-                // Before the permit is released: whoever evicts a connection waits for its permit.
-                unauthenticated.mark_authenticated();
-                drop(permit);
-            });
-        }
+    fn refuse(&self, Accepted { address, .. }: Accepted) -> Option<BoxFuture<'static, ()>> {
+        tracing::debug!(%address, "a connection was closed: server.max_connections is reached");
+        None
+    }
+
+    fn log_accept_error(&self, error: &io::Error) {
+        tracing::warn!(%error, "a connection could not be accepted; trying again");
     }
 }
 
 impl Handshake {
     /// Does the TLS handshake, if TLS is on, and serves the connection.
-    async fn accept<S>(
-        &self,
-        stream: TcpStream,
-        address: SocketAddr,
-        unauthenticated: Arc<UnauthenticatedConnection>,
-        service: S,
-    ) -> io::Result<()>
+    async fn accept<S>(&self, Accepted { stream, address, unauthenticated }: Accepted, service: S) -> io::Result<()>
     where
         S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
         S::Future: Send + 'static,
     {
-        stream.set_nodelay(true)?;
         let limit = self.settings.handshake_timeout;
         let (stream, names, version) = match &self.tls {
             None => (Either::Left(stream), None, None),

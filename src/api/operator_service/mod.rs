@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use tonic::{Request, Response, Status};
 
 use super::{
-    context::{ApiContext, Reply, client_id, read_id},
+    context::{ApiContext, Reply, client_id, read_id, with_memory},
     errors,
     layers::auth::{SeesNoAddresses, may_operate},
 };
@@ -57,12 +57,12 @@ impl OperatorService for OperatorApi {
         let from = messages::read_token(&request, &request.page_token)?;
         let query = messages::read_query(&request)?;
         let page = self.operator().list_messages(&query, from, page_size).await?;
-        Ok(Response::new(pb::ListMessagesResponse {
+        self.context.counted(pb::ListMessagesResponse {
             messages: page.messages.into_iter().map(messages::summary).collect(),
             next_page_token: page.next.map(|next| messages::write_token(&request, next)).unwrap_or_default(),
             searched_back_to: page.searched_back_to.map(to_proto::timestamp),
             search_applied: query.search.is_some() || query.delivery.is_some(),
-        }))
+        })
     }
 
     async fn get_message(&self, request: Request<pb::GetMessageRequest>) -> Reply<pb::GetMessageResponse> {
@@ -72,10 +72,11 @@ impl OperatorService for OperatorApi {
             true => (self.operator().message(id).await?, None),
             false => self.operator().message_with_content(&actor, id).await?,
         };
+        let memory = content.as_ref().map(|content| content.memory.clone());
         let (request, mime) =
-            content.map(|Content { message, mime }| (messages::original_request(message), mime)).unzip();
+            content.map(|Content { message, mime, .. }| (messages::original_request(message), mime)).unzip();
         let (acceptance, now) = (self.operator().acceptance(&found).await?, self.context.store.outbox.clock().now());
-        Ok(Response::new(pb::GetMessageResponse {
+        let answer = pb::GetMessageResponse {
             summary: self.operator().statuses.summary(&found, now, Disclosure::Full),
             idempotency_key: acceptance.idempotency_key.unwrap_or_default(),
             priority: to_proto::priority(acceptance.priority).into(),
@@ -84,7 +85,8 @@ impl OperatorService for OperatorApi {
             status: Some(self.context.status_response(id, found, now)),
             request,
             mime: mime.unwrap_or_default(),
-        }))
+        };
+        Ok(with_memory(answer, memory))
     }
 
     async fn retry_messages(&self, request: Request<pb::RetryMessagesRequest>) -> Reply<pb::RetryMessagesResponse> {
@@ -144,10 +146,10 @@ impl OperatorService for OperatorApi {
         let request = request.into_inner();
         let (client, page_size) = (webhooks::read_client(&request.client)?, read_page_size(request.page_size)?);
         let page = self.operator().failed_webhooks(client.as_ref(), &request.page_token, page_size).await?;
-        Ok(Response::new(pb::ListFailedWebhooksResponse {
+        self.context.counted(pb::ListFailedWebhooksResponse {
             webhooks: page.entries.into_iter().map(webhooks::failed_webhook).collect(),
             next_page_token: page.next_token.unwrap_or_default(),
-        }))
+        })
     }
 
     async fn retry_webhooks(&self, request: Request<pb::RetryWebhooksRequest>) -> Reply<pb::RetryWebhooksResponse> {
@@ -164,10 +166,10 @@ impl OperatorService for OperatorApi {
         let request = request.into_inner();
         let (page_size, filter) = (read_page_size(request.page_size)?, suppressions::read_filter(request.filter)?);
         let page = self.operator().list_suppressions(&filter, &request.page_token, page_size).await?;
-        Ok(Response::new(pb::ListSuppressionsResponse {
+        self.context.counted(pb::ListSuppressionsResponse {
             suppressions: page.entries.into_iter().map(suppressions::entry).collect(),
             next_page_token: page.next_token.unwrap_or_default(),
-        }))
+        })
     }
 
     async fn add_suppression(&self, request: Request<pb::AddSuppressionRequest>) -> Reply<pb::AddSuppressionResponse> {
@@ -229,7 +231,8 @@ impl OperatorService for OperatorApi {
         let (actor, request) = of_actor(request);
         let filter = suppressions::read_filter(request.filter)?;
         let (csv, next) = self.operator().export_suppressions(&actor, &filter, &request.page_token).await?;
-        Ok(Response::new(pb::ExportSuppressionsResponse { csv: csv.into(), next_page_token: next.unwrap_or_default() }))
+        self.context
+            .counted(pb::ExportSuppressionsResponse { csv: csv.into(), next_page_token: next.unwrap_or_default() })
     }
 
     async fn get_overview(&self, _: Request<pb::GetOverviewRequest>) -> Reply<pb::GetOverviewResponse> {

@@ -40,6 +40,7 @@ pub fn section(context: &PageContext, id: &str, content: &Result<Content, PageEr
             html! { p.muted { "The scope monitor does not show addresses and content." } }
         }
         Err(PageError::NotFound(why)) => html! { p.muted { (format::capitalized(why)) "." } },
+        Err(PageError::MemoryFull) => html! { p.notice.warning { "The process is busy. Load the page again." } },
         Err(_) => html! { p.notice.bad { "The content could not be read. Load the page again, or see the log." } },
     };
     html! { section #email .card { h2 { "Email" } (body) } }
@@ -47,28 +48,31 @@ pub fn section(context: &PageContext, id: &str, content: &Result<Content, PageEr
 
 /// The document in the frame.
 pub async fn preview(context: &PageContext) -> Result<Reply, PageError> {
-    let Email { html, attachments, .. } = read_body(context, message_id(context)?).await?.message.email;
-    let document =
-        tokio::task::spawn_blocking(move || preview::document(&html.unwrap_or_default(), &attachments)).await;
-    Ok((PREVIEW_HEADERS, Html(document.map_err(|_| PageError::Internal)?)).into_response().into())
+    let Content { message, memory, .. } = read_body(context, message_id(context)?).await?;
+    let Email { html, attachments, .. } = message.email;
+    // The task owns the reservation, since it goes on after a timeout.
+    let rewrite = move || (preview::document(&html.unwrap_or_default(), &attachments), memory);
+    let (document, memory) = tokio::task::spawn_blocking(rewrite).await.map_err(|_| PageError::Internal)?;
+    Ok(Reply::from((PREVIEW_HEADERS, Html(document)).into_response()).with_memory(Some(memory)))
 }
 
 /// The email as a file.
 pub async fn download(context: &PageContext) -> Result<Reply, PageError> {
     let id = message_id(context)?;
-    let Content { mime, .. } = read_body(context, id).await?;
+    let Content { mime, memory, .. } = read_body(context, id).await?;
     let disposition = format!("attachment; filename=\"{id}.eml\"");
-    Ok(([(CONTENT_TYPE, "message/rfc822"), (CONTENT_DISPOSITION, &disposition)], mime).into_response().into())
+    let file = ([(CONTENT_TYPE, "message/rfc822"), (CONTENT_DISPOSITION, &disposition)], mime).into_response();
+    Ok(Reply::from(file).with_memory(Some(memory)))
 }
 
 /// One attachment as a file. The parameter `index` counts from 0.
 pub async fn attachment(context: &PageContext) -> Result<Reply, PageError> {
     let index =
         context.parameters().get("index").parse().map_err(|_| PageError::invalid("index", "is not a number"))?;
-    let attachments = read_body(context, message_id(context)?).await?.message.email.attachments;
-    let file = attachments.into_iter().nth(index);
+    let Content { message, memory, .. } = read_body(context, message_id(context)?).await?;
+    let file = message.email.attachments.into_iter().nth(index);
     let file = file.ok_or_else(|| PageError::NotFound("the email has no such attachment".to_owned()))?;
-    Ok(headers::attachment(&file.filename, file.content).into())
+    Ok(Reply::from(headers::attachment(&file.filename, file.content)).with_memory(Some(memory)))
 }
 
 async fn read_body(context: &PageContext, id: MessageId) -> Result<Content, PageError> {
@@ -128,7 +132,7 @@ fn mailbox(mailbox: &Mailbox) -> Markup {
 }
 
 /// The view that the parameter `view` names, else the first one that the email has.
-fn views(context: &PageContext, id: &str, Content { message, mime }: &Content) -> Markup {
+fn views(context: &PageContext, id: &str, Content { message, mime, .. }: &Content) -> Markup {
     let [html, text] = [&message.email.html, &message.email.text].map(|body| body.as_deref().unwrap_or_default());
     let all = [("html", "HTML", html.as_bytes()), ("text", "Text", text.as_bytes()), ("source", "Source", mime)];
     let views: Vec<(&str, &str, &[u8])> = all.into_iter().filter(|(.., bytes)| !bytes.is_empty()).collect();

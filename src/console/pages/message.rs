@@ -55,8 +55,9 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
         }
         @if let Some(content) = &content { (content::section(context, &id, content)) }
     };
+    let memory = content.and_then(Result::ok).map(|content| content.memory);
     // Browsers keep the title of a tab in their history, where no erasure reaches it.
-    Ok(Page::live("Message", body).into())
+    Ok(Reply::from(Page::live("Message", body)).with_memory(memory))
 }
 
 /// The subject and the first recipient, as far as they are stored and may be shown.

@@ -58,9 +58,14 @@ impl Operator {
             let cause = format!("is not one line of at most {MAX_IDEMPOTENCY_KEY} bytes");
             return Err(Error::invalid("idempotency_key", cause));
         }
+        // Outside the task, so that no copy is sent for a caller who gave up during this wait.
+        let memory = self.reserve_content(self.message(request.id).await?.id).await?;
         let (operator, actor) = (self.clone(), actor.clone());
         // In a task of its own, so that a caller who stops waiting does not leave the first message to a retry.
-        let task = tokio::spawn(async move { Box::pin(operator.resend_once(&actor, &request)).await });
+        let task = tokio::spawn(async move {
+            let _memory = memory;
+            Box::pin(operator.resend_once(&actor, &request)).await
+        });
         task.await.map_err(|_| Error::panicked())?
     }
 

@@ -77,6 +77,25 @@ fn an_error_names_the_field_and_quotes_no_value() {
 }
 
 #[test]
+fn a_long_name_or_value_is_refused_before_it_is_decoded() {
+    let long = "x".repeat(100_000);
+    for (name, json, expected) in [
+        (LIST, r#"{"filter": {"LONG": 1}}"#, "x…: is not a known field"),
+        (LIST, r#"{"filter": "LONG"}"#, "filter: is not an object"),
+        (LIST, r#"{"filter": {"statuses": ["LONG"]}}"#, "filter.statuses[0]: is not a value of Status"),
+        (LIST, r#"{"search": "LONG"]"#, "at line 1 column 100014"),
+        (SEND_EMAIL_BATCH, r#"{"LONG": []}"#, "x…: is not a known field"),
+        (SEND_EMAIL_BATCH, r#"{"requests": "LONG"}"#, "requests: is not a list"),
+    ] {
+        let violations = check_shortened(&json.replace("LONG", &long), &descriptors::message(name).unwrap());
+        let summary = violations.expect_err(json).summary();
+        assert!(summary.contains(expected), "{json}: {summary}");
+    }
+    let import = read(IMPORT, format!(r#"{{"csv": "{long}"}}"#)).unwrap();
+    assert_eq!(pb::ImportSuppressionsRequest::decode(&*import).unwrap().csv.len(), 75_000);
+}
+
+#[test]
 fn wide_and_deep_requests_are_refused() {
     let list = |count: usize| vec!["{}"; count].join(",");
     let email = |count| format!(r#"{{"email": {{"to": [{}]}}}}"#, list(count));

@@ -14,6 +14,16 @@ pub(crate) struct Acceptance {
 }
 
 impl Outbox {
+    /// The bytes of a message's content before it was packed; 0 if there is no such message. One statement.
+    pub(crate) async fn content_size(&self, id: MessageId) -> Result<usize, StoreError> {
+        let statement = || {
+            sqlx::query_scalar!(r#"select size_bytes as "size_bytes!" from message where id = $1"#, id.as_uuid())
+                .fetch_optional(&self.database.general)
+        };
+        let size_bytes = self.database.general.repeat("query", statement).await?;
+        Ok(size_bytes.and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(0))
+    }
+
     /// `None` if there is no such message. One statement.
     pub(crate) async fn acceptance(&self, id: MessageId) -> Result<Option<Acceptance>, StoreError> {
         let statement = || {

@@ -1,0 +1,101 @@
+//! Looks at JSON before it is decoded, to limit the memory that decoding and its errors take.
+
+use std::ops::Range;
+
+use serde::de::IgnoredAny;
+
+/// No name, time, number or enum is written with more bytes.
+const LONG_STRING_BYTES: usize = 64 * 1024;
+
+/// How much of a long name an error shows.
+const SHOWN_NAME_BYTES: usize = 240;
+
+/// Counts the commas and opening brackets outside of strings: one precedes each value in a list or an object.
+pub(crate) fn count_values(mut json: &[u8]) -> usize {
+    let mut count = 0;
+    while let Some((byte, rest)) = json.split_first() {
+        count += usize::from(matches!(byte, b',' | b'[' | b'{'));
+        json = if *byte == b'"' { after_string(rest) } else { rest };
+    }
+    count
+}
+
+/// A copy in which long strings are replaced by short ones; `None` if there are none.
+///
+/// serde's errors quote an unknown name or a string of the wrong type in full, in several copies and with up to six
+/// bytes for one. Decoding this copy first finds the same errors, with short quotes.
+pub(crate) fn shortened(json: &[u8]) -> Option<Vec<u8>> {
+    let (mut short, mut copied) = (Vec::new(), 0);
+    while let Some(string) = next_long_string(json, copied) {
+        short.extend_from_slice(&json[copied..string.start]);
+        if json[string.end..].trim_ascii_start().starts_with(b":") {
+            let start = &json[string.start + 1..][..SHOWN_NAME_BYTES];
+            let start = start.split(|byte| *byte == b'\\').next().unwrap_or_default();
+            short.extend_from_slice(format!("\"{}…\"", String::from_utf8_lossy(start)).as_bytes());
+        } else {
+            // This is base64 too, so it is valid wherever a long string is.
+            short.extend_from_slice(b"\"long\"");
+        }
+        copied = string.end;
+    }
+    if copied == 0 {
+        return None;
+    }
+    short.extend_from_slice(&json[copied..]);
+    Some(short)
+}
+
+/// Why a text is not JSON. An error of its [`shortened`] copy would name a wrong position.
+pub(crate) fn syntax_error(json: &[u8]) -> Option<serde_json::Error> {
+    serde_json::from_slice::<IgnoredAny>(json).err()
+}
+
+/// The range includes the quotes. `from` is outside of a string.
+fn next_long_string(json: &[u8], mut from: usize) -> Option<Range<usize>> {
+    while json.len() - from > LONG_STRING_BYTES {
+        let start = from + memchr::memchr(b'"', &json[from..])?;
+        from = json.len() - after_string(&json[start + 1..]).len();
+        if from - start > LONG_STRING_BYTES {
+            return Some(start..from);
+        }
+    }
+    None
+}
+
+/// What follows the closing quote of a string.
+fn after_string(mut json: &[u8]) -> &[u8] {
+    while let Some(at) = memchr::memchr2(b'"', b'\\', json) {
+        if json[at] == b'"' {
+            return &json[at + 1..];
+        }
+        json = json.get(at + 2..).unwrap_or_default();
+    }
+    &[]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_are_counted_outside_of_strings() {
+        for (json, expected) in [(r#"{"a": [1, 2]}"#, 3), (r#"["{,[\\", "\",", 3]"#, 3), (r#"["a,\"#, 1), ("", 0)] {
+            assert_eq!(count_values(json.as_bytes()), expected, "{json}");
+        }
+    }
+
+    #[test]
+    fn only_long_strings_are_shortened() {
+        let long = "x".repeat(LONG_STRING_BYTES);
+        let shorten = |json: &str| shortened(json.replace("LONG", &long).as_bytes()).map(String::from_utf8);
+        for (json, expected) in [
+            (r#"{"a\"": "LONG\"", "b": ["LONG", "c"]}"#, r#"{"a\"": "long", "b": ["long", "c"]}"#.to_owned()),
+            (r#"{"LONG" : 1}"#, format!(r#"{{"{}…" : 1}}"#, &long[..SHOWN_NAME_BYTES])),
+            (r#"{"text\u0041LONG": 1}"#, r#"{"text…": 1}"#.to_owned()),
+            (r#"["LONG"#, r#"["long""#.to_owned()),
+        ] {
+            assert_eq!(shorten(json), Some(Ok(expected)), "{json}");
+        }
+        assert_eq!(shorten(&r#""a", "#.repeat(LONG_STRING_BYTES)), None);
+    }
+}

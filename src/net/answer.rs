@@ -1,0 +1,146 @@
+//! Keeps the memory of a large answer reserved until it is sent, and frees it if the client stops reading.
+//!
+//! hyper takes a frame of any size, and keeps it for as long as the client likes. So a task owns the answer, and hands
+//! hyper copies of small pieces.
+
+use std::{
+    future::poll_fn,
+    pin::{Pin, pin},
+    sync::Arc,
+    task::{Context, Poll, ready},
+    time::Duration,
+};
+
+use axum::BoxError;
+use bytes::Bytes;
+use http_body::{Body, Frame, SizeHint};
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
+
+use super::ReservedMemory;
+
+const PIECE_BYTES: usize = 64 * 1024;
+
+/// An answer is cut off if the client takes no piece for this long.
+const STALL_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The memory that is reserved for an answer, until the last clone is dropped. A response has it as an extension.
+#[derive(Clone, Debug)]
+pub(crate) struct AnswerMemory {
+    _held: Arc<(ReservedMemory, Option<OwnedSemaphorePermit>)>,
+}
+
+impl AnswerMemory {
+    pub(super) fn new(memory: ReservedMemory, turn: Option<OwnedSemaphorePermit>) -> Self {
+        Self { _held: Arc::new((memory, turn)) }
+    }
+
+    /// The same body, which holds the reservation until its last piece is taken.
+    pub(crate) fn hold_until_sent<B>(self, body: B) -> PacedBody
+    where
+        B: Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
+    {
+        let (sender, pieces) = mpsc::channel(1);
+        let remaining = body.size_hint().exact();
+        tokio::spawn(async move {
+            pass_on(body, &sender).await;
+            drop(self);
+        });
+        PacedBody { pieces, remaining }
+    }
+}
+
+/// A result of [`Body::poll_frame`].
+type Piece = Option<Result<Frame<Bytes>, BoxError>>;
+
+/// The body of an answer whose memory is reserved.
+pub(crate) struct PacedBody {
+    pieces: mpsc::Receiver<Piece>,
+    /// How many bytes are left, if that is known.
+    remaining: Option<u64>,
+}
+
+/// Returns `None` if the client is gone, or has stopped reading.
+async fn pass_on<B>(body: B, sender: &mpsc::Sender<Piece>) -> Option<()>
+where
+    B: Body<Data = Bytes, Error: Into<BoxError>>,
+{
+    let mut body = pin!(body);
+    loop {
+        let next: Piece = poll_fn(|context| body.as_mut().poll_frame(context).map_err(Into::into)).await;
+        if let Some(Ok(frame)) = &next
+            && let Some(data) = frame.data_ref()
+        {
+            for piece in data.chunks(PIECE_BYTES) {
+                // A slice would keep the whole answer in memory.
+                send(sender, Some(Ok(Frame::data(Bytes::copy_from_slice(piece))))).await?;
+            }
+            continue;
+        }
+        let is_last = !matches!(next, Some(Ok(_)));
+        send(sender, next).await?;
+        if is_last {
+            return Some(());
+        }
+    }
+}
+
+async fn send(sender: &mpsc::Sender<Piece>, piece: Piece) -> Option<()> {
+    sender.send_timeout(piece, STALL_TIMEOUT).await.ok()
+}
+
+impl Body for PacedBody {
+    type Data = Bytes;
+    type Error = BoxError;
+
+    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Piece> {
+        let Some(piece) = ready!(self.pieces.poll_recv(context)) else {
+            return Poll::Ready(Some(Err("the client has stopped reading the answer".into())));
+        };
+        if let (Some(Ok(frame)), Some(remaining)) = (&piece, &mut self.remaining) {
+            *remaining = remaining.saturating_sub(frame.data_ref().map_or(0, Bytes::len) as u64);
+        }
+        Poll::Ready(piece)
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.remaining.map(SizeHint::with_exact).unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::{Instant, timeout};
+
+    use super::*;
+    use crate::net::MemoryBudget;
+
+    const BYTES: usize = 10 * PIECE_BYTES + 1;
+
+    /// An answer that takes all the memory for content.
+    async fn answer(budget: &MemoryBudget) -> axum::body::Body {
+        let memory = budget.reserve_content(BYTES).await.expect("there is room");
+        axum::body::Body::new(memory.hold_until_sent(axum::body::Body::from(vec![7; BYTES])))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_memory_of_an_answer_is_reserved_until_it_is_read_or_dropped() {
+        let budget = MemoryBudget::new(2 * BYTES);
+        let has_room = async || timeout(Duration::from_secs(1), budget.reserve_content(BYTES)).await.is_ok();
+        let body = answer(&budget).await;
+        assert_eq!(body.size_hint().exact(), Some(BYTES as u64));
+        assert!(!has_room().await);
+        assert_eq!(axum::body::to_bytes(body, BYTES).await.expect("it is whole"), vec![7; BYTES]);
+        assert!(has_room().await);
+        drop(answer(&budget).await);
+        assert!(has_room().await);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_answer_that_is_not_read_frees_its_memory_and_ends_with_an_error() {
+        let (budget, start) = (MemoryBudget::new(2 * BYTES), Instant::now());
+        let unread = answer(&budget).await;
+        budget.reserve_content(BYTES).await.expect("there is room");
+        assert_eq!(start.elapsed(), STALL_TIMEOUT);
+        axum::body::to_bytes(unread, BYTES).await.expect_err("it is cut off");
+    }
+}

@@ -1,0 +1,94 @@
+//! Serves HTTP/1.1 without TLS, with limits on connections, headers and waits.
+
+use std::{convert::Infallible, io, pin::pin, sync::Arc, time::Duration};
+
+use axum::response::Response;
+use futures_util::future::BoxFuture;
+use http::Request;
+use hyper::{body::Incoming, server::conn::http1, service::service_fn};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use tokio::{net::TcpListener, time::timeout};
+use tokio_util::sync::CancellationToken;
+
+use super::{Accepted, Connections, Protocol, UnauthenticatedConnection};
+
+/// The longest wait for the headers of the next request. Common proxies keep an idle connection for 60 s, and a request
+/// fails if we close it first.
+const IDLE: Duration = Duration::from_secs(75);
+
+/// The longest time a connection is used. It also limits a peer that does not read our answers.
+const CONNECTION_AGE: Duration = Duration::from_secs(10 * 60);
+
+/// Answers the requests of a port.
+pub(crate) trait HttpHandler: Send + Sync + 'static {
+    fn answer(
+        &self,
+        request: Request<Incoming>,
+        peer: &UnauthenticatedConnection,
+    ) -> impl Future<Output = Response> + Send;
+
+    /// See [`Protocol::log_accept_error`].
+    fn log_accept_error(&self, error: &io::Error);
+}
+
+/// The limits in which ports differ.
+#[derive(Clone, Copy)]
+pub(crate) struct HttpLimits {
+    pub(crate) connections: usize,
+    /// The read buffer of a connection, which must hold the headers of a request.
+    pub(crate) buffer_bytes: usize,
+    /// How long the last request may take once its connection is too old, or the port is closed.
+    pub(crate) last_request: Duration,
+}
+
+/// Answers requests until `stop` is canceled. Then closes the port, and returns when those under way are answered.
+pub(crate) async fn serve_http(
+    socket: TcpListener,
+    handler: impl HttpHandler,
+    limits: HttpLimits,
+    stop: CancellationToken,
+) {
+    let connections = Connections::new(limits.connections);
+    let port = Arc::new(HttpPort { handler, limits, stop });
+    port.stop.run_until_cancelled(connections.accept_all(socket, &port)).await;
+    connections.closed().await;
+}
+
+struct HttpPort<H> {
+    handler: H,
+    limits: HttpLimits,
+    stop: CancellationToken,
+}
+
+impl<H: HttpHandler> Protocol for Arc<HttpPort<H>> {
+    fn serve(&self, connection: Accepted) -> BoxFuture<'static, ()> {
+        let (port, evicted) = (self.clone(), connection.unauthenticated.given_up.clone());
+        Box::pin(async move {
+            evicted.run_until_cancelled(port.answer_all(connection)).await;
+        })
+    }
+
+    fn log_accept_error(&self, error: &io::Error) {
+        self.handler.log_accept_error(error);
+    }
+}
+
+impl<H: HttpHandler> HttpPort<H> {
+    /// Errors of a connection are the peer's, and are not logged.
+    async fn answer_all(self: Arc<Self>, Accepted { stream, unauthenticated, .. }: Accepted) {
+        let port = self.clone();
+        let service = service_fn(move |request| -> BoxFuture<'static, Result<Response, Infallible>> {
+            let (port, peer) = (port.clone(), unauthenticated.clone());
+            Box::pin(async move { Ok(port.handler.answer(request, &peer).await) })
+        });
+        let mut http = http1::Builder::new();
+        http.timer(TokioTimer::new()).header_read_timeout(IDLE).max_buf_size(self.limits.buffer_bytes);
+        let mut connection = pin!(http.serve_connection(TokioIo::new(stream), service));
+        tokio::select! {
+            _ = &mut connection => return,
+            _ = timeout(CONNECTION_AGE, self.stop.cancelled()) => {}
+        }
+        connection.as_mut().graceful_shutdown();
+        timeout(self.limits.last_request, connection).await.ok();
+    }
+}

@@ -1,0 +1,104 @@
+//! The accept loop of every port: it limits the number of connections, and gives each a task.
+
+use std::{io, net::SocketAddr, sync::Arc, time::Duration};
+
+use futures_util::future::BoxFuture;
+use tokio::{
+    net::{TcpListener, TcpStream},
+    sync::Semaphore,
+    time::sleep,
+};
+use tokio_util::task::TaskTracker;
+
+use super::{UnauthenticatedConnection, unauthenticated::UnauthenticatedConnections};
+
+/// The delay after a failed accept. Usually the process has too many open files, so an immediate retry would fail too.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
+
+/// What a port does with its connections.
+pub(crate) trait Protocol {
+    /// Serves a connection. The future must end soon after `unauthenticated.given_up` is canceled: the accept loop
+    /// waits for it.
+    fn serve(&self, connection: Accepted) -> BoxFuture<'static, ()>;
+
+    /// Handles a connection for which there is no room. A returned future runs as a task that has no permit.
+    fn refuse(&self, _connection: Accepted) -> Option<BoxFuture<'static, ()>> {
+        None
+    }
+
+    /// Logs a failed accept. Each port has its own text and log target.
+    fn log_accept_error(&self, error: &io::Error);
+}
+
+/// A connection that was just accepted.
+pub(crate) struct Accepted {
+    pub(crate) stream: TcpStream,
+    pub(crate) address: SocketAddr,
+    pub(crate) unauthenticated: Arc<UnauthenticatedConnection>,
+}
+
+/// The connections of one port, or of several that share a limit. Clones share them.
+///
+/// At the limit, the oldest unauthenticated connection is closed for a further one. If there is none, the further one
+/// is refused.
+#[derive(Clone)]
+pub(crate) struct Connections {
+    max: usize,
+    permits: Arc<Semaphore>,
+    unauthenticated: UnauthenticatedConnections,
+    tasks: TaskTracker,
+}
+
+impl Connections {
+    pub(crate) fn new(max: usize) -> Self {
+        let permits = Arc::new(Semaphore::new(max));
+        Self { max, permits, unauthenticated: UnauthenticatedConnections::default(), tasks: TaskTracker::new() }
+    }
+
+    /// How many are served.
+    pub(crate) fn count(&self) -> usize {
+        self.max - self.permits.available_permits()
+    }
+
+    /// Never returns. Dropping the future closes the port, and leaves its connections open.
+    pub(crate) async fn accept_all(&self, socket: TcpListener, protocol: &impl Protocol) {
+        loop {
+            match socket.accept().await {
+                Ok((stream, address)) => self.admit(stream, address, protocol).await,
+                Err(error) => {
+                    protocol.log_accept_error(&error);
+                    sleep(ACCEPT_BACKOFF).await;
+                }
+            }
+        }
+    }
+
+    /// Returns when the last connection has ended.
+    pub(crate) async fn closed(&self) {
+        self.tasks.close();
+        self.tasks.wait().await;
+    }
+
+    async fn admit(&self, stream: TcpStream, address: SocketAddr, protocol: &impl Protocol) {
+        // It fails only for a connection that has ended, which the first read finds.
+        stream.set_nodelay(true).unwrap_or_default();
+        let permit = self.unauthenticated.make_room(&self.permits).await;
+        let unauthenticated = self.unauthenticated.register();
+        let connection = Accepted { stream, address, unauthenticated: unauthenticated.clone() };
+        let Some(permit) = permit else {
+            // It must not be evicted: it has no permit that another connection could get.
+            unauthenticated.mark_authenticated();
+            if let Some(refusal) = protocol.refuse(connection) {
+                self.tasks.spawn(refusal);
+            }
+            return;
+        };
+        let served = protocol.serve(connection);
+        self.tasks.spawn(async move {
+            served.await;
+            // Before the permit is released: whoever evicts a connection waits for its permit.
+            unauthenticated.mark_authenticated();
+            drop(permit);
+        });
+    }
+}
