@@ -153,7 +153,7 @@ impl Policy {
 
 /// The Content-Type with which a file of a converted email is sent, whatever the settings; `None` if it is empty.
 pub(crate) fn content_type_of(file: DraftAttachment) -> Option<String> {
-    let all = AllowedTypes::without_exception();
+    let all = attachments::AttachmentRules { allowed: AllowedTypes::all(), setting: String::new() };
     attachments::parse(vec![file], 1, Some(&all), &mut Violations::default()).pop().map(|file| file.content_type)
 }
 
