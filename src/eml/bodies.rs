@@ -137,8 +137,8 @@ fn to_text(html: &str) -> String {
 fn tidied(text: &str) -> String {
     let mut tidied = String::with_capacity(text.len());
     for line in text.lines() {
-        for (nth, word) in line.split_whitespace().enumerate() {
-            tidied.extend([if nth == 0 { "" } else { " " }, word]);
+        for (index, word) in line.split_whitespace().enumerate() {
+            tidied.extend([if index == 0 { "" } else { " " }, word]);
         }
         tidied.extend((!tidied.ends_with("\n\n")).then_some('\n'));
     }

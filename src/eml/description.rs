@@ -171,8 +171,8 @@ fn possible_names(value: &[u8], decoder: &Decoder<'_>) -> Result<Vec<String>, St
         let (name, is_encoded) = before.strip_suffix(b"*").map_or((before, false), |name| (name, true));
         name.last_chunk::<4>()?.eq_ignore_ascii_case(b"name").then(|| (value[at + 1..].trim_ascii(), is_encoded))
     });
-    for (nth, (rest, is_encoded)) in marks.enumerate() {
-        if nth == MAX_NAMES {
+    for (index, (rest, is_encoded)) in marks.enumerate() {
+        if index == MAX_NAMES {
             return Err(unclear());
         }
         let (rest, ends): (&[u8], &[&[u8]]) = match rest.strip_prefix(b"\"") {

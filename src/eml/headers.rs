@@ -21,11 +21,11 @@ const ADDRESSES: [&str; 5] = ["From", "To", "Cc", "Bcc", "Reply-To"];
 const WITH_PARAMETERS: [&str; 2] = ["Content-Type", "Content-Disposition"];
 const TEXTS: [&str; 2] = ["Subject", "Content-Transfer-Encoding"];
 /// How far to look for further headers after a line of blanks.
-const MOST_LINES: usize = 200;
+const MAX_LINES: usize = 200;
 const URLS: [&str; 2] = ["Content-ID", "Content-Location"];
 
 /// How many of the charsets that an email names are tried for a header that names none.
-const MOST_CHARSETS: usize = 8;
+const MAX_CHARSETS: usize = 8;
 
 /// Reads bytes in the charset that a header names. The error is that charset.
 type Read = fn(&[u8], &str) -> Result<String, String>;
@@ -47,7 +47,7 @@ impl<'a> Decoder<'a> {
         if let Some(text) = str::from_utf8(bytes).ok().filter(|text| !text.contains('\x1b')) {
             return Cow::Borrowed(text);
         }
-        let named = self.charsets.get_or_init(|| charset::named(self.email).take(MOST_CHARSETS).collect());
+        let named = self.charsets.get_or_init(|| charset::named(self.email).take(MAX_CHARSETS).collect());
         let mut charsets = iter::once(None).chain(named.iter().map(|name| Some(name.as_str())));
         Cow::Owned(charsets.find_map(|charset| charset::decode(bytes, charset).ok()).unwrap_or_else(|| western(bytes)))
     }
@@ -85,7 +85,7 @@ pub(super) fn name(line: &[u8]) -> Option<&str> {
 /// a quoted email does.
 pub(super) fn go_on<'a>(before: &[u8], lines: impl Iterator<Item = &'a [u8]>) -> bool {
     let is_blank = |line: &&[u8]| (line.starts_with(b" ") || line.starts_with(b"\t")) && line.trim_ascii().is_empty();
-    let block = lines.take(MOST_LINES).skip_while(is_blank).take_while(|line| !line.trim_ascii().is_empty());
+    let block = lines.take(MAX_LINES).skip_while(is_blank).take_while(|line| !line.trim_ascii().is_empty());
     let block: Vec<&[u8]> = block.filter(|line| !line.starts_with(b" ") && !line.starts_with(b"\t")).collect();
     let has = |line: &[u8], wanted: &str| name(line).is_some_and(|name| name.eq_ignore_ascii_case(wanted));
     let is_repeated = |wanted: &str| {
@@ -330,7 +330,8 @@ fn read_or_western(bytes: &[u8], charset: &str) -> Result<String, String> {
 /// Whether the sections of each parameter are numbered without a gap or a repetition. Otherwise mail clients differ in
 /// which of them they join.
 pub(super) fn has_clear_sections(value: &str) -> bool {
-    let mut sections: Vec<_> = split_parameters(value).filter_map(section).map(|(name, nth, _)| (name, nth)).collect();
+    let mut sections: Vec<_> =
+        split_parameters(value).filter_map(section).map(|(name, index, _)| (name, index)).collect();
     sections.sort();
     sections.windows(2).all(|pair| pair[0].0 != pair[1].0 || pair[1].1 - pair[0].1 == 1)
 }

@@ -1,7 +1,8 @@
 //! Reads emails of RFC 5322: an .eml file as a [`Draft`], and an email that was submitted by SMTP.
 //!
-//! [`read_submitted`] repairs a submitted email and finds its parts; [`mend`] repairs its headers for one provider,
-//! and [`convert`] makes fields of it. Files and conversions share the code that decodes headers and makes bodies and attachments.
+//! [`read_submitted`] repairs a submitted email and finds its parts; [`repair_headers`] adapts it to a provider that
+//! takes MIME, and [`convert`] makes fields of it. Files and conversions share the code that decodes headers and makes
+//! bodies and attachments.
 
 mod addresses;
 mod attachments;
@@ -14,9 +15,9 @@ mod description;
 mod fields;
 mod flowed;
 mod head_end;
+mod header_repair;
 mod headers;
 mod images;
-mod mending;
 mod parts;
 mod returned;
 mod source;
@@ -34,7 +35,7 @@ use self::source::Source;
 pub use self::{
     conversion::{convert, preview},
     copy::copy_of_original,
-    mending::{file_names, mend},
+    header_repair::{file_names, repair_headers},
     submitted::{read_submitted, repairs_at_intake},
 };
 use crate::{

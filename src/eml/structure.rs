@@ -77,7 +77,7 @@ struct Place {
     /// The type of the multipart that it is in; empty for a whole email.
     parent: String,
     /// Its index in that multipart.
-    nth: usize,
+    index: usize,
     alternative: Option<usize>,
     depth: usize,
     /// The delimiters around it that also occur outside a delimiter line.
@@ -191,8 +191,8 @@ impl<'a> Reader<'a> {
         };
         inner.repeated.extend(is_repeated.then_some(delimiter));
         parts.push(part);
-        for (nth, child) in children.into_iter().enumerate() {
-            (inner.number, inner.nth) = (child_number(&place.number, nth), nth);
+        for (index, child) in children.into_iter().enumerate() {
+            (inner.number, inner.index) = (child_number(&place.number, index), index);
             self.read_part(&body.slice_ref(child), &inner, parts)?;
         }
         Ok(())
@@ -326,7 +326,7 @@ fn role(description: &Description, place: &Place) -> PartRole {
     match (place.parent.as_str(), description.essence.as_str()) {
         ("multipart/encrypted", _) => PartRole::Encrypted("application/pgp-encrypted"),
         (_, essence) if SMIME.contains(&essence) => PartRole::Encrypted(SMIME[0]),
-        ("multipart/signed", essence) if place.nth == 1 && SIGNATURES.contains(&essence) => PartRole::Signature,
+        ("multipart/signed", essence) if place.index == 1 && SIGNATURES.contains(&essence) => PartRole::Signature,
         ("multipart/report", essence) if REPORT_PARTS.contains(&essence) => PartRole::Report,
         _ if description.is_file => PartRole::File,
         (_, "text/plain" | "text/html") => PartRole::Body,
@@ -383,8 +383,8 @@ fn has_headers(text: &[u8]) -> bool {
     })
 }
 
-fn child_number(parent: &str, nth: usize) -> String {
-    if parent.is_empty() { (nth + 1).to_string() } else { format!("{parent}.{}", nth + 1) }
+fn child_number(parent: &str, index: usize) -> String {
+    if parent.is_empty() { (index + 1).to_string() } else { format!("{parent}.{}", index + 1) }
 }
 
 fn label(number: &str) -> String {

@@ -158,7 +158,7 @@ fn sender(
 /// Whether a list has this address and no other sender. Entries before it may be the beginning of a display name that
 /// lacks its quotation marks.
 fn names_only(list: &[u8], address: &EmailAddress) -> bool {
-    let is_same = |other: EmailAddress| key(&other) == key(address);
+    let is_same = |other: EmailAddress| other.key() == address.key();
     let (mut all, mut has_name) = (entries(list), false);
     let Some(entry) = all.find(|entry| {
         let is_name = !entry.has_at() && !entry.is_bracketed();
@@ -240,18 +240,18 @@ fn is_own(field: &Field<'_>) -> bool {
 /// Puts each recipient of the envelope into one list of the email. Returns whether To and Cc have only addresses.
 fn read_recipients(head: &Head<'_>, envelope: &[EmailAddress], decoder: &Decoder<'_>, email: &mut Email) -> bool {
     // In reverse, so that the first spelling of an address is kept.
-    let mut left: HashMap<String, &EmailAddress> = envelope.iter().rev().map(|it| (key(it), it)).collect();
+    let mut left: HashMap<String, &EmailAddress> = envelope.iter().rev().map(|it| (it.key(), it)).collect();
     let (is_single, mut has_only_addresses) = (left.len() == 1, true);
     for (name, list) in [("To", &mut email.to), ("Cc", &mut email.cc)] {
         for entry in head.all(name).flat_map(entries) {
             let named = entry.address();
             has_only_addresses &= named.is_some();
-            if let Some(address) = named.and_then(|named| left.remove(&key(&named))) {
+            if let Some(address) = named.and_then(|named| left.remove(&named.key())) {
                 list.push(Mailbox { name: entry.name(decoder), address: address.clone() });
             }
         }
     }
-    let unnamed = envelope.iter().filter(|address| left.remove(&key(address)).is_some());
+    let unnamed = envelope.iter().filter(|address| left.remove(&address.key()).is_some());
     let list = if is_single { &mut email.to } else { &mut email.bcc };
     list.extend(unnamed.map(|address| Mailbox { name: None, address: address.clone() }));
     has_only_addresses
@@ -261,7 +261,7 @@ fn read_recipients(head: &Head<'_>, envelope: &[EmailAddress], decoder: &Decoder
 pub(super) fn reply_to(head: &Head<'_>, decoder: &Decoder<'_>) -> impl Iterator<Item = Mailbox> {
     let mut seen = HashSet::new();
     head.all("Reply-To").flat_map(entries).filter_map(move |entry| {
-        let address = entry.address().filter(|address| seen.insert(key(address)))?;
+        let address = entry.address().filter(|address| seen.insert(address.key()))?;
         Some(Mailbox { name: entry.name(decoder), address })
     })
 }
@@ -279,11 +279,11 @@ fn other_addresses(head: &Head<'_>, email: &Email) -> Vec<EmailAddress> {
         has_ending && !matches!(name.as_str(), "from" | "in-reply-to") && !is_removed(field)
     };
     let mailboxes = email.recipients().map(|(_, mailbox)| mailbox).chain(&email.reply_to).chain([&email.from]);
-    let mut seen: HashSet<String> = mailboxes.map(|mailbox| key(&mailbox.address)).collect();
+    let mut seen: HashSet<String> = mailboxes.map(|mailbox| mailbox.address.key()).collect();
     let named = head.fields.iter().filter(has_addresses).flat_map(|field| {
         entries(field.value).filter_map(|entry| entry.address()).chain(words_that_are_addresses(field.value))
     });
-    named.filter(|address| seen.insert(key(address))).take(MAX_OTHER_ADDRESSES + 1).collect()
+    named.filter(|address| seen.insert(address.key())).take(MAX_OTHER_ADDRESSES + 1).collect()
 }
 
 /// Finds the addresses of a malformed list too, and those in display names.
@@ -370,11 +370,6 @@ fn has_long_line(mut text: &[u8]) -> bool {
         text = &text[end + 1..];
     }
     false
-}
-
-/// What equal addresses have in common. RFC 5321 makes local parts case-sensitive, but real mailboxes are not.
-fn key(address: &EmailAddress) -> String {
-    address.key()
 }
 
 fn violation(field: &str, description: &str) -> Violation {

@@ -91,7 +91,7 @@ impl ConversionCache {
 
 impl Forms {
     fn make(&self, message: &Arc<Message>, can: &Capabilities) -> Result<Form, ConversionError> {
-        if let Some(form) = mended(message, can) {
+        if let Some(form) = repaired_original(message, can) {
             return Ok(form);
         }
         let convert = || {
@@ -178,8 +178,9 @@ pub(super) fn needs_form(email: &Email, can: &Capabilities) -> bool {
 }
 
 /// The original with the headers that the provider carries; `None` if it needs the converted form.
-fn mended(message: &Message, can: &Capabilities) -> Option<Form> {
-    let (original, repairs) = eml::mend(&message.email, can.originals?, |name| can.repeated_headers.carries(name))?;
+fn repaired_original(message: &Message, can: &Capabilities) -> Option<Form> {
+    let (original, repairs) =
+        eml::repair_headers(&message.email, can.originals?, |name| can.repeated_headers.carries(name))?;
     let takes_files = || eml::file_names(&original).iter().all(|name| can.attachments.take(name));
     if can.attachments != AttachmentNames::Any && !takes_files() {
         return None;

@@ -59,7 +59,7 @@ async fn a_server_gets_the_original_if_it_offers_what_that_needs_and_is_asked_fo
         assert_eq!(envelope, expected, "{extensions} {requirement:?}");
         match parameters {
             Some(_) => assert_eq!(content, message.email.original().unwrap().mime, "{extensions} {requirement:?}"),
-            None if requirement == Utf8Headers => original::assert_mended(&content, &message),
+            None if requirement == Utf8Headers => original::assert_subject_encoded(&content, &message),
             None => original::assert_converted(&content, &message.id.to_string(), requirement),
         }
     }

@@ -104,7 +104,7 @@ pub fn assert_converted(written: &[u8], id: &str, requirement: Requirement) {
 
 /// Checks that MIME is the original of a message with [`Requirement::Utf8Headers`], except for an encoded subject.
 #[track_caller]
-pub fn assert_mended(written: &[u8], message: &Message) {
+pub fn assert_subject_encoded(written: &[u8], message: &Message) {
     let original = std::str::from_utf8(&message.email.original().unwrap().mime).unwrap();
     let subject = subject(Requirement::Utf8Headers);
     let encoded = format!("=?utf-8?b?{}?=", BASE64_STANDARD.encode(subject));

@@ -30,7 +30,7 @@ fn gets_original(subject: &Subject, requirement: Requirement) -> bool {
 }
 
 /// Whether it gets the original with its subject in ASCII.
-fn gets_mended(subject: &Subject, requirement: Requirement) -> bool {
+fn gets_encoded_subject(subject: &Subject, requirement: Requirement) -> bool {
     matches!(subject.kind, "mailgun" | "ses") && requirement == Requirement::Utf8Headers
 }
 
@@ -89,7 +89,9 @@ async fn a_provider_gets_the_original_if_it_can_carry_it_and_else_every_part() {
                 mime if gets_original(subject, requirement) => {
                     assert_eq!(mime.unwrap(), message.email.original().unwrap().mime, "{}", subject.kind);
                 }
-                Some(mime) if gets_mended(subject, requirement) => original::assert_mended(&mime, &message),
+                Some(mime) if gets_encoded_subject(subject, requirement) => {
+                    original::assert_subject_encoded(&mime, &message)
+                }
                 Some(mime) => original::assert_converted(&mime, &message.id.to_string(), requirement),
                 None => assert_fields(subject, &request, requirement),
             }
@@ -130,8 +132,8 @@ async fn the_body_of_a_signed_email_is_sent_as_it_is_or_not_at_all() {
             if gets_original(subject, requirement) {
                 assert_eq!(verdict.class, OutcomeClass::Accepted, "{}", subject.kind);
                 assert_eq!(mime(subject, &peer.request().await).unwrap(), message.email.original().unwrap().mime);
-            } else if gets_mended(subject, requirement) {
-                original::assert_mended(&mime(subject, &peer.request().await).unwrap(), &message);
+            } else if gets_encoded_subject(subject, requirement) {
+                original::assert_subject_encoded(&mime(subject, &peer.request().await).unwrap(), &message);
             } else {
                 assert_eq!(verdict.class, OutcomeClass::UnfitHere, "{}", subject.kind);
                 assert!(verdict.detail.ends_with("cannot be converted: a part is signed"), "{}", verdict.detail);

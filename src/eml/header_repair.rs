@@ -23,7 +23,11 @@ const NOT_ENCODABLE: [&str; 5] =
 
 /// The original of a submitted email with headers that require no more than `supported`, and what was changed.
 /// `may_repeat` gets the name of a header in lowercase. Returns `None` if other headers are not enough.
-pub fn mend(email: &Email, supported: Requirement, may_repeat: impl Fn(&str) -> bool) -> Option<(Original, Repairs)> {
+pub fn repair_headers(
+    email: &Email,
+    supported: Requirement,
+    may_repeat: impl Fn(&str) -> bool,
+) -> Option<(Original, Repairs)> {
     let original = email.original()?;
     let head = Head::read(&original.mime, OtherLine::BeginsBody)?;
     let is_carried = original.requirement <= supported;
@@ -31,9 +35,9 @@ pub fn mend(email: &Email, supported: Requirement, may_repeat: impl Fn(&str) -> 
         return None;
     }
     let decoder = Decoder::new(&original.mime);
-    let mut mender = Mender { email, decoder, supported, headers: Vec::new(), repairs: Repairs::new() };
-    mender.write_all(&head, may_repeat)?;
-    let Mender { headers, repairs, .. } = mender;
+    let mut writer = HeaderWriter { email, decoder, supported, headers: Vec::new(), repairs: Repairs::new() };
+    writer.write_all(&head, may_repeat)?;
+    let HeaderWriter { headers, repairs, .. } = writer;
     if repairs.is_empty() {
         return is_carried.then(|| (original.clone(), repairs));
     }
@@ -50,7 +54,7 @@ pub fn file_names(original: &Original) -> Vec<String> {
 }
 
 /// The headers as far as they are written.
-struct Mender<'a> {
+struct HeaderWriter<'a> {
     email: &'a Email,
     decoder: Decoder<'a>,
     supported: Requirement,
@@ -58,7 +62,7 @@ struct Mender<'a> {
     repairs: Repairs,
 }
 
-impl Mender<'_> {
+impl HeaderWriter<'_> {
     fn write_all(&mut self, head: &Head<'_>, may_repeat: impl Fn(&str) -> bool) -> Option<()> {
         let is_repeated = |name: &str| head.all(name).count() > 1 && !may_repeat(&name.to_ascii_lowercase());
         let rewritten: Vec<&str> =
@@ -120,7 +124,7 @@ impl Mender<'_> {
         let mut mailboxes: Vec<Mailbox> = named
             .chain(of_envelope)
             .filter(|mailbox| mailbox.address.is_ascii() || self.supported == Requirement::Utf8Headers)
-            .filter(|mailbox| seen.insert(mailbox.address.as_str().to_lowercase()))
+            .filter(|mailbox| seen.insert(mailbox.address.key()))
             .collect();
         if name == "From" {
             mailboxes = vec![self.email.from.clone()];
@@ -161,10 +165,10 @@ mod tests {
     const TOP: &str = "Date: Mon, 5 Jan 2026 10:00:00 +0100\r\nMessage-ID: <1@shop>\r\nFrom: a@shop.example\r\n";
 
     /// The headers after the usual ones, for a provider that takes only ASCII and no header twice.
-    fn mended(headers: &[u8], body: &str) -> Option<(String, Vec<Repair>)> {
+    fn repaired(headers: &[u8], body: &str) -> Option<(String, Vec<Repair>)> {
         let data = [TOP.as_bytes(), headers, b"\r\n\r\n", body.as_bytes()].concat();
         let draft = checked(&config::Policy::default(), &request(&["ada@example.com"], data)).expect("it is accepted");
-        let (original, repairs) = mend(&draft.email, Requirement::SevenBit, |_| false)?;
+        let (original, repairs) = repair_headers(&draft.email, Requirement::SevenBit, |_| false)?;
         let mime = str::from_utf8(&original.mime).expect("ASCII");
         let headers = mime.split_once(TOP)?.1.strip_suffix(&format!("\r\n\r\n{body}\r\n")).expect("the same body");
         Some((headers.to_owned(), repairs.into_iter().collect()))
@@ -181,22 +185,22 @@ mod tests {
             (b"To: root", "To: ada@example.com", Repair::AddressHeader),
             (b"Cc: K\xf6ln <b@example.com>, root", "Cc: =?utf-8?b?S8O2bG4=?= <b@example.com>", Repair::AddressHeader),
         ] {
-            assert_eq!(mended(headers, "Hello"), Some((expected.to_owned(), vec![repair])));
+            assert_eq!(repaired(headers, "Hello"), Some((expected.to_owned(), vec![repair])));
         }
-        assert_eq!(mended(b"Subject: a", "Hello"), Some(("Subject: a".to_owned(), Vec::new())));
+        assert_eq!(repaired(b"Subject: a", "Hello"), Some(("Subject: a".to_owned(), Vec::new())));
     }
 
     #[test]
     fn a_word_that_is_too_long_for_a_line_is_encoded() {
-        let (headers, repairs) = mended(format!("Subject: {}", "a".repeat(2_000)).as_bytes(), "b").expect("mended");
+        let (headers, repairs) = repaired(format!("Subject: {}", "a".repeat(2_000)).as_bytes(), "b").expect("repaired");
         assert!(headers.lines().all(|line| line.len() <= 78), "{headers}");
         assert_eq!(repairs, [Repair::EncodedHeader]);
     }
 
     #[test]
     fn a_body_and_what_describes_it_need_a_conversion() {
-        assert_eq!(mended(b"Subject: a", "Köln"), None);
-        assert_eq!(mended(b"Subject: a", &"a".repeat(999)), None);
-        assert_eq!(mended("Content-Type: text/csv; name=Köln.csv".as_bytes(), "a;b"), None);
+        assert_eq!(repaired(b"Subject: a", "Köln"), None);
+        assert_eq!(repaired(b"Subject: a", &"a".repeat(999)), None);
+        assert_eq!(repaired("Content-Type: text/csv; name=Köln.csv".as_bytes(), "a;b"), None);
     }
 }
