@@ -68,9 +68,9 @@ pub(super) fn as_html(bodies: &[&Body]) -> String {
     pages.collect::<Vec<_>>().join("\n")
 }
 
-/// How many bytes a text gains at most when [`as_html`] escapes it.
-pub(super) fn growth_as_html(text: &str) -> usize {
-    4 * text.bytes().filter(|byte| matches!(byte, b'&' | b'<' | b'>' | b'\n')).count()
+/// The most bytes that a text has after [`as_html`] has escaped it.
+pub(super) fn escaped_length(text: &str) -> usize {
+    text.len() + 4 * text.bytes().filter(|byte| matches!(byte, b'&' | b'<' | b'>' | b'\n')).count()
 }
 
 /// Decodes the bodies among these parts.

@@ -19,8 +19,8 @@ use crate::{
     policy::{self, DraftAttachment, PartRole, filled},
 };
 
-/// How many bytes texts may gain as HTML, besides half of their size.
-const MAX_GROWTH_BYTES: usize = 16 * 1024;
+/// The most bytes that texts may add to the HTML. Escaping makes a text up to five times as large.
+const MAX_ESCAPED_BYTES: usize = 1024 * 1024;
 
 /// The longest file name in bytes, as in most file systems.
 const MAX_FILENAME: usize = 255;
@@ -50,7 +50,7 @@ pub(super) fn read(parts: &[Part], repairs: &mut Repairs) -> Option<Content> {
     let is_alone = |(index, body): &Numbered| {
         parts[*index].alternative.is_none_or(|around| !forms.contains(&(around, !body.is_html())))
     };
-    let attached_texts = take_growing_texts(&mut bodies, is_alone);
+    let attached_texts = take_large_texts(&mut bodies, is_alone);
     repairs.extend((!attached_texts.is_empty()).then_some(Repair::TextAttached));
     let of_kind = |is_html: bool| bodies.iter().filter(move |it| it.1.is_html() == is_html || is_alone(it));
     let text = bodies::as_text(&of_kind(false).map(|(_, body)| body).collect::<Vec<_>>());
@@ -109,15 +109,14 @@ fn keep_last_alternatives(parts: &[Part], bodies: &mut Vec<Numbered>) -> bool {
     bodies.len() < count
 }
 
-/// Takes out the texts that belong to the HTML too, as files, if escaping would multiply their size.
-fn take_growing_texts(bodies: &mut Vec<Numbered>, is_alone: impl Fn(&Numbered) -> bool) -> Vec<DraftAttachment> {
+/// Takes out the texts that belong to the HTML too, as files, if they would add too much to it.
+fn take_large_texts(bodies: &mut Vec<Numbered>, is_alone: impl Fn(&Numbered) -> bool) -> Vec<DraftAttachment> {
     if !bodies.iter().any(|(_, body)| body.is_html()) {
         return Vec::new();
     }
     let is_escaped = |body: &Numbered| !body.1.is_html() && is_alone(body);
-    let texts = || bodies.iter().filter(|body| is_escaped(body)).map(|(_, body)| body.as_str());
-    let (size, growth): (usize, usize) = (texts().map(str::len).sum(), texts().map(bodies::growth_as_html).sum());
-    if growth <= size / 2 + MAX_GROWTH_BYTES {
+    let texts = bodies.iter().filter(|body| is_escaped(body)).map(|(_, body)| body.as_str());
+    if texts.map(bodies::escaped_length).sum::<usize>() <= MAX_ESCAPED_BYTES {
         return Vec::new();
     }
     let file = |(_, Body::Text(text) | Body::Html(text)): Numbered| DraftAttachment {

@@ -6,18 +6,18 @@ use mail_parser::{DateTime, MimeHeaders as _};
 
 use super::{
     content::{self, Content},
-    fields::{Head, OtherLine},
+    fields::{Field, Head, OtherLine},
     headers::Decoder,
     on_one_line,
     structure::{Part, Reader, SMIME},
-    submitted::{MAX_SUBJECT_BYTES, reply_to, subject},
+    submitted::{MAX_SUBJECT_BYTES, REPAIRED, reply_to, subject},
 };
 use crate::{
     message::{
         ConversionError, Converted, Email, EmailHeader, HeaderKind, MAX_TOKEN, Origin, Original, Repair, Repairs,
         unfold,
     },
-    policy::{self, DraftHeader, MAX_HEADER_BYTES, MAX_HEADERS, MAX_SUBJECT},
+    policy::{self, MAX_HEADER_BYTES, MAX_HEADERS, MAX_SUBJECT},
 };
 
 /// The most bytes of a header that is decoded. `SendEmail` refuses a larger one, however it was encoded.
@@ -65,7 +65,7 @@ fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decod
     let head = Head::read(&original.mime, OtherLine::BeginsBody)?;
     let mut repairs = Repairs::new();
     let Content { text, html, attachments } = content::read(parts, &mut repairs)?;
-    let headers = within_limits(headers(&head, decoder), &mut repairs);
+    let headers = headers(&head, decoder, &mut repairs);
     // The subject and the mailboxes were read when the email was accepted.
     let is_subject_cut = head.first("Subject").is_some_and(|value| value.len() > MAX_SUBJECT_BYTES)
         || subject(&head, decoder).chars().count() > MAX_SUBJECT;
@@ -94,22 +94,29 @@ fn protection(part: &Part) -> Option<ConversionError> {
     }
 }
 
-/// The headers that `SendEmail` would accept, decoded.
-fn headers(head: &Head<'_>, decoder: &Decoder<'_>) -> Vec<EmailHeader> {
-    let headers = head.fields.iter().filter(|field| field.value.len() <= MAX_ENCODED_BYTES).map(|field| {
-        let written = decoder.utf8(field.value);
-        let value = match HeaderKind::of(field.name) == HeaderKind::Text || written.contains("=?") {
-            true => on_one_line(&decoder.text(field.value)),
-            false => unfold(written.trim()),
-        };
-        DraftHeader { name: field.name.to_owned(), value }
-    });
-    headers.filter_map(|header| policy::accepted_header(&header)).collect()
+/// The custom headers that `SendEmail` would accept, decoded.
+fn headers(head: &Head<'_>, decoder: &Decoder<'_>, repairs: &mut Repairs) -> Vec<EmailHeader> {
+    let custom = head.fields.iter().filter(|field| policy::is_custom_header(field.name) && !field.is(REPAIRED));
+    let custom: Vec<&Field<'_>> = custom.filter(|field| !field.value.trim_ascii().is_empty()).collect();
+    let headers = within_limits(custom.iter().filter_map(|field| header(field, decoder)).collect());
+    if headers.len() < custom.len() {
+        repairs.insert(Repair::HeaderLeftOut);
+    }
+    headers
+}
+
+fn header(field: &Field<'_>, decoder: &Decoder<'_>) -> Option<EmailHeader> {
+    if field.value.len() > MAX_ENCODED_BYTES {
+        return None;
+    }
+    let written = decoder.utf8(field.value);
+    let is_text = HeaderKind::of(field.name) == HeaderKind::Text || written.contains("=?");
+    let value = if is_text { on_one_line(&decoder.text(field.value)) } else { unfold(written.trim()) };
+    policy::accepted_header(field.name, &value)
 }
 
 /// As many headers as `SendEmail` would accept, in their order. Extensions (`X-…`) are left out first.
-fn within_limits(headers: Vec<EmailHeader>, repairs: &mut Repairs) -> Vec<EmailHeader> {
-    let count = headers.len();
+fn within_limits(headers: Vec<EmailHeader>) -> Vec<EmailHeader> {
     let mut headers: Vec<(usize, EmailHeader)> = headers.into_iter().enumerate().collect();
     headers.sort_by_key(|(_, header)| header.name.starts_with("X-") || header.name.starts_with("x-"));
     let mut free_bytes = MAX_HEADER_BYTES;
@@ -120,7 +127,6 @@ fn within_limits(headers: Vec<EmailHeader>, repairs: &mut Repairs) -> Vec<EmailH
     });
     headers.truncate(MAX_HEADERS);
     headers.sort_by_key(|(index, _)| *index);
-    repairs.extend((headers.len() < count).then_some(Repair::HeaderLeftOut));
     headers.into_iter().map(|(_, header)| header).collect()
 }
 

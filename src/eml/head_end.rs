@@ -3,7 +3,10 @@
 use memchr::memmem;
 
 use super::fields::{self, Head, OtherLine};
-use crate::policy::{Violation, own_headers};
+use crate::{
+    message::Repair,
+    policy::{Violation, own_headers},
+};
 
 /// How much of a body may be headers that an empty line in a value has cut off.
 pub(super) const MAX_CUT_OFF_BYTES: usize = 16 * 1024;
@@ -24,11 +27,18 @@ pub(super) fn read_head(data: &[u8]) -> Result<Head<'_>, Violation> {
     Ok(head)
 }
 
+/// The email after the repair that it needs if its headers end early; `None` if it needs none.
+pub(super) fn repair(head: &Head<'_>) -> Option<(Vec<u8>, Repair)> {
+    match rejoined(head) {
+        Some(email) => Some((email, Repair::BrokenHeader)),
+        None => without_bcc(head).map(|email| (email, Repair::HeaderLeftOut)),
+    }
+}
+
 /// The email with each line among its headers that is not a header as a continuation of the header before it. Returns
 /// `None` unless such a line has cut off a header that hardly any text has.
-pub(super) fn rejoined(head: &Head<'_>) -> Option<Vec<u8>> {
-    let is_telling = |line: &[u8]| ["Bcc:", "MIME-Version:", own_headers::PREFIX].iter().any(|it| begins(line, it));
-    let (last, _) = cut_off(head).enumerate().filter(|(_, line)| is_telling(line)).last()?;
+fn rejoined(head: &Head<'_>) -> Option<Vec<u8>> {
+    let (last, _) = cut_off(head).enumerate().filter(|(_, line)| is_rare_in_text(line)).last()?;
     let mut email: Vec<u8> = head.fields.iter().flat_map(|field| field.bytes).copied().collect();
     let mut copied = 0;
     for line in cut_off(head).take(last) {
@@ -44,9 +54,29 @@ pub(super) fn rejoined(head: &Head<'_>) -> Option<Vec<u8>> {
     Some(email)
 }
 
-/// Whether recipients would see a header Bcc as text.
-pub(super) fn shows_bcc(head: &Head<'_>) -> bool {
-    cut_off(head).any(|line| begins(line, "Bcc:"))
+fn is_rare_in_text(line: &[u8]) -> bool {
+    is_bcc(line) || begins(line, "MIME-Version:") || begins(line, own_headers::PREFIX)
+}
+
+fn is_bcc(line: &[u8]) -> bool {
+    fields::name(line).is_some_and(|(name, _)| name.eq_ignore_ascii_case("Bcc"))
+}
+
+/// An email that has no headers, without the header Bcc that recipients would see as text; `None` if it has none.
+fn without_bcc(head: &Head<'_>) -> Option<Vec<u8>> {
+    if !cut_off(head).any(is_bcc) {
+        return None;
+    }
+    let (mut email, mut read_bytes, mut is_in_bcc) = (b"\r\n".to_vec(), 0, false);
+    for line in cut_off(head) {
+        is_in_bcc = is_bcc(line) || (is_in_bcc && matches!(line.first(), Some(b' ' | b'\t')));
+        if !is_in_bcc {
+            email.extend_from_slice(line);
+        }
+        read_bytes += line.len();
+    }
+    email.extend_from_slice(&head.body()[read_bytes..]);
+    Some(email)
 }
 
 /// Whether a line of the text is the header that marks a sensitive email. Any value but `false` counts, since a

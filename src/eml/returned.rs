@@ -15,17 +15,22 @@ use crate::policy::{PartRole, Policy};
 /// What stands in place of a part.
 const NOTICE: &str = "Content-Type: text/plain\r\n\r\n[A part of the returned email was left out: it may not be sent.]";
 
-/// The email without the returned parts that the policy refuses; `None` if it has none, or if it is signed. `parts` are
-/// those of `mime`.
+/// The email without the returned parts that the policy refuses; `None` if it has none. Signed parts stay as
+/// they are. `parts` are those of `mime`.
 pub(super) fn without_refused(mime: &Bytes, parts: &[Part], decoder: &Decoder<'_>, policy: &Policy) -> Option<Bytes> {
     let check = Check { decoder, policy };
     let returned = parts.iter().filter(|part| part.role == Some(PartRole::Report) && part.is_email());
     let replacements: Vec<_> = returned
-        .filter(|part| !check.allows(part, false))
+        .filter(|part| !is_signed(part, parts) && !check.allows(part, false))
         .map(|part| (place(mime, &part.text), check.allowed_rest(part).unwrap_or_else(|| NOTICE.into())))
         .collect();
-    let is_signed = || parts.iter().any(|part| part.description.essence == "multipart/signed");
-    (!replacements.is_empty() && !is_signed()).then(|| replaced(mime, replacements))
+    (!replacements.is_empty()).then(|| replaced(mime, replacements))
+}
+
+/// Whether a signature among the parts covers this one.
+fn is_signed(part: &Part, parts: &[Part]) -> bool {
+    let mut signed = parts.iter().filter(|around| around.description.essence == "multipart/signed");
+    signed.any(|around| around.text.as_ptr_range().contains(&part.text.as_ptr()))
 }
 
 struct Check<'a> {

@@ -45,7 +45,11 @@ const MAX_OWN_BYTES: usize = 8 * 1024;
 const SENDERS: [&str; 3] = ["Sender", "Resent-From", "Resent-Sender"];
 
 /// The header that names a repair in the original, for the history. It is near the top.
-const REPAIRED: &str = "X-Repaired-By-Postrider";
+pub(super) const REPAIRED: &str = "X-Repaired-By-Postrider";
+
+/// The repairs that this header names.
+const NOTED_REPAIRS: [Repair; 4] =
+    [Repair::BrokenHeader, Repair::HeaderLeftOut, Repair::FromRewritten, Repair::ReturnedPart];
 
 /// Repairs a submitted email, and reads it for the policy. `id` and `now` are written into its headers. The bodies are
 /// decoded only for an idempotency key, or if the email is larger than the policy allows and their size matters.
@@ -66,21 +70,15 @@ pub fn read_submitted(
 pub fn repairs_at_intake(original: &Original) -> Repairs {
     let top = &original.mime[..original.mime.len().min(512)];
     let notes = memmem::find_iter(top, REPAIRED.as_bytes()).map(|at| &top[at..]);
-    let named = |note: &[u8]| {
-        let repairs = [Repair::BrokenHeader, Repair::ReturnedPart];
-        repairs.into_iter().find(|repair| note.starts_with(note_of(*repair).as_bytes()))
-    };
+    let named = |note: &[u8]| NOTED_REPAIRS.into_iter().find(|repair| note.starts_with(note_of(*repair).as_bytes()));
     notes.filter_map(named).collect()
 }
 
 fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Policy) -> Result<MimeDraft, Violation> {
     let data = with_crlf(&request.data);
     let head = read_head(&data)?;
-    let rejoined = head_end::rejoined(&head);
-    let head = rejoined.as_deref().map_or(Ok(head), read_head)?;
-    if head_end::shows_bcc(&head) {
-        return Err(violation("Bcc", "follows a line that is not a header, so recipients would see it as text"));
-    }
+    let (with_whole_head, head_repair) = head_end::repair(&head).unzip();
+    let head = with_whole_head.as_deref().map_or(Ok(head), read_head)?;
     let decoder = Decoder::new(&data);
     let mail_from = EmailAddress::parse(&request.mail_from);
     let (from, is_from_kept) = sender(&head, &mail_from, &decoder)?;
@@ -92,8 +90,9 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     email.subject = subject(&head, &decoder).chars().take(MAX_SUBJECT).collect();
 
     let mut mime = repaired(&head, &email.from, is_from_kept, id, now);
-    if rejoined.is_some() {
-        mime = noted(&mime, Repair::BrokenHeader);
+    let from_repair = (!is_from_kept && head.first("From").is_some()).then_some(Repair::FromRewritten);
+    for repair in head_repair.into_iter().chain(from_repair) {
+        mime = noted(&mime, repair);
     }
     let (mut reader, parts) = read_parts(&mut mime, &decoder, policy)?;
     if matches!(data, Cow::Owned(_)) {

@@ -10,6 +10,8 @@ pub type Repairs = BTreeSet<Repair>;
 pub enum Repair {
     /// A line break in a header had ended the headers early.
     BrokenHeader,
+    /// From had no valid address, or occurred several times.
+    FromRewritten,
     /// A report returned an email with a part that the policy refuses.
     ReturnedPart,
     /// A line of a header had more than 998 bytes.
@@ -20,7 +22,7 @@ pub enum Repair {
     AddressHeader,
     /// A header occurred several times.
     RepeatedHeader,
-    /// A header was past a limit.
+    /// A header was past a limit, had an invalid value, or would have shown hidden recipients.
     HeaderLeftOut,
     /// A provider that takes originals could not carry this one.
     Converted,
@@ -30,7 +32,7 @@ pub enum Repair {
     Charset,
     /// The email had several alternatives of one type.
     Alternatives,
-    /// A text beside the HTML would have grown too much as HTML.
+    /// A text beside the HTML was too large to be copied into it.
     TextAttached,
     /// The subject was too long for a field.
     SubjectCut,
@@ -59,6 +61,7 @@ impl Repair {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::BrokenHeader => "broken header joined",
+            Self::FromRewritten => "From rewritten",
             Self::ReturnedPart => "part of the returned email left out",
             Self::FoldedHeader => "long header folded",
             Self::EncodedHeader => "header encoded",

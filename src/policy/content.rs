@@ -81,12 +81,18 @@ fn is_listed(name: &str, names: &[&str], families: &[&str]) -> bool {
     names.iter().any(|listed| listed.eq_ignore_ascii_case(name)) || families.iter().any(begins_with)
 }
 
-/// The header as it is sent, if a caller may set it to this value.
-pub(crate) fn accepted_header(DraftHeader { name, value }: &DraftHeader) -> Option<EmailHeader> {
+/// Whether a caller may set a header of this name.
+pub(crate) fn is_custom_header(name: &str) -> bool {
     let mut violations = Violations::default();
     check_name("", name, &mut violations);
+    violations.is_empty()
+}
+
+/// A custom header as it is sent; `None` if its value is invalid.
+pub(crate) fn accepted_header(name: &str, value: &str) -> Option<EmailHeader> {
+    let mut violations = Violations::default();
     let value = parse_value("", name, value, &mut violations);
-    violations.is_empty().then(|| EmailHeader { name: name.clone(), value })
+    violations.is_empty().then(|| EmailHeader { name: name.to_owned(), value })
 }
 
 pub(super) fn parse(drafts: Vec<DraftHeader>, violations: &mut Violations) -> Vec<EmailHeader> {

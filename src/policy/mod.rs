@@ -24,7 +24,8 @@ pub use self::submitted::{DraftPart, MAX_OTHER_ADDRESSES, MimeDraft, MimeRequest
 use self::{attachments::AttachmentRules, mailboxes::RecipientAllowlist, media_type::AllowedTypes};
 pub(crate) use self::{
     content::{
-        MAX_HEADERS, MAX_SUBJECT, MAX_TOTAL_BYTES as MAX_HEADER_BYTES, accepted_header, is_provider_instruction,
+        MAX_HEADERS, MAX_SUBJECT, MAX_TOTAL_BYTES as MAX_HEADER_BYTES, accepted_header, is_custom_header,
+        is_provider_instruction,
     },
     mailboxes::{DomainPatterns, MAX_DISPLAY_NAME, MAX_REPLY_TO},
     submitted::{content_type_of, own_headers},

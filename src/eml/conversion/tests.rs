@@ -170,7 +170,7 @@ fn what_a_mail_client_can_show_is_repaired() {
     let file = |headers: &str| multipart("mixed", &[TEXT, &format!("Content-Type: text/csv{headers}")]);
     let with_footer = multipart("mixed", &[HTML, "\nFooter"]);
     let (long_name, cut_name) = (format!("a.{}.csv", "a".repeat(300)), format!("a_{}.csv (text/csv)", "a".repeat(249)));
-    let ampersands = format!("\n{}", "&".repeat(10_000));
+    let ampersands = format!("\n{}", "&".repeat(220_000));
     for (data, expected, repair) in [
         (text("; charset=utf-8", b"Gr\xc3\xbcn \xfc"), ["Grün \u{fffd}", "", ""], Some(Repair::Charset)),
         (text("; charset=utf-8", b"K\xf6ln"), ["Köln", "", ""], Some(Repair::Charset)),
@@ -199,6 +199,8 @@ fn what_a_mail_client_can_show_is_repaired() {
             Some(Repair::Report),
         ),
         (format!("Subject: {}\n{TEXT}", "a".repeat(999)), ["Hello\n", "", ""], Some(Repair::SubjectCut)),
+        (format!("X-A: {}\n{TEXT}", "a".repeat(2_001)), ["Hello\n", "", ""], Some(Repair::HeaderLeftOut)),
+        (format!("X-A:\nReceived: by a\n{TEXT}"), ["Hello\n", "", ""], None),
     ] {
         let email = converted(&data);
         assert_eq!(content(&email), expected, "{data}");

@@ -105,8 +105,9 @@ fn bcc_never_becomes_text() {
     for (start, expected) in [("\n", ""), ("Subject: a\nfolded wrongly\n", "Subject: a\r\n folded wrongly\r\n")] {
         assert_eq!(repaired_text(&format!("{start}{email}")), format!("{noted}{expected}{COMPLETE}\r\na\r\n"));
     }
-    let found = refusal(&config::Policy::default(), &to_ada(format!("no header\n{email}")));
-    assert!(found.starts_with("Bcc: follows a line that is not a header"), "{found}");
+    let text = repaired_text("no header\nBCC : bob@example.com,\n cy@example.com\nA: b\n c\n\nd\n");
+    assert!(text.starts_with("X-Repaired-By-Postrider: headers left out\r\n"), "{text}");
+    assert!(text.ends_with("\r\n\r\nno header\r\nA: b\r\n c\r\n\r\nd\r\n"), "{text}");
     assert!(repaired_text("From today\nPrice: 5\n").ends_with("\r\n\r\nFrom today\r\nPrice: 5\r\n"));
     assert!(repaired_text("Subject: a\n\nBcc: quoted\n").ends_with("\r\n\r\nBcc: quoted\r\n"));
 }
@@ -164,7 +165,8 @@ fn missing_headers_are_added_on_top() {
         ),
         ("From: Jörg <root>\n\na\n", "From: =?utf-8?b?SsO2cmc=?= <bounce@shop.example>\r\n\r\na\r\n"),
     ] {
-        assert_eq!(repaired_text(submitted), format!("{added}{expected}"), "{submitted:?}");
+        let note = if submitted.starts_with("From:") { "X-Repaired-By-Postrider: From rewritten\r\n" } else { "" };
+        assert_eq!(repaired_text(submitted), format!("{note}{added}{expected}"), "{submitted:?}");
     }
 }
 

@@ -1,7 +1,9 @@
 //! Valid emails, damaged as real programs do. Each is refused for a reason that no repair helps with, or arrives at every
 //! kind of provider.
+//!
+//! The cases are always the same. `POSTRIDER_DAMAGE_SEED` chooses others.
 
-use std::{collections::HashSet, slice};
+use std::{collections::HashSet, env, slice};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use mail_parser::MessageParser;
@@ -31,6 +33,7 @@ use crate::{
 };
 
 const CASES: usize = 150;
+const SEED: u64 = 1;
 const GREETING: &str = "Your order is on its way.";
 const PDF: &[u8] = b"%PDF-1.7\n\0\xff";
 const PROGRAM: &str = "Content-Type: application/pdf\nContent-Transfer-Encoding: base64\n\nTVqQAAMAAAAEAAAA";
@@ -138,6 +141,10 @@ const REPAIRABLE: &[Damage] = &[
     |it| it.set("Subject", "label=value ".repeat(100)),
     |it| it.set("Subject", "a".repeat(1_100)),
     |it| it.set("Subject", "Grüße"),
+    |it| {
+        it.set("Subject", "Grüße");
+        it.parts[0].extend(b"M\xfcller\n");
+    },
     |it| it.set("Subject", b"=?iso-8859-1?Q?Gr\xfc\xdfe?="),
     |it| it.set("Subject", "One line\nand another\nBcc: archive@example.com"),
     |it| it.set("From", "root (Cron Daemon)"),
@@ -179,6 +186,10 @@ fn sign(specimen: &mut Specimen) {
     specimen.attach(format!("Content-Type: multipart/signed; boundary=s\n\n--s\n\nSigned.\n--s\n{signature}\n--s--"));
 }
 
+fn is_signed(case: usize) -> bool {
+    case >= REPAIRABLE.len() && case % 10 == 1
+}
+
 /// Each kind of damage alone, and then several at a time. One in ten has a reason to be refused, and one is signed.
 fn damaged(case: usize, rng: &mut StdRng) -> (Specimen, Option<&'static str>) {
     let mut specimen = Specimen::new();
@@ -193,7 +204,7 @@ fn damaged(case: usize, rng: &mut StdRng) -> (Specimen, Option<&'static str>) {
     if let Some((damage, _)) = refused {
         damage(&mut specimen);
     }
-    if case % 10 == 1 {
+    if is_signed(case) {
         sign(&mut specimen);
     }
     (specimen, refused.map(|(_, reason)| reason))
@@ -208,7 +219,7 @@ async fn a_damaged_email_is_refused_for_a_good_reason_or_sent_by_every_kind_of_p
     }
     let server = SmtpPeer::start((0..CASES).map(|_| Script::default().on("EHLO", say("250 peer")))).await;
     let relay = smtp::provider(&smtp::settings(server.address));
-    let mut rng = StdRng::seed_from_u64(40);
+    let mut rng = StdRng::seed_from_u64(env::var("POSTRIDER_DAMAGE_SEED").map_or(SEED, |seed| seed.parse().unwrap()));
     for case in 0..CASES {
         let (specimen, refusal) = damaged(case, &mut rng);
         let shown = format!("case {case}: {:.3000}", specimen.data().escape_ascii().to_string());
@@ -217,7 +228,7 @@ async fn a_damaged_email_is_refused_for_a_good_reason_or_sent_by_every_kind_of_p
             (Err(found), Some(reason)) if found.starts_with(reason) => continue,
             (found, _) => panic!("{found:?} for {shown}"),
         };
-        let is_signed = case >= REPAIRABLE.len() && case % 10 == 1;
+        let is_signed = is_signed(case);
         for (subject, account, peer) in &mut accounts {
             let shown = format!("{}, {shown}", subject.kind);
             if let Some(missing) = missing_at_all(&message.email, slice::from_ref(account.capabilities()).iter()) {

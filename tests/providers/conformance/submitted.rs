@@ -159,7 +159,7 @@ async fn an_acceptance_names_the_repairs_that_its_provider_needed() {
     let cron: Damage = |it| it.add("X-Cron-Env: <A=1>\nX-Cron-Env: <B=2>");
     let long: Damage = |it| it.set("Subject", "label ".repeat(200));
     let empty: Damage = |it| it.attach("Content-Type: text/csv; name=orders.csv\n");
-    let table: [(&Subject, Damage, &str, &str); 10] = [
+    let table: [(&Subject, Damage, &str, &str); 12] = [
         (&sendgrid::SUBJECT, cron, "repeated headers joined or left out", r#""X-Cron-Env":"<A=1>, <B=2>""#),
         (&postmark::SUBJECT, cron, "", r#""Value":"<B=2>""#),
         (&postmark::SUBJECT, long, "subject cut", r#"label la""#),
@@ -167,6 +167,8 @@ async fn an_acceptance_names_the_repairs_that_its_provider_needed() {
         (&postmark::SUBJECT, empty, "line end added to an empty file", r#""Content":"Cg==""#),
         (&graph::SUBJECT, empty, "", "orders.csv"),
         (&resend::SUBJECT, |it| it.remove("Subject"), "subject added", r#""subject":"(no subject)""#),
+        (&sendgrid::SUBJECT, |it| it.remove("Subject"), "subject added", r#""subject":"(no subject)""#),
+        (&postmark::SUBJECT, |it| it.set("From", "root"), "From rewritten", r#""From":"shop@example.com""#),
         (&resend::SUBJECT, |it| it.set("Subject", "a\nb\nBcc: c@example.com"), "broken header joined", r#""a b""#),
         (
             &ses::SUBJECT,
