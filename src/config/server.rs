@@ -31,7 +31,7 @@ section! {
         handshake_timeout: Duration = 10 * SECOND => within(millis(100)..=10 * MINUTE),
         /// The largest request in bytes.
         max_request_bytes: usize = 40 * 1024 * 1024 => within(64 * 1024..=GIB),
-        /// The most memory of all requests being read or answered, in bytes, decompressed and with their lists.
+        /// The most bytes of all requests in progress, decompressed and with their lists, and of large answers.
         max_inflight_bytes: usize = 256 * 1024 * 1024 => within(128 * 1024..=64 * GIB),
         /// The most bytes of content waiting to be stored; further calls get RESOURCE_EXHAUSTED.
         waiting_bytes: usize = 64 * 1024 * 1024 => within(1024 * 1024..=64 * GIB),

@@ -62,7 +62,7 @@ struct HttpPort<H> {
 
 impl<H: HttpHandler> Protocol for Arc<HttpPort<H>> {
     fn serve(&self, connection: Accepted) -> BoxFuture<'static, ()> {
-        let (port, evicted) = (self.clone(), connection.unauthenticated.given_up.clone());
+        let (port, evicted) = (self.clone(), connection.unauthenticated.evicted.clone());
         Box::pin(async move {
             evicted.run_until_cancelled(port.answer_all(connection)).await;
         })
@@ -90,5 +90,35 @@ impl<H: HttpHandler> HttpPort<H> {
         }
         connection.as_mut().graceful_shutdown();
         timeout(self.limits.last_request, connection).await.ok();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::{io::AsyncReadExt as _, net::TcpStream, time::Instant};
+
+    use super::*;
+
+    struct EmptyAnswers;
+
+    impl HttpHandler for EmptyAnswers {
+        async fn answer(&self, _: Request<Incoming>, _: &UnauthenticatedConnection) -> Response {
+            Response::default()
+        }
+
+        fn log_accept_error(&self, error: &io::Error) {
+            panic!("a connection was not accepted: {error}");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_silent_connection_is_closed() {
+        let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut silent = TcpStream::connect(socket.local_addr().unwrap()).await.unwrap();
+        let limits = HttpLimits { connections: 1, buffer_bytes: 8192, last_request: Duration::ZERO };
+        tokio::spawn(serve_http(socket, EmptyAnswers, limits, CancellationToken::new()));
+        let start = Instant::now();
+        assert_eq!(silent.read(&mut [0]).await.unwrap(), 0);
+        assert!((IDLE..CONNECTION_AGE).contains(&start.elapsed()), "{:?}", start.elapsed());
     }
 }

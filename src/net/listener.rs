@@ -17,7 +17,7 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// What a port does with its connections.
 pub(crate) trait Protocol {
-    /// Serves a connection. The future must end soon after `unauthenticated.given_up` is canceled: the accept loop
+    /// Serves a connection. The future must end soon after `unauthenticated.evicted` is canceled: the accept loop
     /// waits for it.
     fn serve(&self, connection: Accepted) -> BoxFuture<'static, ()>;
 

@@ -72,7 +72,7 @@ impl MemoryBudget {
     }
 
     /// The budget without the part that is reserved for small requests.
-    pub(crate) fn most_for_one(&self) -> usize {
+    pub(crate) fn max_for_one(&self) -> usize {
         self.limit - self.limit / KEPT_FOR_SMALL
     }
 }
@@ -91,7 +91,7 @@ impl ReservedMemory {
     /// Reserves that many bytes more.
     pub(crate) fn take(&self, bytes: usize) -> Result<(), MemoryFull> {
         let is_small = self.bytes() + bytes <= SMALL_BYTES;
-        let limit = if is_small { self.budget.limit } else { self.budget.most_for_one() };
+        let limit = if is_small { self.budget.limit } else { self.budget.max_for_one() };
         let with_these = |taken: usize| taken.checked_add(bytes).filter(|sum| *sum <= limit);
         self.budget.taken.fetch_update(Ordering::Relaxed, Ordering::Relaxed, with_these).map_err(|_| MemoryFull)?;
         self.bytes.fetch_add(bytes, Ordering::Relaxed);

@@ -45,25 +45,25 @@ struct Waiting {
 /// A connection in the list of [`UnauthenticatedConnections`], until a call is authenticated or it ends.
 #[derive(Debug)]
 pub(crate) struct UnauthenticatedConnection {
-    nth: u64,
+    number: u64,
     all: UnauthenticatedConnections,
     known: Once,
     /// Permits for open calls that need no client.
     calls: Arc<Semaphore>,
-    /// Cancelled when the connection has to make room for another.
-    pub(crate) given_up: CancellationToken,
+    /// Canceled when the connection has to make room for another.
+    pub(crate) evicted: CancellationToken,
 }
 
 impl UnauthenticatedConnections {
     /// Registers a connection.
     pub(crate) fn register(&self) -> Arc<UnauthenticatedConnection> {
-        let given_up = CancellationToken::new();
+        let evicted = CancellationToken::new();
         let mut waiting = self.0.lock();
         waiting.count += 1;
-        let nth = waiting.count;
-        waiting.ends.insert(nth, given_up.clone());
+        let number = waiting.count;
+        waiting.ends.insert(number, evicted.clone());
         let calls = Arc::new(Semaphore::new(CALLS_OF_UNAUTHENTICATED));
-        Arc::new(UnauthenticatedConnection { nth, all: self.clone(), known: Once::new(), calls, given_up })
+        Arc::new(UnauthenticatedConnection { number, all: self.clone(), known: Once::new(), calls, evicted })
     }
 
     /// A permit for a connection. If none is free, the oldest unauthenticated connection is closed for it.
@@ -78,20 +78,20 @@ impl UnauthenticatedConnections {
     fn evict_oldest(&self) -> bool {
         let mut waiting = self.0.lock();
         let first = waiting.ends.keys().next().copied();
-        first.inspect(|nth| waiting.give_up(*nth)).is_some()
+        first.inspect(|number| waiting.evict(*number)).is_some()
     }
 }
 
 impl Waiting {
-    fn give_up(&mut self, nth: u64) {
-        if let Some(end) = self.remove(nth) {
+    fn evict(&mut self, number: u64) {
+        if let Some(end) = self.remove(number) {
             end.cancel();
         }
     }
 
-    fn remove(&mut self, nth: u64) -> Option<CancellationToken> {
-        self.unfinished.remove(&nth);
-        self.ends.remove(&nth)
+    fn remove(&mut self, number: u64) -> Option<CancellationToken> {
+        self.unfinished.remove(&number);
+        self.ends.remove(&number)
     }
 }
 
@@ -100,13 +100,13 @@ impl UnauthenticatedConnection {
     /// headers, the oldest of them is closed.
     pub(crate) fn begin_headers(self: &Arc<Self>) -> UnfinishedHeaders {
         let mut waiting = self.all.0.lock();
-        if waiting.ends.contains_key(&self.nth) {
-            waiting.unfinished.insert(self.nth);
+        if waiting.ends.contains_key(&self.number) {
+            waiting.unfinished.insert(self.number);
         }
         if waiting.unfinished.len() > UNFINISHED_HEADERS
             && let Some(first) = waiting.unfinished.first().copied()
         {
-            waiting.give_up(first);
+            waiting.evict(first);
         }
         UnfinishedHeaders(self.clone())
     }
@@ -116,7 +116,7 @@ impl UnauthenticatedConnection {
     pub(crate) fn mark_authenticated(&self) {
         // Runs for each call; only the first one needs the lock.
         self.known.call_once(|| {
-            self.all.0.lock().remove(self.nth);
+            self.all.0.lock().remove(self.number);
             self.calls.add_permits(CALLS_OF_AUTHENTICATED - CALLS_OF_UNAUTHENTICATED);
         });
     }
@@ -147,7 +147,7 @@ pub(crate) struct UnfinishedHeaders(Arc<UnauthenticatedConnection>);
 
 impl Drop for UnfinishedHeaders {
     fn drop(&mut self) {
-        self.0.all.0.lock().unfinished.remove(&self.0.nth);
+        self.0.all.0.lock().unfinished.remove(&self.0.number);
     }
 }
 
@@ -167,10 +167,10 @@ mod tests {
         let _first_headers = first.begin_headers();
         let (last, others) = others.split_last().unwrap();
         let _headers: Vec<UnfinishedHeaders> = others.iter().map(UnauthenticatedConnection::begin_headers).collect();
-        let given_up = || all.iter().map(|one| one.given_up.is_cancelled()).collect::<Vec<bool>>();
-        assert!(!given_up().contains(&true));
+        let evicted = || all.iter().map(|one| one.evicted.is_cancelled()).collect::<Vec<bool>>();
+        assert!(!evicted().contains(&true));
         let _last_headers = last.begin_headers();
-        assert_eq!(given_up()[..4], [false, false, true, false]);
-        assert!(!given_up()[4..].contains(&true));
+        assert_eq!(evicted()[..4], [false, false, true, false]);
+        assert!(!evicted()[4..].contains(&true));
     }
 }

@@ -17,8 +17,8 @@ use crate::{
 /// The most bytes of a search term: more than any value in a message has.
 const WORD_LIMIT: usize = 1_000;
 
-/// What is reserved for each byte of content that is read. The content, its MIME form and an answer with both take five
-/// times its size. Text that JSON and MIME both escape takes three times as much, as requests may.
+/// What is reserved for each byte of content that is read: the content, its MIME form and an answer with both take five
+/// times its size. Escapes in JSON and MIME take more; the manual allows three times what is reserved.
 const RESERVED_PER_BYTE: usize = 5;
 
 /// Whose messages were searched, for the error about one that is missing.

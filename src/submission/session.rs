@@ -111,7 +111,7 @@ impl Session {
 
     /// Serves the connection to its end.
     pub(super) async fn serve(mut self) {
-        let (evicted, overdue) = (self.connection.unauthenticated.given_up.clone(), self.connection.overdue.clone());
+        let (evicted, overdue) = (self.connection.unauthenticated.evicted.clone(), self.connection.overdue.clone());
         let end = tokio::select! {
             biased;
             end = self.run() => end,
@@ -181,7 +181,7 @@ impl Session {
         tokio::select! {
             biased;
             _ = self.timer.within(LAST_REPLIES, closing) => {}
-            () = self.connection.unauthenticated.given_up.cancelled() => {}
+            () = self.connection.unauthenticated.evicted.cancelled() => {}
         }
     }
 

@@ -25,7 +25,7 @@ const RECIPIENT_BYTES: usize = 64;
 
 /// The most bytes of data that fit into the budget.
 pub(super) fn largest_in(memory: &MemoryBudget) -> usize {
-    memory.most_for_one() / COPIES
+    memory.max_for_one() / COPIES
 }
 
 /// An email that has begun.
@@ -105,7 +105,7 @@ impl Transaction {
     pub(super) fn finish(self) -> Result<Collected, Refusal> {
         let email = self.email?;
         // No more than one request may have, so that the largest email fits with its recipients too.
-        email.memory.grow_to((email.memory.bytes() * COPIES).min(email.memory.budget().most_for_one()))?;
+        email.memory.grow_to((email.memory.bytes() * COPIES).min(email.memory.budget().max_for_one()))?;
         Ok(email)
     }
 

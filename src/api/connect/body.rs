@@ -101,9 +101,9 @@ impl Limits {
     /// Reserves that many bytes in all.
     fn reserve(&self, bytes: usize) -> Result<(), Status> {
         let Some(memory) = &self.memory else { return Ok(()) };
-        let most = memory.budget().most_for_one();
-        if bytes > most {
-            return Err(errors::request_takes_too_much(most));
+        let max = memory.budget().max_for_one();
+        if bytes > max {
+            return Err(errors::request_takes_too_much(max));
         }
         memory.grow_to(bytes).map_err(|_| errors::requests_too_large_together())
     }

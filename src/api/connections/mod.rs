@@ -85,7 +85,7 @@ where
 {
     fn serve(&self, connection: Accepted) -> BoxFuture<'static, ()> {
         let (handshake, service) = (self.handshake.clone(), self.service.clone());
-        let (address, evicted) = (connection.address, connection.unauthenticated.given_up.clone());
+        let (address, evicted) = (connection.address, connection.unauthenticated.evicted.clone());
         Box::pin(async move {
             match evicted.run_until_cancelled(handshake.accept(connection, service)).await {
                 Some(Ok(())) => {}

@@ -121,9 +121,9 @@ pub(in crate::api) fn take_for_request(request: &[u8]) -> Result<(), Status> {
             None => request.len(),
         };
         // With such long lists the request never fits, so the caller must not retry it.
-        let most = share.budget().most_for_one();
-        if request.len() <= most && needed > most {
-            return Err(errors::request_takes_too_much(most));
+        let max = share.budget().max_for_one();
+        if request.len() <= max && needed > max {
+            return Err(errors::request_takes_too_much(max));
         }
         share.grow_to(needed).map_err(|_| errors::requests_too_large_together())
     };
