@@ -94,7 +94,11 @@ cross join lateral (
 left join lateral (
     select
         id, lane, status,
-        case when obstacle is null or status = 'IN_PROCESS' then due_at end as due_at,
+        -- As in `status.sql`.
+        case
+            when obstacle is null or status = 'IN_PROCESS' then due_at
+            when obstacle in ('CONTENT_MISSING', 'CONTENT_NOT_READ') then due_at
+        end as due_at,
         attempts, rounds, last_provider, last_class, last_code
     from pending
     where pending.id = examined.id
