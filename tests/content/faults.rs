@@ -5,15 +5,19 @@ use std::{fs, time::Duration};
 use axum::http::StatusCode;
 use postrider::{
     delivery::StepResult,
-    proto::v1::{Status, email_service_client::EmailServiceClient},
+    proto::v1::{
+        ListMessagesRequest, Status, email_service_client::EmailServiceClient,
+        operator_service_client::OperatorServiceClient,
+    },
 };
 
-use super::{TestBed, faulty_store::FaultyStore, submit};
+use super::{TestBed, faulty_store::FaultyStore};
 use crate::support::{
-    caller::{email_to, until},
-    invoice::Invoice,
+    caller::email_to,
+    invoice::{Invoice, SENDER},
     postgres::Database,
     process::Process,
+    smtp_client::SmtpClient,
 };
 
 /// Accepts invoices without sending them, each into an object of its own. Returns their IDs and objects.
@@ -32,34 +36,53 @@ async fn store_invoices(bed: &TestBed, store: &FaultyStore, count: usize) -> Vec
 #[tokio::test]
 async fn a_body_goes_to_the_database_in_time_for_the_deadline_of_its_call() {
     let (bed, store) = tokio::join!(TestBed::new(), FaultyStore::start());
-    let app = bed.start(&store.add_to(bed.setup()).submission().set("server.call_timeout", "10s")).await;
+    let setup = store.add_to(bed.setup()).submission().set("server.call_timeout", "10s");
+    let service = Process::start(&bed.database, &setup).await;
+    let mut smtp = SmtpClient::connect(service.submission_address().await).await;
     store.state().holds_uploads = true;
     let mut request = tonic::Request::new(Invoice(0).request());
     request.set_timeout(Duration::from_secs(5));
-    let mut client = EmailServiceClient::new(app.channel());
-    let (by_grpc, by_smtp) = tokio::join!(client.send_email(request), submit(&app, Invoice(1)));
+    let mut client = EmailServiceClient::new(service.channel());
+    let submit = async move { smtp.send(SENDER, &[&Invoice(1).recipient()], &Invoice(1).mime()).await };
+    let (by_grpc, by_smtp) = tokio::join!(client.send_email(request), submit);
     for (number, id) in [by_grpc.unwrap().into_inner().message_id, by_smtp].iter().enumerate() {
         assert!(bed.database.content_row(id).await.part.is_none());
-        Invoice(number).assert_whole(&bed.received(&app, id).await);
+        Invoice(number).assert_whole(&bed.received(&service, id).await);
     }
-    app.finish().await;
+    service.wrote("an upload to the content store took longer than its caller can wait").await;
+    service.finish().await;
 }
 
 #[tokio::test]
 async fn messages_go_on_when_the_store_does_and_not_after_the_retry_backoff() {
     let (bed, store) = tokio::join!(TestBed::new(), FaultyStore::start());
-    let stored = store_invoices(&bed, &store, 5).await;
+    let stored = store_invoices(&bed, &store, 10).await;
+    let (earlier, later) = stored.split_at(5);
+    let is_later = format!("id >= '{}'", later[0].0);
+    bed.database.execute(&format!("update pending set due_at = now() + '1 day' where {is_later}")).await;
+    let is_blocked = "because the content store is unavailable";
     store.state().is_down = true;
     let sending = store.add_to(bed.setup()).set("retry.pause", "1h");
     let first = bed.start(&sending).await;
-    for (id, _) in &stored {
-        first.wait(id, |status| status.waiting_for.contains("because the content store is unavailable")).await;
+    for (id, _) in earlier {
+        first.wait(id, |status| status.waiting_for.contains(is_blocked)).await;
     }
     bed.received(&first, &first.send(email_to("small@example.net")).await).await;
     first.finish().await;
 
     // Another process finds what the first one has blocked.
     let second = bed.start(&sending).await;
+    store.state().is_down = false;
+    for (id, _) in earlier {
+        bed.received(&second, id).await;
+    }
+
+    // It also resumes what it has blocked itself.
+    store.state().is_down = true;
+    bed.database.execute(&format!("update pending set due_at = now() where {is_later}")).await;
+    for (id, _) in later {
+        second.wait(id, |status| status.waiting_for.contains(is_blocked)).await;
+    }
     store.state().is_down = false;
     for (number, (id, _)) in stored.iter().enumerate() {
         Invoice(number).assert_whole(&bed.received(&second, id).await);
@@ -92,6 +115,9 @@ async fn a_failing_object_affects_only_its_messages_and_a_missing_one_is_named_a
 
     let cause = "because its body is missing from the content store";
     app.wait(gone, |status| status.waiting_for.contains(cause)).await;
+    let listed = OperatorServiceClient::new(app.channel()).list_messages(ListMessagesRequest::default()).await;
+    let summary = listed.unwrap().into_inner().messages.into_iter().find(|message| message.message_id == *gone);
+    assert!(summary.unwrap().next_attempt_at.is_some());
     let give_up =
         format!("update pending set due_at = now(), give_up_at = now(), waits_again = true where id = '{gone}'");
     bed.database.execute(&give_up).await;
@@ -154,40 +180,4 @@ async fn changed_secrets_are_used_without_a_restart_but_only_for_the_same_store(
     service.wrote("content_store.bucket, content_store.key, content_store.session_token").await;
     assert!(is_uploaded(1).await);
     service.finish().await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "measure"]
-async fn measure_backlog() {
-    let (bed, store) = tokio::join!(TestBed::new(), FaultyStore::start());
-    let accepting = bed.start(&store.add_to(bed.only_accepting()).set("content_store.min_bytes", 0)).await;
-    for batch in 0..40 {
-        accepting.send_batch(crate::support::caller::emails(&format!("b{batch}"), 500)).await;
-    }
-    accepting.finish().await;
-    store.state().is_down = true;
-    let setup = store
-        .add_to(bed.setup())
-        .set("retry.pause", "1m")
-        .unset("dispatch.poll_longest")
-        .unset("dispatch.lease_renewal")
-        .set("dispatch.lease", "1m");
-    let app = Process::start(&bed.database, &setup).await;
-    for name in ["a@example.net", "b@example.net"] {
-        let began = std::time::Instant::now();
-        app.wait_for(&app.send(email_to(name)).await, Status::SuccessSent).await;
-        eprintln!("MEASURE small: {:?}", began.elapsed());
-    }
-    let mut high = Invoice(0).request();
-    high.set_priority(postrider::proto::v1::Priority::High);
-    store.state().is_down = false;
-    let began = std::time::Instant::now();
-    until("sent", || async { bed.provider.inbox().count() > 2 }).await;
-    eprintln!("MEASURE first: {:?}", began.elapsed());
-    until("unblocked", || async {
-        bed.database.count("pending where obstacle = 'CONTENT_STORE_UNAVAILABLE'").await == 0
-    })
-    .await;
-    eprintln!("MEASURE all unblocked: {:?}", began.elapsed());
-    app.kill().await;
 }
