@@ -584,8 +584,8 @@ groups:
 
   - name: postrider-content-store
     rules:
-      # A postponed message is counted again at each try. That is at the latest after
-      # `retry.pause`, one minute by default: keep the window longer than that pause, and `for` longer than the window.
+      # While messages are postponed, the counter grows at least once in each `retry.pause`, one minute by default. Keep
+      # the window longer than that, and `for` longer than the window.
       - alert: PostriderContentNotRead
         expr: sum by (job) (increase(postrider_content_store_missed_total{action="postponed"}[3m])) > 0
         for: 5m

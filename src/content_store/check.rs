@@ -1,4 +1,4 @@
-//! Checks the store regularly and after failed requests, and ends the pauses of requests that work again.
+//! Checks the store regularly and after failed requests, and resumes requests that work again.
 
 use std::{
     sync::atomic::{AtomicBool, Ordering::Relaxed},
@@ -19,10 +19,10 @@ use crate::delivery::{CheckStep, StepResult};
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::content_store::health";
 
-/// The time between checks: of a store that works, of one whose check fails, and while requests fail or are paused.
+/// The time between checks: of a store that works, of one whose check fails, and while requests fail or are suspended.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 const FAILING_INTERVAL: Duration = Duration::from_secs(10);
-const PAUSED_INTERVAL: Duration = Duration::from_secs(1);
+const SUSPENDED_INTERVAL: Duration = Duration::from_secs(1);
 
 const CHECK_BYTES: &[u8] = b"Postrider checks its content store with this object, and deletes it.";
 
@@ -39,13 +39,13 @@ pub(super) struct CheckState {
 }
 
 impl ContentStore {
-    /// Whether the last check has passed, and nothing is paused.
+    /// Whether the last check has passed, and nothing is suspended.
     pub fn is_up(&self) -> bool {
-        !self.checks.has_failed.load(Relaxed) && !self.health.is_paused()
+        !self.checks.has_failed.load(Relaxed) && !self.health.is_suspended()
     }
 
-    /// Lists the folder. If content is written to the store, also writes, reads and deletes a small object. Pauses what
-    /// does not work, and resumes what does.
+    /// Lists the folder. If content is written to the store, also writes, reads and deletes a small object. Suspends
+    /// what does not work, and resumes what does.
     pub async fn check(&self) -> Vec<CheckStep> {
         let folder = format!("{}/{}", self.bucket.address, self.settings.prefix.trim_matches('/'));
         let listed = self.days().await.map(drop);
@@ -59,7 +59,7 @@ impl ContentStore {
         }
         if self.settings.write {
             let failure = if unanswered.is_some() { unanswered } else { self.check_writing(&mut steps).await.err() };
-            self.health.set_write_pause(failure);
+            self.health.set_write_suspension(failure);
         }
         self.checks.has_failed.store(steps.iter().any(|step| step.result == StepResult::Failed), Relaxed);
         steps
@@ -115,7 +115,7 @@ impl ContentStore {
     pub async fn watch(&self, is_up: watch::Sender<bool>) {
         let mut checked_at = Instant::now();
         loop {
-            sleep(PAUSED_INTERVAL).await;
+            sleep(SUSPENDED_INTERVAL).await;
             let interval = if self.is_up() { CHECK_INTERVAL } else { FAILING_INTERVAL };
             if self.health.needs_check() || checked_at.elapsed() >= interval {
                 self.check_and_report(&is_up).await;

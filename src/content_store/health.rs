@@ -1,7 +1,7 @@
-//! Pauses reads or uploads while they fail, so that not every email waits for a timeout. Only a check ends a pause.
+//! Suspends reads or uploads while they fail, so that not every email waits for a timeout. Only a check resumes them.
 //!
-//! One failed read pauses nothing, since the fault may be its object's. Reads are paused if the store does not answer the
-//! check that follows, or if several objects fail in a row.
+//! One failed read suspends nothing, since the fault may be its object's. Reads are suspended if the store does not
+//! answer the check that follows, or if several objects fail in a row.
 
 use std::{
     collections::HashMap,
@@ -15,24 +15,24 @@ use tokio::time::Instant;
 
 use super::{ContentStore, RequestError, RequestErrorKind};
 
-/// Reads are paused when this many objects have begun to fail since the last successful read.
+/// Reads are suspended when this many objects have begun to fail since the last successful read.
 const MAX_FAILURES: u32 = 3;
 
 /// How many failing objects are remembered.
 const MAX_FAILING_OBJECTS: usize = 10_000;
 
-/// Reads and uploads are paused separately: a store that is full can still be read.
+/// Reads and uploads are suspended separately: a store that is full can still be read.
 #[derive(Default)]
 pub(super) struct Health {
     reads: Mutex<Reads>,
-    /// Why uploads are paused.
-    write_pause: Mutex<Option<RequestError>>,
+    /// Why uploads are suspended.
+    write_suspension: Mutex<Option<RequestError>>,
     successful_writes: AtomicU64,
 }
 
 #[derive(Default)]
 struct Reads {
-    pause: Option<ReadPause>,
+    suspension: Option<ReadSuspension>,
     /// The objects whose last read has failed, and since when their reads fail.
     failing: HashMap<Path, Instant>,
     /// How many of them were added since the last successful read, except those that were denied.
@@ -41,7 +41,7 @@ struct Reads {
     needs_check: bool,
 }
 
-enum ReadPause {
+enum ReadSuspension {
     /// The store did not answer its check.
     StoreDown(RequestError),
     /// Several objects have failed in a row; the last one at that time.
@@ -49,7 +49,7 @@ enum ReadPause {
 }
 
 impl Health {
-    /// Reads from that object, unless reads are paused.
+    /// Reads from that object, unless reads are suspended.
     pub(super) async fn read<T>(
         &self,
         path: &Path,
@@ -67,7 +67,7 @@ impl Health {
         }
     }
 
-    /// Makes an upload, unless uploads are paused. A failure begins a pause unless another upload has succeeded meanwhile.
+    /// Makes an upload, unless uploads are suspended. A failure suspends them unless another has succeeded meanwhile.
     pub(super) async fn write<T>(
         &self,
         request: impl Future<Output = Result<T, RequestError>>,
@@ -80,7 +80,7 @@ impl Health {
             Err(error) if self.check_writes().is_ok() => {
                 log_failure("write", error);
                 if self.successful_writes.load(Relaxed) == successes {
-                    self.set_write_pause(Some(error.clone()));
+                    self.set_write_suspension(Some(error.clone()));
                 }
             }
             Err(_) => {}
@@ -89,24 +89,24 @@ impl Health {
     }
 
     fn check_writes(&self) -> Result<(), RequestError> {
-        self.write_pause.lock().clone().map_or(Ok(()), Err)
+        self.write_suspension.lock().clone().map_or(Ok(()), Err)
     }
 
-    pub(super) fn set_write_pause(&self, cause: Option<RequestError>) {
-        *self.write_pause.lock() = cause;
+    pub(super) fn set_write_suspension(&self, cause: Option<RequestError>) {
+        *self.write_suspension.lock() = cause;
     }
 
-    /// Notes that the store has answered a check. Reads that have timed out stay paused for `timeout_pause`: they may
-    /// still hang, each in a send slot, so other emails get their turn first.
-    pub(super) fn note_answered(&self, timeout_pause: Duration) {
+    /// Notes that the store has answered a check. Reads that have timed out stay suspended for `timeout_cooldown`: they
+    /// may still hang, each in a send slot, so other emails get their turn first.
+    pub(super) fn note_answered(&self, timeout_cooldown: Duration) {
         let mut reads = self.reads.lock();
         reads.needs_check = false;
-        match &reads.pause {
+        match &reads.suspension {
             // The failures were not those of the objects.
-            Some(ReadPause::StoreDown(_)) => *reads = Reads::default(),
-            Some(ReadPause::ReadsFail(error, at))
-                if error.kind == RequestErrorKind::Timeout && at.elapsed() < timeout_pause => {}
-            Some(ReadPause::ReadsFail(..)) | None => reads.pause = None,
+            Some(ReadSuspension::StoreDown(_)) => *reads = Reads::default(),
+            Some(ReadSuspension::ReadsFail(error, at))
+                if error.kind == RequestErrorKind::Timeout && at.elapsed() < timeout_cooldown => {}
+            Some(ReadSuspension::ReadsFail(..)) | None => reads.suspension = None,
         }
     }
 
@@ -114,30 +114,30 @@ impl Health {
     pub(super) fn note_unanswered(&self, error: RequestError) {
         let mut reads = self.reads.lock();
         reads.needs_check = false;
-        if reads.failures > 0 || reads.pause.is_some() {
-            reads.pause = Some(ReadPause::StoreDown(error));
+        if reads.failures > 0 || reads.suspension.is_some() {
+            reads.suspension = Some(ReadSuspension::StoreDown(error));
         }
     }
 
-    pub(super) fn is_paused(&self) -> bool {
-        self.check_writes().is_err() || self.reads.lock().pause.is_some()
+    pub(super) fn is_suspended(&self) -> bool {
+        self.check_writes().is_err() || self.reads.lock().suspension.is_some()
     }
 
     pub(super) fn needs_check(&self) -> bool {
-        self.is_paused() || self.reads.lock().needs_check
+        self.is_suspended() || self.reads.lock().needs_check
     }
 
     fn is_readable(&self) -> bool {
         let reads = self.reads.lock();
-        reads.pause.is_none() && reads.failures < MAX_FAILURES
+        reads.suspension.is_none() && reads.failures < MAX_FAILURES
     }
 }
 
 impl Reads {
-    /// Fails with the cause of the pause, if there is one.
+    /// Fails with the cause of the suspension, if there is one.
     fn check(&self) -> Result<(), RequestError> {
-        match &self.pause {
-            Some(ReadPause::StoreDown(error) | ReadPause::ReadsFail(error, _)) => Err(error.clone()),
+        match &self.suspension {
+            Some(ReadSuspension::StoreDown(error) | ReadSuspension::ReadsFail(error, _)) => Err(error.clone()),
             None => Ok(()),
         }
     }
@@ -157,7 +157,7 @@ impl Reads {
         if error.kind == RequestErrorKind::NotFound {
             return named;
         }
-        if self.pause.is_none() {
+        if self.suspension.is_none() {
             log_failure("read", &named);
         }
         self.needs_check = true;
@@ -167,8 +167,8 @@ impl Reads {
         // A denial is quick, so it keeps no other email waiting.
         if error.kind != RequestErrorKind::Denied {
             self.failures = self.failures.saturating_add(1);
-            if self.failures >= MAX_FAILURES && self.pause.is_none() {
-                self.pause = Some(ReadPause::ReadsFail(error, Instant::now()));
+            if self.failures >= MAX_FAILURES && self.suspension.is_none() {
+                self.suspension = Some(ReadSuspension::ReadsFail(error, Instant::now()));
             }
         }
         if self.failing.len() >= MAX_FAILING_OBJECTS {
@@ -180,7 +180,7 @@ impl Reads {
 }
 
 impl ContentStore {
-    /// Fails if uploads are paused, so that a caller need not prepare one.
+    /// Fails if uploads are suspended, so that a caller need not prepare one.
     pub(crate) fn check_uploads(&self) -> Result<(), RequestError> {
         self.health.check_writes()
     }
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_object_that_keeps_failing_pauses_nothing() {
+    async fn an_object_that_keeps_failing_suspends_nothing() {
         for kind in [Denied, Timeout, Other] {
             let health = Health::default();
             for round in 0..10 {
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn missing_and_denied_objects_pause_nothing() {
+    async fn missing_and_denied_objects_suspend_nothing() {
         let health = Health::default();
         for object in ["a", "b", "c", "d"] {
             fail(&health, object, NotFound).await;
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_failed_read_and_an_unanswered_check_pause_reads_until_a_check_is_answered() {
+    async fn a_failed_read_and_an_unanswered_check_suspend_reads_until_a_check_is_answered() {
         let health = Health::default();
         health.note_unanswered(error(Timeout));
         assert!(can_read(&health, "a").await);
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn several_failing_objects_pause_reads_and_only_a_read_shows_that_they_work() {
+    async fn several_failing_objects_suspend_reads_and_only_a_read_shows_that_they_work() {
         let health = Health::default();
         for object in ["a", "b", "c"] {
             assert!(fail(&health, object, Timeout).await.is_some());
@@ -266,16 +266,16 @@ mod tests {
         assert!(!can_read(&health, "d").await);
         tokio::time::advance(SECOND).await;
         health.note_answered(SECOND);
-        assert!(!health.is_paused() && !health.is_readable());
+        assert!(!health.is_suspended() && !health.is_readable());
         assert!(can_read(&health, "d").await && health.is_readable());
     }
 
     #[tokio::test]
-    async fn a_failed_upload_pauses_only_uploads_and_only_if_none_succeeded_meanwhile() {
+    async fn a_failed_upload_suspends_only_uploads_and_only_if_none_succeeded_meanwhile() {
         let health = Health::default();
         let slow = async { health.write(ready(Ok(()))).await.and(Err::<(), _>(error(Timeout))) };
         assert!(health.write(slow).await.is_err());
-        assert!(!health.is_paused());
+        assert!(!health.is_suspended());
         assert!(health.write(ready(Err::<(), _>(error(Timeout)))).await.is_err());
         assert_eq!(health.write::<()>(pending()).await, Err(error(Timeout)));
         assert!(can_read(&health, "a").await);

@@ -4,7 +4,7 @@
 //! the part, and no object is ever rewritten. An object is parts one after another, without a header. Its name is
 //! `PREFIX/OUTBOX/YYYYMMDD/UUID`, with the day of the ids of its messages.
 //!
-//! `bucket.rs` makes the requests, `uploads.rs` collects parts into objects, `health.rs` pauses requests while they
+//! `bucket.rs` makes the requests, `uploads.rs` collects parts into objects, `health.rs` suspends requests while they
 //! fail, `check.rs` checks the store, and `marks.rs` shows which databases use the folder.
 
 mod bucket;
@@ -63,7 +63,7 @@ pub struct RequestError {
     /// The kind.
     pub kind: RequestErrorKind,
     reason: String,
-    /// For how long reads of this object have failed; `None` if no read was made, since reads are paused.
+    /// For how long reads of this object have failed; `None` if no read was made, since reads are suspended.
     pub(crate) failing_for: Option<Duration>,
 }
 

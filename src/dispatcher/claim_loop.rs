@@ -285,7 +285,7 @@ impl ClaimLoop<'_> {
         // Blocked messages have a due time like all others, so without due times there are no obstacles.
         if seen.iter().any(|lane| lane.earliest.is_some()) {
             self.obstacles.learn(self.dispatcher.outbox.obstacles().await?);
-            self.content_wait.look_again();
+            self.content_wait.note_scan();
         }
         self.poll_schedule.scanned(began.elapsed(), self.processes());
         self.lane_index.lock().refresh(seen, now);

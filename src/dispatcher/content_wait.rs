@@ -1,7 +1,7 @@
 //! When messages whose content could not be read are tried again.
 //!
-//! While reads from the content store are paused, its messages are blocked in the outbox, so that they are not claimed
-//! again and again. They are unblocked as soon as the store can be read.
+//! While reads from the content store are suspended, its messages are blocked in the outbox, so that they are not
+//! claimed again and again. They are unblocked as soon as the store can be read.
 
 use std::{
     sync::{
@@ -39,8 +39,8 @@ pub(super) struct Postponement {
 }
 
 impl Postponement {
-    /// After a read from the store whose object has failed for this long; `None` if reads are paused. The delay doubles
-    /// up to `max_delay`. It is in whole seconds, so that one statement postpones many messages.
+    /// After a read from the store whose object has failed for this long; `None` if reads are suspended. The delay
+    /// doubles up to `max_delay`. It is in whole seconds, so that one statement postpones many messages.
     pub(super) fn after_read(failing_for: Option<Duration>, max_delay: Duration) -> Self {
         let Some(failing_for) = failing_for else {
             return Self { fault: ContentFault::StoreUnavailable, delay: BLOCKED_FOR };
@@ -73,8 +73,8 @@ impl ContentWait {
         Self { outbox, blocked, probe_at: Instant::now() }
     }
 
-    /// Makes the next step look for messages that another process has blocked.
-    pub(super) fn look_again(&self) {
+    /// After a scan of the lanes, the next step looks for messages that another process has blocked.
+    pub(super) fn note_scan(&self) {
         self.blocked.note();
     }
 

@@ -234,10 +234,13 @@ impl Worker {
         for (Postponement { fault, delay }, (leases, lanes)) in groups {
             let postpone = || self.outbox.postpone(&leases, delay, fault);
             if let Err(error) = self.retry_while_unavailable("postpone", postpone).await {
-                tracing::warn!(
-                    %error, messages = leases.len(),
-                    "messages cannot be postponed; they are reclaimed when their leases expire"
-                );
+                for lease in &leases {
+                    // The target is the released one.
+                    tracing::warn!(
+                        target: "postrider::dispatcher::send", message_id = %lease.id, %error,
+                        "the message cannot be postponed; it is reclaimed when its lease expires"
+                    );
+                }
             }
             if fault == ContentFault::StoreUnavailable {
                 self.blocked_by_store.note();

@@ -196,8 +196,8 @@ async fn upload(
     day: Date,
     plain: PlainContent,
 ) -> (PlainContent, Result<Location, RequestError>) {
-    if let Err(paused) = store.check_uploads() {
-        return (plain, Err(paused));
+    if let Err(error) = store.check_uploads() {
+        return (plain, Err(error));
     }
     let (part, plain) = run_by_size(plain.bytes.len(), || (SealedPart::seal(compress(plain.body())), plain)).await;
     let deadline = CALL_DEADLINE.try_with(|deadline| *deadline).ok();

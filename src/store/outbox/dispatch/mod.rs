@@ -235,7 +235,7 @@ pub struct MessageStatus {
     pub is_paused: bool,
     /// Whether it waits in a chain that no running dispatcher has in its settings.
     pub lacks_dispatcher: bool,
-    /// Why its content was not read at the last try, if that is so.
+    /// Why the last try could not read its content; `None` if it could.
     pub content_fault: Option<obstacles::ContentFault>,
     /// The providers that the last round skipped since its last attempt.
     pub skipped: Vec<Skip>,

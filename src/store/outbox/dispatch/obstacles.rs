@@ -27,7 +27,7 @@ named_enum! {
     /// retries the message clears it. An older version ignores these words.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
     pub enum ContentFault {
-        /// Reads from the content store are paused. The message is unblocked when they work.
+        /// Reads from the content store are suspended. The message is unblocked when they work.
         StoreUnavailable = "CONTENT_STORE_UNAVAILABLE",
         /// Its object is gone, or too short.
         Missing = "CONTENT_MISSING",

@@ -50,12 +50,12 @@ impl RetentionJob {
             );
             return Ok(false);
         }
-        self.is_copy = false;
+        self.has_warned_of_copy = false;
         Ok(folder.was_unowned || folder.has_waited)
     }
 
     fn warn_of_copy(&mut self, warning: &str) {
-        if !std::mem::replace(&mut self.is_copy, true) {
+        if !std::mem::replace(&mut self.has_warned_of_copy, true) {
             tracing::warn!(target: LOG_TARGET, "{warning}");
         }
     }
