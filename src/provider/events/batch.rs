@@ -6,7 +6,7 @@ use time::{Duration, OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{
     EventRequest, bounce_reason, email_events,
-    reply_text::{SmtpStatus, address_key, addresses},
+    reply_text::{SmtpStatus, addresses},
     report_email::ReportEmail,
 };
 use crate::{
@@ -164,7 +164,7 @@ pub(in crate::provider) fn address(text: &str) -> Result<EmailAddress, String> {
 
 /// Whether the text names an address other than the recipient.
 pub(in crate::provider) fn names_another_address(text: &str, recipient: &EmailAddress) -> bool {
-    let recipient = address_key(recipient);
+    let recipient = recipient.key();
     addresses(text).any(|named| named != recipient)
 }
 

@@ -10,7 +10,7 @@ use super::{
     batch::{RawEvent, Reported, address},
     bounce_reason::{is_understood, reason_in},
     notice::{Explanation, Notice},
-    reply_text::{SmtpStatus, address_key, addresses},
+    reply_text::{SmtpStatus, addresses},
     report_email::{Fields, MAX_RECIPIENTS, ReportEmail},
 };
 use crate::{
@@ -109,14 +109,14 @@ impl<'a> RecipientStatus<'a> {
         let original =
             original.filter(|original| !as_xtext.is_some_and(|last| last.eq_ignore_ascii_case(original.as_str())));
         let recipient = original.as_ref().or(last.as_ref())?;
-        let key = address_key(last.as_ref().unwrap_or(recipient));
+        let key = last.as_ref().unwrap_or(recipient).key();
         // A final recipient that is no address is a program or a file.
         let is_unreadable = last.is_none() && fields.get("final-recipient").is_some();
         Some(Self {
             fields,
             action: fields.keyword("action")?,
             recipient: recipient.as_str().to_ascii_lowercase(),
-            is_forwarded: is_unreadable || key != address_key(recipient),
+            is_forwarded: is_unreadable || key != recipient.key(),
             last: key,
         })
     }

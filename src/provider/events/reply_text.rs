@@ -155,7 +155,7 @@ fn starts_with_code(text: &str) -> bool {
     is_whole && !is_other_number && (basic(number).is_some() || enhanced(number).is_some())
 }
 
-/// The addresses in a text as [`address_key`] gives them, up to a word of advice such as "contact".
+/// The addresses in a text as [`EmailAddress::key`] gives them, up to a word of advice such as "contact".
 pub(super) fn addresses(text: &str) -> impl Iterator<Item = String> {
     // Some servers mask the address with asterisks.
     let candidates = words(text).take_while(|word| !is_advice(word)).filter(|word| !word.contains('*'));
@@ -164,12 +164,8 @@ pub(super) fn addresses(text: &str) -> impl Iterator<Item = String> {
         let after_code =
             word.split_once('-').filter(|(code, _)| ["550", "553", "554"].contains(code)).map(|(_, rest)| rest);
         let address = EmailAddress::parse(word.strip_prefix("SMTP=").or(after_code).unwrap_or(word));
-        address.ok().map(|address| address_key(&address))
+        address.ok().map(|address| address.key())
     })
-}
-
-pub(super) fn address_key(address: &EmailAddress) -> String {
-    address.key()
 }
 
 pub(super) fn gives_advice(text: &str) -> bool {

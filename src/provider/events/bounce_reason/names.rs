@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     message::EmailAddress,
-    provider::events::reply_text::{address_key, addresses, words},
+    provider::events::reply_text::{addresses, words},
 };
 
 /// Whose address or domain a reply names.
@@ -23,7 +23,7 @@ pub(super) enum About {
 impl About {
     /// The first address counts. Without one, the name of a mailbox can only show that it is another.
     pub(super) fn of(reply: &str, recipient: Option<&EmailAddress>) -> Self {
-        let Some(recipient) = recipient.map(address_key) else { return Self::NotKnown };
+        let Some(recipient) = recipient.map(EmailAddress::key) else { return Self::NotKnown };
         let (mailbox, domain) = mailbox_and_domain(&recipient);
         let Some(named) = addresses(reply).next() else {
             let is_another = |name: &str| name != domain && without_tag(name) != mailbox;
@@ -68,12 +68,12 @@ fn bare_name(reply: &str) -> Option<&str> {
 
 /// The domain of an address, in lowercase.
 pub(super) fn domain(address: &EmailAddress) -> String {
-    mailbox_and_domain(&address_key(address)).1.to_owned()
+    mailbox_and_domain(&address.key()).1.to_owned()
 }
 
 /// The local parts of the recipient and of the addresses in a text.
 pub(super) fn mailboxes(text: &str, recipient: Option<&EmailAddress>) -> Vec<String> {
-    let all = recipient.map(address_key).into_iter().chain(addresses(text));
+    let all = recipient.map(EmailAddress::key).into_iter().chain(addresses(text));
     all.map(|address| mailbox_and_domain(&address).0.to_owned()).collect()
 }
 
