@@ -5,7 +5,12 @@
 use std::time::Duration;
 
 use crate::{
-    clients::RateLimited, config::ClientScope, intake, message::MessageId, net::MemoryFull, operator,
+    clients::RateLimited,
+    config::ClientScope,
+    intake,
+    message::{MessageId, counted},
+    net::MemoryFull,
+    operator,
     policy::Violations,
 };
 
@@ -41,9 +46,15 @@ pub(crate) enum Refusal {
     ScopeMissing(ClientScope),
     #[error("the idempotency_key was used for another request, which is message {0}")]
     KeyReused(MessageId),
-    #[error("this client may make {} call{} a second; repeat the call later", .0.calls_per_second, if .0.calls_per_second == 1 { "" } else { "s" })]
+    #[error(
+        "this client may make {} a second; repeat the call later",
+        counted(u64::from(.0.calls_per_second), "call", "calls")
+    )]
     RateLimited(RateLimited),
-    #[error("this client has used up its quota of {messages_per_day} message{} a day; it is reset at midnight UTC", if *.messages_per_day == 1 { "" } else { "s" })]
+    #[error(
+        "this client has used up its quota of {} a day; it is reset at midnight UTC",
+        counted(*.messages_per_day, "message", "messages")
+    )]
     QuotaUsedUp { messages_per_day: u64, retry_after: Duration },
     #[error("too many messages are waiting to be stored; repeat the call later")]
     QueueFull { retry_after: Duration },

@@ -6,15 +6,18 @@ use tonic::{Code, Response, Status};
 
 use super::{
     CommandError, ExitStatus,
-    confirmation::{self, Confirmation, counted},
+    confirmation::{self, Confirmation},
     connection::{ConnectionOptions, EmailClient, OperatorClient},
     filter::{FilterArgs, SelectedMessages, UNFINISHED, selection_of},
     output::{self, Format},
     status,
 };
-use crate::proto::v1::{
-    self, CancelEmailRequest, CancelEmailResponse, CancelMessagesRequest, EraseMessagesRequest, EraseMessagesResponse,
-    GetMessageRequest,
+use crate::{
+    message::counted,
+    proto::v1::{
+        self, CancelEmailRequest, CancelEmailResponse, CancelMessagesRequest, EraseMessagesRequest,
+        EraseMessagesResponse, GetMessageRequest,
+    },
 };
 
 /// The options that `cancel` and `retry` share.

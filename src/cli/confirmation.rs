@@ -33,8 +33,3 @@ pub(super) fn ask(details: &str, question: &str) -> Result<(), CommandError> {
         _ => Err(CommandError::other("nothing was changed; --yes skips the question")),
     }
 }
-
-/// "1 message" or "2 messages".
-pub(super) fn counted(count: u64, one: &str, many: &str) -> String {
-    format!("{count} {}", if count == 1 { one } else { many })
-}

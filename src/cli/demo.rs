@@ -15,6 +15,7 @@ use super::{
 };
 use crate::{
     config::{Telemetry, Web},
+    message::counted,
     proto::v1::{
         self, GetStatusRequest, email_service_client::EmailServiceClient,
         operator_service_client::OperatorServiceClient,
@@ -287,11 +288,7 @@ impl fmt::Display for DemoReport {
         }
         let total = self.accepted.len();
         let verdict = |bad: usize| {
-            if bad == 0 {
-                "yes".to_owned()
-            } else {
-                format!("NO, {}", super::confirmation::counted(bad as u64, "is not", "are not"))
-            }
+            if bad == 0 { "yes".to_owned() } else { format!("NO, {}", counted(bad as u64, "is not", "are not")) }
         };
         writeln!(f, "\nAll {total} emails are SUCCESS_SENT: {}", verdict(self.unsent))?;
         writeln!(f, "Each is in exactly one inbox, exactly once: {}", verdict(self.misdelivered()))

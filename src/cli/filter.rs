@@ -6,16 +6,18 @@ use clap::Args;
 use prost_types::Timestamp;
 
 use super::{
-    CommandError,
-    confirmation::{self, counted},
+    CommandError, confirmation,
     connection::{ConnectionOptions, OperatorClient},
     input_files,
     output::{self, table},
     status::strip,
 };
-use crate::proto::v1::{
-    ListMessagesRequest, MessageFilter, MessageIds, MessageSelection, MessageSummary, OutcomeClass, Status,
-    message_selection::Selection,
+use crate::{
+    message::counted,
+    proto::v1::{
+        ListMessagesRequest, MessageFilter, MessageIds, MessageSelection, MessageSummary, OutcomeClass, Status,
+        message_selection::Selection,
+    },
 };
 
 /// Message filters. A message has to match all that are given.

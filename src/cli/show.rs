@@ -11,14 +11,13 @@ use serde_json::{Value, json};
 
 use super::{
     CommandError, ExitStatus,
-    confirmation::counted,
     connection::ConnectionOptions,
     input_files,
     output::{self, Format},
     status::{self, or_null, strip},
 };
 use crate::{
-    message::{safe_filename, split_extension},
+    message::{counted, safe_filename, split_extension},
     proto::v1::{Attachment, Email, GetMessageRequest, GetMessageResponse, Mailbox},
 };
 

@@ -5,13 +5,16 @@ use serde_json::{Value, json};
 
 use super::{
     CommandError, ExitStatus,
-    confirmation::{self, Confirmation, counted},
+    confirmation::{self, Confirmation},
     connection::ConnectionOptions,
     filter::not_blank,
     output::{self, Format},
     status::{or_null, time},
 };
-use crate::proto::v1::{FailedWebhook, ListFailedWebhooksRequest, RetryWebhooksRequest};
+use crate::{
+    message::counted,
+    proto::v1::{FailedWebhook, ListFailedWebhooksRequest, RetryWebhooksRequest},
+};
 
 /// List the webhooks that have failed, or retry them.
 #[derive(Debug, Args)]

@@ -29,7 +29,7 @@ use crate::{
     config::{ClientScope, Reloadable, Settings},
     delivery::Status,
     dispatcher::ExpressPath,
-    message::{ClientId, Email, Message, MessageId, TraceContext},
+    message::{ClientId, Email, Message, MessageId, TraceContext, counted},
     policy::{EmailRequest, Policy, Violations, request::is_idempotency_key},
     store::{Accepted, IdempotencyKey, NewMessage, Notifier, Outbox, StoreError},
     telemetry,
@@ -101,7 +101,7 @@ pub enum Error {
     #[error("the client lacks the scope {}", .0.as_str())]
     ScopeMissing(ClientScope),
     /// The client has sent as many messages as it may in a day.
-    #[error("the client has used up its quota of {messages_per_day} message{} a day", if *.messages_per_day == 1 { "" } else { "s" })]
+    #[error("the client has used up its quota of {} a day", counted(*.messages_per_day, "message", "messages"))]
     QuotaUsedUp {
         /// The quota.
         messages_per_day: u64,

@@ -10,7 +10,7 @@ use time::OffsetDateTime;
 
 use crate::{
     config::Retention,
-    message::{ClientId, MessageId},
+    message::{ClientId, MessageId, counted},
     provider_health::registry::ProviderRegistry,
     store::{MessageStatus, Outbox, StoreError},
 };
@@ -30,7 +30,10 @@ pub struct StatusLookup {
 pub(crate) enum NotFound {
     #[error("there is no message {id} of {owner}")]
     Unknown { id: MessageId, owner: &'static str },
-    #[error("finished messages are kept for {} hour{}, and message {id} is older", kept.as_secs() / 3600, if kept.as_secs() / 3600 == 1 { "" } else { "s" })]
+    #[error(
+        "finished messages are kept for {}, and message {id} is older",
+        counted(kept.as_secs() / 3600, "hour", "hours")
+    )]
     RetentionPassed { id: MessageId, kept: Duration },
 }
 

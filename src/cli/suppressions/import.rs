@@ -13,13 +13,13 @@ use super::{
 use crate::{
     cli::{
         CommandError,
-        confirmation::{self, Confirmation, counted},
+        confirmation::{self, Confirmation},
         connection::ConnectionOptions,
         input_files::read_file,
         output::{self, Format, table},
     },
     delivery::SuppressionEntry,
-    message::ClientId,
+    message::{ClientId, counted},
     proto::v1,
     suppression_csv::{CsvParts, DateOrder, Import, ImportOptions, import_id},
 };

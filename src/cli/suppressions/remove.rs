@@ -13,13 +13,14 @@ use crate::{
     cli::{
         CommandError,
         bulk::count_steps,
-        confirmation::{self, Confirmation, counted},
+        confirmation::{self, Confirmation},
         connection::{ConnectionOptions, OperatorClient},
         filter::not_blank,
         input_files::read_file,
         output::{self, Format},
         status::{or_null, strip},
     },
+    message::counted,
     proto::v1::{self, RemoveSuppressionsRequest},
     suppression_csv::{NamedEntry, import_id, named_entries},
 };

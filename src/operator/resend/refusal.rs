@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::{
     delivery::SuppressionEntry,
     intake,
-    message::{ClientId, MessageId},
+    message::{ClientId, MessageId, counted},
     operator::Error,
     policy::Violations,
 };
@@ -29,7 +29,10 @@ pub(crate) enum ResendRefusal {
     Suppressed(Vec<SuppressionEntry>),
     #[error("the idempotency_key was used for a copy to other recipients, which is message {0}")]
     KeyReused(MessageId),
-    #[error("client {client} has used up its quota of {messages_per_day} message{} a day; it is reset at midnight UTC", if *.messages_per_day == 1 { "" } else { "s" })]
+    #[error(
+        "client {client} has used up its quota of {} a day; it is reset at midnight UTC",
+        counted(*.messages_per_day, "message", "messages")
+    )]
     QuotaUsedUp { client: ClientId, messages_per_day: u64, retry_after: Duration },
     #[error("too many messages are waiting to be stored; try again later")]
     Overloaded { retry_after: Duration },

@@ -1,0 +1,6 @@
+//! Puts a number into a text for people.
+
+/// "1 message" or "2 messages".
+pub(crate) fn counted(count: u64, one: &str, many: &str) -> String {
+    format!("{count} {}", if count == 1 { one } else { many })
+}
