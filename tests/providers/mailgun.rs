@@ -44,7 +44,7 @@ pub(super) fn fields(request: &Received) -> Vec<(String, String)> {
         let name = part.content_disposition()?.attribute("name")?.to_owned();
         // A part that is a message was parsed too: its bytes are taken from the whole.
         let bytes = &form.raw_message[part.raw_body_offset() as usize..part.raw_end_offset() as usize];
-        Some((name, String::from_utf8(bytes.to_vec()).unwrap().trim_end_matches("\r\n").to_owned()))
+        Some((name, String::from_utf8_lossy(bytes).trim_end_matches("\r\n").to_owned()))
     };
     form.parts.iter().filter_map(part).collect()
 }

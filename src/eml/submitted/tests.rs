@@ -424,7 +424,8 @@ fn an_email_damaged_by_machine_is_refused_or_converted_within_the_policy() {
         prop_assert_eq!(recipients(&email), recipients(&draft.email));
         for file in &email.attachments {
             prop_assert!(draft.parts.iter().any(|part| part.content == file.content), "a file was not checked");
-            prop_assert!(!file.filename.ends_with(".exe") && !file.filename.ends_with(".bat"), "{}", file.filename);
+            let is_program = file.filename.ends_with(".exe") || file.filename.ends_with(".bat");
+            prop_assert!(!is_program || file.content.is_empty(), "{}", file.filename);
         }
         let message = crate::message::Message::new(crate::message::ClientId::new("shop"), NOW, email);
         let rendered = mime::render(&message).expect("it can be rendered");

@@ -262,7 +262,7 @@ fn assert_accepted(outcome: &Outcome, shown: &str) {
 /// Checks a request against what its provider refuses, and that it has the text and the PDF.
 fn assert_is_taken(subject: &Subject, request: &Received, shown: &str) {
     match subject.kind {
-        "mailgun" => assert!(request.body.split(|byte| *byte == b'\n').all(|line| line.len() < 1_000), "{shown}"),
+        "mailgun" => assert_is_mime(&mime(subject, request).unwrap(), shown),
         "graph" => assert_is_plain_mime(&mime(subject, request).unwrap(), shown),
         "ses" => {
             let mime = mime(subject, request).unwrap();
@@ -288,7 +288,14 @@ fn assert_is_taken(subject: &Subject, request: &Received, shown: &str) {
 
 /// Checks MIME for a server without extensions.
 fn assert_is_plain_mime(mime: &[u8], shown: &str) {
-    assert!(mime.is_ascii() && !mime.contains(&0), "{shown}");
+    assert!(mime.is_ascii(), "{shown}");
+    assert_is_mime(mime, shown);
+}
+
+/// Checks MIME for a server that takes an 8-bit body.
+fn assert_is_mime(mime: &[u8], shown: &str) {
+    let head = &mime[..memchr::memmem::find(mime, b"\r\n\r\n").unwrap()];
+    assert!(head.is_ascii() && !mime.contains(&0), "{shown}");
     assert!(mime.split(|byte| *byte == b'\n').all(|line| line.len() < 1_000), "{shown}");
     let email = MessageParser::default().parse(mime).unwrap();
     assert!(email.body_text(0).unwrap().contains(GREETING), "{shown}");

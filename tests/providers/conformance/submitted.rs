@@ -1,6 +1,7 @@
 //! The form in which each adapter sends an email that was submitted as MIME.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
+use memchr::memmem;
 use postrider::{
     delivery::OutcomeClass,
     message::Requirement,
@@ -38,9 +39,10 @@ fn gets_encoded_subject(subject: &Subject, requirement: Requirement) -> bool {
 pub(super) fn mime(subject: &Subject, request: &Received) -> Option<Vec<u8>> {
     match subject.kind {
         "mailgun" => {
-            let form = std::str::from_utf8(&request.body).unwrap();
-            let (_, file) = form.split_once("Content-Type: message/rfc822\r\n\r\n").unwrap();
-            Some(file.rsplit_once("\r\n--postrider-").unwrap().0.into())
+            const BEFORE: &[u8] = b"Content-Type: message/rfc822\r\n\r\n";
+            let start = memmem::find(&request.body, BEFORE).unwrap() + BEFORE.len();
+            let end = memmem::rfind(&request.body, b"\r\n--postrider-").unwrap();
+            Some(request.body[start..end].to_vec())
         }
         "ses" => Some(BASE64_STANDARD.decode(request.json()["Content"]["Raw"]["Data"].as_str().unwrap()).unwrap()),
         "graph" => Some(BASE64_STANDARD.decode(&request.body).unwrap()),
