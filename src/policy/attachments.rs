@@ -72,13 +72,23 @@ pub(super) fn parse(
 
 /// Checks a part of a submitted email.
 pub(super) fn check_part(part: &DraftPart, rules: &AttachmentRules, violations: &mut Violations) {
-    let allowed = &rules.allowed;
     let DraftPart { label, role, content, .. } = part;
     // An external body is empty, but a mail client fetches the file that it names.
     let is_empty = content.is_empty() && !part.is_forwarded && part.content_type != "message/external-body";
     if *role == PartRole::Body || is_empty {
         return;
     }
+    if !rules.allowed.is_all() {
+        check_type_of_part(part, rules, violations);
+    }
+    if part.filenames.iter().any(|name| name.contains(is_bidi_control)) {
+        violations.add(format!("the file name of {label}"), CHANGES_DIRECTION);
+    }
+}
+
+fn check_type_of_part(part: &DraftPart, rules: &AttachmentRules, violations: &mut Violations) {
+    let DraftPart { label, role, content, .. } = part;
+    let allowed = &rules.allowed;
     if let PartRole::Encrypted(essence) = role
         && !allowed.names(essence)
     {
@@ -103,9 +113,6 @@ pub(super) fn check_part(part: &DraftPart, rules: &AttachmentRules, violations: 
     let mut names = part.filenames.iter().flat_map(|name| name.trim_end_matches(['/', '\\']).split(char::is_control));
     checked.refused_extension = names.find_map(|name| refused_extension(name, checked.found, allowed));
     report(field, &checked, rules, violations);
-    if part.filenames.iter().any(|name| name.contains(is_bidi_control)) {
-        violations.add(field("filename"), CHANGES_DIRECTION);
-    }
 }
 
 /// The Content-Type to send: the declared type under its registered name, else the detected one. Missing parameters are
@@ -150,8 +157,8 @@ fn report(
     let is_named = |declared: &str| !checked.content_allowed && declared == *found;
     if let Some(declared) = declared.filter(|declared| !checked.declared_allowed && !is_named(declared)) {
         // No setting lets a file pass as an email if it is none.
-        let is_no_email = declared == EMAIL_TYPE && *needed != EMAIL_TYPE;
-        let advice = if is_no_email { "declare that type".to_owned() } else { rules.advice(declared) };
+        let is_mislabeled = declared == EMAIL_TYPE && *needed != EMAIL_TYPE;
+        let advice = if is_mislabeled { "declare that type".to_owned() } else { rules.advice(declared) };
         violations.add(field("content_type"), format!("is {declared}, but the file is detected as {found}; {advice}"));
     }
     if checked.is_renamed {

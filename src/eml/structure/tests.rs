@@ -98,6 +98,18 @@ fn the_types_that_the_default_refuses_can_be_allowed() {
 }
 
 #[test]
+fn the_check_of_types_can_be_turned_off() {
+    let settings = config::Policy { attachment_types: vec!["*/*".to_owned()], ..Default::default() };
+    let parts = [
+        PROGRAM.to_owned(),
+        forwarded(&after_text(PROGRAM)),
+        encoded("Content-Type: application/octet-stream; name=a.exe", b"\x01\x02"),
+        encoded("Content-Type: message/rfc822", b"%PDF-1.4"),
+    ];
+    assert_answers(&settings, parts.map(|part| (after_text(&part), "")));
+}
+
+#[test]
 fn encrypted_content_needs_its_type() {
     let refused = "part 1: cannot be checked; to allow it, add application/";
     let table = |expected| [pgp_encrypted(), smime("enveloped-data"), smime("signed-data")].map(|it| (it, expected));

@@ -109,6 +109,11 @@ fn is_link(tag: &str) -> bool {
         && !link.contains(|c: char| c.is_ascii_whitespace() || matches!(c, '"' | '\'' | '`'))
 }
 
+/// Whether a value has a URL with this scheme. Browsers ignore the case of a scheme, and tabs and line breaks in it.
+fn has_scheme(value: &str, scheme: &str) -> bool {
+    value.contains(':') && value.replace(['\t', '\n', '\r'], "").to_ascii_lowercase().contains(scheme)
+}
+
 /// The properties of an XML document that decide its type.
 #[derive(Default)]
 struct Document {
@@ -177,14 +182,15 @@ impl Document {
             self.is_made_into_another |= value == STYLESHEET;
         }
         self.is_of_office |= name == "macrosPresent";
-        self.has_script |= name.starts_with("on") || value.trim_start().starts_with("javascript:");
+        self.has_script |= name.starts_with("on") || has_scheme(&value, "javascript:");
     }
 
     fn take_instruction(&mut self, target: &str, content: &str) {
         self.is_of_office |= target == "mso-application";
         // Only an embedded stylesheet matters: an external one is not attached, and browsers load none for a local
-        // file.
-        self.is_made_into_another |= target == "xml-stylesheet" && content.contains("data:");
+        // file. A character reference could spell the scheme.
+        let may_be_embedded = || has_scheme(content, "data:") || content.contains("&#");
+        self.is_made_into_another |= target == "xml-stylesheet" && may_be_embedded();
     }
 
     /// Whether it is XML data although its first element has an HTML name: `<Table><Row/></Table>`.

@@ -86,6 +86,11 @@ impl AllowedTypes {
         Self { all: true, ..Self::default() }
     }
 
+    /// Whether the check of types is off.
+    pub(super) fn is_all(&self) -> bool {
+        self.all
+    }
+
     /// Whether the settings name this type itself.
     pub(super) fn names(&self, essence: &str) -> bool {
         self.all || self.names.contains(essence)
