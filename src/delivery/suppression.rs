@@ -82,7 +82,7 @@ impl SuppressedRecipients {
     pub fn rejection(&self, forbidden: &[RecipientIndex], now: OffsetDateTime) -> Option<Attempt> {
         let mut verdicts: Vec<_> = self.0.iter().map(|&(recipient, reason)| (recipient, verdict(reason))).collect();
         verdicts.extend(forbidden.iter().map(|&recipient| (recipient, not_allowed())));
-        verdicts.sort_by_key(|(recipient, _)| recipient.0);
+        verdicts.sort_by_key(|(recipient, _)| *recipient);
         (!verdicts.is_empty()).then(|| Attempt {
             provider: None,
             started_at: now,

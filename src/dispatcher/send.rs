@@ -151,7 +151,7 @@ impl Sender {
         Box::pin(self.offer(job, message, suppressed)).instrument(round).await;
     }
 
-    /// Offers a message to its chain, without its suppressed recipients, and hands the result to the settler.
+    /// Offers a message to its chain, without its rejected recipients, and hands the result to the settler.
     async fn offer(&self, job: SendJob, message: Arc<Message>, suppressed: Option<SuppressedRecipients>) {
         let SendJob { claimed, renewal, reservation, _slot } = job;
         let recipients = self.check_recipients(&claimed, &message, suppressed).await;
@@ -181,7 +181,7 @@ impl Sender {
             }
         }
         if recipients.rejection.is_some() && may_not_duplicate(&claimed) {
-            return self.hold_for_suppression(&claimed, recipients).await;
+            return self.hold_for_operator(&claimed, recipients).await;
         }
         let timing = self.timing(&claimed, &message);
         let attempt_log = Arc::new(self.attempt_log(chain, &claimed, &renewal, recipients.rejection.clone()));

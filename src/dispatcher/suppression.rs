@@ -65,13 +65,9 @@ impl Sender {
             tracing::warn!(message_id = %message.id, %error, "suppression list not read; the message is released");
         });
         let open = claimed.open.clone().unwrap_or_else(|| message.email.recipients().map(|(index, _)| index).collect());
-        let forbidden = self.forbidden_recipients(message, &open);
-        let (suppressed, allowed) = if forbidden.is_empty() {
-            suppressed.ok()?.divide(&open)
-        } else {
-            let others: Vec<_> = open.iter().copied().filter(|index| !forbidden.contains(index)).collect();
-            suppressed.ok()?.divide(&others)
-        };
+        let (suppressed, mut allowed) = suppressed.ok()?.divide(&open);
+        let forbidden = self.forbidden_recipients(message, &allowed);
+        allowed.retain(|index| !forbidden.contains(index));
         Some(CheckedRecipients {
             open,
             allowed,
@@ -81,7 +77,7 @@ impl Sender {
         })
     }
 
-    /// The open recipients that `policy.recipients` does not allow. The message may have been accepted under other
+    /// Those of `open` that `policy.recipients` does not allow. The message may have been accepted under other
     /// settings, as in a copy of a production database.
     fn forbidden_recipients(&self, message: &Message, open: &[RecipientIndex]) -> Vec<RecipientIndex> {
         let policies = self.policies.get();
@@ -95,8 +91,8 @@ impl Sender {
     }
 
     /// Leaves a message to an operator that a provider may have, and that must not be sent twice. The same request
-    /// could reach the rejected recipient, and the provider would not recognize one without it as a repetition.
-    pub(super) async fn hold_for_suppression(&self, claimed: &ClaimedMessage, recipients: CheckedRecipients) {
+    /// could reach the rejected recipient, and the provider would not recognize one without it as a retry.
+    pub(super) async fn hold_for_operator(&self, claimed: &ClaimedMessage, recipients: CheckedRecipients) {
         let cause = if recipients.has_forbidden { "is not in policy.recipients" } else { "is on the suppression list" };
         let reason = format!("the request cannot be repeated: a recipient {cause}");
         let skip = Skip { provider: claimed.provider.clone(), reason, until: SkipEnd::Never, cause: None };
