@@ -26,9 +26,8 @@ use crate::{
 
 const RECIPIENT: &str = "ada@example.com";
 
-/// What cron writes. The output of the job has a file name in Latin-1.
-const CRON: &[u8] =
-    b"From: root (Cron Daemon)\r\nTo: ada@example.com\r\nSubject: Cron <root@web1> /usr/local/bin/backup\r\n\
+/// What cron writes after `From`. The output of the job has a file name in Latin-1.
+const CRON: &[u8] = b"To: ada@example.com\r\nSubject: Cron <root@web1> /usr/local/bin/backup\r\n\
     MIME-Version: 1.0\r\nContent-Type: text/plain; charset=UTF-8\r\nContent-Transfer-Encoding: 8bit\r\n\
     X-Cron-Env: <MAILTO=ada@example.com>\r\nX-Cron-Env: <SHELL=/bin/sh>\r\nX-Cron-Env: <HOME=/root>\r\n\
     X-Cron-Env: <PATH=/usr/bin:/bin>\r\nX-Cron-Env: <LOGNAME=root>\r\n\r\n\
@@ -48,7 +47,9 @@ async fn the_email_of_cron_arrives_through_postfix() {
     ));
     let mut cron = SmtpClient::connect(([127, 0, 0, 1], postfix.port).into()).await;
     for sender in senders() {
-        let reply = cron.try_send(&sender, &[RECIPIENT], CRON).await;
+        // Cron writes only `root`, and Postfix adds its own domain. Here each provider needs another one.
+        let from = format!("From: {sender} (Cron Daemon)\r\n");
+        let reply = cron.try_send(&sender, &[RECIPIENT], [from.as_bytes(), CRON].concat()).await;
         assert!(reply.starts_with("250 "), "{reply}");
     }
     for (kind, email) in service.finish(|| postfix.log()).await {
@@ -129,10 +130,10 @@ fn senders() -> impl Iterator<Item = String> {
     kinds().map(|kind| format!("root@{kind}.example"))
 }
 
-/// Fails with the log of the program if the condition does not come to hold.
-async fn wait_until(is_so: impl AsyncFn() -> bool, log: impl Fn() -> String) {
+/// Waits for a condition. A timeout fails with the log of the program.
+async fn wait_until(condition: impl AsyncFn() -> bool, log: impl Fn() -> String) {
     let deadline = tokio::time::Instant::now() + Duration::from_secs(90);
-    while !is_so().await {
+    while !condition().await {
         assert!(tokio::time::Instant::now() < deadline, "not in time: {}", log());
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
