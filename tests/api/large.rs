@@ -115,7 +115,7 @@ async fn requests_beyond_the_memory_limit_may_be_retried() {
 async fn an_upload_that_never_ends_releases_its_memory() {
     let service = service_with(|settings| {
         settings.server.max_inflight_bytes = 8 * MEGABYTE;
-        settings.server.call_timeout = Duration::from_secs(2);
+        settings.server.call_timeout = Duration::from_secs(5);
     })
     .await;
     let mut first = Upload::begin(&service, &large(6 * MEGABYTE));
