@@ -27,7 +27,7 @@ use crate::{
     api::{Api, ApiContext},
     chain::UnknownProvider,
     config::{CertificateError, Settings, SettingsSource},
-    console::Console,
+    console::{Console, Revocations},
     delivery::ProviderName,
     dispatcher::LAST_WRITES,
     intake::Intake,
@@ -178,9 +178,8 @@ impl App {
         let context = intake.clone().map(|intake| cell.api_context(intake));
         let mut revocations = async {}.boxed();
         if let Some(context) = context.clone().filter(|_| web.is_some() && settings.has_console()) {
-            let console = Console::new(&cell.parts.settings, context.operator);
-            revocations = console.end_revoked_sessions().boxed();
-            lifecycle.set_console(console);
+            revocations = Revocations::start(&cell.parts.settings, context.store.sessions.clone()).await.run().boxed();
+            lifecycle.set_console(Console::new(&cell.parts.settings, context.operator));
         }
         let submission = serve_submission(ports, context.as_ref(), &cell, stop.clone())?;
         let api = context.map_or_else(Api::of_health, Api::new);

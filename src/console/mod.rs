@@ -44,6 +44,7 @@ use format::Severity;
 use layout::{Layout, Reply};
 use pages::{bulk::BulkAction, sign_in};
 use request::{Input, PageContext};
+pub(crate) use revocation::Revocations;
 use session::{Access, Sessions};
 
 /// The longest time for a page or an action, once the session is found. Common proxies wait for 30 s or more.
@@ -89,11 +90,6 @@ impl Console {
             page_permits: Semaphore::new(PAGES_AT_ONCE),
             count_permit: Arc::new(Semaphore::new(1)),
         }
-    }
-
-    /// The work that ends the sessions of removed keys for good. It never returns.
-    pub fn end_revoked_sessions(&self) -> impl Future<Output = ()> + Send + use<> {
-        revocation::end_revoked_sessions(self.settings.clone(), self.store().sessions.clone())
     }
 
     /// Answers a request for `/console/` or a page in it.

@@ -1,8 +1,8 @@
 //! Removes the sessions of keys that have left the settings, so that they stay ended if a key is put back.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::session::{KeyId, key_ids};
 use crate::{
@@ -10,29 +10,50 @@ use crate::{
     store::SessionStore,
 };
 
+/// How long the start of a process waits for the removal. A database may answer reads while its commits hang.
+const START_TIMEOUT: Duration = Duration::from_secs(5);
+
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Acts at the start, and after each reload that removes a key. Never returns.
-pub(super) async fn end_revoked_sessions(current: Reloadable<Settings>, store: SessionStore) {
-    let mut settings = current.get();
-    // The keys whose sessions stay: those that were in all settings since the last removal that succeeded.
-    let mut kept = key_ids(&settings);
-    let mut is_due = true;
-    loop {
-        tokio::select! {
-            biased;
-            () = end_other_sessions(&store, kept.clone()), if is_due => {
-                (kept, is_due) = (key_ids(&settings), false);
-            }
-            reloaded = current.replaced(&settings) => {
-                let keys = key_ids(&reloaded);
-                if is_due {
-                    kept.retain(|key| keys.contains(key));
-                } else {
-                    is_due = kept.iter().any(|key| !keys.contains(key));
-                    kept = keys;
+/// Ends sessions at the start of a process, and after each reload that removes a key.
+pub(crate) struct Revocations {
+    current: Reloadable<Settings>,
+    store: SessionStore,
+    /// The settings that were seen last.
+    seen: Arc<Settings>,
+    /// Whether the database may still have sessions of removed keys.
+    is_due: bool,
+}
+
+impl Revocations {
+    /// Ends the sessions of all keys that are not in the settings. If that fails, [`Self::run`] retries it.
+    pub(crate) async fn start(current: &Reloadable<Settings>, store: SessionStore) -> Self {
+        let seen = current.get();
+        let ended = timeout(START_TIMEOUT, store.end_sessions_except(&key_ids(&seen))).await;
+        Self { current: current.clone(), store, seen, is_due: !matches!(ended, Ok(Ok(()))) }
+    }
+
+    /// Follows the reloads. Never returns.
+    pub(crate) async fn run(self) {
+        let Self { current, store, mut seen, mut is_due } = self;
+        // The keys whose sessions stay: those that were in all settings since the last removal that succeeded.
+        let mut kept = key_ids(&seen);
+        loop {
+            tokio::select! {
+                biased;
+                () = end_other_sessions(&store, kept.clone()), if is_due => {
+                    (kept, is_due) = (key_ids(&seen), false);
                 }
-                settings = reloaded;
+                reloaded = current.replaced(&seen) => {
+                    let keys = key_ids(&reloaded);
+                    if is_due {
+                        kept.retain(|key| keys.contains(key));
+                    } else {
+                        is_due = kept.iter().any(|key| !keys.contains(key));
+                        kept = keys;
+                    }
+                    seen = reloaded;
+                }
             }
         }
     }

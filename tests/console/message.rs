@@ -122,6 +122,7 @@ async fn an_attachment_is_a_file_to_save_whatever_its_name_and_type() {
 #[tokio::test]
 async fn a_suppressed_address_is_pointed_out_and_can_be_removed_for_a_retry() {
     let system = System::start().await;
+    let beside = with_readers(&system).await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     for client in ["", "shop", "news"] {
         visitor.post("add-suppression", &format!("address={ADA}&client={client}")).await;
@@ -135,7 +136,7 @@ async fn a_suppressed_address_is_pointed_out_and_can_be_removed_for_a_retry() {
         assert!(shown.body.contains("suppressions?address=ada%40example.net") && shown.body.contains(&action));
     }
 
-    let (form, beside) = (visitor.get(&action).await.hidden_fields(), with_readers(&system).await);
+    let form = visitor.get(&action).await.hidden_fields();
     for scope in ["inspect", "monitor"] {
         let reader = Visitor::signed_in(&beside, scope).await;
         let shown = reader.get(&page).await;

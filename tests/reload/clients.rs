@@ -72,7 +72,6 @@ async fn a_session_stays_ended_when_its_key_is_put_back() {
 
     let ada = server.console("ada").await;
     let restarted = Process::start(&server.database, &super::with_web(&with_keys(&["ada"]))).await;
-    until("one session is removed", async || sessions().await == 1).await;
     assert_eq!((ada.is_signed_in().await, bob.is_signed_in().await), (true, false));
     restarted.finish().await;
     server.finish().await;
