@@ -203,6 +203,7 @@ async fn an_event_is_removed_when_it_is_old_and_its_message_is_gone() {
     for message_days in [30, 20, 10] {
         old_event(&database, message_days, 9).await;
     }
+    let last_removed: i64 = database.scalar("select max(position) from delivery_event").await;
     let (late, kept) = (old_event(&database, 25, 1).await, old_event(&database, 15, 15).await);
     database.outbox.create_partitions_of(kept.time().date()).await.unwrap();
     database.execute(&format!("update message set id = '{kept}'")).await;
@@ -212,5 +213,6 @@ async fn an_event_is_removed_when_it_is_old_and_its_message_is_gone() {
     let left: Vec<String> =
         database.scalar("select array_agg(message_id::text order by position) from delivery_event").await;
     assert_eq!(left, [late.to_string(), kept.to_string()]);
-    assert_eq!(database.scalar::<i64>("select position from delivery_event_removed where client = 'shop'").await, 3);
+    let removed: i64 = database.scalar("select position from delivery_event_removed where client = 'shop'").await;
+    assert_eq!(removed, last_removed);
 }

@@ -145,8 +145,11 @@ async fn a_stream_and_a_webhook_that_do_not_ask_get_none_and_keep_their_cursor()
     assert_eq!(messages(&all), [&first, &second, &first]);
 
     // Retention removes the first status event.
-    app.database.execute("delete from status_event where position = 1").await;
-    app.database.execute("insert into delivery_event_removed values (status_log('default'), 1)").await;
+    let position: i64 = app.database.scalar("select min(position) from status_event").await;
+    app.database.execute(&format!("delete from status_event where position = {position}")).await;
+    app.database
+        .execute(&format!("insert into delivery_event_removed values (status_log('default'), {position})"))
+        .await;
     assert_eq!(reason(read_asking(url, &start).await), "CURSOR_EXPIRED");
     assert_eq!(messages(&read(url, "default", &plain).await.unwrap()), [&first]);
     // A caller may begin and cease to ask with the cursor that it has.

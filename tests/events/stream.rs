@@ -197,7 +197,7 @@ async fn a_cursor_that_would_leave_a_gap_is_refused() {
 
     // Retention removes events that an open stream has not sent.
     let mut stream = follow(url, "billing").await.unwrap();
-    database.execute("update delivery_event_removed set position = 1000").await;
+    database.execute("update delivery_event_removed set position = nextval('delivery_event_position_seq')").await;
     assert_eq!(reason(next(&mut stream).await), "CURSOR_EXPIRED");
     service.kill().await;
 }
