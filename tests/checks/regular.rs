@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use postrider::proto::v1::{
     CircuitState,
     ProviderCondition::{Failing, Unknown, Working},
-    ProviderMode, Status,
+    ProviderMode, SendEmailRequest, Status,
 };
 use tokio::time::{Instant, sleep};
 
@@ -155,25 +155,28 @@ async fn checks_test_emails_and_trials_of_all_processes_stop_after_four_refused_
     let setup = setup.set("providers.relay.account_rest", "100ms").set("checks.from", FROM).set("checks.to", TO);
     let start = || TestApp::start_on(database.clone(), &setup);
     let (one, two) = tokio::join!(start(), start());
+    let send = async |app: &TestApp| {
+        let request = SendEmailRequest { idempotency_key: rand::random::<u64>().to_string(), ..email_to(TO) };
+        app.wait_for(&app.send(request).await, Status::SuccessSent).await;
+    };
     let refusals = || database.scalar::<i32>("select coalesce(max(refused_logins), 0) from provider_check");
     until("the login is refused four times", || async { refusals().await >= 4 }).await;
     for _ in 0..3 {
         let checked_at = provider(&one, "backup").await.checked_at;
-        for app in [&one, &two] {
-            app.wait_for(&app.send(email_to(TO)).await, Status::SuccessSent).await;
-        }
+        send(&one).await;
+        send(&two).await;
         until("the other is checked", || async { provider(&one, "backup").await.checked_at != checked_at }).await;
     }
     // A process tries its own password once, however late it starts.
     assert!(matches!(refusals().await, 4 | 5));
     let before = relay.connections();
-    two.wait_for(&two.send(email_to(TO)).await, Status::SuccessSent).await;
+    send(&two).await;
     assert_eq!((relay.connections(), provider(&one, "relay").await.condition()), (before, Failing));
 
     relay.set_fault("none".parse().unwrap()).unwrap();
     one.set_provider_mode("relay", ProviderMode::On).await.unwrap();
     until("the relay gets emails again", || async {
-        one.wait_for(&one.send(email_to(TO)).await, Status::SuccessSent).await;
+        send(&one).await;
         relay.inbox().count() > 1
     })
     .await;
