@@ -1,4 +1,4 @@
-//! Keeps an adapter from repeating a login that its server has refused. Many relays ban an address after a few.
+//! Keeps an adapter from retrying a login that its server has refused. Many relays ban an address after a few.
 //!
 //! A refused login closes the gate. Emails then fail without a connection, and only a check logs in. If that login is
 //! accepted, the gate opens. [`crate::checks`] decides for all processes when such a check is due.

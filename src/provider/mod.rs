@@ -62,7 +62,7 @@ pub trait Provider: Send + Sync {
     /// seconds, whatever the server does.
     fn check(&self) -> BoxFuture<'_, Check>;
 
-    /// For a provider that may ban us after refused logins: what keeps the adapter from repeating them.
+    /// For a provider that may ban us after refused logins: what keeps the adapter from retrying them.
     fn login_gate(&self) -> Option<&LoginGate> {
         None
     }
