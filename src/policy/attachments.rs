@@ -5,8 +5,8 @@ use std::collections::HashSet;
 use super::{
     filled,
     media_type::{
-        AllowedTypes, MediaTypeCheck, OCTET_STREAM, ProgramExtension, carries_program, check, check_exempt,
-        parameters::parameters_of, refused_extension,
+        AllowedTypes, DOMAIN_EXTENSIONS, MediaTypeCheck, OCTET_STREAM, ProgramExtension, carries_program, check,
+        check_exempt, parameters::parameters_of, refused_extension,
     },
     request::{DraftAttachment, Violations, check_bytes},
     submitted::{DraftPart, PartRole},
@@ -111,7 +111,7 @@ fn check_type_of_part(part: &DraftPart, rules: &AttachmentRules, violations: &mu
     };
     // Mail clients cut a name at a control character, or replace it.
     let mut names = part.filenames.iter().flat_map(|name| name.trim_end_matches(['/', '\\']).split(char::is_control));
-    checked.refused_extension = names.find_map(|name| refused_extension(name, checked.found, allowed));
+    checked.refused_extension = names.find_map(|name| refused_extension(name, content, allowed));
     report(field, &checked, rules, violations);
 }
 
@@ -150,7 +150,9 @@ fn report(
         violations.add(field("content"), description);
     }
     if let Some(ProgramExtension { extension, media_type }) = checked.refused_extension {
-        let description = format!("ends in \".{extension}\" and may be run as a program; {}", rules.advice(media_type));
+        let is_domain = DOMAIN_EXTENSIONS.contains(&extension);
+        let advice = if is_domain { "if it is none, rename it".to_owned() } else { rules.advice(media_type) };
+        let description = format!("ends in \".{extension}\" and may be run as a program; {advice}");
         violations.add(field("filename"), description);
     }
     // If the content has the same type, the problem has been reported already.

@@ -9,7 +9,7 @@ use quick_xml::{
     events::{BytesStart, Event, attributes::Attribute},
 };
 
-const HTML: &str = "text/html";
+pub(super) const HTML: &str = "text/html";
 const SVG: &str = "image/svg+xml";
 const XML: &str = "application/xml";
 /// XML documents of Office, which Office opens directly.
@@ -69,6 +69,24 @@ pub(super) fn form(text: &str) -> Option<&'static str> {
         // Browsers take a comment alone as a sign of HTML.
         has_comment.then_some(HTML)
     }
+}
+
+/// Whether the HTML in a text is no whole page, and has no form and nothing that runs.
+pub(super) fn is_only_layout(text: &str) -> bool {
+    let text = text.to_ascii_lowercase();
+    let is_active = |tag: &str| {
+        RUNNING.iter().chain(&["!doctype", "?", "html", "meta", "form", "svg"]).any(|name| tag.starts_with(name))
+    };
+    let ends_in_handler = |before: &str| {
+        before.trim_end().rsplit(|c: char| !c.is_ascii_alphabetic()).next().is_some_and(|name| name.starts_with("on"))
+    };
+    // A character reference could spell a scheme.
+    let has_reference = ["&#", "&colon;", "&tab;", "&newline;"].iter().any(|reference| text.contains(reference));
+    !(text.split('<').skip(1).any(is_active)
+        || text.rsplit('=').skip(1).any(ends_in_handler)
+        || text.contains("xmlns")
+        || has_reference
+        || has_scheme(&text, "javascript:"))
 }
 
 /// The text after its leading comments, and whether there are any.

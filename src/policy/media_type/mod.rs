@@ -254,7 +254,10 @@ const OLE_FILES: [(&str, &str); 9] = [
 
 /// Extensions of programs that also end the names of domains, as in `Invoice shop.example.com`. No interpreter runs
 /// such a file, as one would for `.pl` or `.sh`.
-const DOMAIN_EXTENSIONS: [&str; 2] = ["com", "app"];
+pub(super) const DOMAIN_EXTENSIONS: [&str; 2] = ["com", "app"];
+
+/// The first bytes of PDF files, Office documents and images.
+const DOCUMENT_BEGINNINGS: [&[u8]; 5] = [b"%PDF-", b"PK\x03\x04", b"\x89PNG", b"\xff\xd8\xff", b"GIF8"];
 
 /// An extension that makes a file executable.
 #[derive(Clone, Copy)]
@@ -323,10 +326,15 @@ pub(super) fn check<'a>(
     emails: usize,
 ) -> MediaTypeCheck<'a> {
     let given = declared.map(|media| registered(media.essence())).filter(|essence| !is_generic(essence));
-    let detected = detect(content);
+    let detected = match detect(content) {
+        Detected::Known(markup::HTML) if !allowed.covers(markup::HTML) && is_markdown(content, filename) => {
+            Detected::Text
+        }
+        detected => detected,
+    };
     let found = type_of(detected, filename, given, allowed);
     let needed = type_of(detected, filename, given, &AllowedTypes::all());
-    let is_renamed = declared.is_some_and(|media| names_program(media, found, allowed));
+    let is_renamed = declared.is_some_and(|media| names_program(media, content, allowed));
     let declared = given.map(|essence| if is_opened_alike(essence, found) { found } else { essence });
     MediaTypeCheck {
         found,
@@ -337,7 +345,7 @@ pub(super) fn check<'a>(
         // A file can only be declared as an email if it is one.
         declared_allowed: declared.is_none_or(|it| allowed.covers(it) && (it != EMAIL_TYPE || found == EMAIL_TYPE)),
         is_renamed,
-        refused_extension: refused_extension(filename, found, allowed),
+        refused_extension: refused_extension(filename, content, allowed),
     }
 }
 
@@ -355,18 +363,29 @@ pub(super) fn check_exempt<'a>(
     checked
 }
 
-/// The extension of a file of the type `found`, if it makes the file executable and such files may not be sent.
-pub(super) fn refused_extension(filename: &str, found: &str, allowed: &AllowedTypes) -> Option<ProgramExtension> {
-    let is_document = || is_recognizable(found) && !carries_program(found);
+/// The extension of a file, if it makes the file executable and such files may not be sent.
+pub(super) fn refused_extension(filename: &str, content: &[u8], allowed: &AllowedTypes) -> Option<ProgramExtension> {
+    // DOS runs a `.com` file from its first byte, whatever that is. So the content alone does not clear `setup.com`.
+    let is_document = || filename.trim_matches(['.', ' ']).contains(' ') && begins_as_document(content);
     program_extensions(filename)
         .filter(|program| !(DOMAIN_EXTENSIONS.contains(&program.extension) && is_document()))
         .find(|program| !allowed.covers(program.media_type))
 }
 
+fn begins_as_document(content: &[u8]) -> bool {
+    let is_text = || str::from_utf8(content).is_ok() && read(content).is_some();
+    DOCUMENT_BEGINNINGS.iter().any(|beginning| content.starts_with(beginning)) || is_text()
+}
+
+/// Whether a text that begins as HTML is Markdown in which nothing can run.
+fn is_markdown(content: &[u8], filename: &str) -> bool {
+    extension(filename).as_deref() == Some("md") && read(content).is_some_and(|text| markup::is_only_layout(&text))
+}
+
 /// Whether a parameter of the type gives the file an executable name. Some mail clients use that name.
-fn names_program(declared: &MediaType, found: &str, allowed: &AllowedTypes) -> bool {
+fn names_program(declared: &MediaType, content: &[u8], allowed: &AllowedTypes) -> bool {
     let mut names = declared.parameters().filter(|(name, _)| name.starts_with("name") || name.starts_with("filename"));
-    names.any(|(_, value)| refused_extension(value, found, allowed).is_some())
+    names.any(|(_, value)| refused_extension(value, content, allowed).is_some())
 }
 
 /// The type of the content. If the content only shows that it is text, or nothing at all, the declared type is used,
