@@ -60,6 +60,11 @@ impl Entry {
         self.bracketed.is_some()
     }
 
+    /// Whether its display name has a character that must be in quotation marks, and is not.
+    pub(super) fn lacks_quotes(&self) -> bool {
+        self.is_bracketed() && self.unquoted.iter().any(|byte| b",;:@[]\\>)".contains(byte))
+    }
+
     /// Whether it has an `@`, so that some program may find an address in it.
     pub(super) fn has_at(&self) -> bool {
         self.has_at

@@ -25,19 +25,29 @@ pub(super) fn decode(bytes: &[u8], charset: Option<&str>) -> Result<String, Stri
     })
 }
 
-/// Reads text that [`decode`] refuses. If it has characters of UTF-8, or names another known charset, each wrong byte
+/// Reads text that [`decode`] refuses. If it is damaged UTF-8, or names another known charset, each wrong sequence
 /// becomes U+FFFD. Any other text is read as windows-1252.
 pub(super) fn decode_lossy(bytes: &[u8], charset: Option<&str>) -> String {
-    let named = charset.map(str::trim).filter(|name| !is_unknown(name) && !is_utf8(name));
+    let named = charset.map(str::trim).filter(|name| !name.is_empty() && !is_unknown(name) && !is_utf8(name));
     match named.and_then(|name| read_lossy(bytes, name)) {
         Some(text) if str::from_utf8(bytes).is_err() || bytes.is_ascii() => text,
-        _ if bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii()) => String::from_utf8_lossy(bytes).into_owned(),
+        _ if is_damaged_utf8(bytes) => String::from_utf8_lossy(bytes).into_owned(),
         _ => western(bytes),
     }
 }
 
+/// Whether the text has no more wrong sequences than characters of UTF-8 outside ASCII, or only a cut one at its end.
+fn is_damaged_utf8(bytes: &[u8]) -> bool {
+    let bytes = bytes.trim_ascii_end();
+    let right: usize = bytes.utf8_chunks().map(|chunk| chunk.valid().chars().filter(|c| !c.is_ascii()).count()).sum();
+    let wrong = bytes.utf8_chunks().filter(|chunk| !chunk.invalid().is_empty()).count();
+    // A single last byte is more likely a letter of windows-1252, except C3, which begins the accented letters.
+    let is_cut = matches!(bytes.utf8_chunks().last().map(|chunk| chunk.invalid()), Some([0xc3] | [_, _, ..]));
+    wrong <= right.max(usize::from(is_cut))
+}
+
 /// Reads windows-1252, in which every byte is a character.
-pub(super) fn western(bytes: &[u8]) -> String {
+fn western(bytes: &[u8]) -> String {
     encoding_rs::WINDOWS_1252.decode_without_bom_handling(bytes).0.into_owned()
 }
 

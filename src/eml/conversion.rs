@@ -69,7 +69,12 @@ fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decod
     // The subject and the mailboxes were read when the email was accepted.
     let is_subject_cut = head.first("Subject").is_some_and(|value| value.len() > MAX_SUBJECT_BYTES)
         || subject(&head, decoder).chars().count() > MAX_SUBJECT;
+    let mailboxes = email.recipients().map(|(_, mailbox)| mailbox).chain(&email.reply_to).chain([&email.from]);
+    let names = mailboxes.filter_map(|mailbox| mailbox.name.as_ref());
+    let texts = names.chain([&email.subject]).chain(headers.iter().map(|header| &header.value));
+    let has_replacement = texts.flat_map(|text| text.chars()).any(|c| c == char::REPLACEMENT_CHARACTER);
     let found = [
+        (Repair::Charset, has_replacement),
         (Repair::SubjectCut, is_subject_cut),
         (Repair::ReplyTo, reply_to(&head, decoder).nth(email.reply_to.len()).is_some()),
         (Repair::RepeatedHeader, ["Subject", "Content-Type"].iter().any(|name| head.all(name).count() > 1)),

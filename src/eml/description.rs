@@ -17,12 +17,14 @@ const MAX_VALUE_BYTES: usize = 4 * 1024;
 /// The most file names in one header.
 const MAX_NAMES: usize = 4;
 
+pub(super) const NO_BOUNDARY: &str = "is a multipart without exactly one valid boundary parameter";
+
 /// What a part is.
 #[derive(Clone)]
 pub(super) struct Description {
     /// Type and subtype in lower case; empty if the header has no valid ones.
     pub(super) essence: String,
-    /// The boundary of a multipart.
+    /// The boundary of a multipart, if it names one.
     pub(super) boundary: Option<String>,
     pub(super) encoding: Encoding,
     /// Whether its encoding is `binary`, in which CR and LF are data.
@@ -57,7 +59,8 @@ impl Description {
         let mut filenames: Vec<String> = parsed.into_iter().flatten().map(str::to_owned).collect();
         filenames.extend([possible_names(disposition, decoder)?, possible_names(declared, decoder)?].concat());
         filenames.retain(|name| !name.is_empty());
-        let boundary = essence.starts_with("multipart/").then(|| boundary(declared)).transpose()?;
+        let has_boundary = essence.starts_with("multipart/") && contains(declared, "boundary");
+        let boundary = has_boundary.then(|| boundary(declared)).transpose()?;
         let (kind, subtype) = essence.split_once('/').unwrap_or_default();
         (of_type.c_type, of_type.c_subtype) = (kind.to_owned().into(), Some(subtype.to_owned().into()));
         Ok(Self {
@@ -128,7 +131,7 @@ fn essence(declared: &[u8]) -> Result<String, String> {
     }
 }
 
-fn contains(text: &[u8], word: &str) -> bool {
+pub(super) fn contains(text: &[u8], word: &str) -> bool {
     text.windows(word.len()).any(|window| window.eq_ignore_ascii_case(word.as_bytes()))
 }
 
@@ -147,7 +150,7 @@ fn boundary(declared: &[u8]) -> Result<String, String> {
         is_plain && !boundary.is_empty() && !boundary.ends_with(' ') && !boundary.contains("=?")
     };
     let boundary = boundary.filter(is_clear).map(str::to_owned);
-    boundary.ok_or_else(|| "is a multipart without exactly one valid boundary parameter".to_owned())
+    boundary.ok_or_else(|| NO_BOUNDARY.to_owned())
 }
 
 fn parse(value: &[u8], decoder: &Decoder<'_>) -> ContentType<'static> {

@@ -38,7 +38,13 @@ pub(super) fn repair(head: &Head<'_>) -> Option<(Vec<u8>, Repair)> {
 /// The email with each line among its headers that is not a header as a continuation of the header before it. Returns
 /// `None` unless such a line has cut off a header that hardly any text has.
 fn rejoined(head: &Head<'_>) -> Option<Vec<u8>> {
-    let (last, _) = cut_off(head).enumerate().filter(|(_, line)| is_rare_in_text(line)).last()?;
+    // After a delimiter, the `Content-` headers are those of a part.
+    let has_delimiter = cut_off(head).any(|line| line.starts_with(b"--"));
+    let missing = ["Content-Type", "Content-Transfer-Encoding"].map(|name| (name, head.first(name).is_none()));
+    let describes_body =
+        |line: &[u8]| !has_delimiter && missing.iter().any(|(name, is_missing)| *is_missing && is_header(line, name));
+    let (last, _) =
+        cut_off(head).enumerate().filter(|(_, line)| is_rare_in_text(line) || describes_body(line)).last()?;
     let mut email: Vec<u8> = head.fields.iter().flat_map(|field| field.bytes).copied().collect();
     let mut copied = 0;
     for line in cut_off(head).take(last) {
@@ -59,7 +65,11 @@ fn is_rare_in_text(line: &[u8]) -> bool {
 }
 
 fn is_bcc(line: &[u8]) -> bool {
-    fields::name(line).is_some_and(|(name, _)| name.eq_ignore_ascii_case("Bcc"))
+    is_header(line, "Bcc")
+}
+
+fn is_header(line: &[u8], wanted: &str) -> bool {
+    fields::name(line).is_some_and(|(name, _)| name.eq_ignore_ascii_case(wanted))
 }
 
 /// An email that has no headers, without the header Bcc that recipients would see as text; `None` if it has none.

@@ -12,10 +12,7 @@ use mail_parser::{
 };
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-use super::{
-    FURTHER_HEADERS,
-    charset::{self, western},
-};
+use super::{FURTHER_HEADERS, charset};
 
 const ADDRESSES: [&str; 5] = ["From", "To", "Cc", "Bcc", "Reply-To"];
 const WITH_PARAMETERS: [&str; 2] = ["Content-Type", "Content-Disposition"];
@@ -30,7 +27,7 @@ const MAX_CHARSETS: usize = 8;
 /// Reads bytes in the charset that a header names. The error is that charset.
 type Read = fn(&[u8], &str) -> Result<String, String>;
 
-/// Decodes the headers of a submitted email. It never fails: what is in no known charset is read as windows-1252.
+/// Decodes the headers of a submitted email. It never fails: see [`charset::decode_lossy`].
 pub(super) struct Decoder<'a> {
     email: &'a [u8],
     charsets: OnceCell<Vec<String>>,
@@ -49,7 +46,8 @@ impl<'a> Decoder<'a> {
         }
         let named = self.charsets.get_or_init(|| charset::named(self.email).take(MAX_CHARSETS).collect());
         let mut charsets = iter::once(None).chain(named.iter().map(|name| Some(name.as_str())));
-        Cow::Owned(charsets.find_map(|charset| charset::decode(bytes, charset).ok()).unwrap_or_else(|| western(bytes)))
+        let text = charsets.find_map(|charset| charset::decode(bytes, charset).ok());
+        Cow::Owned(text.unwrap_or_else(|| charset::decode_lossy(bytes, None)))
     }
 
     /// A value without its line ends and encoded words.
@@ -64,13 +62,13 @@ impl<'a> Decoder<'a> {
 
     /// A value with parameters, prepared for the parser.
     pub(super) fn parameters(&self, value: &[u8]) -> String {
-        join_sections(&as_parser_reads(&self.utf8(&with_escaped_words(value))), read_or_western).unwrap_or_default()
+        join_sections(&as_parser_reads(&self.utf8(&with_escaped_words(value))), read_lossy).unwrap_or_default()
     }
 
     fn joined(&self, value: &[u8], separator: &str) -> String {
         let unfolded =
             self.utf8(&with_escaped_words(value)).trim().lines().map(str::trim).collect::<Vec<_>>().join(separator);
-        join_words(&unfolded, str::to_owned, read_or_western).unwrap_or(unfolded)
+        join_words(&unfolded, str::to_owned, read_lossy).unwrap_or(unfolded)
     }
 }
 
@@ -323,8 +321,8 @@ fn read(bytes: &[u8], charset: &str) -> Result<String, String> {
     charset::decode(bytes, Some(charset)).map_err(|_| charset.to_owned())
 }
 
-fn read_or_western(bytes: &[u8], charset: &str) -> Result<String, String> {
-    read(bytes, charset).or_else(|_| Ok(western(bytes)))
+fn read_lossy(bytes: &[u8], charset: &str) -> Result<String, String> {
+    read(bytes, charset).or_else(|_| Ok(charset::decode_lossy(bytes, Some(charset))))
 }
 
 /// Whether the sections of each parameter are numbered without a gap or a repetition. Otherwise mail clients differ in

@@ -15,7 +15,7 @@ use memchr::memmem;
 
 use super::{
     attachments::OTHER_FORMS,
-    description::Description,
+    description::{Description, NO_BOUNDARY, contains},
     fields::{self, Head, OtherLine, with_crlf},
     headers::Decoder,
     parts::encode_marks,
@@ -33,6 +33,8 @@ const MAX_PARTS: usize = 2_000;
 
 /// How many times its own size may be decoded to read the emails that an email forwards.
 const MAX_DECODING: usize = 4;
+
+const UNENDED_HEADERS: &str = "has a line among its headers that is not a header; an empty line must end them";
 
 const SIGNATURES: [&str; 3] =
     ["application/pgp-signature", "application/pkcs7-signature", "application/x-pkcs7-signature"];
@@ -156,24 +158,30 @@ impl<'a> Reader<'a> {
         let head = self.read_head(text, place).map_err(|description| refused(&description))?;
         let default_type = if place.parent == "multipart/digest" { EMAIL_TYPE } else { "text/plain" };
         let description = Description::read(&head, default_type, self.decoder).map_err(|it| refused(&it))?;
+        // Mail clients differ in where such a part begins. That matters unless it is a text.
+        let is_unended = !head.fields.is_empty() && !head.rest.is_empty() && !head.rest.starts_with(b"\r\n");
+        if is_unended && (description.is_file || !matches!(description.essence.as_str(), "text/plain" | "text/html")) {
+            return Err(refused(UNENDED_HEADERS));
+        }
         let body = text.slice_ref(head.body());
         let (number, alternative, depth) = (place.number.clone(), place.alternative, place.depth);
         let mut part =
             Part { number, description, role: None, alternative, text: text.clone(), body: body.clone(), depth };
         let description = &part.description;
-        let Some(boundary) = &description.boundary else {
+        if !description.essence.starts_with("multipart/") {
             parts.push(part.into_leaf(place)?);
             return Ok(());
-        };
-        if description.encoding != Encoding::None {
+        }
+        if is_encoded(&body, description.encoding) {
             return Err(refused("is a multipart, which must not be encoded as base64 or quoted-printable"));
         }
         // A mail client could save it under that name, and the policy checks only the parts in it.
         if !description.filenames.is_empty() {
             return Err(refused("is a multipart, which must not have a file name"));
         }
-        let delimiter = format!("--{boundary}");
-        let (children, is_repeated) = match split(&body, &delimiter) {
+        let delimiter = description.boundary.as_ref().map(|boundary| format!("--{boundary}"));
+        let found = delimiter.as_ref().ok_or(NO_BOUNDARY).and_then(|delimiter| split(&body, delimiter));
+        let (children, is_repeated) = match found {
             Ok(found) => found,
             Err(description) if has_headers(&body) => return Err(refused(description)),
             // No mail client can find more than text in it.
@@ -189,7 +197,7 @@ impl<'a> Reader<'a> {
             depth: depth + 1,
             ..place.clone()
         };
-        inner.repeated.extend(is_repeated.then_some(delimiter));
+        inner.repeated.extend(delimiter.filter(|_| is_repeated));
         parts.push(part);
         for (index, child) in children.into_iter().enumerate() {
             (inner.number, inner.index) = (child_number(&place.number, index), index);
@@ -217,10 +225,13 @@ impl<'a> Reader<'a> {
             return Ok(head);
         }
         // Some mail clients read headers up to the next empty line.
-        match has_headers(&text[..memmem::find(text, b"\r\n\r\n").unwrap_or(text.len())]) {
-            true => Err("has a line among its headers that is not a header; an empty line must end them".to_owned()),
-            false => Ok(Head { fields: Vec::new(), rest: text }),
+        let block = &text[..memmem::find(text, b"\r\n\r\n").unwrap_or(text.len())];
+        if !has_headers(block) {
+            return Ok(Head { fields: Vec::new(), rest: text });
         }
+        let cut_off = block.get(text.len() - head.rest.len()..).unwrap_or_default();
+        let may_name_file = cut_off.contains(&b'=') && contains(cut_off, "name");
+        if has_headers(cut_off) || may_name_file { Err(UNENDED_HEADERS.to_owned()) } else { Ok(head) }
     }
 }
 
@@ -311,6 +322,18 @@ impl Part {
         let essence = &self.description.essence;
         essence.ends_with("rfc822") || essence.ends_with("eml") || self.description.filenames.iter().any(is_named_so)
     }
+}
+
+/// Whether a mail client that decodes the body of a multipart could read other parts than one that does not.
+fn is_encoded(body: &[u8], encoding: Encoding) -> bool {
+    if encoding != Encoding::QuotedPrintable {
+        return encoding == Encoding::Base64;
+    }
+    let is_escape = |bytes: &[u8]| bytes[0] == b'=' && bytes[1..].iter().all(u8::is_ascii_hexdigit);
+    // Decoding drops the blanks at the end of a line, and an empty line ends headers.
+    let changes =
+        |line: &[u8]| line.trim_ascii_end().ends_with(b"=") || (line.len() > 1 && line.trim_ascii().is_empty());
+    body.windows(3).any(is_escape) || body.split(|byte| *byte == b'\n').any(changes)
 }
 
 /// Decodes the lines of base64 and keeps the text after them, such as the footer of a mailing list.

@@ -151,7 +151,8 @@ fn sender(
         return Err(violation("From", "names more than one sender"));
     }
     let whole = head.first("From").map(Entry::single).filter(|it| it.address().as_ref() == Some(&address));
-    Ok((Mailbox { name: whole.unwrap_or(entry).name(decoder), address }, head.all("From").count() == 1))
+    let entry = whole.unwrap_or(entry);
+    Ok((Mailbox { name: entry.name(decoder), address }, head.all("From").count() == 1 && !entry.lacks_quotes()))
 }
 
 /// Whether a list has this address and no other sender. Entries before it may be the beginning of a display name that

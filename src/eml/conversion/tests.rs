@@ -174,6 +174,13 @@ fn what_a_mail_client_can_show_is_repaired() {
     for (data, expected, repair) in [
         (text("; charset=utf-8", b"Gr\xc3\xbcn \xfc"), ["Grün \u{fffd}", "", ""], Some(Repair::Charset)),
         (text("; charset=utf-8", b"K\xf6ln"), ["Köln", "", ""], Some(Repair::Charset)),
+        (text("; charset=utf-8", b"5 \xe2\x82\r\n"), ["5 \u{fffd}\n", "", ""], Some(Repair::Charset)),
+        (text("; charset=utf-8", b"Caf\xe9"), ["Café", "", ""], Some(Repair::Charset)),
+        (format!("Subject: =?utf-8?Q?K=C3?=\n{TEXT}"), ["Hello\n", "", ""], Some(Repair::Charset)),
+        (format!("From: =?utf-8?Q?K=C3?= <a@shop.example>\n{TEXT}"), ["Hello\n", "", ""], Some(Repair::Charset)),
+        ("Content-Type: multipart/alternative\n\nHello".to_owned(), ["Hello\n", "", ""], None),
+        (multipart("alternative", &["Content-Type: text/plain\nHello", HTML]), ["Hello", "<p>Hi</p>", ""], None),
+        ("Subject: Disk\nfull\nContent-Type: text/html\n\n<p>Hi".to_owned(), ["", "<p>Hi\n", ""], None),
         (text("; charset=x-klingon", b"a"), ["a", "", ""], Some(Repair::Charset)),
         (encoded("Content-Type: text/html", b"<p>K\xf6ln"), ["", "<p>Köln", ""], Some(Repair::Charset)),
         (text("", b"Hello\n") + "\n-- \nList", ["Hello\n-- \nList\n", "", ""], None),

@@ -209,6 +209,7 @@ fn parts_that_mail_clients_read_differently_are_refused() {
     let with_type = |declared: &str| after_text(PDF).replace("multipart/mixed; boundary=\"mixed\"", declared);
     let (no_boundary, outside) = ("email: is a multipart without exactly one", "email: has the headers of a part");
     let hidden = "part 1: contains the boundary";
+    let quoted = |part: &str| format!("Content-Transfer-Encoding: quoted-printable\n{}", after_text(part));
     assert_answers(
         &config::Policy::default(),
         [
@@ -229,6 +230,14 @@ fn parts_that_mail_clients_read_differently_are_refused() {
             (after_text(&format!("Content-Type : text/plain\n{PROGRAM}")), "part 2: has two different"),
             (after_text(&format!("no header\n{PROGRAM}")), "part 2: has a line among its headers"),
             (after_text(&format!(" {PROGRAM}")), "part 2: has a line among its headers"),
+            (after_text("Content-Type: text/html\n<p>Hello"), ""),
+            (after_text(&format!("Content-Type: text/plain\nno header\n{PROGRAM}")), "part 2: has a line among its"),
+            (after_text("Content-Type: text/plain;\nname=a.bat\n\ndir"), "part 2: has a line among its headers"),
+            (after_text("Content-Type: application/pdf\n%PDF-1.4\n\nMZ"), "part 2: has a line among its headers"),
+            (quoted(PDF), ""),
+            (quoted(PROGRAM), &format!("part 2: {IS_PROGRAM}")),
+            (quoted("\n=2D-mixed"), "email: is a multipart, which must not be encoded"),
+            (quoted("\n--mi=\nxed"), "email: is a multipart, which must not be encoded"),
             (with_type("multipart/mixed"), no_boundary),
             (with_type("multipart/mixed; boundary=a; boundary=mixed"), no_boundary),
             (with_type("multipart/mixed; boundary=mixed; boundary*=''a"), no_boundary),

@@ -163,6 +163,10 @@ fn missing_headers_are_added_on_top() {
             "From: root (Cron Daemon)\nTo: root\n\na\n",
             "From: \"Cron Daemon\" <bounce@shop.example>\r\nTo: root\r\n\r\na\r\n",
         ),
+        ("From: Shop, Inc. <a@shop.example>\n\na\n", "From: \"Shop, Inc.\" <a@shop.example>\r\n\r\na\r\n"),
+        ("From: Alerts@prod <a@shop.example>\n\na\n", "From: \"Alerts@prod\" <a@shop.example>\r\n\r\na\r\n"),
+        ("From: Jörg, A <a@shop.example>\n\na\n", "From: =?utf-8?b?SsO2cmcsIEE=?= <a@shop.example>\r\n\r\na\r\n"),
+        ("from: \"A, B\" <a@shop.example>\n\na\n", "from: \"A, B\" <a@shop.example>\r\n\r\na\r\n"),
         ("From: Jörg <root>\n\na\n", "From: =?utf-8?b?SsO2cmc=?= <bounce@shop.example>\r\n\r\na\r\n"),
     ] {
         let note = if submitted.starts_with("From:") { "X-Repaired-By-Postrider: From rewritten\r\n" } else { "" };
@@ -236,6 +240,11 @@ fn a_subject_is_read_in_any_charset() {
         (b"Subject: =?iso-8859-1?Q?Gr\xfc\xdfe?=", "Grüße"),
         (b"Subject: K\xf6ln =?koi8-r?q?\xf0=D2\xc9?=", "Köln При"),
         (b"Subject: =?x-klingon?Q?K=F6ln=0Aa?=", "Köln a"),
+        (b"Subject: Gr\xc3\xbc\xc3\x9fe f\xc3", "Grüße f\u{fffd}"),
+        (b"Subject: =?UTF-8?B?R3LDvMOfZSBhdXMgS8M=?=", "Grüße aus K\u{fffd}"),
+        (b"Subject: \x84Gru\xdf\x93 f\xfcr", "„Gruß“ für"),
+        (b"Subject: Disk\nfull\nContent-Type: text/html\n\na", "Disk full"),
+        (b"Content-Type: text/plain\nSubject: Disk\nfull\nContent-Type: text/html\n\na", "Disk"),
         (b"To: ada@example.com", ""),
     ] {
         assert_eq!(accepted(&to_ada(headers)).email.subject, expected, "{}", headers.escape_ascii());
