@@ -110,7 +110,7 @@ where
     fn call(&mut self, Call { permits, submission, .. }: Call) -> OutcomeFuture {
         let Permits { mut health, concurrency } = permits;
         let slow = sleep(health.slow_after());
-        let message = submission.message.id;
+        let message = submission.message.clone();
         let mut running = self.inner.call(submission);
         Box::pin(async move {
             let mut outcome = tokio::select! {
@@ -123,8 +123,8 @@ where
             };
             // Before the report, which may admit the next call.
             outcome.signal = return_slot(concurrency, outcome.signal);
-            let outcome = health.judge_refusal(message, outcome);
-            let defers_all = health.finish(message, &outcome);
+            let outcome = health.judge_refusal(&message, outcome);
+            let defers_all = health.finish(message.id, &outcome);
             // The message then goes to the next provider at once.
             Ok(if defers_all { outcome.deferred_by_outage() } else { outcome })
         })

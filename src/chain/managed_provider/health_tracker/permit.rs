@@ -11,7 +11,7 @@ use crate::{
         cooldown::{CallReport, CooldownCall},
     },
     delivery::{HealthCause, Outcome},
-    message::MessageId,
+    message::{Message, MessageId},
     provider_health::UnavailableReason,
 };
 
@@ -39,7 +39,7 @@ impl HealthPermit {
     }
 
     /// Decides whether a refusal that may be about our account or about the message is about the account.
-    pub(in crate::chain::managed_provider) fn judge_refusal(&self, message: MessageId, outcome: Outcome) -> Outcome {
+    pub(in crate::chain::managed_provider) fn judge_refusal(&self, message: &Message, outcome: Outcome) -> Outcome {
         self.health.shared.state.lock().unclear_refusals.judge(message, outcome)
     }
 
