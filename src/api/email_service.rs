@@ -11,7 +11,7 @@ use super::{
     connections::connection::until_closing,
     context::{self, ApiContext, Reply, check_count, of_client, read_id},
     errors, idempotency_header,
-    layers::refusals::mark_validate_only,
+    layers::refusals::{caller_ip, mark_validate_only},
     stream_events::{EventStreams, StreamItem},
     watch_status::{StatusPoller, StatusUpdate, watch},
 };
@@ -77,8 +77,8 @@ impl EmailService for EmailApi {
                 Ok(submitted) => ItemResult::Response(to_proto::submitted(submitted)),
                 Err(error) => {
                     if !validate_only {
-                        let reason = errors::reason_of(&error);
-                        self.context.intake.refusals().record(Some(&client), protocol, reason, error.message());
+                        let (from, reason) = (caller_ip(&extensions), errors::reason_of(&error));
+                        self.context.intake.refusals().record(Some(&client), from, protocol, reason, error.message());
                     }
                     ItemResult::Error(errors::batch_item_error(&error))
                 }

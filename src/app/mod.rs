@@ -287,6 +287,7 @@ impl App {
             }
         }
         if let Some(intake) = &self.intake {
+            intake.refusals().flush();
             intake.return_quotas().await;
         }
         self.store.close().await;

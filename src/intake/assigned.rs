@@ -121,7 +121,7 @@ impl Intake {
                 if code == RefusalCode::NOT_STORED {
                     tracing::error!(message_id = %id, %error, "the database refused to store a message");
                 }
-                self.refusals.record(Some(client), Protocol::Sql, code.0, detail);
+                self.refusals.record(Some(client), None, Protocol::Sql, code.0, detail);
                 on_refusal(*id, code);
                 return Ok(None);
             }

@@ -5,17 +5,22 @@
 
 use std::{
     collections::HashMap,
+    net::IpAddr,
     sync::Arc,
     time::{Duration, SystemTime},
 };
 
 use parking_lot::Mutex;
-use tokio::time::Instant;
+use tokio::time::sleep;
 
 use crate::{message::ClientId, telemetry};
 
-/// The shortest time between two log lines with the same client, protocol and reason.
+/// After a log line, further refusals with the same client, protocol and reason are collected for this long.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
+
+/// How many combinations of detail and IP address get a line of their own in one interval. The others share one.
+const MAX_LINES: usize = 10;
+const OTHER_DETAILS: &str = "(other)";
 
 /// How many combinations of client, protocol and reason are told apart. Without clients in the settings, callers choose
 /// their own names.
@@ -62,22 +67,41 @@ type SeriesKey = (ClientId, Protocol, &'static str);
 /// The refusals of one client, protocol and reason.
 struct Series {
     last: RecordedRefusal,
-    logged_at: Option<Instant>,
-    /// How many there were since the last log line.
-    unlogged: u64,
+    /// The lines for the end of the current interval; `None` if there is no interval.
+    pending: Option<Vec<Line>>,
+}
+
+/// Equal refusals, which share a log line.
+struct Line {
+    detail: String,
+    from: Option<IpAddr>,
+    count: u64,
 }
 
 impl RefusalLog {
-    /// Records that an email was refused. `client` is `None` if the caller is not authenticated, and `detail` is the
-    /// message for the caller.
-    pub fn record(&self, client: Option<&ClientId>, protocol: Protocol, reason: &'static str, detail: &str) {
-        let detail = mask_addresses(detail);
-        let refusal = RecordedRefusal { at: SystemTime::now(), protocol, reason, detail: detail.clone() };
-        let (client, count) = self.add(client.cloned().unwrap_or_else(|| ClientId::new(UNKNOWN_CLIENT)), refusal);
-        let (client, protocol) = (client.as_str(), protocol.as_str());
-        telemetry::count_refusal(client, protocol, reason);
-        if let Some(count) = count {
-            tracing::warn!(client, protocol, reason, detail, count, "an email was refused");
+    /// Records that an email was refused. `client` is `None` if the caller is not authenticated, `from` is the caller's
+    /// IP address, and `detail` is the message for the caller. Needs a Tokio runtime.
+    pub fn record(
+        &self,
+        client: Option<&ClientId>,
+        from: Option<IpAddr>,
+        protocol: Protocol,
+        reason: &'static str,
+        detail: &str,
+    ) {
+        let refusal = RecordedRefusal { at: SystemTime::now(), protocol, reason, detail: mask_addresses(detail) };
+        let (key, first) = self.add(client.cloned().unwrap_or_else(|| ClientId::new(UNKNOWN_CLIENT)), from, refusal);
+        telemetry::count_refusal(key.0.as_str(), protocol.as_str(), reason);
+        if let Some(line) = first {
+            line.write(&key);
+            tokio::spawn(self.clone().write_after_each_interval(key));
+        }
+    }
+
+    /// Logs the refusals that wait for the end of their interval, when the process stops.
+    pub fn flush(&self) {
+        for (key, series) in self.series.lock().iter_mut() {
+            series.pending.take().into_iter().flatten().for_each(|line| line.write(key));
         }
     }
 
@@ -88,22 +112,68 @@ impl RefusalLog {
         of_client.map(|(_, series)| &series.last).max_by_key(|last| last.at).cloned()
     }
 
-    /// Returns the client that the refusal counts for and, if a log line is due, how many refusals that stands for.
-    fn add(&self, client: ClientId, refusal: RecordedRefusal) -> (ClientId, Option<u64>) {
+    /// Returns the series that the refusal counts for and, if it begins an interval, its line.
+    fn add(&self, client: ClientId, from: Option<IpAddr>, refusal: RecordedRefusal) -> (SeriesKey, Option<Line>) {
         let mut all = self.series.lock();
         let mut key = (client, refusal.protocol, refusal.reason);
         if all.len() >= MAX_SERIES && !all.contains_key(&key) {
             key.0 = ClientId::new(OTHER_CLIENTS);
         }
-        let client = key.0.clone();
-        let series = all.entry(key).or_insert_with(|| Series { last: refusal.clone(), logged_at: None, unlogged: 0 });
+        let line = Line { detail: refusal.detail.clone(), from, count: 1 };
+        let series = all.entry(key.clone()).or_insert_with(|| Series { last: refusal.clone(), pending: None });
         series.last = refusal;
-        series.unlogged += 1;
-        if series.logged_at.is_some_and(|at| at.elapsed() < LOG_INTERVAL) {
-            return (client, None);
+        let Some(pending) = &mut series.pending else {
+            series.pending = Some(Vec::new());
+            return (key, Some(line));
+        };
+        line.add_to(pending);
+        (key, None)
+    }
+
+    /// Ends after an interval without refusals.
+    async fn write_after_each_interval(self, key: SeriesKey) {
+        loop {
+            sleep(LOG_INTERVAL).await;
+            let lines = self.end_interval(&key);
+            if lines.is_empty() {
+                return;
+            }
+            lines.iter().for_each(|line| line.write(&key));
         }
-        series.logged_at = Some(Instant::now());
-        (client, Some(std::mem::take(&mut series.unlogged)))
+    }
+
+    /// Takes the lines of an interval. If there are any, the next interval begins.
+    fn end_interval(&self, key: &SeriesKey) -> Vec<Line> {
+        let mut all = self.series.lock();
+        let Some(series) = all.get_mut(key) else { return Vec::new() };
+        let lines = series.pending.take().unwrap_or_default();
+        series.pending = (!lines.is_empty()).then(Vec::new);
+        lines
+    }
+}
+
+impl Line {
+    fn add_to(self, lines: &mut Vec<Self>) {
+        let equal = lines.iter().position(|line| line.detail == self.detail && line.from == self.from);
+        if let Some(line) = lines.get_mut(equal.unwrap_or(MAX_LINES)) {
+            line.count += self.count;
+        } else if lines.len() < MAX_LINES {
+            lines.push(self);
+        } else {
+            lines.push(Self { detail: OTHER_DETAILS.to_owned(), from: None, count: self.count });
+        }
+    }
+
+    fn write(&self, (client, protocol, reason): &SeriesKey) {
+        tracing::warn!(
+            client = client.as_str(),
+            protocol = protocol.as_str(),
+            reason = *reason,
+            detail = self.detail.as_str(),
+            count = self.count,
+            from = self.from.map(tracing::field::display),
+            "an email was refused"
+        );
     }
 }
 
@@ -132,17 +202,38 @@ mod tests {
     fn add(log: &RefusalLog, client: &str, reason: &'static str) -> (ClientId, Option<u64>) {
         let refusal =
             RecordedRefusal { at: SystemTime::now(), protocol: Protocol::Smtp, reason, detail: String::new() };
-        log.add(ClientId::new(client), refusal)
+        let ((client, ..), line) = log.add(ClientId::new(client), None, refusal);
+        (client, line.map(|line| line.count))
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn each_client_and_reason_is_logged_once_a_minute_with_its_count() {
+    /// The lines that wait for the end of the interval, as `detail:count`.
+    fn pending(log: &RefusalLog) -> Option<Vec<String>> {
+        let all = log.series.lock();
+        let lines = all.values().next()?.pending.as_ref()?;
+        Some(lines.iter().map(|line| format!("{}:{}", line.detail, line.count)).collect())
+    }
+
+    #[test]
+    fn the_first_refusal_of_each_client_and_reason_is_logged_immediately() {
         let log = RefusalLog::default();
         assert_eq!([(); 3].map(|()| add(&log, "shop", "INVALID_REQUEST").1), [Some(1), None, None]);
         assert_eq!(add(&log, "shop", "RATE_LIMITED").1, Some(1));
         assert_eq!(add(&log, "cron", "INVALID_REQUEST").1, Some(1));
-        tokio::time::advance(LOG_INTERVAL).await;
-        assert_eq!([(); 2].map(|()| add(&log, "shop", "INVALID_REQUEST").1), [Some(3), None]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn further_refusals_are_logged_by_cause_when_the_interval_ends() {
+        let log = RefusalLog::default();
+        let record = |detail: &str| log.record(None, None, Protocol::Smtp, "INVALID_REQUEST", detail);
+        ["a", "a", "b", "a"].into_iter().for_each(record);
+        assert_eq!(pending(&log).unwrap(), ["a:2", "b:1"]);
+        sleep(LOG_INTERVAL + Duration::from_secs(1)).await;
+        assert_eq!(pending(&log), Some(Vec::new()));
+
+        (0..MAX_LINES + 5).for_each(|index| record(&index.to_string()));
+        assert_eq!(pending(&log).unwrap()[MAX_LINES - 1..], ["9:1", "(other):5"]);
+        sleep(LOG_INTERVAL * 2).await;
+        assert_eq!(pending(&log), None);
     }
 
     #[test]
@@ -156,8 +247,8 @@ mod tests {
         assert_eq!(log.series.lock().len(), MAX_SERIES + 1);
     }
 
-    #[test]
-    fn the_last_refusal_of_a_client_is_kept_without_addresses() {
+    #[tokio::test]
+    async fn the_last_refusal_of_a_client_is_kept_without_addresses() {
         let (log, shop) = (RefusalLog::default(), ClientId::new("shop"));
         let earlier = RecordedRefusal {
             at: SystemTime::UNIX_EPOCH,
@@ -165,14 +256,15 @@ mod tests {
             reason: "RATE_LIMITED",
             detail: String::new(),
         };
-        log.add(shop.clone(), earlier);
+        log.add(shop.clone(), None, earlier);
         log.record(
             Some(&shop),
+            None,
             Protocol::Http,
             "INVALID_REQUEST",
             "to.ada@example.org: is unknown; from: has no \"@\"",
         );
-        log.record(None, Protocol::Smtp, "CREDENTIALS_UNKNOWN", "unknown API key");
+        log.record(None, None, Protocol::Smtp, "CREDENTIALS_UNKNOWN", "unknown API key");
         let last = log.last_of(&shop).expect("a refusal");
         assert_eq!((last.reason, last.detail.as_str()), ("INVALID_REQUEST", "… is unknown; from: has no \"@\""));
         assert_eq!(log.last_of(&ClientId::new("cron")), None);

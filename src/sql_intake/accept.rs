@@ -52,7 +52,13 @@ impl Acceptor {
                 tracing::error!(source = self.source, message_id = %id, "request skipped: its id is out of range");
                 let reason = RefusalCode::INVALID.as_str();
                 telemetry::count_intake_refusal(&self.source, reason);
-                self.intake.refusals().record(Some(&self.client), Protocol::Sql, reason, "the id is out of range");
+                self.intake.refusals().record(
+                    Some(&self.client),
+                    None,
+                    Protocol::Sql,
+                    reason,
+                    "the id is out of range",
+                );
                 continue;
             }
             if chunk.len() == CHUNK_REQUESTS || bytes + json.len() > CHUNK_BYTES {

@@ -197,7 +197,8 @@ impl Session {
         if self.refuses_an_email(refused) {
             self.has_refusal = true;
             let client = self.identity.client(&self.server.clients.get());
-            self.server.intake.refusals().record(client.as_ref(), Protocol::Smtp, refused.reason, &refused.message);
+            let refusals = self.server.intake.refusals();
+            refusals.record(client.as_ref(), Some(from.ip()), Protocol::Smtp, refused.reason, &refused.message);
         }
         self.stream.reply(refused);
     }

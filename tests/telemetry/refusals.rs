@@ -29,12 +29,14 @@ fn json_caller(service: &Process) -> JsonCaller {
     JsonCaller::new(service.url().trim_start_matches("http://").parse().unwrap())
 }
 
+fn refusal_warnings(service: &Process) -> Vec<Value> {
+    let is_warning = |line: &&str| line.contains("an email was refused") && line.contains("\"WARN\"");
+    service.log().lines().filter(is_warning).map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
 /// Checks the counts by `client protocol reason`, and that each has a warning. Returns the warnings.
 async fn assert_recorded(service: &Process, expected: &[(&str, f64)]) -> Vec<Value> {
-    let is_warning = |line: &&str| line.contains("an email was refused") && line.contains("\"WARN\"");
-    let warnings = || -> Vec<Value> {
-        service.log().lines().filter(is_warning).map(|line| serde_json::from_str(line).unwrap()).collect()
-    };
+    let warnings = || refusal_warnings(service);
     let is_logged = |series: &str| {
         let of = |line: &Value| ["client", "protocol", "reason"].map(|name| line[name].as_str().unwrap()).join(" ");
         warnings().iter().any(|line| of(line) == series)
@@ -104,7 +106,13 @@ async fn invalid_and_large_emails_are_recorded_by_every_way_in() {
     let warnings = assert_recorded(&service, &expected).await;
     let says_why = |line: &Value| line["detail"].as_str().unwrap().contains("X-Postrider-Priority: must be");
     assert!(warnings.iter().any(says_why), "{warnings:?}");
-    service.finish().await;
+    assert!(warnings.iter().all(|line| line["protocol"] == "sql" || line["from"] == "127.0.0.1"), "{warnings:?}");
+
+    service.terminate();
+    let logged = || refusal_warnings(&service).iter().map(|line| line["count"].as_u64().unwrap()).sum::<u64>();
+    until("every refusal is in the log", || async { logged() == 11 }).await;
+    assert!(!service.log().contains("-secret"), "{}", service.log());
+    assert!(service.ended().await.success());
 }
 
 #[tokio::test]

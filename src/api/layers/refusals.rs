@@ -1,6 +1,7 @@
 //! Records each refused call that sends emails in the [`RefusalLog`], whichever layer or service has refused it.
 
 use std::{
+    net::IpAddr,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering::Relaxed},
@@ -14,7 +15,7 @@ use tonic::{Code, Status};
 use tower::Service;
 
 use crate::{
-    api::{context::client_id, errors},
+    api::{connections::connection::Peer, context::client_id, errors},
     clients::{ClientDirectory, Credential},
     config::Reloadable,
     intake::{Protocol, RefusalLog},
@@ -36,6 +37,11 @@ pub(in crate::api) fn mark_validate_only(extensions: &Extensions) {
     if let Some(ValidateOnly(flag)) = extensions.get() {
         flag.store(true, Relaxed);
     }
+}
+
+/// The IP address from which a call came.
+pub(in crate::api) fn caller_ip(extensions: &Extensions) -> Option<IpAddr> {
+    extensions.get::<Peer>().map(|peer| peer.address.ip())
 }
 
 /// An extension of the request. Only the service decodes the request, and so knows the value.
@@ -60,6 +66,7 @@ where
             return Either::Left(self.inner.call(request));
         }
         let (client, log) = (client_of(&request, &self.clients.get()), self.log.clone());
+        let from = caller_ip(request.extensions());
         let validate_only = ValidateOnly::default();
         request.extensions_mut().insert(validate_only.clone());
         let answer = self.inner.call(request);
@@ -68,7 +75,7 @@ where
             if let Some((protocol, status)) = error_of(&response)
                 && !validate_only.0.load(Relaxed)
             {
-                log.record(client.as_ref(), protocol, errors::reason_of(&status), status.message());
+                log.record(client.as_ref(), from, protocol, errors::reason_of(&status), status.message());
             }
             Ok(response)
         }))
