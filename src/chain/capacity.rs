@@ -45,7 +45,7 @@ impl Chain {
     pub fn readiness(&self) -> ChainCapacity {
         let mut first = None;
         let (mut free, mut probes, mut capacity) = (0, 0, 0);
-        for position in self.positions.iter().map(PositionCapacity::of) {
+        for position in self.positions.iter().map(|position| PositionCapacity::of(self, position)) {
             let Some(provider) = position.first else { continue };
             first.get_or_insert_with(|| provider.name().clone());
             free += position.free;
@@ -69,7 +69,7 @@ impl Chain {
     /// Whether a message beyond the capacity would wait for the first available provider. It would not if that is being
     /// probed, or passes messages on while it is busy.
     pub fn queues_messages(&self) -> bool {
-        self.providers().find(|provider| provider.is_ready()).is_some_and(|provider| !provider.overflows())
+        self.providers().find(|provider| self.claims_for(provider)).is_some_and(|provider| !provider.overflows())
     }
 
     /// Lets providers that answer fast take extra messages, up to `limit` claimed ones. Providers at the same position
@@ -94,7 +94,7 @@ impl Chain {
 
     /// The first available provider for this message.
     pub fn first_for(&self, id: MessageId) -> Option<ProviderName> {
-        self.provider_order(id).find(|provider| provider.is_ready()).map(|provider| provider.name().clone())
+        self.provider_order(id).find(|provider| self.claims_for(provider)).map(|provider| provider.name().clone())
     }
 
     /// Counts a claimed message for a provider until the reservation is dropped. Drop it when the message is offered,
@@ -120,8 +120,8 @@ struct PositionCapacity<'a> {
 impl<'a> PositionCapacity<'a> {
     /// Where messages wait for providers that share a position, the sum is limited by the one that is full first,
     /// according to the weights. Otherwise messages would queue for it while another has free slots.
-    fn of(position: &'a ChainPosition) -> Self {
-        let ready = position.0.iter().filter(|(provider, _)| provider.is_ready());
+    fn of(chain: &Chain, position: &'a ChainPosition) -> Self {
+        let ready = position.0.iter().filter(|(provider, _)| chain.claims_for(provider));
         let ready: Vec<_> = ready.map(|(provider, weight)| (&**provider, *weight as usize)).collect();
         // A provider without slots in this process is not waited for.
         let has_slots = |provider: &ManagedProvider| provider.admission.has_slots();

@@ -18,7 +18,7 @@ use super::{
 };
 use crate::{
     config::WhenBusy,
-    delivery::{Attempt, OutcomeClass, ProviderName, ProviderSignal, Round, Skip, SkipEnd},
+    delivery::{Attempt, HealthCause, OutcomeClass, ProviderName, ProviderSignal, Round, Skip, SkipEnd},
     message::{RecipientIndex, mime::MimeCache},
     provider::{ConversionCache, MissingCapability, OtherRecipients, Submission},
     provider_health::UnavailableReason,
@@ -112,6 +112,10 @@ impl FailoverRound {
         }
         self.conversion.prepare(&self.offer.message, provider.capabilities()).await;
         if !self.can_carry(provider) {
+            return NextStep::NextProvider;
+        }
+        if self.chain.excludes(provider) {
+            self.skip_sandbox(provider);
             return NextStep::NextProvider;
         }
         let skips_if_busy = self.skips_when_busy(provider);
@@ -232,7 +236,7 @@ impl FailoverRound {
             self.round.attempts.iter().filter_map(|attempt| attempt.provider.as_ref()).collect();
         self.provider_order
             .iter()
-            .filter(|provider| self.missing(provider, &open, others).is_none())
+            .filter(|provider| !self.chain.excludes(provider) && self.missing(provider, &open, others).is_none())
             .filter_map(|provider| match provider.health.admits(self.call_context(provider)) {
                 Ok(()) if asked.contains(provider.name()) => None,
                 Ok(()) => Some(provider.database_time(Instant::now())),
@@ -249,6 +253,11 @@ impl FailoverRound {
 
     pub(super) fn skip(&mut self, provider: &ProviderName, reason: impl ToString, until: SkipEnd) {
         self.round.skipped.push(Skip { provider: provider.clone(), reason: reason.to_string(), until, cause: None });
+    }
+
+    pub(super) fn skip_sandbox(&mut self, provider: &ManagedProvider) {
+        let (provider, reason) = (provider.name().clone(), UnavailableReason::Misconfigured.to_string());
+        self.round.skipped.push(Skip { provider, reason, until: SkipEnd::Unknown, cause: Some(HealthCause::SANDBOX) });
     }
 
     pub(super) fn skip_unavailable(&mut self, provider: &ManagedProvider, unavailable: &Unavailable) {

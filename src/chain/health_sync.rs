@@ -16,7 +16,7 @@ use super::{
     managed_provider::{ManagedProvider, cooldown::WORTH_SHARING},
 };
 use crate::{
-    delivery::{Check, ProviderName, ProviderSignal},
+    delivery::{Check, HealthCause, ProviderName, ProviderSignal},
     provider::Provider,
     provider_health::{HealthChange, LimitShare, ProviderStatus},
 };
@@ -74,12 +74,14 @@ impl ManagedProviders {
         }
     }
 
-    /// Passes a check that was made elsewhere to an account that is known to be misconfigured. It can end that state or
-    /// correct its cause, and never begins or extends it.
+    /// Notes a check that was made elsewhere. It shows whether the account is a sandbox. It can end another
+    /// misconfiguration or correct its cause, and never begins or extends one.
     pub fn note_check(&self, adapter: &Arc<dyn Provider>, check: &Check) {
-        let Some(provider) = self.get(adapter.name()).filter(|provider| Arc::ptr_eq(&provider.adapter, adapter)) else {
-            return;
-        };
+        let Some(provider) = self.with_adapter(adapter) else { return };
+        let is_sandbox = check.cause == Some(HealthCause::SANDBOX);
+        if is_sandbox || check.signal == ProviderSignal::Healthy {
+            self.note_sandbox(adapter, is_sandbox, self.context.clock.now());
+        }
         match check.signal {
             ProviderSignal::Healthy => provider.health.finish_account_check(check.signal, None),
             ProviderSignal::Misconfigured => provider.health.correct_account_cause(check.cause.clone()),

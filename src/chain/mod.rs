@@ -8,6 +8,7 @@ mod managed_provider;
 mod obstacle;
 mod reload;
 mod reservations;
+mod sandboxes;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -45,7 +45,8 @@ impl Chain {
             .providers()
             .filter(|provider| !is_bound_elsewhere(provider) && !obstacle.unfit.contains(provider.name()));
         let (mut clear, mut probes) = (0, 0);
-        for provider in fit.filter(|provider| provider.health.admits(call_context).is_ok()) {
+        for provider in fit.filter(|provider| !self.excludes(provider) && provider.health.admits(call_context).is_ok())
+        {
             let health = &provider.health;
             let tries_domain =
                 obstacle.sender_domain.as_ref().is_some_and(|domain| health.is_misconfigured_for(domain));
@@ -83,6 +84,7 @@ impl FailoverRound {
         // A provider that is down may take another probe already, but this message was the last one.
         let can_be_asked = |provider: &Arc<ManagedProvider>| {
             provider.admission.has_slots()
+                && !self.chain.excludes(provider)
                 && !down.contains(provider.name())
                 && provider.health.admits(self.call_context(provider)).is_ok()
         };
@@ -121,6 +123,10 @@ impl FailoverRound {
     /// but the providers that the message waits for must be named after it.
     fn repeat_skips(&mut self, waited_for: &[Arc<ManagedProvider>]) {
         for provider in waited_for {
+            if self.chain.excludes(provider) {
+                self.skip_sandbox(provider);
+                continue;
+            }
             let unavailable = provider.health.admits(self.call_context(provider)).err();
             let no_slot = || Unavailable::ask_again_at(Instant::now(), UnavailableReason::ConcurrencyLimit);
             self.skip_unavailable(provider, &unavailable.unwrap_or_else(no_slot));

@@ -131,6 +131,9 @@ impl Schedule {
             let mode = self.checker.registry.provider(name).unwrap_or_default().mode;
             let chains = chains_with(settings, name.as_str());
             self.stop_logins_if_needed(provider, record);
+            if let Some((is_sandbox, at)) = record.evidence.sandbox_finding() {
+                self.checker.providers.note_sandbox(&provider.adapter, is_sandbox, at);
+            }
             // Nobody expects a call to a provider that is in no chain.
             if !chains.is_empty() && mode != ProviderMode::Off {
                 self.check_if_due(&settings.checks, provider, record).await?;

@@ -48,7 +48,7 @@ impl Finding {
         Self::failed(cause.as_str(), ProviderSignal::Misconfigured, Some(cause.clone()))
     }
 
-    /// Our account is for trials. It still gets emails, since a test system may use it on purpose.
+    /// Our account is for trials. That starts no cooldown, since a test system may use it on purpose.
     pub(super) fn sandbox(detail: &str) -> Self {
         Self::failed(detail, ProviderSignal::Refusing, Some(HealthCause::SANDBOX))
     }

@@ -164,6 +164,12 @@ impl Evidence {
         self.check_problem().is_some() || self.sandbox_problem().is_some() || self.current_email_failure().is_some()
     }
 
+    /// Whether the present account is a sandbox, and when a check showed that; `None` if none has shown either.
+    pub fn sandbox_finding(&self) -> Option<(bool, OffsetDateTime)> {
+        let latest = self.sandbox_at.map(|at| (true, at)).or(self.passed_at.map(|at| (false, at)));
+        latest.filter(|(_, at)| !self.is_of_earlier_account(*at))
+    }
+
     /// When the last check began.
     pub fn checked_at(&self) -> Option<OffsetDateTime> {
         self.check.map(|(at, _)| at)

@@ -198,6 +198,26 @@ async fn a_sandbox_keeps_failing_although_it_accepts_emails() {
 }
 
 #[tokio::test]
+async fn emails_wait_for_the_first_provider_if_the_second_is_a_sandbox() {
+    let answer = r#"{"DeliveryType":"Sandbox","ErrorCode":0,"MessageID":"id-1"}"#;
+    let peer = HttpPeer::start(&[Behaviour::Answer(response(200, "", answer))]).await.scripting_checks();
+    let primary = gateway().await;
+    let setup = checked_every("1h").http("primary", &primary.url()).api("postmark", "postmark", &peer.base());
+    let app = TestApp::start(&setup).await;
+    becomes(&app, "postmark", Failing).await;
+    app.set_provider_mode("primary", ProviderMode::Off).await.unwrap();
+    until("it is off", || async { app.mode_is("primary", "off") }).await;
+    let id = app.send(email_to(TO)).await;
+    let reason = "provider postmark: misconfigured (account is a sandbox)";
+    until("the status says why", || async { app.status(&id).await.waiting_for.contains(reason) }).await;
+    app.set_provider_mode("primary", ProviderMode::On).await.unwrap();
+    let status = app.wait_for(&id, Status::SuccessSent).await;
+    assert_eq!(primary.inbox().count(), 1);
+    assert!(format!("{:?}", status.events).contains("account is a sandbox"), "{:?}", status.events);
+    app.finish().await;
+}
+
+#[tokio::test]
 async fn a_denied_check_of_ses_proves_nothing_and_is_not_due_for_a_day() {
     let denied = response(403, "", r#"{"__type":"AccessDeniedException","message":"may not ses:GetAccount"}"#);
     let answers = [response(200, "", "{}"), denied].map(Behaviour::Answer);

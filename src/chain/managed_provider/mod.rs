@@ -21,6 +21,7 @@ use std::{
     },
 };
 
+use parking_lot::Mutex;
 use time::OffsetDateTime;
 use tokio::time::Instant;
 use tower::ServiceExt;
@@ -31,6 +32,7 @@ use self::{
     layers::{Call, ProviderStack},
     refusal_log::RefusalLog,
 };
+use super::sandboxes::SandboxFinding;
 use crate::{
     config::{self, Reloadable, WhenBusy},
     delivery::{Attempt, Outcome, ProviderName, Skip},
@@ -103,6 +105,11 @@ impl ManagedProviders {
     pub(super) fn get(&self, name: &ProviderName) -> Option<Arc<ManagedProvider>> {
         self.providers.get().get(name).cloned()
     }
+
+    /// `None` if a reload has replaced the adapter.
+    pub(super) fn with_adapter(&self, adapter: &Arc<dyn Provider>) -> Option<Arc<ManagedProvider>> {
+        self.get(adapter.name()).filter(|provider| Arc::ptr_eq(&provider.adapter, adapter))
+    }
 }
 
 pub(super) struct ManagedProvider {
@@ -116,6 +123,7 @@ pub(super) struct ManagedProvider {
     stack: ProviderStack,
     clock: Clock,
     pub(super) calls: AtomicU64,
+    pub(super) sandbox: Mutex<Option<SandboxFinding>>,
     refusals: RefusalLog,
 }
 
@@ -157,6 +165,7 @@ impl ManagedProvider {
             stack: ProviderStack::new(layers::stack(provider.clone())),
             clock,
             calls: AtomicU64::new(0),
+            sandbox: Mutex::default(),
             refusals: RefusalLog::new(),
             adapter: provider,
         }

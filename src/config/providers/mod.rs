@@ -116,6 +116,11 @@ impl Provider {
         matches!(self.kind, ProviderKind::Api(_))
     }
 
+    /// Whether a sandbox account accepts emails and delivers none. Other sandboxes refuse what they do not deliver.
+    pub fn sandbox_discards_emails(&self) -> bool {
+        matches!(&self.kind, ProviderKind::Api(api) if matches!(api.service, ApiService::Postmark { .. }))
+    }
+
     /// Whether failed logins can lock the account, or get our address blocked. That is common at SMTP relays.
     pub fn counts_failed_logins(&self) -> bool {
         matches!(self.kind, ProviderKind::Smtp(_))

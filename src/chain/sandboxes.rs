@@ -1,0 +1,111 @@
+//! Keeps emails from a provider that accepts them and delivers none.
+//!
+//! Such an account counts as misconfigured, but is not in a cooldown: an email cannot probe it, and a chain that has
+//! only such providers belongs to a test system and still uses them.
+
+use std::sync::Arc;
+
+use time::OffsetDateTime;
+
+use super::{Chain, ManagedProviders, managed_provider::ManagedProvider};
+use crate::provider::Provider;
+
+/// What the latest conclusive check has shown.
+#[derive(Clone, Copy)]
+pub(super) struct SandboxFinding {
+    at: OffsetDateTime,
+    is_sandbox: bool,
+}
+
+impl ManagedProviders {
+    /// Notes whether a check of any process found the account to be a sandbox, unless a later finding is known.
+    pub fn note_sandbox(&self, adapter: &Arc<dyn Provider>, is_sandbox: bool, at: OffsetDateTime) {
+        let Some(provider) = self.with_adapter(adapter) else { return };
+        let mut known = provider.sandbox.lock();
+        if known.is_none_or(|known| known.at <= at) {
+            *known = Some(SandboxFinding { at, is_sandbox });
+        }
+    }
+}
+
+impl ManagedProvider {
+    fn delivers_nothing(&self) -> bool {
+        self.settings.sandbox_discards_emails() && self.sandbox.lock().is_some_and(|found| found.is_sandbox)
+    }
+}
+
+impl Chain {
+    /// Whether the provider gets no emails of this chain, because they would be lost.
+    pub(super) fn excludes(&self, provider: &ManagedProvider) -> bool {
+        provider.delivers_nothing() && !self.providers().all(|other| other.delivers_nothing())
+    }
+
+    /// Whether messages are claimed for this provider. An excluded one counts while no other is available, so that each
+    /// message gets a round that records why it waits.
+    pub(super) fn claims_for(&self, provider: &ManagedProvider) -> bool {
+        let has_alternative = || self.providers().any(|other| !other.delivers_nothing() && other.is_ready());
+        provider.is_ready() && !(provider.delivers_nothing() && has_alternative())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use time::Duration;
+    use tower::ServiceExt;
+
+    use super::*;
+    use crate::{
+        chain::{
+            ObstacleState,
+            test_support::{MockProvider, TestChain, first_ready, offer, settings, summary},
+        },
+        config::{self, ApiProvider, ApiService, ProviderKind},
+        delivery::ProviderName,
+        provider_health::ProviderMode,
+    };
+
+    const SKIPPED: &str = "a(misconfigured (account is a sandbox))";
+
+    /// A check has shown that `a` is a sandbox.
+    fn test_chain(service: ApiService) -> TestChain {
+        let sandbox = config::Provider { kind: ProviderKind::Api(ApiProvider::new(service)), ..settings() };
+        let test = TestChain::with_settings([(MockProvider::new("a"), sandbox), (MockProvider::new("b"), settings())]);
+        note(&test, true, 0);
+        test
+    }
+
+    fn note(test: &TestChain, is_sandbox: bool, second: i64) {
+        let at = OffsetDateTime::UNIX_EPOCH + Duration::seconds(second);
+        test.providers.note_sandbox(&test.providers.adapters()[0], is_sandbox, at);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn emails_go_to_the_next_provider_or_wait_until_a_later_check_passes() {
+        let test = test_chain(ApiService::Postmark { message_stream: None });
+        assert_eq!(first_ready(&test.chain), Some(ProviderName::new("b")));
+        let round = test.send(offer(1)).await;
+        assert_eq!(summary(&round), format!("b:ACCEPTED {SKIPPED}"));
+
+        test.set_mode("b", ProviderMode::Off, 1);
+        let obstacle = test.send(offer(1)).await.obstacle.unwrap();
+        note(&test, false, -1);
+        assert_eq!((test.chain.check_obstacle(&obstacle), test.mock("a").calls()), (ObstacleState::Blocked, 0));
+        note(&test, false, 1);
+        assert!(matches!(test.chain.check_obstacle(&obstacle), ObstacleState::Clear(_)));
+        assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_chain_with_only_a_sandbox_uses_it_although_another_chain_does_not() {
+        let test = test_chain(ApiService::Postmark { message_stream: None });
+        let staging = Chain::new("staging", &config::Chain::from_iter(["a"]), &test.providers).unwrap();
+        assert_eq!(summary(&staging.oneshot(offer(1)).await.unwrap()), "a:ACCEPTED");
+        assert_eq!(summary(&test.send(offer(1)).await), format!("b:ACCEPTED {SKIPPED}"));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_sandbox_that_refuses_what_it_does_not_deliver_gets_emails() {
+        let test = test_chain(ApiService::Mailgun { region: config::MailgunRegion::Us, domain: None });
+        assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
+    }
+}
