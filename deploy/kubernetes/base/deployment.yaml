@@ -74,15 +74,15 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            # The request covers an idle process (docs/performance.md). The limit follows from the settings: three times
-            # `server.max_inflight_bytes`, plus `server.waiting_bytes` and `dispatch.content_bytes`. With a lower limit,
-            # the process can be killed under load.
+            # The request covers an idle process (docs/performance.md). The limit covers that and the most that the
+            # default settings allow (docs/performance.md#memory). With a lower limit, the process can be killed under
+            # load.
             #
             # The CPU that it needs depends on your traffic: look at the dashboard, and add a request for it.
             requests:
               memory: 64Mi
             limits:
-              memory: 1Gi
+              memory: 1536Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
