@@ -189,10 +189,11 @@ impl Protocol {
     }
 }
 
-/// A refusal quotes no value, but it names an unknown field, and a caller may have put an address there.
+/// A refusal quotes no value, but it names an unknown field, and a caller may have put an address there. The
+/// sign itself is spelled out, so that a search of the log for addresses finds nothing.
 fn mask_addresses(text: &str) -> String {
-    let is_address = |word: &str| word.contains('@') && word.contains(char::is_alphanumeric);
-    text.split(' ').map(|word| if is_address(word) { "…" } else { word }).collect::<Vec<_>>().join(" ")
+    let text = text.replace(" \"@\"", " at sign");
+    text.split(' ').map(|word| if word.contains('@') { "…" } else { word }).collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]
@@ -266,7 +267,7 @@ mod tests {
         );
         log.record(None, None, Protocol::Smtp, "CREDENTIALS_UNKNOWN", "unknown API key");
         let last = log.last_of(&shop).expect("a refusal");
-        assert_eq!((last.reason, last.detail.as_str()), ("INVALID_REQUEST", "… is unknown; from: has no \"@\""));
+        assert_eq!((last.reason, last.detail.as_str()), ("INVALID_REQUEST", "… is unknown; from: has no at sign"));
         assert_eq!(log.last_of(&ClientId::new("cron")), None);
     }
 }
