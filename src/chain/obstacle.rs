@@ -95,11 +95,14 @@ impl FailoverRound {
         unfit.sort();
         let domain = email.from.address.domain();
         let is_about_domain = fit.iter().any(|provider| provider.health.is_misconfigured_for(domain));
+        // Messages are still claimed for a chain with an excluded sandbox. So they must wait behind a narrower obstacle
+        // than the whole chain, and one that the sandbox can end too.
+        let has_sandbox = fit.iter().any(|provider| self.chain.excludes(provider));
         self.round.obstacle = Some(Obstacle {
             chain: self.chain.name().to_owned(),
             bound_to: self.offer.ask_first.clone().filter(|_| self.offer.only_first),
             unfit,
-            sender_domain: is_about_domain.then(|| domain.to_owned()),
+            sender_domain: (is_about_domain || has_sandbox).then(|| domain.to_owned()),
         });
         if !declined.is_empty() {
             self.repeat_skips(&fit);

@@ -88,6 +88,7 @@ mod tests {
 
         test.set_mode("b", ProviderMode::Off, 1);
         let obstacle = test.send(offer(1)).await.obstacle.unwrap();
+        assert!(!obstacle.is_of_whole_chain(), "the message would be claimed again and again");
         note(&test, false, -1);
         assert_eq!((test.chain.check_obstacle(&obstacle), test.mock("a").calls()), (ObstacleState::Blocked, 0));
         note(&test, false, 1);

@@ -108,6 +108,8 @@ async fn invalid_and_large_emails_are_recorded_by_every_way_in() {
     assert!(warnings.iter().any(says_why), "{warnings:?}");
     assert!(warnings.iter().all(|line| line["protocol"] == "sql" || line["from"] == "127.0.0.1"), "{warnings:?}");
 
+    // The stop would refuse the open transaction too.
+    smtp.say("RSET", "250").await;
     service.terminate();
     let logged = || refusal_warnings(&service).iter().map(|line| line["count"].as_u64().unwrap()).sum::<u64>();
     until("every refusal is in the log", || async { logged() == 11 }).await;

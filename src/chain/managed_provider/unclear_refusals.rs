@@ -168,7 +168,7 @@ mod tests {
             for (recipient, subject) in recipients.into_iter().zip(subjects) {
                 let address = format!("{recipient}@example.net");
                 let detail = refusal.replace("RCPT", &address);
-                let verdict = Verdict::new(OutcomeClass::Misconfigured, OutcomeScope::Account, "403", detail.as_str());
+                let verdict = Verdict::new(OutcomeClass::Misconfigured, OutcomeScope::Account, "", detail.as_str());
                 let outcome = Outcome::uniform(&[RecipientIndex(0)], &verdict, ProviderSignal::Refusing);
                 test.mock("a").will([MockAnswer::Exactly(Outcome { cause: cause.clone(), ..outcome })]);
                 let mut message = message(1);
