@@ -198,11 +198,11 @@ async fn a_sandbox_keeps_failing_although_it_accepts_emails() {
 }
 
 #[tokio::test]
-async fn emails_wait_for_the_first_provider_if_the_second_is_a_sandbox() {
+async fn emails_skip_a_sandbox_and_wait_for_the_other_provider() {
     let answer = r#"{"DeliveryType":"Sandbox","ErrorCode":0,"MessageID":"id-1"}"#;
     let peer = HttpPeer::start(&[Behaviour::Answer(response(200, "", answer))]).await.scripting_checks();
     let primary = gateway().await;
-    let setup = checked_every("1h").http("primary", &primary.url()).api("postmark", "postmark", &peer.base());
+    let setup = checked_every("1h").api("postmark", "postmark", &peer.base()).http("primary", &primary.url());
     let app = TestApp::start(&setup).await;
     becomes(&app, "postmark", Failing).await;
     app.set_provider_mode("primary", ProviderMode::Off).await.unwrap();
