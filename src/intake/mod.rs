@@ -40,7 +40,7 @@ pub use commit_queue::{CommitQueue, Receipt};
 pub use copy::{CheckedCopy, copy_key};
 use fingerprint::{fingerprint, redacted};
 pub(crate) use mime::DERIVED_KEY_PREFIX;
-pub use refusal_log::{Protocol, RecordedRefusal, RefusalLog};
+pub use refusal_log::{Protocol, RefusalLog};
 use routes::Routes;
 pub use rules::IntakeRules;
 

@@ -1,14 +1,9 @@
-//! Logs and counts every email that is refused, whichever way it came in, and remembers the last refusal of each client.
+//! Logs and counts every email that is refused, whichever way it came in.
 //!
 //! Many programs ignore a refusal, so this may be the only trace of a lost email. Each server calls
 //! [`RefusalLog::record`] where it answers, so refusals from before the intake are included.
 
-use std::{
-    collections::HashMap,
-    net::IpAddr,
-    sync::Arc,
-    time::{Duration, SystemTime},
-};
+use std::{collections::HashMap, net::IpAddr, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::time::sleep;
@@ -49,24 +44,11 @@ pub enum Protocol {
     Sql,
 }
 
-/// When and why an email was refused.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RecordedRefusal {
-    /// The time, by the clock of this process.
-    pub at: SystemTime,
-    /// How the email came in.
-    pub protocol: Protocol,
-    /// The reason of the API, such as `INVALID_REQUEST`.
-    pub reason: &'static str,
-    /// What the client was told, without addresses.
-    pub detail: String,
-}
-
 type SeriesKey = (ClientId, Protocol, &'static str);
 
 /// The refusals of one client, protocol and reason.
+#[derive(Default)]
 struct Series {
-    last: RecordedRefusal,
     /// The lines for the end of the current interval; `None` if there is no interval.
     pending: Option<Vec<Line>>,
 }
@@ -89,8 +71,9 @@ impl RefusalLog {
         reason: &'static str,
         detail: &str,
     ) {
-        let refusal = RecordedRefusal { at: SystemTime::now(), protocol, reason, detail: mask_addresses(detail) };
-        let (key, first) = self.add(client.cloned().unwrap_or_else(|| ClientId::new(UNKNOWN_CLIENT)), from, refusal);
+        let client = client.cloned().unwrap_or_else(|| ClientId::new(UNKNOWN_CLIENT));
+        let line = Line { detail: mask_addresses(detail), from, count: 1 };
+        let (key, first) = self.add((client, protocol, reason), line);
         telemetry::count_refusal(key.0.as_str(), protocol.as_str(), reason);
         if let Some(line) = first {
             line.write(&key);
@@ -105,23 +88,13 @@ impl RefusalLog {
         }
     }
 
-    /// The last refusal of a client since this process started.
-    pub fn last_of(&self, client: &ClientId) -> Option<RecordedRefusal> {
-        let all = self.series.lock();
-        let of_client = all.iter().filter(|((owner, ..), _)| owner == client);
-        of_client.map(|(_, series)| &series.last).max_by_key(|last| last.at).cloned()
-    }
-
     /// Returns the series that the refusal counts for and, if it begins an interval, its line.
-    fn add(&self, client: ClientId, from: Option<IpAddr>, refusal: RecordedRefusal) -> (SeriesKey, Option<Line>) {
+    fn add(&self, mut key: SeriesKey, line: Line) -> (SeriesKey, Option<Line>) {
         let mut all = self.series.lock();
-        let mut key = (client, refusal.protocol, refusal.reason);
         if all.len() >= MAX_SERIES && !all.contains_key(&key) {
             key.0 = ClientId::new(OTHER_CLIENTS);
         }
-        let line = Line { detail: refusal.detail.clone(), from, count: 1 };
-        let series = all.entry(key.clone()).or_insert_with(|| Series { last: refusal.clone(), pending: None });
-        series.last = refusal;
+        let series = all.entry(key.clone()).or_default();
         let Some(pending) = &mut series.pending else {
             series.pending = Some(Vec::new());
             return (key, Some(line));
@@ -201,9 +174,8 @@ mod tests {
     use super::*;
 
     fn add(log: &RefusalLog, client: &str, reason: &'static str) -> (ClientId, Option<u64>) {
-        let refusal =
-            RecordedRefusal { at: SystemTime::now(), protocol: Protocol::Smtp, reason, detail: String::new() };
-        let ((client, ..), line) = log.add(ClientId::new(client), None, refusal);
+        let line = Line { detail: String::new(), from: None, count: 1 };
+        let ((client, ..), line) = log.add((ClientId::new(client), Protocol::Smtp, reason), line);
         (client, line.map(|line| line.count))
     }
 
@@ -248,26 +220,9 @@ mod tests {
         assert_eq!(log.series.lock().len(), MAX_SERIES + 1);
     }
 
-    #[tokio::test]
-    async fn the_last_refusal_of_a_client_is_kept_without_addresses() {
-        let (log, shop) = (RefusalLog::default(), ClientId::new("shop"));
-        let earlier = RecordedRefusal {
-            at: SystemTime::UNIX_EPOCH,
-            protocol: Protocol::Grpc,
-            reason: "RATE_LIMITED",
-            detail: String::new(),
-        };
-        log.add(shop.clone(), None, earlier);
-        log.record(
-            Some(&shop),
-            None,
-            Protocol::Http,
-            "INVALID_REQUEST",
-            "to.ada@example.org: is unknown; from: has no \"@\"",
-        );
-        log.record(None, None, Protocol::Smtp, "CREDENTIALS_UNKNOWN", "unknown API key");
-        let last = log.last_of(&shop).expect("a refusal");
-        assert_eq!((last.reason, last.detail.as_str()), ("INVALID_REQUEST", "… is unknown; from: has no at sign"));
-        assert_eq!(log.last_of(&ClientId::new("cron")), None);
+    #[test]
+    fn a_detail_is_logged_without_addresses() {
+        let detail = mask_addresses("to.ada@example.org: is unknown; from: has no \"@\"");
+        assert_eq!(detail, "… is unknown; from: has no at sign");
     }
 }
