@@ -103,16 +103,27 @@ impl EventReporter {
 
     /// Reports on each recipient. The events of a repeated email have the same IDs as the first time.
     pub(super) fn report(&self, mail: &Mail) {
-        let message_id = mail.id();
         for recipient in &mail.recipients {
-            for (nth, mut event) in events_of(recipient).into_iter().enumerate() {
-                event["id"] = format!("{message_id}/{recipient}/{nth}").into();
-                event["message_id"] = message_id.into();
-                event["recipient"] = recipient.as_str().into();
-                event["occurred_at"] = OffsetDateTime::now_utc().format(&Rfc3339).ok().into();
-                // A full queue must not delay emails.
-                drop(self.waiting.try_send(event));
-            }
+            self.enqueue(mail.id(), recipient, events_of(recipient));
+        }
+    }
+
+    /// Reports that the server of these recipients has blocked the provider's IP address.
+    pub(super) fn report_blocked(&self, message_id: &str, recipients: &[String]) {
+        for recipient in recipients {
+            let event = bounce("BLOCKED", "550 5.7.606", "access denied, banned sending IP [192.0.2.1]");
+            self.enqueue(message_id, recipient, vec![event]);
+        }
+    }
+
+    fn enqueue(&self, message_id: &str, recipient: &str, events: Vec<Value>) {
+        for (index, mut event) in events.into_iter().enumerate() {
+            event["id"] = format!("{message_id}/{recipient}/{index}").into();
+            event["message_id"] = message_id.into();
+            event["recipient"] = recipient.into();
+            event["occurred_at"] = OffsetDateTime::now_utc().format(&Rfc3339).ok().into();
+            // A full queue must not delay emails.
+            drop(self.waiting.try_send(event));
         }
     }
 }
@@ -136,7 +147,8 @@ fn events_of(address: &str) -> Vec<Value> {
     match address.split(['@', '+']).next().unwrap_or_default().to_ascii_lowercase().as_str() {
         "bounce" => vec![bounce("NO_SUCH_ADDRESS", "550 5.1.1", "no such mailbox")],
         "full" => vec![bounce("MAILBOX_FULL", "452 4.2.2", "the mailbox is full")],
-        "blocked" => vec![bounce("BLOCKED", "554 5.7.1", "the sender's IP address is blocked")],
+        // The reply has no cause, so that an application's test of this bounce moves no traffic.
+        "blocked" => vec![bounce("BLOCKED", "554 5.7.1", "the recipient has blocked this sender")],
         "complaint" => vec![delivered, json!({ "kind": "COMPLAINED" })],
         "delay" => vec![json!({ "kind": "DELAYED", "code": "451 4.7.1", "detail": "greylisted, try again later" })],
         _ => vec![delivered],

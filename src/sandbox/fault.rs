@@ -22,6 +22,34 @@ pub trait FaultSwitch: Send + Sync {
     fn switch_to(&self, fault: &str) -> Result<(), SandboxError>;
 }
 
+/// A fault that shows only after a provider has accepted an email. Both kinds of provider have these.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum DeliveryFault {
+    /// Emails are neither delivered nor reported on until the fault is switched.
+    Stall,
+    /// Emails to matching recipients bounce, because their server blocks the provider's IP address.
+    Blocked(AddressPattern),
+}
+
+impl DeliveryFault {
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        match text.split_once(':') {
+            None if text == "stall" => Some(Self::Stall),
+            Some(("blocked", pattern)) => Some(Self::Blocked(AddressPattern::new(pattern))),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for DeliveryFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Stall => f.write_str("stall"),
+            Self::Blocked(pattern) => write!(f, "blocked:{pattern}"),
+        }
+    }
+}
+
 /// An address, or a pattern in which `*` stands for any characters. Case does not matter.
 #[derive(Clone, PartialEq, Eq)]
 pub struct AddressPattern(String);

@@ -16,7 +16,7 @@ mod test_server;
 
 use std::{io, net::SocketAddr, path::PathBuf};
 
-pub use fault::{AddressPattern, FaultSwitch};
+pub use fault::{AddressPattern, DeliveryFault, FaultSwitch};
 pub use inbox::Inbox;
 pub use test_server::{ProviderFault, TestServer};
 

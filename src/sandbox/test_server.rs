@@ -1,17 +1,22 @@
 //! What the HTTP and the SMTP provider have in common: a port, an inbox, delivery events, and a fault that can be
 //! switched.
 
-use std::{fmt::Display, net::SocketAddr, str::FromStr, sync::Arc};
+use std::{collections::VecDeque, fmt::Display, mem, net::SocketAddr, str::FromStr, sync::Arc};
 
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
+use time::OffsetDateTime;
 use tokio::sync::Notify;
+use uuid::Uuid;
 
 use super::{
-    FaultSwitch, Inbox, SandboxError,
+    AddressPattern, DeliveryFault, FaultSwitch, Inbox, SandboxError,
     events::{EventEndpoint, EventReporter},
     inbox::Mail,
     listener::{AcceptLoop, FaultyListener},
 };
+
+/// The most emails that a stalled provider keeps. It loses the oldest ones.
+const MAX_STALLED: usize = 10_000;
 
 /// The faults of a kind of provider. The default is none.
 pub trait ProviderFault:
@@ -22,6 +27,9 @@ pub trait ProviderFault:
 
     /// The faults that get a button on the inbox page.
     const OFFERED: &'static [&'static str];
+
+    /// What this fault does to an email after it was accepted.
+    fn delivery_fault(&self) -> Option<&DeliveryFault>;
 }
 
 /// A running provider. Dropping it closes its port and its connections.
@@ -40,6 +48,8 @@ pub(super) struct ServerState<F> {
     url: String,
     fault: RwLock<Arc<F>>,
     reporter: RwLock<Option<EventReporter>>,
+    /// The emails that wait for the end of [`DeliveryFault::Stall`], each with its identity.
+    stalled: Mutex<VecDeque<(Mail, String)>>,
 }
 
 impl<F: ProviderFault> TestServer<F> {
@@ -107,15 +117,55 @@ impl<F: ProviderFault> ServerState<F> {
             switched: Notify::new(),
             fault: RwLock::default(),
             reporter: RwLock::default(),
+            stalled: Mutex::default(),
         }))
     }
 
-    /// Reports on an email and passes it to [`Inbox::receive`].
-    pub(super) fn receive(&self, mail: Mail, identity: &str) -> u64 {
+    /// Takes an email that was accepted, and returns the provider's ID for it. [`Inbox::receive`] explains `identity`.
+    pub(super) fn receive(&self, mail: Mail, identity: &str) -> String {
+        // The fault stays locked, so that no email is stalled after the stall has ended.
+        let fault = self.fault.read();
+        match self.deliver(mail, identity, &fault) {
+            Some(number) => format!("{}-{number}", self.name),
+            None => format!("{}-{}", self.name, Uuid::now_v7().simple()),
+        }
+    }
+
+    /// Puts an email into the inbox and reports on it, as far as the fault allows. Returns its number in the inbox.
+    fn deliver(&self, mut mail: Mail, identity: &str, fault: &F) -> Option<u64> {
+        match fault.delivery_fault() {
+            Some(DeliveryFault::Stall) => {
+                self.stall(mail, identity);
+                return None;
+            }
+            Some(DeliveryFault::Blocked(pattern)) => {
+                self.bounce_matching(&mut mail, pattern);
+                if mail.recipients.is_empty() {
+                    return None;
+                }
+            }
+            None => {}
+        }
         if let Some(reporter) = &*self.reporter.read() {
             reporter.report(&mail);
         }
-        self.inbox.receive(mail, identity)
+        Some(self.inbox.receive(mail, identity))
+    }
+
+    fn stall(&self, mail: Mail, identity: &str) {
+        let mut stalled = self.stalled.lock();
+        if stalled.len() == MAX_STALLED {
+            stalled.pop_front();
+        }
+        stalled.push_back((mail, identity.to_owned()));
+    }
+
+    /// Removes the matching recipients from the email, and reports them as blocked.
+    fn bounce_matching(&self, mail: &mut Mail, pattern: &AddressPattern) {
+        let blocked: Vec<String> = mail.recipients.extract_if(.., |recipient| pattern.matches(recipient)).collect();
+        if let Some(reporter) = &*self.reporter.read() {
+            reporter.report_blocked(mail.id(), &blocked);
+        }
     }
 
     pub(super) fn fault(&self) -> Arc<F> {
@@ -128,6 +178,10 @@ impl<F: ProviderFault> ServerState<F> {
         let mut active = self.fault.write();
         let refuses = fault == F::REFUSE;
         *active = Arc::new(fault);
+        let stalled = mem::take(&mut *self.stalled.lock());
+        for (mail, identity) in stalled {
+            self.deliver(Mail { received_at: OffsetDateTime::now_utc(), ..mail }, &identity, &active);
+        }
         self.switched.notify_waiters();
         if refuses {
             self.listener.close();

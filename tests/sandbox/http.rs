@@ -50,6 +50,24 @@ async fn answer(response: reqwest::Result<Response>) -> (StatusCode, Value) {
 }
 
 #[tokio::test]
+async fn a_stalled_email_arrives_once_after_the_stall_and_never_at_a_blocked_recipient() {
+    let (sink, client) = (sink().await, client());
+    let switch = |fault: &str| sink.set_fault(fault.parse().expect("a fault")).expect("it switches");
+    let mail = mail("m1", &["a@example.org", "b@blocked.example"]);
+    switch("stall");
+    let first = answer(post(&client, &sink, "k1", &mail).await).await;
+    assert_eq!((first.0, &first.1["status"]), (StatusCode::OK, &json!("accepted")));
+    assert_eq!(answer(post(&client, &sink, "k1", &mail).await).await, first);
+    switch("stall");
+    assert_eq!(sink.inbox().count(), 0);
+
+    switch("blocked:*@blocked.example");
+    switch("none");
+    let [kept] = &sink.inbox().all()[..] else { panic!("one mail") };
+    assert_eq!(kept.recipients, ["a@example.org"]);
+}
+
+#[tokio::test]
 async fn an_email_is_stored_unchanged_and_a_repeat_gets_the_first_response() {
     let (sink, client) = (sink().await, client());
     let mail = mail("m1", &["a@example.org", "b@example.org"]);

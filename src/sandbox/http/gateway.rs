@@ -100,14 +100,21 @@ impl Gateway {
         };
         let answers: Vec<RecipientAnswer> = email.recipients.iter().map(answer).collect();
         let id = answers.contains(&RecipientAnswer::Accepted).then(|| {
-            let number = self.keep(&email, &answers, key, headers, body);
-            earlier.id.get_or_insert_with(|| format!("{}-{number}", self.server.name)).clone()
+            let id = self.keep(&email, &answers, key, headers, body);
+            earlier.id.get_or_insert(id).clone()
         });
         report(id, &email.recipients, &answers)
     }
 
-    /// Puts the email into the inbox for the accepted recipients and returns its number.
-    fn keep(&self, email: &Submitted, answers: &[RecipientAnswer], key: &str, headers: &HeaderMap, body: Bytes) -> u64 {
+    /// Takes the email for the accepted recipients, and returns the provider's ID for it.
+    fn keep(
+        &self,
+        email: &Submitted,
+        answers: &[RecipientAnswer],
+        key: &str,
+        headers: &HeaderMap,
+        body: Bytes,
+    ) -> String {
         let message_id =
             if email.internet_message_id.is_empty() { &email.message_id } else { &email.internet_message_id };
         let message_id = bare_message_id(message_id);

@@ -8,7 +8,7 @@ use std::{fmt, str::FromStr, sync::Arc, time::Duration};
 use axum::{Router, extract::DefaultBodyLimit};
 
 use super::{
-    AddressPattern, Inbox, ProviderFault, SandboxError, TestServer,
+    AddressPattern, DeliveryFault, Inbox, ProviderFault, SandboxError, TestServer,
     listener::{AcceptLoop, serve_http},
     test_server::ServerState,
 };
@@ -81,10 +81,12 @@ pub enum Fault {
     RejectRecipient(AddressPattern),
     /// Matching recipients are deferred; the others get their email.
     DeferRecipient(AddressPattern),
+    /// Emails are accepted, and do not arrive.
+    Delivery(DeliveryFault),
 }
 
 const KNOWN: &str = "none, refuse, status:503, status:503:30 (with Retry-After), throttle, delay:2s, silent, drop, \
-                     hold, garble, reject:*@bad.example, defer:*@slow.example";
+                     hold, garble, reject:*@bad.example, defer:*@slow.example, stall, blocked:*@example.org";
 
 impl ProviderFault for Fault {
     const REFUSE: Self = Fault::Refuse;
@@ -104,7 +106,16 @@ impl ProviderFault for Fault {
         "garble",
         "reject:*@bad.example",
         "defer:*@slow.example",
+        "stall",
+        "blocked:*@example.org",
     ];
+
+    fn delivery_fault(&self) -> Option<&DeliveryFault> {
+        match self {
+            Fault::Delivery(fault) => Some(fault),
+            _ => None,
+        }
+    }
 }
 
 impl FromStr for Fault {
@@ -134,7 +145,7 @@ fn parse(text: &str) -> Option<Fault> {
             let retry_after = retry_after.map(str::parse).transpose().ok()?;
             Fault::Status { code, retry_after }
         }
-        _ => return None,
+        _ => Fault::Delivery(DeliveryFault::parse(text)?),
     })
 }
 
@@ -153,6 +164,7 @@ impl fmt::Display for Fault {
             Fault::Garble => f.write_str("garble"),
             Fault::RejectRecipient(pattern) => write!(f, "reject:{pattern}"),
             Fault::DeferRecipient(pattern) => write!(f, "defer:{pattern}"),
+            Fault::Delivery(fault) => write!(f, "{fault}"),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::{fmt, str::FromStr, time::Duration};
 
 use crate::{
     net::smtp::Verb,
-    sandbox::{AddressPattern, ProviderFault, SandboxError},
+    sandbox::{AddressPattern, DeliveryFault, ProviderFault, SandboxError},
 };
 
 /// A point of the session at which the server replies.
@@ -135,11 +135,13 @@ pub enum Fault {
     RejectRecipient(AddressPattern),
     /// Matching recipients are deferred with 450 4.2.0.
     DeferRecipient(AddressPattern),
+    /// Emails are accepted, and do not arrive.
+    Delivery(DeliveryFault),
 }
 
 const KNOWN: &str = "none, refuse, silent:STAGE, status:STAGE:451 4.3.0 text, delay:STAGE:2s, drop:STAGE, \
-                     drop-after-dot, drop-after-dot:stored, reject:*@bad.example, defer:*@slow.example; stages are \
-                     banner, hello, starttls, auth, mail, rcpt, data, dot";
+                     drop-after-dot, drop-after-dot:stored, reject:*@bad.example, defer:*@slow.example, stall, \
+                     blocked:*@example.org; stages are banner, hello, starttls, auth, mail, rcpt, data, dot";
 
 impl ProviderFault for Fault {
     const REFUSE: Self = Fault::Refuse;
@@ -160,7 +162,16 @@ impl ProviderFault for Fault {
         "drop-after-dot:stored",
         "reject:*@bad.example",
         "defer:*@slow.example",
+        "stall",
+        "blocked:*@example.org",
     ];
+
+    fn delivery_fault(&self) -> Option<&DeliveryFault> {
+        match self {
+            Fault::Delivery(fault) => Some(fault),
+            _ => None,
+        }
+    }
 }
 
 impl FromStr for Fault {
@@ -191,7 +202,7 @@ fn parse(text: &str) -> Option<Fault> {
             let (stage, by) = staged()?;
             Fault::Delay { stage, by: humantime::parse_duration(by).ok()? }
         }
-        _ => return None,
+        _ => Fault::Delivery(DeliveryFault::parse(text)?),
     })
 }
 
@@ -208,6 +219,7 @@ impl fmt::Display for Fault {
             Fault::DropAfterDot { stored: true } => f.write_str("drop-after-dot:stored"),
             Fault::RejectRecipient(pattern) => write!(f, "reject:{pattern}"),
             Fault::DeferRecipient(pattern) => write!(f, "defer:{pattern}"),
+            Fault::Delivery(fault) => write!(f, "{fault}"),
         }
     }
 }

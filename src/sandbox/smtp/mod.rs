@@ -120,8 +120,8 @@ impl SmtpOptions {
 }
 
 impl Shared {
-    /// Puts an email into the inbox and returns its number; for a repeat, the number of the first one.
-    fn keep(&self, envelope: Envelope, data: Bytes) -> u64 {
+    /// Takes an email, and returns the provider's ID for it.
+    fn keep(&self, envelope: Envelope, data: Bytes) -> String {
         let headers = self.headers.parse_headers(&data);
         let message_id = headers.as_ref().and_then(|headers| headers.message_id()).unwrap_or_default().to_owned();
         let subject = headers.as_ref().and_then(|headers| headers.subject()).unwrap_or_default().to_owned();

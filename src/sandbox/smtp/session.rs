@@ -311,11 +311,11 @@ impl Session {
                 None => Duration::ZERO,
             },
         };
-        let number = self.shared.keep(envelope, data);
+        let id = self.shared.keep(envelope, data);
         if !late.is_zero() {
             sleep(late).await;
         }
-        self.reply(format!("250 2.0.0 kept as {}-{number}", self.shared.server.name))
+        self.reply(format!("250 2.0.0 kept as {id}"))
     }
 }
 
