@@ -117,6 +117,8 @@ impl Draft {
             unknown_outcome: self.unknown_outcome,
             ignores_suppression: false,
             sensitive: false,
+            expire_at: None,
+            not_through: None,
             email,
         };
         NewMessage {

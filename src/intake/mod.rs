@@ -354,6 +354,8 @@ impl RequestParser {
         // The database stores microseconds.
         let scheduled_for = request.send_at.map(OffsetDateTime::truncate_to_microsecond);
         let send_at = scheduled_for.map_or(self.now, |at| at.max(self.now));
+        // Not in the past, since claims seldom read that part of a lane.
+        let expire_at = request.expire_at.map(|at| at.max(self.now).truncate_to_microsecond());
         let message = Message {
             id,
             client: client.clone(),
@@ -364,6 +366,8 @@ impl RequestParser {
             unknown_outcome: request.unknown_outcome,
             ignores_suppression: request.ignore_suppression,
             sensitive: request.sensitive,
+            expire_at,
+            not_through: None,
             email,
         };
         Ok(NewMessage {
@@ -372,8 +376,7 @@ impl RequestParser {
             idempotency: None,
             scheduled_for,
             send_at,
-            // Not in the past, since claims seldom read that part of a lane.
-            expire_at: request.expire_at.map(|at| at.max(self.now).truncate_to_microsecond()),
+            expire_at,
             give_up_at: send_at.saturating_add(self.longest_wait),
         })
     }

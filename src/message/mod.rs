@@ -54,6 +54,10 @@ pub struct Message {
     pub ignores_suppression: bool,
     /// Whether the caller has marked it as sensitive: only providers get its body, which is removed once it is finished.
     pub sensitive: bool,
+    /// The time after which it must not be sent. `None` also if an older version has accepted it.
+    pub expire_at: Option<OffsetDateTime>,
+    /// For a copy: the name of the provider that must not get it.
+    pub not_through: Option<String>,
     /// The email.
     pub email: Email,
 }
@@ -71,6 +75,8 @@ impl Message {
             unknown_outcome: UnknownOutcome::Resend,
             ignores_suppression: false,
             sensitive: false,
+            expire_at: None,
+            not_through: None,
             email,
         }
     }

@@ -34,6 +34,8 @@ pub fn message() -> Message {
         unknown_outcome: UnknownOutcome::Resend,
         ignores_suppression: false,
         sensitive: false,
+        expire_at: None,
+        not_through: None,
         email: Email {
             from: mailbox(Some("Магазин \"Ёж\""), "billing@shop.example"),
             to: vec![mailbox(Some("Анна Петрова"), "anna@example.com"), mailbox(None, "boris@пример.рф")],

@@ -38,7 +38,10 @@ impl PlainContent {
 /// Encodes the content of a message.
 pub(crate) fn encode_message(message: &Message) -> PlainContent {
     let Message { ignores_suppression, sensitive, .. } = *message;
-    encode(&message.email, stored::Content { ignores_suppression, sensitive, ..Default::default() })
+    let expire_at_us = message.expire_at.and_then(|at| i64::try_from(at.unix_timestamp_nanos() / 1_000).ok());
+    let not_through = message.not_through.clone();
+    let flags = stored::Content { ignores_suppression, sensitive, expire_at_us, not_through, ..Default::default() };
+    encode(&message.email, flags)
 }
 
 /// The version and the content of a sensitive email without its body. It is plain, so that search and erasure of every

@@ -254,8 +254,16 @@ impl ParsedRow {
 }
 
 impl ContentRow {
-    fn into_message(self, id: MessageId, content: stored::Content, body: &Body) -> Result<MessageToSend, StoreError> {
+    fn into_message(
+        self,
+        id: MessageId,
+        mut content: stored::Content,
+        body: &Body,
+    ) -> Result<MessageToSend, StoreError> {
         let (ignores_suppression, sensitive) = (content.ignores_suppression, content.sensitive);
+        let read_time = |us: i64| OffsetDateTime::from_unix_timestamp_nanos(i128::from(us) * 1_000);
+        let expire_at = content.expire_at_us.map(read_time).transpose().map_err(unreadable)?;
+        let not_through = content.not_through.take();
         let kind = Kind::of_version(self.content_version);
         let email = match body {
             Body::NotWanted => encoding::into_email_without_body(content, kind, self.document_type)?,
@@ -274,6 +282,8 @@ impl ContentRow {
             unknown_outcome: parse_unknown_outcome(&self.unknown_outcome)?,
             ignores_suppression,
             sensitive,
+            expire_at,
+            not_through,
             email,
         };
         let suppressed = read_suppressed(&message, &self.suppression_reasons);
