@@ -241,6 +241,7 @@ fn streamed_event(stored: ClientEvent, cursor: String) -> pb::StreamedEvent {
         message_id: stored.id.message_id.to_string(),
         correlation_id: stored.correlation_id.unwrap_or_default(),
         idempotency_key: stored.idempotency_key.unwrap_or_default(),
+        copy_of: stored.copy_of.map(|id| id.to_string()).unwrap_or_default(),
         received_at: Some(to_proto::timestamp(stored.received_at)),
         delivery,
         status,

@@ -10,7 +10,7 @@ use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, EmailClient},
     output::{self, Format, cell},
-    status::{bounce_reason, delivery_json, or_null, recipient_json, strip, time, word},
+    status::{bounce_reason, delivery_json, event_cause, or_null, recipient_json, strip, time, word},
 };
 use crate::{
     delivery::text_after_code,
@@ -140,8 +140,9 @@ fn delivery_line(event: &StreamedEvent, delivery: &DeliveryEvent) -> String {
     let StreamedEvent { cursor, message_id, .. } = event;
     let (at, kind, recipient) = (time(delivery.occurred_at), kind(delivery), cell(&delivery.recipient));
     let reason = bounce_reason(delivery).unwrap_or_default();
+    let cause = event_cause(delivery).map(|cause| format!("cause {cause}")).unwrap_or_default();
     let text = text_after_code(&delivery.code, &delivery.detail);
-    let words = [cursor, &at, message_id, kind, &recipient, reason, &delivery.code, text];
+    let words = [cursor, &at, message_id, kind, &recipient, reason, &cause, &delivery.code, text];
     words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join("  ")
 }
 
@@ -152,6 +153,7 @@ fn to_json(event: StreamedEvent, mut json: Value) -> Value {
     json["message_id"] = event.message_id.into();
     json["correlation_id"] = or_null(event.correlation_id);
     json["idempotency_key"] = or_null(event.idempotency_key);
+    json["copy_of"] = or_null(event.copy_of);
     json["received_at"] = time(event.received_at).into();
     json
 }

@@ -210,8 +210,15 @@ fn delivery_line(event: &v1::DeliveryEvent) -> String {
 /// The kind of a delivery event, with the details of a bounce.
 fn delivery_words(event: &v1::DeliveryEvent) -> String {
     let kind = strip(event.kind().as_str_name(), "DELIVERY_EVENT_KIND_");
-    let Some(reason) = bounce_reason(event) else { return kind.to_owned() };
-    format!("{kind} ({reason}, {})", if event.permanent { "permanent" } else { "temporary" })
+    let permanence = if event.permanent { "permanent" } else { "temporary" };
+    let bounce = bounce_reason(event).map(|reason| format!("{reason}, {permanence}"));
+    let cause = event_cause(event).map(|cause| format!("cause {cause}"));
+    let details: Vec<String> = bounce.into_iter().chain(cause).collect();
+    format!("{kind}{}", enclosed(" (", &details.join(", "), ")"))
+}
+
+pub(super) fn event_cause(event: &v1::DeliveryEvent) -> Option<&'static str> {
+    (event.cause() != v1::EventCause::Unspecified).then(|| strip(event.cause().as_str_name(), "EVENT_CAUSE_"))
 }
 
 pub(super) fn bounce_reason(event: &v1::DeliveryEvent) -> Option<&'static str> {
@@ -317,6 +324,7 @@ pub(super) fn delivery_json(event: &v1::DeliveryEvent) -> Value {
         "detail": event.detail,
         "permanent": bounce_reason(event).map(|_| event.permanent),
         "bounce_reason": bounce_reason(event),
+        "cause": event_cause(event),
     })
 }
 

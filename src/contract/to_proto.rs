@@ -7,8 +7,8 @@ use time::OffsetDateTime;
 
 use crate::{
     delivery::{
-        BounceReason, DeliveryEvent, DeliveryEventKind, OutcomeClass, OutcomeScope, ProviderName, RecipientResult,
-        RecipientState, RecordedEvent, Skip, Status, StatusEvent, StatusEventKind, SuppressionReason,
+        BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, OutcomeClass, OutcomeScope, ProviderName,
+        RecipientResult, RecipientState, RecordedEvent, Skip, Status, StatusEvent, StatusEventKind, SuppressionReason,
     },
     intake::Submitted,
     message::{Priority, UnknownOutcome},
@@ -115,6 +115,7 @@ same_names!(pub(crate) fn delivery_kind(DeliveryEventKind -> DeliveryEventKind):
 same_names!(fn status_kind(StatusEventKind -> StatusEventKind): Sent Failed Expired Canceled);
 same_names!(fn recipient_state(RecipientState -> RecipientState): Open Accepted Rejected);
 same_names!(fn bounce_reason(BounceReason -> BounceReason): NoSuchAddress MailboxFull Blocked Content Other);
+same_names!(pub(crate) fn event_cause(EventCause -> EventCause): Ip Authentication Account);
 
 fn history_item(item: HistoryItem) -> pb::Event {
     match item {
@@ -146,6 +147,7 @@ pub(crate) fn delivery_event(event: DeliveryEvent) -> pb::DeliveryEvent {
         detail: event.detail,
         permanent: event.bounce.is_some_and(|bounce| bounce.permanent),
         bounce_reason: event.bounce.map_or(pb::BounceReason::Unspecified, |bounce| bounce_reason(bounce.reason)).into(),
+        cause: event.cause.map_or(pb::EventCause::Unspecified, event_cause).into(),
     }
 }
 

@@ -42,6 +42,19 @@ named_enum! {
 }
 
 named_enum! {
+    /// What is wrong at the provider, if that is why an email bounced or is delayed. Another provider may deliver it.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+    pub enum EventCause {
+        /// The receiving server blocks or defers the provider's IP address.
+        Ip = "IP",
+        /// The email fails SPF, DKIM or DMARC.
+        Authentication = "AUTHENTICATION",
+        /// The provider does not send for this account or sender.
+        Account = "ACCOUNT",
+    }
+}
+
+named_enum! {
     /// Why an address is on the suppression list.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
     pub enum SuppressionReason {
@@ -72,6 +85,8 @@ pub struct DeliveryEvent {
     pub kind: DeliveryEventKind,
     /// Set if, and only if, the email bounced.
     pub bounce: Option<Bounce>,
+    /// Set for a bounce or a delay that is clearly the fault of the provider.
+    pub cause: Option<EventCause>,
     /// When it happened, by the provider's clock.
     pub at: OffsetDateTime,
     /// `None` if the provider does not say for certain which recipient it means.
@@ -87,7 +102,8 @@ pub struct DeliveryEvent {
 impl fmt::Debug for DeliveryEvent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut event = f.debug_struct("DeliveryEvent");
-        event.field("kind", &self.kind).field("bounce", &self.bounce).field("at", &self.at).finish_non_exhaustive()
+        event.field("kind", &self.kind).field("bounce", &self.bounce).field("cause", &self.cause);
+        event.field("at", &self.at).finish_non_exhaustive()
     }
 }
 
@@ -103,6 +119,15 @@ pub struct IncomingEvent {
     pub message_id: Option<MessageId>,
     /// The provider's ID of the message, exactly as in [`Outcome`](super::Outcome).
     pub provider_message_id: Option<String>,
+}
+
+impl IncomingEvent {
+    /// Whether it is about the whole account and no email: the provider has suspended it.
+    pub fn suspends_account(&self) -> bool {
+        let names_email =
+            self.message_id.is_some() || self.provider_message_id.is_some() || self.event.recipient.is_some();
+        self.event.cause == Some(EventCause::Account) && !names_email
+    }
 }
 
 impl fmt::Debug for IncomingEvent {

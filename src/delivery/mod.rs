@@ -46,8 +46,8 @@ pub use crate::config::Growth;
 pub use cause::HealthCause;
 pub use check::{Check, CheckStep, StepResult, TestAddresses};
 pub use events::{
-    Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, RecordedEvent, SuppressionReason,
-    latest_event,
+    Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, RecordedEvent,
+    SuppressionReason, latest_event,
 };
 pub use outcome::{
     Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict, one_line, text_after_code,

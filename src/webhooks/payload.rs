@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use crate::{
-    delivery::{DeliveryEvent, ProviderName, RecipientResult, StatusEvent},
+    delivery::{DeliveryEvent, EventCause, ProviderName, RecipientResult, StatusEvent},
     message::EmailAddress,
     store::{ClientEvent, EventBody},
 };
@@ -19,6 +19,7 @@ pub(super) fn payload(stored: &ClientEvent) -> Value {
     data["message_id"] = json!(stored.id.message_id.to_string());
     data["correlation_id"] = json!(stored.correlation_id);
     data["idempotency_key"] = json!(stored.idempotency_key);
+    data["copy_of"] = json!(stored.copy_of.map(|id| id.to_string()));
     data["received_at"] = json!(time(stored.received_at));
     data["kind"] = json!(kind);
     json!({ "type": format!("email.{}", kind.to_ascii_lowercase()), "timestamp": time(at), "data": data })
@@ -32,6 +33,7 @@ fn delivery_data(event: &DeliveryEvent) -> Value {
         "detail": event.detail,
         "permanent": event.bounce.map(|bounce| bounce.permanent),
         "bounce_reason": event.bounce.map(|bounce| bounce.reason.as_str()),
+        "cause": event.cause.map(EventCause::as_str),
     })
 }
 

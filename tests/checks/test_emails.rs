@@ -163,6 +163,7 @@ async fn an_event_finds_its_test_email_by_the_id_of_the_provider_too() {
         let event = DeliveryEvent {
             kind: DeliveryEventKind::Delivered,
             bounce: None,
+            cause: None,
             at: OffsetDateTime::now_utc() - time::Duration::MINUTE,
             recipient: None,
             provider: ProviderName::new(provider),

@@ -32,6 +32,7 @@ async fn bounce(system: &System, id: &str) {
     let event = DeliveryEvent {
         kind: DeliveryEventKind::Bounced,
         bounce: Some(Bounce { permanent: false, reason: BounceReason::MailboxFull }),
+        cause: None,
         at: OffsetDateTime::now_utc(),
         recipient: None,
         provider: ProviderName::new("primary"),

@@ -97,6 +97,7 @@ async fn report(server: &Postgres, id: &str, code: &str) {
     let event = DeliveryEvent {
         kind: DeliveryEventKind::Delayed,
         bounce: None,
+        cause: None,
         at: OffsetDateTime::now_utc(),
         recipient: None,
         provider: ProviderName::new("nobody"),

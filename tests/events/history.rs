@@ -49,6 +49,7 @@ fn event(id: &str, recipient: &str, kind: DeliveryEventKind, second: u64) -> Inc
         event: DeliveryEvent {
             kind,
             bounce: (kind == Bounced).then_some(Bounce { permanent: false, reason: BounceReason::MailboxFull }),
+            cause: None,
             at: datetime!(2024-05-01 12:00 UTC) + Duration::from_secs(second),
             recipient: EmailAddress::parse(recipient).ok(),
             provider: ProviderName::new("gateway"),

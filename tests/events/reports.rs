@@ -44,6 +44,7 @@ pub fn delays(message_id: &str, numbers: Range<usize>) -> Vec<IncomingEvent> {
         event: DeliveryEvent {
             kind: DeliveryEventKind::Delayed,
             bounce: None,
+            cause: None,
             at: datetime!(2020-01-01 12:00 UTC),
             recipient: None,
             provider: ProviderName::new("primary"),

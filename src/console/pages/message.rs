@@ -13,7 +13,7 @@ use crate::{
         request::PageContext,
         session::Access,
     },
-    delivery::{DeliveryEvent, OutcomeClass, RecipientState, RecordedEvent, Skip, Status, text_after_code},
+    delivery::{DeliveryEvent, EventCause, OutcomeClass, RecipientState, RecordedEvent, Skip, Status, text_after_code},
     message::EmailAddress,
     operator::Content,
     status::{self, Disclosure, HistoryItem, Recipient},
@@ -249,7 +249,13 @@ fn reported(context: &PageContext, RecordedEvent { event, received_at, .. }: &Re
 
 fn delivery_event(event: &DeliveryEvent) -> (Severity, String) {
     let reason = event.bounce.map(|bounce| format!(" ({})", format::label(bounce.reason.as_str()).to_lowercase()));
-    (Severity::of_delivery(event.kind), format::label(event.kind.as_str()) + &reason.unwrap_or_default())
+    let cause = match event.cause {
+        Some(EventCause::Ip) => " because of the provider's IP address",
+        Some(EventCause::Authentication) => " because of SPF, DKIM or DMARC",
+        Some(EventCause::Account) => " because of the account at the provider",
+        None => "",
+    };
+    (Severity::of_delivery(event.kind), format::label(event.kind.as_str()) + &reason.unwrap_or_default() + cause)
 }
 
 /// A provider's code and text.

@@ -12,7 +12,7 @@ use crate::{
         events::{
             EventBatch, EventRefusal, EventRequest, EventSource,
             authentication::Passwords,
-            batch::{RawEvent, Reported, in_angle_brackets, permanent, temporary, unix_time},
+            batch::{CauseSource, RawEvent, Reported, in_angle_brackets, permanent, temporary, unix_time},
         },
         http_api::fields::OUR_ID,
     },
@@ -60,8 +60,14 @@ struct BrevoEvent {
 impl BrevoEvent {
     fn convert(self) -> Option<RawEvent> {
         let seconds = self.ts_event.or(self.ts_epoch.map(|milliseconds| milliseconds / 1000.0));
+        let kind = self.kind()?;
+        let cause = match self.reason.as_deref() {
+            Some(reason) if self.event == "error" => CauseSource::of_provider_error(reason),
+            _ => CauseSource::of(kind),
+        };
         Some(RawEvent {
-            kind: self.kind()?,
+            kind,
+            cause,
             // The field `id` identifies the webhook, not the event.
             deduplication_key: format!("{} {}", self.event, seconds.unwrap_or_default()),
             message_id: self.custom.and_then(|text| Some(text.strip_prefix(OUR_ID)?.strip_prefix(':')?.to_owned())),

@@ -5,12 +5,14 @@ use serde_json::value::RawValue;
 use time::{Duration, OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{
-    EventRequest, bounce_reason, email_events,
+    EventRequest,
+    bounce_reason::{self, cause::cause_of_reply},
+    email_events,
     reply_text::{SmtpStatus, addresses},
     report_email::ReportEmail,
 };
 use crate::{
-    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent},
+    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent},
     message::{EmailAddress, MessageId},
 };
 
@@ -46,6 +48,34 @@ pub(in crate::provider) enum Reported {
     Unsubscribed,
 }
 
+/// Where the cause of a bounce or a delay comes from.
+#[derive(Clone, Copy)]
+pub(in crate::provider) enum CauseSource {
+    /// The event's text is the reply of a receiving server, which may show one.
+    Reply,
+    /// The provider's own category gives it.
+    Stated(EventCause),
+    /// The event has none, whatever its text says.
+    Never,
+}
+
+impl CauseSource {
+    /// The reply, if a receiving server has refused or deferred the email.
+    pub(in crate::provider) fn of(kind: Reported) -> Self {
+        if matches!(kind, Reported::Delayed | Reported::UnclassifiedBounce(_)) { Self::Reply } else { Self::Never }
+    }
+
+    /// For an email that the provider accepted and then did not send, by its explanation.
+    pub(in crate::provider) fn of_provider_error(text: &str) -> Self {
+        const ABOUT_ACCOUNT: [&str; 7] = ["account", "sender", "quota", "credits", "key", "verified", "verification"];
+        let text = text.to_ascii_lowercase();
+        let without_addresses = text.split_whitespace().filter(|word| !word.contains('@'));
+        let words: Vec<&str> = without_addresses.flat_map(|word| word.split(|c: char| !c.is_alphabetic())).collect();
+        let is_about_account = words.iter().any(|word| ABOUT_ACCOUNT.contains(word)) && !words.contains(&"recipient");
+        if is_about_account { Self::Stated(EventCause::Account) } else { Self::Never }
+    }
+}
+
 pub(in crate::provider) fn permanent(reason: BounceReason) -> Bounce {
     Bounce { permanent: true, reason }
 }
@@ -58,6 +88,7 @@ pub(in crate::provider) fn temporary(reason: BounceReason) -> Bounce {
 #[derive(Clone)]
 pub(in crate::provider) struct RawEvent {
     pub(in crate::provider) kind: Reported,
+    pub(in crate::provider) cause: CauseSource,
     pub(in crate::provider) deduplication_key: String,
     pub(in crate::provider) message_id: Option<String>,
     pub(in crate::provider) provider_message_id: Option<String>,
@@ -145,10 +176,17 @@ impl RawEvent {
             Reported::Complained => (DeliveryEventKind::Complained, None),
             Reported::Unsubscribed => (DeliveryEventKind::Unsubscribed, None),
         };
-        let at = self.at.unwrap_or(request.received_at);
+        let is_about_mailbox = bounce
+            .is_some_and(|bounce| matches!(bounce.reason, BounceReason::NoSuchAddress | BounceReason::MailboxFull));
+        let cause = match self.cause {
+            CauseSource::Reply if !is_about_mailbox => cause_of_reply(status, &detail, recipient.as_ref()),
+            CauseSource::Stated(cause) => Some(cause),
+            CauseSource::Reply | CauseSource::Never => None,
+        };
+        let (at, provider) = (self.at.unwrap_or(request.received_at), request.provider.clone());
         let code = status.text().unwrap_or(code);
         Ok(IncomingEvent {
-            event: DeliveryEvent { kind, bounce, at, recipient, provider: request.provider.clone(), code, detail },
+            event: DeliveryEvent { kind, bounce, cause, at, recipient, provider, code, detail },
             deduplication_key: self.deduplication_key,
             message_id: self.message_id.and_then(|id| id.parse().ok()),
             provider_message_id: self.provider_message_id.filter(|id| !id.is_empty()),

@@ -4,6 +4,7 @@
 //! a text that is not understood proves nothing, whatever the status code and the provider say.
 //! [`Evidence::reason`] has the rules, and [`phrases`] the words.
 
+pub(super) mod cause;
 mod names;
 mod phrases;
 

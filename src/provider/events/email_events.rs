@@ -7,7 +7,7 @@ use mail_parser::DateTime;
 use time::OffsetDateTime;
 
 use super::{
-    batch::{RawEvent, Reported, address},
+    batch::{CauseSource, RawEvent, Reported, address},
     bounce_reason::{is_understood, reason_in},
     notice::{Explanation, Notice},
     reply_text::{SmtpStatus, addresses},
@@ -31,6 +31,7 @@ const REPLY_SUBJECTS: [&str; 9] =
 pub(super) fn events(email: &ReportEmail, id: MessageId) -> Vec<RawEvent> {
     let event = RawEvent {
         kind: Reported::Complained,
+        cause: CauseSource::Never,
         deduplication_key: "email".to_owned(),
         message_id: Some(id.to_string()),
         provider_message_id: None,
@@ -134,6 +135,7 @@ impl<'a> RecipientStatus<'a> {
         };
         Some(RawEvent {
             kind,
+            cause: cause_source(kind, self.is_forwarded, explanation),
             deduplication_key: deduplication_key(permanent),
             at: self.fields.get("last-attempt-date").and_then(date).or(event.at),
             recipient: Some(self.recipient.clone()),
@@ -179,8 +181,10 @@ fn free_text(email: &ReportEmail, notice: &Notice<'_>, event: &RawEvent) -> Vec<
         let is_unknown = || reason_in(&explanation.text) == Some(BounceReason::NoSuchAddress);
         // An address in a notice that names no recipient is our own.
         let is_about_another = named.is_none() && (addresses(&explanation.text).next().is_some() || is_unknown());
+        let kind = if is_delay { Reported::Delayed } else { bounce(permanent, is_about_another, Some(&explanation)) };
         RawEvent {
-            kind: if is_delay { Reported::Delayed } else { bounce(permanent, is_about_another, Some(&explanation)) },
+            kind,
+            cause: cause_source(kind, is_about_another, Some(&explanation)),
             deduplication_key: deduplication_key(permanent),
             recipient: explanation.forwarded_by.or(named),
             detail: Some(explanation.text),
@@ -200,6 +204,12 @@ fn bounce(permanent: bool, is_about_another: bool, explanation: Option<&Explanat
     } else {
         Reported::UnclassifiedBounce(bounce(BounceReason::Other))
     }
+}
+
+/// A reply to a server that forwards the email is about that server, and not about our provider.
+fn cause_source(kind: Reported, is_about_another: bool, explanation: Option<&Explanation>) -> CauseSource {
+    let is_forwarded = is_about_another || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some());
+    if is_forwarded { CauseSource::Never } else { CauseSource::of(kind) }
 }
 
 fn is_permanent(reply: &str) -> bool {

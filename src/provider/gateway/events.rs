@@ -13,7 +13,7 @@ use crate::{
         events::{
             EventBatch, EventRefusal, EventRequest, EventSource,
             authentication::StandardWebhooks,
-            batch::{RawEvent, Reported, has_permanent_code, rfc3339},
+            batch::{CauseSource, RawEvent, Reported, has_permanent_code, rfc3339},
         },
     },
 };
@@ -90,8 +90,13 @@ impl GatewayEvent {
             return Err(format!("message_id: {error}"));
         }
         let time = |at: String| rfc3339(&at).ok_or("occurred_at: expected a time as in RFC 3339");
+        let cause = match kind {
+            Reported::ClassifiedBounce(Bounce { reason: BounceReason::Blocked, .. }) => CauseSource::Reply,
+            _ => CauseSource::of(kind),
+        };
         Ok(Some(RawEvent {
             kind,
+            cause,
             deduplication_key: id,
             message_id,
             provider_message_id: text("provider_message_id", self.provider_message_id)?,

@@ -21,7 +21,9 @@ use crate::{
         events::{
             EventBatch, EventRefusal, EventRequest, EventSource,
             authentication::{WRONG_SIGNATURE, check_age, hmac_keys},
-            batch::{CustomFields, RawEvent, Reported, in_angle_brackets, permanent, temporary, unix_time},
+            batch::{
+                CauseSource, CustomFields, RawEvent, Reported, in_angle_brackets, permanent, temporary, unix_time,
+            },
         },
         http_api::fields,
     },
@@ -149,6 +151,7 @@ impl MailgunEvent {
         let codes = [fields::id_of(&status.code), status.enhanced_code].map(Option::unwrap_or_default);
         Some(RawEvent {
             kind,
+            cause: CauseSource::of(kind),
             // An ID is unique only within a day.
             deduplication_key: format!("{} {}", self.id, self.timestamp),
             message_id: self.user_variables.and_then(|fields| fields.postrider_id),

@@ -5,11 +5,11 @@ use serde::Deserialize;
 
 use crate::{
     config::ProviderEvents,
-    delivery::BounceReason,
+    delivery::{BounceReason, EventCause},
     provider::events::{
         EventBatch, EventRefusal, EventRequest, EventSource,
         authentication::Passwords,
-        batch::{CustomFields, RawEvent, Reported, permanent, rfc3339, temporary},
+        batch::{CauseSource, CustomFields, RawEvent, Reported, permanent, rfc3339, temporary},
     },
 };
 
@@ -52,8 +52,15 @@ struct PostmarkEvent {
 
 impl PostmarkEvent {
     fn convert(self) -> Option<RawEvent> {
+        let kind = self.kind()?;
+        let cause = match self.r#type.as_deref() {
+            Some("DMARCPolicy") => CauseSource::Stated(EventCause::Authentication),
+            Some("SpamNotification" | "VirusNotification") => CauseSource::Never,
+            _ => CauseSource::of(kind),
+        };
         Some(RawEvent {
-            kind: self.kind()?,
+            kind,
+            cause,
             at: self.at.as_deref().and_then(rfc3339),
             // Only bounces and complaints have an ID.
             deduplication_key: format!("{} {}", self.id.unwrap_or_default(), self.at.unwrap_or_default()),

@@ -17,7 +17,8 @@ use crate::{
             EventBatch, EventRefusal, EventRequest, EventSource,
             authentication::StandardWebhooks,
             batch::{
-                RawEvent, Reported, address, has_status_code, names_another_address, permanent, rfc3339, temporary,
+                CauseSource, RawEvent, Reported, address, has_status_code, names_another_address, permanent, rfc3339,
+                temporary,
             },
         },
         http_api::fields::OUR_ID,
@@ -83,10 +84,16 @@ impl ResendEvent {
             "complained" => Reported::Complained,
             _ => return None,
         };
+        let cause = match self.data.failed["reason"].as_str() {
+            Some(reason) if self.r#type == "email.failed" => CauseSource::of_provider_error(reason),
+            _ if bounce.reply().is_some() => CauseSource::of(kind),
+            _ => CauseSource::Never,
+        };
         let has_copies = self.data.tag(HAS_COPIES).is_some();
         let is_certain = matches!(&self.data.to[..], [only] if !(has_copies && bounce.may_be_about_another(only)));
         Some(RawEvent {
             kind,
+            cause,
             deduplication_key: id.to_owned(),
             message_id: self.data.tag(OUR_ID).map(str::to_owned),
             provider_message_id: self.data.email_id,

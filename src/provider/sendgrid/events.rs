@@ -8,11 +8,11 @@ use serde_json::value::RawValue;
 
 use crate::{
     config::ProviderEvents,
-    delivery::{Bounce, BounceReason},
+    delivery::{Bounce, BounceReason, EventCause},
     provider::events::{
         EventBatch, EventRefusal, EventRequest, EventSource,
         authentication::{WRONG_SIGNATURE, check_age},
-        batch::{RawEvent, Reported, our_id, permanent, unix_time},
+        batch::{CauseSource, RawEvent, Reported, our_id, permanent, unix_time},
     },
 };
 
@@ -70,8 +70,10 @@ impl SendgridEvent {
         // A bounce that SendGrid gets by email has neither our custom argument nor SendGrid's ID.
         let is_late = self.event == "bounce" && self.sg_message_id.as_deref().is_none_or(str::is_empty);
         let in_header = self.smtp_id.as_deref().filter(|_| is_late).and_then(our_id);
+        let kind = self.kind()?;
         Some(RawEvent {
-            kind: self.kind()?,
+            kind,
+            cause: if self.is_suspension() { CauseSource::Stated(EventCause::Account) } else { CauseSource::of(kind) },
             deduplication_key: self.sg_event_id.unwrap_or_else(|| self.timestamp.unwrap_or_default().to_string()),
             message_id: self.postrider_id.or(in_header.map(|id| id.to_string())),
             // It begins with the X-Message-Id of the response.
@@ -83,8 +85,15 @@ impl SendgridEvent {
         })
     }
 
+    /// This event names no email.
+    fn is_suspension(&self) -> bool {
+        self.event == "account_status_change"
+            && matches!(self.r#type.as_deref(), Some("compliance_suspend" | "compliance_deactivate" | "compliance_ban"))
+    }
+
     fn kind(&self) -> Option<Reported> {
         Some(match self.event.as_str() {
+            _ if self.is_suspension() => Reported::Delayed,
             "delivered" => Reported::Delivered,
             "deferred" => Reported::Delayed,
             "bounce" => Reported::UnclassifiedBounce(Bounce {

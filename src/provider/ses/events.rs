@@ -6,12 +6,12 @@ use serde::Deserialize;
 use super::sns::SnsEndpoint;
 use crate::{
     config::{ApiProvider, ProviderEvents},
-    delivery::{Bounce, BounceReason},
+    delivery::{Bounce, BounceReason, EventCause},
     provider::{
         SettingsError,
         events::{
             EventBatch, EventRefusal, EventRequest, EventSource,
-            batch::{RawEvent, Reported, permanent, rfc3339, temporary},
+            batch::{CauseSource, RawEvent, Reported, permanent, rfc3339, temporary},
         },
     },
 };
@@ -92,8 +92,15 @@ impl SesEvent {
         if may_be_automatic_reply(&details.bounce_type, details.sub_type.as_deref().unwrap_or_default()) {
             details.affected.retain(AffectedRecipient::has_report);
         }
+        let cause = match (kind, details.sub_type.as_deref()) {
+            (Reported::Delayed, Some("IPFailure")) => CauseSource::Stated(EventCause::Ip),
+            (Reported::Delayed, Some("InternalFailure")) => CauseSource::Stated(EventCause::Account),
+            (Reported::Delayed, Some("SpamDetected" | "MailboxFull")) => CauseSource::Never,
+            _ => CauseSource::of(kind),
+        };
         let event = RawEvent {
             kind,
+            cause,
             deduplication_key: id.to_owned(),
             message_id: mail.tags.postrider_id.pop(),
             provider_message_id: mail.message_id,

@@ -56,6 +56,7 @@ fn report(kind: DeliveryEventKind, recipient: RecipientIndex) -> RecordedEvent {
     let event = DeliveryEvent {
         kind,
         bounce: (kind == DeliveryEventKind::Bounced).then_some(bounce),
+        cause: None,
         at: NOW,
         recipient: None,
         provider: ProviderName::new("relay"),

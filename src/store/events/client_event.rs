@@ -51,6 +51,8 @@ pub struct ClientEvent {
     pub correlation_id: Option<String>,
     /// That of the message, while the message is stored.
     pub idempotency_key: Option<String>,
+    /// The first message, if the message is a copy and is stored.
+    pub copy_of: Option<Uuid>,
 }
 
 /// What happened to a message.
@@ -72,6 +74,7 @@ pub(in crate::store) struct ClientEventRow {
     pub(in crate::store) kind: String,
     pub(in crate::store) bounce_reason: Option<String>,
     pub(in crate::store) permanent: Option<bool>,
+    pub(in crate::store) cause: Option<String>,
     pub(in crate::store) recipient: Option<String>,
     pub(in crate::store) provider: String,
     pub(in crate::store) code: String,
@@ -80,6 +83,7 @@ pub(in crate::store) struct ClientEventRow {
     pub(in crate::store) status: Option<String>,
     pub(in crate::store) correlation_id: Option<String>,
     pub(in crate::store) idempotency_key: Option<String>,
+    pub(in crate::store) copy_of: Option<Uuid>,
     /// How many recipients a status event has; 0 for a webhook.
     pub(in crate::store) recipients: i32,
     /// Of the webhook; 0 in a stream.
@@ -100,8 +104,8 @@ impl EventLog {
 
 impl ClientEventRow {
     fn into_event(self) -> Result<ClientEvent, StoreError> {
-        let Self { kind, bounce_reason, permanent, occurred_at, recipient, provider, code, detail, .. } = self;
-        let row = EventRow { kind, bounce_reason, permanent, occurred_at, recipient, provider, code, detail };
+        let Self { kind, bounce_reason, permanent, cause, occurred_at, recipient, provider, code, detail, .. } = self;
+        let row = EventRow { kind, bounce_reason, permanent, cause, occurred_at, recipient, provider, code, detail };
         let event = match self.status {
             Some(status) => EventBody::Status(status_event(&status, occurred_at)?),
             None => EventBody::Delivery(row.into_event()?),
@@ -113,6 +117,7 @@ impl ClientEventRow {
             received_at: self.received_at,
             correlation_id: self.correlation_id.filter(|id| !id.is_empty()),
             idempotency_key: self.idempotency_key,
+            copy_of: self.copy_of,
         })
     }
 }

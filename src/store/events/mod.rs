@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use super::{Database, StatisticsStore, StoreError, error::unreadable};
 use crate::{
-    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, ProviderName, RecordedEvent},
+    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, ProviderName, RecordedEvent},
     message::{EmailAddress, MessageId, RecipientIndex},
 };
 
@@ -25,6 +25,7 @@ pub(in crate::store) struct EventRow {
     pub(in crate::store) kind: String,
     pub(in crate::store) bounce_reason: Option<String>,
     pub(in crate::store) permanent: Option<bool>,
+    pub(in crate::store) cause: Option<String>,
     pub(in crate::store) occurred_at: OffsetDateTime,
     pub(in crate::store) recipient: Option<String>,
     pub(in crate::store) provider: String,
@@ -43,6 +44,7 @@ impl EventRow {
         Ok(DeliveryEvent {
             kind: kind.ok_or_else(|| unreadable(format_args!("unknown delivery event {}", self.kind)))?,
             bounce: self.bounce_reason.map(bounce),
+            cause: self.cause.as_deref().and_then(EventCause::parse),
             at: self.occurred_at,
             recipient: self.recipient.as_deref().map(EmailAddress::parse).transpose().map_err(unreadable)?,
             provider: ProviderName::new(&self.provider),
@@ -90,7 +92,7 @@ impl EventLog {
                 select
                     message_id, recipient_index, received_at,
                     kind::text as "kind!",
-                    bounce_reason::text, permanent, occurred_at, recipient, provider, code, detail
+                    bounce_reason::text, permanent, cause, occurred_at, recipient, provider, code, detail
                 from delivery_event
                 where message_id = any ($1)
                     and position <= $2
@@ -107,6 +109,7 @@ impl EventLog {
                 kind: row.kind,
                 bounce_reason: row.bounce_reason,
                 permanent: row.permanent,
+                cause: row.cause,
                 occurred_at: row.occurred_at,
                 recipient: row.recipient,
                 provider: row.provider,

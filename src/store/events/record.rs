@@ -14,7 +14,9 @@ use uuid::Uuid;
 use super::EventLog;
 use crate::{
     config::{self, ComplaintScope},
-    delivery::{DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName, SuppressionReason, Verdict, one_line},
+    delivery::{
+        DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, ProviderName, SuppressionReason, Verdict, one_line,
+    },
     message::{EmailAddress, MessageId, address_key},
     store::{
         ERASED_ADDRESS, StoreError,
@@ -104,6 +106,7 @@ impl EventLog {
         let lock = format!("select pg_advisory_xact_lock({})", transaction::EVENT_POSITIONS);
         sqlx::raw_sql(AssertSqlSafe(lock)).execute(&mut begun).await?;
         let stored = columns.insert(&mut begun, &suppressions).await?;
+        note_suspensions(&mut begun, events).await?;
         begun.commit().await?;
         for StoredCount { provider, kind, bounce_reason, count, of_messages } in stored {
             if let Some(kind) = DeliveryEventKind::parse(&kind) {
@@ -113,6 +116,32 @@ impl EventLog {
         }
         Ok(())
     }
+}
+
+/// Records when these stored events said that an account is suspended. No statement if none does. A duplicate changes
+/// nothing, since the time is that of the stored event.
+async fn note_suspensions(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<()> {
+    let suspensions = events.iter().copied().filter(|incoming| incoming.suspends_account());
+    let fingerprints: Vec<i64> = suspensions.map(fingerprint).collect();
+    if fingerprints.is_empty() {
+        return Ok(());
+    }
+    let statement = sqlx::query!(
+        "
+        insert into provider_traffic as known (provider, suspended_at)
+        select provider, max(received_at)
+        from delivery_event
+        where message_id = $1
+            and fingerprint = any ($2)
+        group by provider
+        order by provider
+        on conflict (provider) do update
+        set suspended_at = greatest(known.suspended_at, excluded.suspended_at)
+        ",
+        Uuid::nil(),
+        &fingerprints
+    );
+    statement.execute(tx).await.map(drop)
 }
 
 /// What events need to know of their message.
@@ -243,6 +272,7 @@ struct EventColumns<'a> {
     provider: Vec<&'a str>,
     code: Vec<String>,
     detail: Vec<String>,
+    cause: Vec<Option<&'static str>>,
 }
 
 struct StoredCount {
@@ -264,6 +294,7 @@ impl<'a> EventColumns<'a> {
         self.kind.push(event.kind.as_str());
         self.bounce_reason.push(event.bounce.map(|bounce| bounce.reason.as_str()));
         self.permanent.push(event.bounce.map(|bounce| bounce.permanent));
+        self.cause.push(event.cause.map(EventCause::as_str));
         self.recipient_index.push(matched.recipient_index.and_then(|index| index.try_into().ok()));
         self.client.push(matched.message.map(|message| message.client.as_str()));
         self.recipient.push(matched.recipient());
@@ -290,6 +321,7 @@ impl<'a> EventColumns<'a> {
             &self.provider as _,
             &self.code,
             &self.detail,
+            &self.cause as _,
             &suppressions.fingerprint,
             &suppressions.address,
             &suppressions.client as _,

@@ -3,8 +3,8 @@
 --
 -- A repeated event changes nothing: an operator may have removed its address from the list meanwhile.
 --
---  $1 … $12   the columns of the events
---  $13 … $16  the suppressions: the fingerprint of the event, address, client and reason
+--  $1 … $13   the columns of the events
+--  $14 … $17  the suppressions: the fingerprint of the event, address, client and reason
 with incoming as not materialized (
     -- In the select list, `unnest` passes its rows on without storing them first.
     select
@@ -19,16 +19,17 @@ with incoming as not materialized (
         unnest($9::text[]) as recipient,
         unnest($10::text[]) as provider,
         unnest($11::text[]) as code,
-        unnest($12::text[]) as detail
+        unnest($12::text[]) as detail,
+        unnest($13::text[]) as cause
 ),
 stored as (
     insert into delivery_event (
         message_id, fingerprint, occurred_at, kind, bounce_reason, permanent, recipient_index, client, recipient,
-        provider, code, detail
+        provider, code, detail, cause
     )
     select
         message_id, fingerprint, occurred_at, kind, bounce_reason, permanent, recipient_index, client, recipient,
-        provider, code, detail
+        provider, code, detail, cause
     from incoming
     on conflict do nothing
     returning message_id, fingerprint, kind, bounce_reason, client, provider, code, detail
@@ -39,7 +40,7 @@ suppressed as (
         entry.address, entry.client, entry.reason::suppression_reason, stored.provider,
         nullif(stored.message_id, '00000000-0000-0000-0000-000000000000'),
         stored.code, stored.detail
-    from unnest($13::bigint[], $14::text[], $15::text[], $16::text[]) as entry (fingerprint, address, client, reason)
+    from unnest($14::bigint[], $15::text[], $16::text[], $17::text[]) as entry (fingerprint, address, client, reason)
     join stored on stored.fingerprint = entry.fingerprint
     -- Imports lock rows in the same order.
     order by entry.address collate "C", entry.client collate "C", entry.reason = 'COMPLAINT' desc

@@ -4,15 +4,15 @@ select
     stored.message_id as "message_id!", stored.fingerprint as "fingerprint!", stored.position as "position!",
     stored.occurred_at as "occurred_at!", stored.received_at as "received_at!", stored.kind as "kind!",
     stored.bounce_reason, stored.permanent, stored.recipient, stored.provider as "provider!", stored.code as "code!",
-    stored.detail as "detail!", stored.status,
-    sent.correlation_id as "correlation_id?", sent.idempotency_key as "idempotency_key?",
+    stored.detail as "detail!", stored.cause as "cause?", stored.status,
+    sent.correlation_id as "correlation_id?", sent.idempotency_key as "idempotency_key?", sent.copy_of as "copy_of?",
     coalesce(sent.recipients, 0) as "recipients!",
     0 as "attempts!"
 from (
     (
         select
             message_id, fingerprint, position, occurred_at, received_at, kind::text, bounce_reason::text, permanent,
-            recipient, provider, code, detail, null as status
+            recipient, provider, code, detail, cause, null as status
         from delivery_event
         where client = $1
             and position > $2
@@ -21,7 +21,7 @@ from (
     )
     union all
     (
-        select message_id, ordinal, position, ended_at, received_at, '', null, null, null, '', '', '', status::text
+        select message_id, ordinal, position, ended_at, received_at, '', null, null, null, '', '', '', null, status::text
         from status_event
         where client = $1
             and position > $3
@@ -35,7 +35,13 @@ from (
 left join lateral (
     select
         correlation_id, idempotency_key,
-        case when stored.status is not null then cardinality(recipients) end as recipients
+        case when stored.status is not null then cardinality(recipients) end as recipients,
+        case when starts_with(message.idempotency_key, 'copy:') then (
+            select first_id
+            from copy_link
+            where copy_link.client = message.client
+                and copy_link.idempotency_key = message.idempotency_key
+        ) end as copy_of
     from message
     where message.id = stored.message_id
     limit 1

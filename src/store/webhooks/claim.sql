@@ -26,20 +26,20 @@ select
     stored.message_id as "message_id!", stored.fingerprint as "fingerprint!", claimed.position,
     stored.occurred_at as "occurred_at!", stored.received_at as "received_at!", stored.kind as "kind!",
     stored.bounce_reason, stored.permanent, stored.recipient, stored.provider as "provider!", stored.code as "code!",
-    stored.detail as "detail!", stored.status,
-    sent.correlation_id as "correlation_id?", sent.idempotency_key as "idempotency_key?",
+    stored.detail as "detail!", stored.cause as "cause?", stored.status,
+    sent.correlation_id as "correlation_id?", sent.idempotency_key as "idempotency_key?", sent.copy_of as "copy_of?",
     0 as "recipients!",
     claimed.attempts
 from claimed
 cross join lateral (
     select
         message_id, fingerprint, occurred_at, received_at, kind::text, bounce_reason::text, permanent, recipient,
-        provider, code, detail, null as status
+        provider, code, detail, cause, null as status
     from delivery_event
     where client = $1
         and position = claimed.position
     union all
-    select message_id, ordinal, ended_at, received_at, '', null, null, null, '', '', '', status::text
+    select message_id, ordinal, ended_at, received_at, '', null, null, null, '', '', '', null, status::text
     from status_event
     where client = $1
         and position = claimed.position
@@ -47,7 +47,14 @@ cross join lateral (
 ) as stored
 -- The limit makes this a lookup in one partition for each event.
 left join lateral (
-    select correlation_id, idempotency_key
+    select
+        correlation_id, idempotency_key,
+        case when starts_with(message.idempotency_key, 'copy:') then (
+            select first_id
+            from copy_link
+            where copy_link.client = message.client
+                and copy_link.idempotency_key = message.idempotency_key
+        ) end as copy_of
     from message
     where message.id = stored.message_id
     limit 1

@@ -19,6 +19,7 @@ fn event(id: &str, recipient: Option<&str>, bounce: Option<BounceReason>) -> Inc
     let event = DeliveryEvent {
         kind: if bounce.is_some() { DeliveryEventKind::Bounced } else { DeliveryEventKind::Complained },
         bounce: bounce.map(|reason| Bounce { permanent: true, reason }),
+        cause: None,
         at: OffsetDateTime::now_utc(),
         recipient: recipient.map(|address| EmailAddress::parse(address).unwrap()),
         provider: ProviderName::new("first"),

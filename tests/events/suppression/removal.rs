@@ -104,6 +104,7 @@ async fn report(app: &TestApp, id: &str, kind: DeliveryEventKind, minutes: i64) 
     let event = DeliveryEvent {
         kind,
         bounce: (kind == DeliveryEventKind::Bounced).then_some(unknown),
+        cause: None,
         at: OffsetDateTime::now_utc() + Duration::minutes(minutes),
         recipient: None,
         provider: ProviderName::new("first"),
