@@ -13,10 +13,11 @@ use super::{
     status::strip,
 };
 use crate::{
+    contract::from_proto::has_recipient_filter,
     message::counted,
     proto::v1::{
-        ListMessagesRequest, MessageFilter, MessageIds, MessageSelection, MessageSummary, OutcomeClass, Status,
-        message_selection::Selection,
+        DeliveryFilter, EventCause, ListMessagesRequest, ListMessagesResponse, MessageFilter, MessageIds,
+        MessageSelection, MessageSummary, OutcomeClass, Status, message_selection::Selection,
     },
 };
 
@@ -39,6 +40,18 @@ pub(super) struct FilterArgs {
     /// With this address among the recipients.
     #[arg(long, value_name = "ADDRESS", value_parser = not_blank)]
     recipient: Option<String>,
+    /// With a recipient at this domain.
+    #[arg(long, value_name = "DOMAIN", value_parser = not_blank)]
+    recipient_domain: Option<String>,
+    /// Reported last as this, such as `bounced`, `blocked` or `none`.
+    ///
+    /// One of `delivered`, `delayed`, `bounced`, `complained` and `unsubscribed`; `blocked` for a bounce with a cause;
+    /// `none` for a recipient that a provider has accepted and has not reported on.
+    #[arg(long, value_name = "KIND")]
+    delivery: Option<String>,
+    /// Bounced or delayed because of `ip`, `authentication` or `account`.
+    #[arg(long, value_name = "CAUSE")]
+    cause: Option<String>,
     /// With this tag.
     #[arg(long, value_name = "TAG", value_parser = not_blank)]
     tag: Option<String>,
@@ -95,6 +108,10 @@ impl FilterArgs {
         }
         let read_class = |given| read_word("--outcome", given, "OUTCOME_CLASS_", OutcomeClass::as_str_name);
         let outcome = self.outcome.as_deref().map(read_class).transpose()?;
+        let read_delivery = |given| read_word("--delivery", given, "DELIVERY_FILTER_", DeliveryFilter::as_str_name);
+        let delivery = self.delivery.as_deref().map(read_delivery).transpose()?;
+        let read_cause = |given| read_word("--cause", given, "EVENT_CAUSE_", EventCause::as_str_name);
+        let cause = self.cause.as_deref().map(read_cause).transpose()?;
         let time = |name: &str, text: &Option<String>| text.as_ref().map(|text| read_time(name, text)).transpose();
         let text = |text: &Option<String>| text.clone().unwrap_or_default();
         Ok(MessageFilter {
@@ -108,8 +125,22 @@ impl FilterArgs {
             accepted_after: time("--since", &self.since)?,
             accepted_before: time("--before", &self.before)?,
             last_outcome: outcome.unwrap_or_default().into(),
+            recipient_domain: text(&self.recipient_domain),
+            delivery: delivery.unwrap_or_default().into(),
+            cause: cause.unwrap_or_default().into(),
         })
     }
+}
+
+/// Fails if the service has ignored a condition that its version lacks, and so has listed other messages too.
+pub(super) fn check_applied(request: &ListMessagesRequest, page: &ListMessagesResponse) -> Result<(), CommandError> {
+    if !request.search.is_empty() && !page.search_applied {
+        return Err(CommandError::other("the service has a version without --search"));
+    }
+    if request.filter.as_ref().is_some_and(has_recipient_filter) && !page.recipient_filter_applied {
+        return Err(CommandError::other("the service is too old for --recipient-domain, --delivery and --cause"));
+    }
+    Ok(())
 }
 
 /// Refuses an empty value, as from a shell variable that is not set. The service would read it as no condition.
@@ -246,7 +277,8 @@ impl SelectedMessages {
             let filter = Some(MessageFilter::clone(filter));
             let request =
                 ListMessagesRequest { filter, page_size, page_token: page_token.clone(), ..Default::default() };
-            let page = client.list_messages(service.request(request)).await?.into_inner();
+            let page = client.list_messages(service.request(request.clone())).await?.into_inner();
+            check_applied(&request, &page)?;
             *page_token = page.next_page_token;
             if page_token.is_empty() {
                 *self = Self::Nothing;

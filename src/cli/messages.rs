@@ -11,24 +11,32 @@ use serde_json::{Value, json};
 use super::{
     CommandError, ExitStatus,
     connection::ConnectionOptions,
-    filter::{FilterArgs, not_blank, read_word},
+    filter::{FilterArgs, check_applied, not_blank},
     output::{self, Format, Table, cell},
-    status::{or_null, strip, time, time_cell, word},
+    status::{delivery_json, delivery_words, or_null, strip, time, time_cell, word},
 };
-use crate::proto::v1::{DeliveryEventKind, ListMessagesRequest, MessageSummary};
+use crate::{
+    delivery::text_after_code,
+    proto::v1::{DeliveryEventKind, ListMessagesRequest, MessageSummary},
+};
 
 /// The most messages per page.
 const PAGE: usize = 1_000;
 
 /// The columns of the list.
-const HEADS: [&str; 11] =
-    ["MESSAGE", "STATUS", "ACCEPTED", "CLIENT", "ATTEMPTS", "PROVIDER", "OUTCOME", "CODE", "DELIVERY", "TO", "SUBJECT"];
+const HEADS: [&str; 12] = [
+    "MESSAGE", "STATUS", "ACCEPTED", "CLIENT", "ATTEMPTS", "PROVIDER", "OUTCOME", "CODE", "DELIVERY", "TO", "SUBJECT",
+    "DETAIL",
+];
 
 /// The beginning of the names of `DeliveryEventKind`.
 const DELIVERY: &str = "DELIVERY_EVENT_KIND_";
 
 /// The most characters of a subject in the table.
 const SUBJECT_WIDTH: usize = 60;
+
+/// The most characters of a provider's text in the table.
+const REPLY_WIDTH: usize = 120;
 
 /// List or search the messages of every client, newest first.
 ///
@@ -39,7 +47,8 @@ Examples:
   postrider list --status failed
   postrider list --search ada@example.org
   postrider list --search 'invoice 4711' --since 2026-12-24
-  postrider list --delivery bounced --since 1h")]
+  postrider list --delivery bounced --since 1h
+  postrider list --delivery blocked --recipient-domain outlook.com")]
 pub(super) struct List {
     /// A part of an address, words of a subject, a key or an ID.
     ///
@@ -49,11 +58,6 @@ pub(super) struct List {
     /// How long to look for partial matches of --search.
     #[arg(long, default_value = "5s", value_name = "DURATION", value_parser = humantime::parse_duration)]
     search_time: Duration,
-    /// Only those reported last as this, such as `bounced`.
-    ///
-    /// One of `delivered`, `delayed`, `bounced`, `complained` and `unsubscribed`.
-    #[arg(long, value_name = "KIND")]
-    delivery: Option<String>,
     /// Maximum number of messages.
     #[arg(long, default_value_t = 50, value_name = "COUNT")]
     limit: usize,
@@ -79,9 +83,7 @@ impl List {
                 output::progress("");
             }
             let page = page?.into_inner();
-            if !page.search_applied && (self.search.is_some() || self.delivery.is_some()) {
-                return Err(CommandError::other("the service has a version without --search and --delivery"));
-            }
+            check_applied(&request, &page)?;
             left = left.saturating_sub(page.messages.len());
             request.page_token = page.next_page_token;
             let is_last = request.page_token.is_empty();
@@ -107,16 +109,14 @@ impl List {
 
     fn first_request(&self) -> Result<ListMessagesRequest, CommandError> {
         self.filter.check_client(&self.service)?;
-        let read_kind = |given| read_word("--delivery", given, DELIVERY, DeliveryEventKind::as_str_name);
         Ok(ListMessagesRequest {
             filter: Some(self.filter.read()?),
             search: self.search.clone().unwrap_or_default(),
-            delivery: self.delivery.as_deref().map(read_kind).transpose()?.unwrap_or_default().into(),
             ..Default::default()
         })
     }
 
-    fn print(&self, table: &mut Table<11>, messages: &[MessageSummary]) -> Result<ControlFlow<()>, CommandError> {
+    fn print(&self, table: &mut Table<12>, messages: &[MessageSummary]) -> Result<ControlFlow<()>, CommandError> {
         match self.format.is_json() {
             true => output::print_part(
                 &messages.iter().map(|message| format!("{}\n", summary_json(message))).collect::<String>(),
@@ -144,6 +144,8 @@ fn summary_json(message: &MessageSummary) -> Value {
         "recipients": message.recipients,
         "subject": or_null(message.subject.clone()),
         "delivery": Some(delivery(message)).filter(|kind| *kind != "-"),
+        "delivery_event": message.delivery_event.as_ref().map(delivery_json),
+        "has_copy": message.has_copy,
     })
 }
 
@@ -155,16 +157,12 @@ fn delivery(message: &MessageSummary) -> &'static str {
     strip(message.delivery().as_str_name(), DELIVERY)
 }
 
-fn summary_row(message: &MessageSummary) -> [String; 11] {
+fn summary_row(message: &MessageSummary) -> [String; 12] {
     let to = match message.recipients.as_slice() {
         [] => cell(""),
         [only] => only.clone(),
         [first, others @ ..] => format!("{first} +{}", others.len()),
     };
-    let mut subject = cell(&message.subject);
-    if let Some((end, _)) = subject.char_indices().nth(SUBJECT_WIDTH) {
-        subject.replace_range(end.., "…");
-    }
     [
         message.message_id.clone(),
         word(message.status).to_owned(),
@@ -176,7 +174,27 @@ fn summary_row(message: &MessageSummary) -> [String; 11] {
         cell(&message.last_code),
         delivery(message).to_owned(),
         to,
-        // A line end would look like another message.
-        subject.replace('\n', " "),
+        one_line(&cell(&message.subject), SUBJECT_WIDTH),
+        detail(message),
     ]
+}
+
+/// Says that the message has a copy, and why it has bounced or is delayed.
+fn detail(message: &MessageSummary) -> String {
+    let is_trouble = matches!(message.delivery(), DeliveryEventKind::Bounced | DeliveryEventKind::Delayed);
+    let report = message.delivery_event.as_ref().filter(|_| is_trouble).map(|event| {
+        let reply = format!("{} {}", event.code, text_after_code(&event.code, &event.detail));
+        format!("{} {}", delivery_words(event), one_line(reply.trim(), REPLY_WIDTH))
+    });
+    let copy = message.has_copy.then(|| "sent again".to_owned());
+    copy.into_iter().chain(report).collect::<Vec<_>>().join("; ")
+}
+
+/// Cuts a text after `width` characters, and removes its line ends, which would look like another message.
+fn one_line(text: &str, width: usize) -> String {
+    let mut line = text.replace('\n', " ");
+    if let Some((end, _)) = line.char_indices().nth(width) {
+        line.replace_range(end.., "…");
+    }
+    line
 }

@@ -208,7 +208,7 @@ fn delivery_line(event: &v1::DeliveryEvent) -> String {
 }
 
 /// The kind of a delivery event, with the details of a bounce.
-fn delivery_words(event: &v1::DeliveryEvent) -> String {
+pub(super) fn delivery_words(event: &v1::DeliveryEvent) -> String {
     let kind = strip(event.kind().as_str_name(), "DELIVERY_EVENT_KIND_");
     let permanence = if event.permanent { "permanent" } else { "temporary" };
     let bounce = bounce_reason(event).map(|reason| format!("{reason}, {permanence}"));

@@ -69,6 +69,7 @@ pub(super) fn label(words: &str) -> String {
         Some(Status::SuccessSent) => "sent".to_owned(),
         Some(Status::RequiredResend) => "waiting to retry".to_owned(),
         Some(Status::FailedNotRetryable) => "rejected".to_owned(),
+        None if word.eq_ignore_ascii_case("IP") => "IP address".to_owned(),
         _ => word.to_lowercase().replace("failed_", "failed: ").replace('_', " "),
     };
     capitalized(&words.split(',').map(plain).collect::<Vec<_>>().join(", "))

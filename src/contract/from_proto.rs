@@ -99,6 +99,11 @@ fn unknown_outcome(value: i32) -> Result<UnknownOutcome, Violation> {
     }
 }
 
+/// Whether the filter has a condition that older versions ignore.
+pub(crate) fn has_recipient_filter(filter: &pb::MessageFilter) -> bool {
+    !filter.recipient_domain.is_empty() || filter.delivery != 0 || filter.cause != 0
+}
+
 /// An enum field with an unknown value.
 pub(crate) fn no_value(field: &str, value: i32) -> Violation {
     violation(field, &format!("has no value {value}"))

@@ -15,7 +15,7 @@ use crate::{
     proto::v1 as pb,
     provider_health::{CircuitState, ProviderMode},
     status::{HistoryItem, Recipient, history, recipients},
-    store::{Backlog, HistoryEntry, HistoryKind, LaneDue, LaneId, MessageStatus},
+    store::{Backlog, DeliveryFilter, HistoryEntry, HistoryKind, LaneDue, LaneId, MessageStatus},
 };
 
 /// The answer to an accepted request.
@@ -112,6 +112,8 @@ same_names!(fn scope(OutcomeScope -> OutcomeScope): Recipient RecipientAtProvide
 same_names!(fn kind(HistoryKind -> EventKind): Attempt Takeover Canceled Expired Retried LateOutcome GaveUp Reported);
 same_names!(pub(crate) fn delivery_kind(DeliveryEventKind -> DeliveryEventKind): Delivered Delayed Bounced Complained
     Unsubscribed);
+same_names!(pub(crate) fn delivery_filter(DeliveryFilter -> DeliveryFilter): Delivered Delayed Bounced Complained
+    Unsubscribed None Blocked);
 same_names!(fn status_kind(StatusEventKind -> StatusEventKind): Sent Failed Expired Canceled);
 same_names!(fn recipient_state(RecipientState -> RecipientState): Open Accepted Rejected);
 same_names!(fn bounce_reason(BounceReason -> BounceReason): NoSuchAddress MailboxFull Blocked Content Other);

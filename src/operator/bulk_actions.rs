@@ -136,7 +136,7 @@ impl Operator {
         let BulkRequest { selection, dry_run, include_outcome_unknown, limit } = request;
         let (selected, mut target) = self.select(selection, delivery::Status::is_failed).await?;
         let retry = RetryOptions { include_outcome_unknown, longest_wait: self.longest_wait, dry_run, limit };
-        if dry_run && let SelectedMessages::Matching { filter, .. } = &selected {
+        if dry_run && let Some(filter) = selected.countable_filter() {
             let counts = self.store.outbox.count_matching(filter).await?;
             let messages = if include_outcome_unknown { counts.retryable_with_unknown } else { counts.retryable };
             return Ok(BulkCounts { messages, ..BulkCounts::default() });
@@ -205,7 +205,7 @@ impl Operator {
         let is_cancelable =
             |status: delivery::Status| !status.is_finished() && status != delivery::Status::FailedOutcomeUnknown;
         let (selected, target) = self.select(selection, is_cancelable).await?;
-        if dry_run && let SelectedMessages::Matching { filter, .. } = &selected {
+        if dry_run && let Some(filter) = selected.countable_filter() {
             let counts = self.store.outbox.count_matching(filter).await?;
             return Ok(BulkCounts {
                 messages: counts.cancelable,
@@ -285,6 +285,14 @@ impl Operator {
 }
 
 impl SelectedMessages {
+    /// The filter, if one statement can count its messages. Others are counted a batch at a time.
+    fn countable_filter(&self) -> Option<&Filter> {
+        match self {
+            Self::Matching { filter, .. } if !filter.needs_events() => Some(filter),
+            _ => None,
+        }
+    }
+
     /// The messages that match a filter and have a status for which `is_eligible` holds.
     fn matching(mut filter: Box<Filter>, is_eligible: fn(delivery::Status) -> bool) -> Self {
         let is_wanted = |status: &delivery::Status| {

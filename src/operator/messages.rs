@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::{Error, Operator, page_limit};
+use super::{Error, Operator, input, page_limit};
 use crate::{
     config::is_client_name,
     delivery::ProviderName,
@@ -29,6 +29,7 @@ pub(crate) struct FilterText {
     pub client: String,
     pub provider: String,
     pub recipient: String,
+    pub recipient_domain: String,
     pub tag: String,
     pub correlation_id: String,
     pub document_type: String,
@@ -110,6 +111,10 @@ impl FilterText {
         if let Some(Err(error)) = &recipient {
             violations.add(format!("{at}.recipient"), error.to_string());
         }
+        let recipient_domain = input::domain("recipient_domain", &self.recipient_domain).unwrap_or_else(|_| {
+            violations.add(format!("{at}.recipient_domain"), "is not a domain name");
+            None
+        });
         for (name, word) in [
             ("provider", &self.provider),
             ("tag", &self.tag),
@@ -124,6 +129,7 @@ impl FilterText {
             client: filled(self.client).map(|name| ClientId::new(&name)),
             provider: filled(self.provider).map(|name| LastProvider::Named(ProviderName::new(&name))),
             recipient: recipient.and_then(Result::ok).map(|address| address.as_str().to_owned()),
+            recipient_domain,
             tag: filled(self.tag),
             correlation_id: filled(self.correlation_id),
             document_type: filled(self.document_type),

@@ -1,6 +1,7 @@
 //! Finds a message by its ID or an alias, and says what has become of it. Callers and operators get the same answer.
 
 mod history;
+mod matching;
 mod pending_reason;
 mod summary;
 
@@ -15,6 +16,7 @@ use crate::{
     store::{MessageStatus, Outbox, StoreError},
 };
 pub(crate) use history::{HistoryItem, Recipient, history, recipients, worst_delivery};
+pub use matching::matching_recipients;
 pub(crate) use summary::Disclosure;
 
 /// Looks up the status of messages.

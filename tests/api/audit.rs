@@ -98,12 +98,16 @@ async fn a_filter_is_described_without_its_addresses_and_tags() {
         accepted_after: Some(prost_types::Timestamp { seconds: 1_767_225_600, nanos: 0 }),
         accepted_before: Some(prost_types::Timestamp { seconds: 1_767_312_000, nanos: 0 }),
         last_outcome: pb::OutcomeClass::OutcomeUnknown.into(),
+        recipient_domain: "Example.com".into(),
+        delivery: pb::DeliveryFilter::Blocked.into(),
+        cause: pb::EventCause::Ip.into(),
     };
     operator(&service).await.cancel_messages(cancel(filter)).await.unwrap();
     let expected = "CANCEL_MESSAGES | messages: status NOT_YET_SENT or REQUIRED_RESEND, client shop, provider primary, \
-        one recipient, one tag, one correlation ID, document type INVOICE, last outcome OUTCOME_UNKNOWN, \
+        one recipient, one recipient domain, one tag, one correlation ID, document type INVOICE, \
+        last outcome OUTCOME_UNKNOWN, delivery BLOCKED, cause IP, \
         accepted since 2026-01-01T00:00:00Z, accepted before 2026-01-02T00:00:00Z \
-        | ada@example.com, tag overdue, correlation ID for-bob@example.com | 0 canceled";
+        | ada@example.com, recipient domain example.com, tag overdue, correlation ID for-bob@example.com | 0 canceled";
     assert_eq!(lines(&service.database).await, [expected]);
 }
 

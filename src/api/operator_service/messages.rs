@@ -11,12 +11,12 @@ use crate::{
         from_proto::{no_value, time},
         to_proto,
     },
-    delivery::{self, DeliveryEventKind, OutcomeClass},
+    delivery::{self, EventCause, OutcomeClass},
     message::{Attachment, Email, Mailbox, Message, MessageId},
     operator::{FilterText, NotRetryable, Selection},
     policy::Violations,
     proto::v1::{self as pb, message_selection},
-    store::{Filter, ListQuery, PageCursor, Phase, SearchText, Summary},
+    store::{DeliveryFilter, Filter, ListQuery, PageCursor, Phase, SearchText, Summary},
 };
 
 pub(super) fn skipped(message: NotRetryable) -> pb::SkippedMessage {
@@ -29,6 +29,7 @@ pub(super) fn skipped(message: NotRetryable) -> pb::SkippedMessage {
 
 pub(super) fn summary(message: Summary) -> pb::MessageSummary {
     let is_pending = message.status.is_some_and(delivery::Status::is_queued);
+    let delivery = message.delivery.as_ref().map(|event| to_proto::delivery_kind(event.kind));
     pb::MessageSummary {
         message_id: message.id.to_string(),
         client: message.client.as_str().to_owned(),
@@ -45,7 +46,9 @@ pub(super) fn summary(message: Summary) -> pb::MessageSummary {
         document_type: message.document_type.unwrap_or_default(),
         recipients: message.recipients,
         subject: message.subject.unwrap_or_default(),
-        delivery: message.delivery.map_or(pb::DeliveryEventKind::Unspecified, to_proto::delivery_kind).into(),
+        delivery: delivery.unwrap_or_default().into(),
+        delivery_event: message.delivery.map(to_proto::delivery_event),
+        has_copy: message.has_copy,
     }
 }
 
@@ -118,15 +121,18 @@ fn read_ids(message_ids: &[String]) -> Result<Vec<MessageId>, Status> {
 
 /// Reads which messages are to be listed.
 pub(super) fn read_query(request: &pb::ListMessagesRequest) -> Result<ListQuery, Status> {
-    let filter = read_filter("filter", request.filter.clone())?;
+    let mut filter = read_filter("filter", request.filter.clone())?;
     let search = (!request.search.is_empty()).then(|| SearchText::read(&request.search)).transpose();
     let search = search.map_err(|cause| errors::invalid_field("search", cause))?;
     let mut violations = Violations::default();
-    let delivery = match request.delivery {
-        0 => None,
-        value => violations.take(read_delivery(value).ok_or_else(|| no_value("delivery", value))),
-    };
-    if violations.is_empty() { Ok(ListQuery { filter, search, delivery }) } else { Err(violations.into()) }
+    if request.delivery != 0 {
+        if filter.delivery.is_some() {
+            return Err(errors::invalid_field("delivery", "cannot be used together with filter.delivery"));
+        }
+        filter.delivery =
+            violations.take(read_kind(request.delivery).ok_or_else(|| no_value("delivery", request.delivery)));
+    }
+    if violations.is_empty() { Ok(ListQuery { filter, search }) } else { Err(violations.into()) }
 }
 
 /// Reads a filter. Violations are named as fields of `at`.
@@ -141,19 +147,31 @@ fn read_filter(at: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, St
         violations.take(read_status(value).ok_or_else(|| no_value(&format!("{at}.statuses[{nth}]"), value)))
     });
     let statuses = statuses.collect();
-    let pb::MessageFilter { client, provider, recipient, tag, correlation_id, document_type, .. } = filter;
-    let text = FilterText { client, provider, recipient, tag, correlation_id, document_type }.read(at, &mut violations);
+    let pb::MessageFilter { client, provider, recipient, recipient_domain, tag, correlation_id, document_type, .. } =
+        filter;
+    let text = FilterText { client, provider, recipient, recipient_domain, tag, correlation_id, document_type };
+    let text = text.read(at, &mut violations);
     let accepted_after = time(&field("accepted_after"), filter.accepted_after);
     let accepted_before = time(&field("accepted_before"), filter.accepted_before);
     let last_outcome = match filter.last_outcome {
         0 => None,
         value => violations.take(read_class(value).ok_or_else(|| no_value(&field("last_outcome"), value))),
     };
+    let delivery = match filter.delivery {
+        0 => None,
+        value => violations.take(read_delivery(value).ok_or_else(|| no_value(&field("delivery"), value))),
+    };
+    let cause = match filter.cause {
+        0 => None,
+        value => violations.take(read_cause(value).ok_or_else(|| no_value(&field("cause"), value))),
+    };
     let read = Filter {
         statuses,
         accepted_after: violations.take(accepted_after).flatten(),
         accepted_before: violations.take(accepted_before).flatten(),
         last_outcome,
+        delivery,
+        cause,
         ..text
     };
     if violations.is_empty() { Ok(read) } else { Err(violations.into()) }
@@ -167,8 +185,19 @@ fn read_class(value: i32) -> Option<OutcomeClass> {
     OutcomeClass::ALL.into_iter().find(|&each| to_proto::class(each) as i32 == value)
 }
 
-fn read_delivery(value: i32) -> Option<DeliveryEventKind> {
-    DeliveryEventKind::ALL.into_iter().find(|&each| to_proto::delivery_kind(each) as i32 == value)
+fn read_delivery(value: i32) -> Option<DeliveryFilter> {
+    DeliveryFilter::ALL.into_iter().find(|&each| to_proto::delivery_filter(each) as i32 == value)
+}
+
+/// Reads a `DeliveryEventKind`.
+fn read_kind(value: i32) -> Option<DeliveryFilter> {
+    let is_named =
+        |each: &DeliveryFilter| each.kind().is_some_and(|kind| to_proto::delivery_kind(kind) as i32 == value);
+    DeliveryFilter::ALL.into_iter().find(is_named)
+}
+
+fn read_cause(value: i32) -> Option<EventCause> {
+    EventCause::ALL.into_iter().find(|&each| to_proto::event_cause(each) as i32 == value)
 }
 
 /// The first byte of a page token, which says its phase.

@@ -26,7 +26,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let address = input::address("address", context.parameters().get("address"))?;
     let (entries, text) = (entries(context, &address).await?, address.as_str());
     let filter = Filter { recipient: Some(text.to_owned()), ..Filter::default() };
-    let list = MessageList::find(context, &ListQuery { filter, search: None, delivery: None }).await?;
+    let list = MessageList::find(context, &ListQuery { filter, search: None }).await?;
     let body = html! {
         div.heading {
             div.buttons {

@@ -13,18 +13,20 @@ use crate::{
         request::PageContext,
         session::Access,
     },
-    delivery::{DeliveryEventKind, OutcomeClass, Status},
+    delivery::{EventCause, OutcomeClass, Status},
     operator::{self, FilterText},
     policy::{Violations, request::check_time},
-    store::{Filter, Lane, LastProvider, ListQuery, SearchText},
+    store::{DeliveryFilter, Filter, Lane, LastProvider, ListQuery, SearchText},
 };
 
 /// Name and label of each parameter, and who may use it. A search for an address would show whether it got email.
-const FIELDS: [(&str, &str, Access); 12] = [
+const FIELDS: [(&str, &str, Access); 14] = [
     ("search", "Search", Access::Inspect),
     ("status", "Status", Access::Monitor),
     ("delivery", "Delivery", Access::Monitor),
+    ("cause", "Cause", Access::Monitor),
     ("recipient", "Recipient", Access::Inspect),
+    ("recipient_domain", "Recipient domain", Access::Monitor),
     ("client", "Client", Access::Monitor),
     ("provider", "Last provider", Access::Monitor),
     ("last_outcome", "Last outcome", Access::Monitor),
@@ -54,15 +56,15 @@ pub async fn read_query(context: &PageContext, given: &Parameters) -> Result<Lis
     let filter = read(context, given).await?;
     let search = given.all("search").next().map(SearchText::read).transpose();
     let search = search.map_err(|cause| PageError::invalid("search", cause))?;
-    let delivery = given.choice("delivery", &DeliveryEventKind::ALL, DeliveryEventKind::as_str)?;
-    Ok(ListQuery { filter, search, delivery })
+    Ok(ListQuery { filter, search })
 }
 
-/// Reads which messages to retry or cancel. Ignoring a search or a delivery state would select too many.
+/// Reads which messages to retry or cancel. Ignoring a search would select too many.
 pub async fn read_for_action(context: &PageContext, given: &Parameters) -> Result<Filter, PageError> {
-    let filter = match ["search", "delivery"].into_iter().find(|name| given.has(name)) {
-        Some(name) => Err(PageError::invalid(name, "cannot be used to retry or cancel. Select messages in the list")),
-        None => read(context, given).await,
+    let filter = if given.has("search") {
+        Err(PageError::invalid("search", "cannot be used to retry or cancel. Select messages in the list"))
+    } else {
+        read(context, given).await
     };
     filter.map_err(|error| error.into_field().map_or_else(|other| other, |field| field.labeled(labels()).into()))
 }
@@ -85,21 +87,23 @@ fn check_names(context: &PageContext, given: &Parameters) -> Result<(), PageErro
 async fn read(context: &PageContext, given: &Parameters) -> Result<Filter, PageError> {
     check_names(context, given)?;
     let last_outcome = given.choice("last_outcome", &OutcomeClass::ALL, OutcomeClass::as_str)?;
+    let delivery = given.choice("delivery", &DeliveryFilter::ALL, DeliveryFilter::as_str)?;
+    let cause = given.choice("cause", &EventCause::ALL, EventCause::as_str)?;
     let statuses = statuses(given)?;
     let (after, before) = (time(given, "accepted_after")?, time(given, "accepted_before")?);
     let lane = lane(context, given).await?;
-    let [client, provider, recipient, tag, correlation_id, document_type] =
-        ["client", "provider", "recipient", "tag", "correlation_id", "document_type"]
+    let [client, provider, recipient, recipient_domain, tag, correlation_id, document_type] =
+        ["client", "provider", "recipient", "recipient_domain", "tag", "correlation_id", "document_type"]
             .map(|name| given.get(name).to_owned());
     let mut violations = Violations::default();
-    let text =
-        FilterText { client, provider, recipient, tag, correlation_id, document_type }.read("filter", &mut violations);
+    let text = FilterText { client, provider, recipient, recipient_domain, tag, correlation_id, document_type };
+    let text = text.read("filter", &mut violations);
     let accepted_after = after.and_then(|time| violations.take(check_time("accepted_after", Some(time))));
     let accepted_before = before.and_then(|time| violations.take(check_time("accepted_before", Some(time))));
     if !violations.is_empty() {
         return Err(operator::Error::Invalid(violations).into());
     }
-    let mut filter = Filter { statuses, accepted_after, accepted_before, last_outcome, lane, ..text };
+    let mut filter = Filter { statuses, accepted_after, accepted_before, last_outcome, lane, delivery, cause, ..text };
     if given.get("provider") == LastProvider::NotCalled.label() {
         filter.provider = Some(LastProvider::NotCalled);
     }
@@ -157,7 +161,8 @@ pub fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
     let field = |&(name, label, access): &(&str, &str, Access)| match name {
         _ if !context.may(access) => Markup::default(),
         "search" => Markup::default(),
-        "delivery" => fields.select(name, label, &DeliveryEventKind::ALL.map(DeliveryEventKind::as_str)),
+        "delivery" => fields.select(name, label, &DeliveryFilter::ALL.map(DeliveryFilter::as_str)),
+        "cause" => fields.select(name, label, &EventCause::ALL.map(EventCause::as_str)),
         "status" => fields.select(name, label, &status_words()),
         "last_outcome" => fields.select(name, label, &OutcomeClass::ALL.map(OutcomeClass::as_str)),
         "accepted_after" | "accepted_before" => match time(fields.values, name) {
@@ -197,7 +202,7 @@ fn value_text(given: &Parameters, name: &str) -> Markup {
     let value = given.all(name).collect::<Vec<_>>().join(",");
     html! {
         @match (name, parse_time(&value)) {
-            ("status" | "delivery" | "last_outcome", _) => (format::label(&value)),
+            ("status" | "delivery" | "cause" | "last_outcome", _) => (format::label(&value)),
             ("accepted_after" | "accepted_before", Some(time)) => (format::time(time)),
             _ => (value),
         }

@@ -247,7 +247,7 @@ fn reported(context: &PageContext, RecordedEvent { event, received_at, .. }: &Re
     }
 }
 
-fn delivery_event(event: &DeliveryEvent) -> (Severity, String) {
+pub(super) fn delivery_event(event: &DeliveryEvent) -> (Severity, String) {
     let reason = event.bounce.map(|bounce| format!(" ({})", format::label(bounce.reason.as_str()).to_lowercase()));
     let cause = match event.cause {
         Some(EventCause::Ip) => " because of the provider's IP address",
@@ -259,7 +259,7 @@ fn delivery_event(event: &DeliveryEvent) -> (Severity, String) {
 }
 
 /// A provider's code and text.
-fn answer(context: &PageContext, code: &str, detail: &str) -> Markup {
+pub(super) fn answer(context: &PageContext, code: &str, detail: &str) -> Markup {
     html! {
         @if !code.is_empty() { span.muted { (context.hide_if_address(code)) } " " }
         (context.hide_from_monitor(text_after_code(code, detail)))

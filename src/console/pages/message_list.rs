@@ -6,10 +6,13 @@ use maud::{Markup, html};
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
-use super::{PAGE_SIZE, address};
+use super::{
+    PAGE_SIZE, address,
+    message::{answer, delivery_event},
+};
 use crate::{
     console::{error::PageError, format, forms, parameters::link, request::PageContext, session::Access},
-    delivery::{OutcomeClass, Status},
+    delivery::{DeliveryEventKind, OutcomeClass, Status},
     store::{ListQuery, PageCursor, Summary},
 };
 
@@ -88,7 +91,7 @@ impl MessageList {
                     @if rows == Rows::Selectable { th { span.visually-hidden { "Select" } } }
                     th { "State" }
                     @if context.may(Access::Inspect) { th { "Subject" } th { "To" } } @else { th { "Message" } }
-                    th { "Client" } th { "Accepted" } th { "Last attempt" }
+                    th { "Client" } th { "Accepted" } th { "Last answer" }
                 } }
                 tbody { @for message in &self.messages { (row(context, message, rows)) } }
             }
@@ -124,10 +127,13 @@ fn row(context: &PageContext, message: &Summary, rows: Rows) -> Markup {
                     }
                 }
             }
-            td data-label="State" { (format::state(message.status, message.delivery)) }
+            td data-label="State" {
+                (format::state(message.status, message.delivery.as_ref().map(|event| event.kind)))
+                @if message.has_copy { " " small { "Sent again" } }
+            }
             @if context.may(Access::Inspect) {
                 td data-label="Subject" { (subject(&id, message.subject.as_deref())) }
-                td data-label="To" { (recipients(context, &message.recipients)) }
+                td data-label="To" { (recipients(context, message)) }
             } @else {
                 td data-label="Message" { (format::message_link(&id)) }
             }
@@ -139,7 +145,7 @@ fn row(context: &PageContext, message: &Summary, rows: Rows) -> Markup {
                 (format::time(message.accepted_at))
                 @if let Some(due) = due_later { small { "due in " (format::age(due, context.now)) } }
             }
-            td data-label="Last attempt" { (last_attempt(context, message)) }
+            td data-label="Last answer" { (last_answer(context, message)) }
         }
     }
 }
@@ -155,16 +161,33 @@ fn subject(id: &str, subject: Option<&str>) -> Markup {
     }
 }
 
-/// The recipient that was searched for, else the first.
-fn recipients(context: &PageContext, recipients: &[String]) -> Markup {
-    let wanted = ["address", "recipient", "search"].into_iter().find_map(|name| context.parameters().all(name).next());
-    let wanted = wanted.unwrap_or_default().to_lowercase();
-    let shown = recipients.iter().find(|each| each.to_lowercase().contains(&wanted)).or(recipients.first());
+/// The recipient that was searched for, else the one whose state is shown, else the first that the list is for.
+fn recipients(context: &PageContext, message: &Summary) -> Markup {
+    let recipients = &message.recipients;
+    let containing = |name: &str| {
+        let wanted = context.parameters().all(name).next()?.to_lowercase();
+        recipients.iter().find(|each| each.to_lowercase().contains(&wanted))
+    };
+    let reported = message.delivery.as_ref().and_then(|event| recipients.get(event.find_recipient(recipients)?));
+    let searched = ["address", "recipient", "search"].into_iter().find_map(containing);
+    let shown = searched.or(reported).or_else(|| containing("recipient_domain")).or(recipients.first());
     html! {
         @if let Some(shown) = shown {
             (address::link_to(shown))
             @if recipients.len() > 1 { " " small { "and " (recipients.len() - 1) " more" } }
         }
+    }
+}
+
+/// Why a sent message has bounced or is delayed, else how its last attempt ended.
+fn last_answer(context: &PageContext, message: &Summary) -> Markup {
+    let reported = message.delivery.as_ref().filter(|_| message.status == Some(Status::SuccessSent));
+    match reported.filter(|event| matches!(event.kind, DeliveryEventKind::Bounced | DeliveryEventKind::Delayed)) {
+        Some(event) => html! {
+            (event.provider) ": " (delivery_event(event).1) " "
+            small.reply { (answer(context, &event.code, &event.detail)) }
+        },
+        None => last_attempt(context, message),
     }
 }
 

@@ -115,7 +115,7 @@ fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Mark
     let may_match = |is: fn(Status) -> bool| statuses.is_empty() || statuses.iter().copied().any(is);
     let may_have_unfinished =
         list.has_unfinished() || (list.has_next_page() && may_match(|status| !status.is_finished()));
-    let offers_all = may_have_unfinished && query.search.is_none() && query.delivery.is_none();
+    let offers_all = may_have_unfinished && query.search.is_none();
     let all = context.parameters().without(&["page"]).with("all", "1");
     html! {
         @if list.has_unfinished() || offers_all {

@@ -35,6 +35,9 @@ pub(in crate::operator) fn messages(filter: &Filter) -> AuditTarget {
         accepted_before,
         last_outcome,
         lane,
+        recipient_domain,
+        delivery,
+        cause,
     } = filter;
     let statuses: Vec<&str> = statuses.iter().map(|status| status.as_str()).collect();
     let lane = lane.as_ref().map(|lane| format!("{}/{}/{}", lane.chain, lane.priority.as_str(), lane.client));
@@ -44,10 +47,13 @@ pub(in crate::operator) fn messages(filter: &Filter) -> AuditTarget {
         .public("client", client.as_ref())
         .free_text("provider", provider.as_ref().map(LastProvider::label))
         .address("recipient", recipient.as_deref().and_then(|text| EmailAddress::parse(text).ok()))
+        .private("recipient domain", recipient_domain.as_deref())
         .private("tag", tag.as_deref())
         .free_text("correlation ID", correlation_id.as_deref())
         .free_text("document type", document_type.as_deref())
         .public("last outcome", last_outcome.map(|class| class.as_str()))
+        .public("delivery", delivery.map(|value| value.as_str()))
+        .public("cause", cause.map(|cause| cause.as_str()))
         .time("accepted since", *accepted_after)
         .time("accepted before", *accepted_before)
         .into_target("messages")

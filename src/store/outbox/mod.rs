@@ -40,7 +40,7 @@ pub use lanes::{LaneDue, LaneMode};
 pub(crate) use manage::acceptance::Acceptance;
 pub(crate) use manage::backlog::{Backlog, BacklogCache, CallsInProgress, FailedGroup, LaneBacklog, WrongAddresses};
 pub use manage::erase::{ERASED_ADDRESS, Erased, ErasureMode};
-pub use manage::list::{Filter, LastProvider, ListQuery, Page, PageCursor, Phase, SearchText, Summary};
+pub use manage::list::{DeliveryFilter, Filter, LastProvider, ListQuery, Page, PageCursor, Phase, SearchText, Summary};
 pub use manage::requeue::RetryOptions;
 pub use manage::{StatusSnapshot, StatusVersion};
 pub use partitions::PartitionStatus;

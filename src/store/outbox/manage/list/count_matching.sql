@@ -1,6 +1,7 @@
 -- Counts how many of the messages that match a filter would be retried or canceled. It locks nothing.
 --
--- The filter is that of `summaries.sql`; the conditions of the counts are those of `retry.sql` and `cancel.sql`.
+-- The filter is that of `summaries.sql`, without the conditions on delivery events. The conditions of the counts are those
+-- of `retry.sql` and `cancel.sql`.
 --
 --  $1, $2  the first id, and the first that is too new
 --  $3      the statuses
@@ -27,7 +28,15 @@ with matched as (
             and ($5::text is null or correlation_id = $5)
             and ($6::text is null or document_type = $6)
             and ($7::text is null or tags @> array[$7])
-            and ($8::text is null or exists (select from unnest(recipients) as recipient where recipient ~ $8))
+            and (
+                coalesce($8::text, $14::text) is null
+                or exists (
+                    select
+                    from unnest(recipients) as recipient
+                    where ($8 is null or recipient ~ $8)
+                        and ($14 is null or right(recipient, length($14) + 1) = '@' || $14)
+                )
+            )
             and ($9::timestamptz is null or accepted_at >= $9)
             and ($10::timestamptz is null or accepted_at < $10)
         limit 1

@@ -4,19 +4,22 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::{
-    delivery::{OutcomeClass, ProviderName, Status},
+    delivery::{DeliveryEventKind, EventCause, OutcomeClass, ProviderName, Status, named_enum},
     message::ClientId,
     store::{Lane, Outbox, StoreError, address_pattern::AddressPattern, outbox::dispatch::history::NO_PROVIDER},
 };
 
 /// Conditions for messages: all that are set have to match. No `Debug`, since it may contain an address.
+///
+/// `recipient`, `recipient_domain`, `delivery` and `cause` have to hold for the same recipient.
 #[derive(Clone, Default)]
 pub struct Filter {
     /// Any of these; if empty, any status.
     pub statuses: Vec<Status>,
     /// The client that sent it.
     pub client: Option<ClientId>,
-    /// The provider tried last.
+    /// The provider tried last. With a `cause`, or a `delivery` that is no kind of event, it is the provider that has
+    /// reported on the recipient, or else has accepted it.
     pub provider: Option<LastProvider>,
     /// An address among its recipients, in upper or lower case.
     pub recipient: Option<String>,
@@ -34,6 +37,41 @@ pub struct Filter {
     pub last_outcome: Option<OutcomeClass>,
     /// Its lane. Only unfinished messages have one.
     pub lane: Option<Lane>,
+    /// The domain of a recipient, in lowercase ASCII.
+    pub recipient_domain: Option<String>,
+    /// What providers have reported.
+    pub delivery: Option<DeliveryFilter>,
+    /// The cause of a recipient's latest event.
+    pub cause: Option<EventCause>,
+}
+
+named_enum! {
+    /// A condition on what providers have reported. A kind of event is compared with the worst of the latest events of
+    /// the recipients that match the other conditions.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum DeliveryFilter {
+        /// See [`DeliveryEventKind::Delivered`].
+        Delivered = "DELIVERED",
+        /// See [`DeliveryEventKind::Delayed`].
+        Delayed = "DELAYED",
+        /// See [`DeliveryEventKind::Bounced`].
+        Bounced = "BOUNCED",
+        /// See [`DeliveryEventKind::Complained`].
+        Complained = "COMPLAINED",
+        /// See [`DeliveryEventKind::Unsubscribed`].
+        Unsubscribed = "UNSUBSCRIBED",
+        /// A provider has accepted a recipient, and no event is or may be about it.
+        None = "NONE",
+        /// The latest event of a recipient is a bounce with a cause.
+        Blocked = "BLOCKED",
+    }
+}
+
+impl DeliveryFilter {
+    /// The kind of event that it names, if it names one.
+    pub fn kind(self) -> Option<DeliveryEventKind> {
+        DeliveryEventKind::parse(self.as_str())
+    }
 }
 
 /// A condition on the provider that was tried last.
@@ -76,6 +114,22 @@ impl LastProvider {
 }
 
 impl Filter {
+    /// Whether it has a condition on delivery events.
+    pub(crate) fn needs_events(&self) -> bool {
+        self.delivery.is_some() || self.cause.is_some()
+    }
+
+    /// The condition `provider`, if it is about a recipient and not about the last attempt.
+    pub(crate) fn recipient_provider(&self) -> Option<&LastProvider> {
+        let is_about_recipient = self.cause.is_some() || self.delivery.is_some_and(|value| value.kind().is_none());
+        self.provider.as_ref().filter(|_| is_about_recipient)
+    }
+
+    /// The condition `provider`, if it is about the last attempt.
+    pub(super) fn last_provider(&self) -> Option<&LastProvider> {
+        self.provider.as_ref().filter(|_| self.recipient_provider().is_none())
+    }
+
     pub(super) fn lane_id(&self) -> Option<i32> {
         self.lane.as_ref().map(|lane| lane.id.as_i32())
     }
@@ -99,7 +153,8 @@ impl Filter {
 }
 
 impl Outbox {
-    /// Counts the unfinished messages that match a filter, which must name their statuses. One statement.
+    /// Counts the unfinished messages that match a filter, which must name their statuses and must not
+    /// [need events](Filter::needs_events). One statement.
     pub(crate) async fn count_matching(&self, filter: &Filter) -> Result<MatchCounts, StoreError> {
         let statuses = filter.status_names().unwrap_or_default();
         let (least, below) = filter.ids();
@@ -118,7 +173,8 @@ impl Outbox {
                 filter.accepted_before,
                 filter.provider.as_ref().map(LastProvider::stored),
                 filter.last_outcome.map(OutcomeClass::as_str),
-                filter.lane_id()
+                filter.lane_id(),
+                filter.recipient_domain.as_deref()
             )
             .fetch_one(&self.database.slow)
         };

@@ -21,7 +21,7 @@ use uuid::Uuid;
 
 pub use self::{
     cursor::{PageCursor, Phase},
-    filter::{Filter, LastProvider},
+    filter::{DeliveryFilter, Filter, LastProvider},
     search::SearchText,
     summaries::Summary,
 };
@@ -30,7 +30,6 @@ use self::{
     window::{Bounds, Lookup, WINDOW},
 };
 use crate::{
-    delivery::DeliveryEventKind,
     message::MessageId,
     store::{Outbox, StoreError, day::Day},
 };
@@ -45,7 +44,7 @@ const LOOK_UP_WORK: usize = 50;
 /// So a small outbox is searched in one call, also on a busy machine.
 const PAGE_TIME: Duration = Duration::from_millis(300);
 
-/// A page ends after so many bytes of addresses and subjects, well below the 4 MiB that gRPC clients accept.
+/// A page ends after so many bytes of addresses, subjects and replies, well below the 4 MiB that gRPC clients accept.
 const PAGE_BYTES: usize = 1 << 20;
 
 /// Which messages to list: those that match all that is set.
@@ -55,8 +54,6 @@ pub struct ListQuery {
     pub filter: Filter,
     /// A text to search for.
     pub search: Option<SearchText>,
-    /// The [`Summary::delivery`].
-    pub delivery: Option<DeliveryEventKind>,
 }
 
 /// A part of a list.
@@ -239,7 +236,8 @@ impl PageBuilder {
         if let Some(end) = self.end.filter(|_| self.messages.len() == self.limit || self.bytes > PAGE_BYTES) {
             return ControlFlow::Break(end);
         }
-        self.bytes += message.recipients.iter().chain(&message.subject).map(String::len).sum::<usize>();
+        let reply = message.delivery.as_ref().map(|event| &event.detail);
+        self.bytes += message.recipients.iter().chain(&message.subject).chain(reply).map(String::len).sum::<usize>();
         self.end = Some(PageCursor { phase, below: message.id.as_uuid() });
         self.has_exact_matches |= phase == Phase::Exact;
         self.messages.push(message);

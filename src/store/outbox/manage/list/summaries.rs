@@ -6,11 +6,11 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
-    LastProvider, ListQuery, Phase, texts,
+    DeliveryFilter, LastProvider, ListQuery, Phase, texts,
     window::{Lookup, Window, count},
 };
 use crate::{
-    delivery::{DeliveryEventKind, OutcomeClass, ProviderName, Status},
+    delivery::{DeliveryEvent, EventCause, OutcomeClass, ProviderName, Status},
     message::{ClientId, MessageId},
     store::{
         Outbox, StoreError,
@@ -18,6 +18,7 @@ use crate::{
         database::{BY_INDEX, Tx},
         day::id_range,
         error::unreadable,
+        events::EventRow,
         outbox::dispatch::history::read_provider,
     },
 };
@@ -55,9 +56,11 @@ pub struct Summary {
     pub recipients: Vec<String>,
     /// `None` if the content is gone.
     pub subject: Option<String>,
-    /// What providers have reported last. With several recipients, it is the worst of their latest events, unless
-    /// the list is for one of them.
-    pub delivery: Option<DeliveryEventKind>,
+    /// What providers have reported last. With several recipients, it is the worst of the latest events of those that
+    /// the list is for.
+    pub delivery: Option<DeliveryEvent>,
+    /// Whether it was sent again.
+    pub has_copy: bool,
 }
 
 /// What the messages of a window are examined for.
@@ -92,7 +95,16 @@ struct SummaryRow {
     last_provider: Option<String>,
     last_class: Option<String>,
     last_code: Option<String>,
-    delivery: Option<String>,
+    kind: Option<String>,
+    bounce_reason: Option<String>,
+    permanent: Option<bool>,
+    cause: Option<String>,
+    occurred_at: Option<OffsetDateTime>,
+    recipient: Option<String>,
+    provider: Option<String>,
+    code: Option<String>,
+    detail: Option<String>,
+    has_copy: bool,
 }
 
 impl Outbox {
@@ -144,7 +156,7 @@ async fn matching(
     if ids.is_empty() {
         return Ok(Vec::new());
     }
-    let Criteria { query: ListQuery { filter, search, delivery }, phase, exact, .. } = criteria;
+    let Criteria { query: ListQuery { filter, search }, phase, exact, .. } = criteria;
     let ((least, greatest), statuses) = (id_range(ids), filter.status_names());
     sqlx::query_file_as!(
         SummaryRow,
@@ -161,23 +173,27 @@ async fn matching(
         filter.accepted_after,
         filter.accepted_before,
         statuses.as_deref() as _,
-        filter.provider.as_ref().map(LastProvider::stored),
+        filter.last_provider().map(LastProvider::stored),
         filter.last_outcome.map(OutcomeClass::as_str),
         filter.lane_id(),
-        delivery.map(DeliveryEventKind::as_str),
+        filter.delivery.map(DeliveryFilter::as_str),
         search.as_ref().map(|_| phase == Phase::Exact),
         exact.address.as_ref().map(AddressPattern::exact),
         &exact.names,
         &exact.keys,
-        &exact.ids
+        &exact.ids,
+        filter.recipient_domain.as_deref(),
+        filter.cause.map(EventCause::as_str),
+        filter.recipient_provider().map(LastProvider::stored)
     )
     .fetch_all(begun)
     .await
 }
 
 impl SummaryRow {
-    fn into_summary(self, subjects: &mut HashMap<Uuid, String>) -> Result<Summary, StoreError> {
+    fn into_summary(mut self, subjects: &mut HashMap<Uuid, String>) -> Result<Summary, StoreError> {
         let number = |number: Option<i32>| number.and_then(|number| u32::try_from(number).ok()).unwrap_or(0);
+        let delivery = self.take_event();
         Ok(Summary {
             id: MessageId::from_uuid(self.id).map_err(unreadable)?,
             client: ClientId::new(&self.client),
@@ -194,7 +210,24 @@ impl SummaryRow {
             document_type: self.document_type,
             recipients: self.recipients,
             subject: subjects.remove(&self.id),
-            delivery: self.delivery.as_deref().and_then(DeliveryEventKind::parse),
+            delivery,
+            has_copy: self.has_copy,
         })
+    }
+
+    /// `None` also for an event that only a later version can read.
+    fn take_event(&mut self) -> Option<DeliveryEvent> {
+        let row = EventRow {
+            kind: self.kind.take()?,
+            bounce_reason: self.bounce_reason.take(),
+            permanent: self.permanent,
+            cause: self.cause.take(),
+            occurred_at: self.occurred_at?,
+            recipient: self.recipient.take(),
+            provider: self.provider.take()?,
+            code: self.code.take()?,
+            detail: self.detail.take()?,
+        };
+        row.into_event().ok()
     }
 }

@@ -5,8 +5,11 @@
 --  $4        how many are returned at most
 --  $5 … $16  what they have to match; null: anything. Addresses, here and in $18, are patterns
 --  $17       whether they have to be exact matches of a search, or must not be; null without a search
---  $18 …     what an exact match has, as in `look_up.sql`. A match that only this statement took for an exact one
+--  $18 … $21 what an exact match has, as in `look_up.sql`. A match that only this statement took for an exact one
 --            would be missing from both parts of a search
+--  $22 … $24 the domain, the cause and the provider of a recipient; null: any
+--
+-- `status::matching_recipients` has the same conditions for recipients.
 select
     examined.id as "id!", message.client as "client!", message.accepted_at as "accepted_at!",
     message.recipients as "recipients!", message.correlation_id as "correlation_id!",
@@ -18,51 +21,44 @@ select
     coalesce(pending.last_provider, final.last_provider) as "last_provider?",
     coalesce(pending.last_class, final.last_class)::text as "last_class?",
     coalesce(pending.last_code, final.last_code) as "last_code?",
-    delivery.kind as "delivery?"
+    delivery.kind as "kind?", delivery.bounce_reason as "bounce_reason?", delivery.permanent as "permanent?",
+    delivery.cause as "cause?", delivery.occurred_at as "occurred_at?", delivery.recipient as "recipient?",
+    delivery.provider as "provider?", delivery.code as "code?", delivery.detail as "detail?",
+    -- A link whose copy was not stored, or is gone, has no key.
+    coalesce(
+        (
+            select (
+                select true
+                from idempotency
+                where idempotency.client = copy_link.client
+                    and idempotency.key = copy_link.idempotency_key
+            ) as is_stored
+            from copy_link
+            where copy_link.first_id = examined.id
+            order by is_stored nulls last
+            limit 1
+        ),
+        false
+    ) as "has_copy!"
 from unnest($1::uuid[]) with ordinality as examined (id, nth)
-cross join lateral (
-    -- The worst of the latest events of its recipients. The latest is that of `delivery::latest_event`.
-    select (
-        select latest.kind::text
-        from (
-            select distinct on (recipient_index) kind
-            from delivery_event
-            where message_id = examined.id
-                and recipient_index is not null
-                -- In a list for one of its recipients, the others do not count.
-                and (
-                    coalesce($9::text, $18::text) is null
-                    or exists (
-                        select
-                        from message
-                        where message.id = examined.id
-                            and message.id >= $2
-                            and message.id <= $3
-                            and (
-                                recipients[recipient_index + 1] ~ coalesce($9, $18)
-                                or not exists (
-                                    select from unnest(recipients) as recipient where recipient ~ coalesce($9, $18)
-                                )
-                            )
-                    )
-                )
-            order by
-                recipient_index,
-                kind in ('COMPLAINED', 'UNSUBSCRIBED') desc,
-                kind <> 'DELAYED' desc,
-                occurred_at desc,
-                kind in ('BOUNCED', 'COMPLAINED') desc
-        ) as latest
-        order by array_position('{BOUNCED, COMPLAINED, DELAYED, UNSUBSCRIBED, DELIVERED}', latest.kind)
-        limit 1
-    ) as kind
-) as delivery
 cross join lateral (
     select client, accepted_at, recipients, correlation_id, document_type
     from message
     where message.id = examined.id
         and message.id >= $2
         and message.id <= $3
+        -- Most messages lack the event that is asked for, and are not read.
+        and (
+            coalesce($16::text, 'NONE') = 'NONE' and $23::text is null
+            or (
+                select true
+                from delivery_event
+                where message_id = examined.id
+                    and ($16 is null or kind::text = case $16 when 'BLOCKED' then 'BOUNCED' else $16 end)
+                    and ($23 is null or cause = $23)
+                limit 1
+            )
+        )
         and ($5::text is null or client = $5)
         and ($6::text is null or correlation_id = $6)
         and ($7::text is null or document_type = $7)
@@ -73,7 +69,7 @@ cross join lateral (
         and (
             $17::boolean is null
             or $17 = coalesce(
-                exists (select from unnest(recipients) as recipient where recipient ~ $18)
+                exists (select from unnest(recipients) as recipient where recipient ~ $18::text)
                 or lower(correlation_id collate "C") = any ($19::text[])
                     and correlation_id <> substr(traceparent, 4, 32)
                     and correlation_id <> message.id::text
@@ -118,10 +114,70 @@ left join lateral (
         and pending.id is null
     limit 1
 ) as final on true
+-- Of the recipients that match, the one whose latest event is the worst.
+left join lateral (
+    select
+        true as is_found, latest.kind::text as kind, latest.bounce_reason::text as bounce_reason, latest.permanent,
+        latest.cause, latest.occurred_at, latest.recipient, latest.provider, latest.code, latest.detail
+    from unnest(message.recipients) with ordinality as listed (address, place)
+    left join (
+        -- The order is that of `delivery::latest_event`.
+        select distinct on (recipient_index)
+            recipient_index, kind, bounce_reason, permanent, cause, occurred_at, recipient, provider, code, detail
+        from delivery_event
+        where message_id = examined.id
+        order by
+            recipient_index,
+            kind in ('COMPLAINED', 'UNSUBSCRIBED') desc,
+            kind <> 'DELAYED' desc,
+            occurred_at desc,
+            kind in ('BOUNCED', 'COMPLAINED') desc,
+            position desc
+    ) as latest on latest.recipient_index = listed.place - 1
+    -- In a search for one of its recipients, the others do not count.
+    where (
+            coalesce($9, $18) is null
+            or listed.address ~ coalesce($9, $18)
+            or not exists (select from unnest(message.recipients) as other where other ~ coalesce($9, $18))
+        )
+        and ($22::text is null or right(listed.address, length($22) + 1) = '@' || $22)
+        and ($23 is null or latest.cause = $23)
+        and ($16 is distinct from 'BLOCKED' or latest.kind = 'BOUNCED' and latest.cause is not null)
+        and case
+            when $16 is distinct from 'NONE' then $24::text is null or latest.provider = $24
+            when latest.kind is not null then false
+            -- An event that names no recipient may be about this one.
+            when (
+                select true
+                from delivery_event
+                where message_id = examined.id
+                    and recipient_index is null
+                limit 1
+            ) then false
+            -- The first acceptance counts, as in `delivery::latest_verdicts`.
+            else (
+                select $24 is null or event.provider = $24
+                from event
+                where event.message_id = examined.id
+                    and event.message_id >= $2
+                    and event.message_id <= $3
+                    and coalesce(
+                        event.verdicts
+                            @> jsonb_build_array(jsonb_build_object('recipient', listed.place - 1, 'class', 'ACCEPTED')),
+                        event.class = 'ACCEPTED' and (event.offered is null or listed.place - 1 = any (event.offered))
+                    )
+                order by event.ordinal
+                limit 1
+            )
+        end
+    order by array_position('{BOUNCED, COMPLAINED, DELAYED, UNSUBSCRIBED, DELIVERED}', latest.kind), listed.place
+    limit 1
+) as delivery on true
 where ($12::text[] is null or coalesce(pending.status, final.status) = any ($12::status[]))
     and ($13::text is null or coalesce(pending.last_provider, final.last_provider, '') = $13)
     and ($14::text is null or coalesce(pending.last_class, final.last_class) = $14::class)
     and ($15::integer is null or pending.lane = $15)
-    and ($16::text is null or delivery.kind = $16)
+    and (coalesce($16, $22, $23) is null or delivery.is_found)
+    and ($16 is null or $16 in ('NONE', 'BLOCKED') or delivery.kind = $16)
 order by examined.nth
 limit $4

@@ -1,0 +1,47 @@
+//! Which recipients of a message a filter selects. `store/outbox/manage/list/summaries.sql` has the same conditions.
+
+use super::{Recipient, recipients};
+use crate::{
+    delivery::{DeliveryEventKind, RecipientState},
+    message::{EmailAddress, address_key},
+    store::{DeliveryFilter, Filter, LastProvider, MessageStatus},
+};
+
+/// The recipients for which all conditions of the filter on recipients hold, in the order to, cc, bcc. These are all
+/// recipients if it has no such condition. Conditions on the message are not checked.
+pub fn matching_recipients<'a>(message: &'a MessageStatus, filter: &Filter) -> Vec<&'a EmailAddress> {
+    let matching = recipients(message).into_iter().filter(|recipient| {
+        has_address(recipient.address, filter)
+            && has_provider(recipient, filter)
+            && filter.cause.is_none_or(|cause| recipient.delivery.is_some_and(|event| event.cause == Some(cause)))
+            && filter.delivery.is_none_or(|delivery| has_delivery(message, recipient, delivery))
+    });
+    matching.map(|recipient| recipient.address).collect()
+}
+
+fn has_address(address: &EmailAddress, filter: &Filter) -> bool {
+    filter.recipient.as_deref().is_none_or(|wanted| address_key(wanted) == address.key())
+        && filter.recipient_domain.as_deref().is_none_or(|wanted| wanted == address.domain())
+}
+
+fn has_provider(recipient: &Recipient<'_>, filter: &Filter) -> bool {
+    let provider = recipient.delivery.map(|event| &event.provider).or(recipient.provider);
+    match filter.recipient_provider() {
+        None => true,
+        Some(LastProvider::Named(name)) => provider == Some(name),
+        Some(LastProvider::NotCalled) => false,
+    }
+}
+
+fn has_delivery(message: &MessageStatus, recipient: &Recipient<'_>, wanted: DeliveryFilter) -> bool {
+    match (wanted, recipient.delivery) {
+        (DeliveryFilter::None, None) => {
+            // An event that names no recipient may be about this one.
+            let has_unnamed_event = message.delivery_events.iter().any(|event| event.recipient_index.is_none());
+            recipient.state == RecipientState::Accepted && !has_unnamed_event
+        }
+        (DeliveryFilter::Blocked, Some(event)) => event.kind == DeliveryEventKind::Bounced && event.cause.is_some(),
+        (_, Some(event)) => wanted.kind() == Some(event.kind),
+        (_, None) => false,
+    }
+}
