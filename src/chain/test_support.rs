@@ -282,6 +282,7 @@ pub(super) fn shared(provider: &str, known: ProviderHealth, version: i64) -> Pro
         known,
         version,
         reenabled_at_version: 0,
+        demotions: Vec::new(),
     }
 }
 

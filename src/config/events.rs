@@ -4,7 +4,7 @@ use std::{net::SocketAddr, time::Duration};
 
 use super::{
     Webhook,
-    reader::{DAY, EnumValue, HOUR, SECOND, YEAR, section},
+    reader::{DAY, EnumValue, HOUR, MINUTE, Problems, SECOND, YEAR, section},
 };
 
 section! {
@@ -20,6 +20,10 @@ section! {
         retention: Duration = 7 * DAY => within(DAY..=YEAR),
         /// After how long a sent message without any event counts as unreported.
         report_timeout: Duration = HOUR => within(SECOND..=12 * HOUR),
+        /// How long a provider has to report on an email before its silence counts against it; zero turns demotion off.
+        slow_after: Duration = 5 * MINUTE => within(Duration::ZERO..=12 * HOUR),
+        /// How often a demoted provider gets a trial.
+        trial_interval: Duration = 15 * MINUTE => within(SECOND..=12 * HOUR),
         /// On a server without configured clients: the webhook of the client "default".
         webhook: Webhook => section,
     }
@@ -48,4 +52,10 @@ pub enum ComplaintScope {
 
 impl EnumValue for ComplaintScope {
     const WORDS: &'static [(Self, &'static str)] = &[(Self::Client, "client"), (Self::All, "all")];
+}
+
+pub(super) fn check(events: &Events, problems: &mut Problems) {
+    let slow_after = &events.slow_after;
+    let what = "expected \"1s\" at least, or \"0s\" for no demotion";
+    problems.require(slow_after.is_zero() || *slow_after >= SECOND, &["events.slow_after"], slow_after, what);
 }

@@ -164,6 +164,7 @@ impl Settings {
         process::check_telemetry(&self.telemetry, problems);
         providers::check(self, problems);
         checks::check(self, problems);
+        events::check(&self.events, problems);
         chains::check(self, problems);
     }
 }

@@ -137,6 +137,7 @@ mod tests {
             known,
             version: 1,
             reenabled_at_version: 0,
+            demotions: Vec::new(),
         }
     }
 

@@ -2,6 +2,7 @@
 //! know to be down.
 
 mod condition;
+pub mod demotion;
 mod limit_share;
 pub mod registry;
 
@@ -13,6 +14,7 @@ use crate::delivery::{HealthCause, ProviderName, named_enum};
 pub use condition::{
     Assessment, ChainCondition, Condition, Evidence, Failure, FailureKind, ProblemSource, ProviderProblem,
 };
+pub use demotion::{Demotion, DemotionReason, DemotionScope};
 pub use limit_share::LimitShare;
 
 named_enum! {
@@ -121,6 +123,8 @@ pub struct ProviderStatus {
     pub mode: ProviderMode,
     /// Its health.
     pub known: ProviderHealth,
+    /// For which emails it is asked after the others.
+    pub demotions: Vec<Demotion>,
     /// Grows with each change.
     pub version: i64,
     /// The version at which an operator last re-enabled it. Earlier findings do not count.

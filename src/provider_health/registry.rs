@@ -176,6 +176,7 @@ mod tests {
             known: ProviderHealth { circuit, ..ProviderHealth::default() },
             version: 1,
             reenabled_at_version: 0,
+            demotions: Vec::new(),
         };
         let registry = ProviderRegistry::default();
         let (open, off) = (shared("a", ProviderMode::On, Some(opened)), shared("b", ProviderMode::Off, None));

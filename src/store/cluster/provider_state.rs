@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::{CHAINS_LIVE_FOR, Cluster};
+use super::{CHAINS_LIVE_FOR, Cluster, demotions::DemotionColumns};
 use crate::{
     delivery::{HealthCause, ProviderName},
     provider_health::{
@@ -41,6 +41,8 @@ struct ProviderRow {
     causes: Value,
     version: i64,
     put_back_at_version: i64,
+    demotions: Value,
+    put_back_at: Option<OffsetDateTime>,
 }
 
 impl Cluster {
@@ -54,7 +56,7 @@ impl Cluster {
                     provider, kind, mode, open_until, reopened, resting_until, resting_reason, misconfigured_until,
                     domains,
                     case when causes_version = version then causes else '{}' end as "causes!",
-                    version, put_back_at_version
+                    version, put_back_at_version, demotions, put_back_at
                 from provider_state
                 where exists (
                     select
@@ -137,8 +139,8 @@ impl Cluster {
         row.map(read).transpose()
     }
 
-    /// Sets the mode of a provider for an operator. The mode `on` also clears its recorded problems, since they may
-    /// have been fixed. Returns the state of the provider, or `None` if no process sends through it. One statement.
+    /// Sets the mode of a provider for an operator. The mode `on` also clears its recorded problems and ends its
+    /// demotions. Returns the state of the provider, or `None` if no process sends through it. One statement.
     pub async fn set_provider_mode(
         &self,
         provider: &ProviderName,
@@ -169,7 +171,7 @@ impl Cluster {
                     )
                 returning
                     provider, kind, mode, open_until, reopened, resting_until, resting_reason, misconfigured_until,
-                    domains, causes, version, put_back_at_version
+                    domains, causes, version, put_back_at_version, demotions, put_back_at
                 "#,
                 provider.as_str(),
                 mode.as_str(),
@@ -200,6 +202,7 @@ fn read(row: ProviderRow) -> Result<ProviderStatus, StoreError> {
         kind: row.kind,
         mode,
         known,
+        demotions: DemotionColumns { demotions: row.demotions, put_back_at: row.put_back_at }.current(),
         version: row.version,
         reenabled_at_version: row.put_back_at_version,
     })

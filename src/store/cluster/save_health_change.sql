@@ -29,23 +29,23 @@ with updated as (
         and ($13::bigint is null or $13 >= put_back_at_version)
     returning
         provider, kind, mode, open_until, reopened, resting_until, resting_reason, misconfigured_until, domains, causes,
-        version, put_back_at_version
+        version, put_back_at_version, demotions, put_back_at
 )
 select
     known.provider as "provider!", known.kind as "kind!", known.mode as "mode!", known.open_until,
     known.reopened as "reopened!", known.resting_until, known.resting_reason, known.misconfigured_until,
     known.domains as "domains!", known.causes as "causes!", known.version as "version!",
-    known.put_back_at_version as "put_back_at_version!"
+    known.put_back_at_version as "put_back_at_version!", known.demotions as "demotions!", known.put_back_at
 from (
     select
         provider, kind, mode, open_until, reopened, resting_until, resting_reason, misconfigured_until, domains, causes,
-        version, put_back_at_version
+        version, put_back_at_version, demotions, put_back_at
     from updated
     union all
     select
         provider, kind, mode, open_until, reopened, resting_until, resting_reason, misconfigured_until, domains,
         case when causes_version = version then causes else '{}' end as causes,
-        version, put_back_at_version
+        version, put_back_at_version, demotions, put_back_at
     from provider_state
     where provider = $1
         and not exists (select from updated)

@@ -1,0 +1,157 @@
+//! Demotion: a provider that accepts emails and does not deliver them is asked after the others of its chain.
+
+use std::{fmt, time::Duration};
+
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use crate::delivery::EventCause;
+
+/// The emails that a demotion applies to. The default is all emails.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct DemotionScope {
+    /// Only those to this domain.
+    pub recipient_domain: Option<String>,
+    /// Only those from this domain.
+    pub sender_domain: Option<String>,
+}
+
+/// Why a provider is demoted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DemotionReason {
+    /// It reports nothing about the emails that it accepts.
+    Silent,
+    /// It reports bounces or delays with this cause.
+    Cause(EventCause),
+}
+
+/// A provider's demotion for some or all emails.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Demotion {
+    /// The emails that it applies to.
+    pub scope: DemotionScope,
+    /// Why it began.
+    pub reason: DemotionReason,
+    /// When Postrider accepted the first email that was hit, or a little earlier.
+    pub since: OffsetDateTime,
+    /// When it began.
+    pub demoted_at: OffsetDateTime,
+    /// When the fault was last seen.
+    pub confirmed_at: OffsetDateTime,
+    /// How many addresses were hit when it began; zero if an event has suspended the account.
+    pub hit: u32,
+    /// Among how many addresses.
+    pub of: u32,
+    /// Whether most of these emails were deferred, so that the provider may still deliver them.
+    pub is_deferral: bool,
+    /// The earliest time of the next trial.
+    pub next_trial_at: OffsetDateTime,
+    /// The time between two trials.
+    pub trial_interval: Duration,
+    /// The trial that has no result yet.
+    pub trial: Option<Trial>,
+    /// How many trials in a row have passed.
+    pub trials_passed: u32,
+}
+
+/// An email that shows whether a demoted provider delivers again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Trial {
+    /// The ID of the message or test email.
+    pub id: Uuid,
+    /// When it was chosen.
+    pub started_at: OffsetDateTime,
+}
+
+impl DemotionScope {
+    /// Whether it has all emails.
+    pub fn is_all(&self) -> bool {
+        self.recipient_domain.is_none() && self.sender_domain.is_none()
+    }
+
+    /// Whether it has the emails between these domains, which are in lower case.
+    pub fn covers(&self, sender_domain: &str, recipient_domain: &str) -> bool {
+        self.sender_domain.as_deref().is_none_or(|domain| domain == sender_domain)
+            && self.recipient_domain.as_deref().is_none_or(|domain| domain == recipient_domain)
+    }
+}
+
+impl fmt::Display for DemotionScope {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.sender_domain, &self.recipient_domain) {
+            (None, None) => f.write_str("all emails"),
+            (None, Some(recipient)) => write!(f, "emails to {recipient}"),
+            (Some(sender), None) => write!(f, "emails from {sender}"),
+            (Some(sender), Some(recipient)) => write!(f, "emails from {sender} to {recipient}"),
+        }
+    }
+}
+
+impl DemotionReason {
+    /// The name used in SQL, logs and metrics: `SILENT`, or that of the cause.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Silent => "SILENT",
+            Self::Cause(cause) => cause.as_str(),
+        }
+    }
+
+    /// The reason with that name.
+    pub fn parse(name: &str) -> Option<Self> {
+        if name == Self::Silent.as_str() { Some(Self::Silent) } else { EventCause::parse(name).map(Self::Cause) }
+    }
+}
+
+impl Demotion {
+    /// A demotion that begins now, with no addresses counted. Its first trial is due after `trial_interval`.
+    pub fn new(scope: DemotionScope, reason: DemotionReason, now: OffsetDateTime, trial_interval: Duration) -> Self {
+        Self {
+            scope,
+            reason,
+            since: now,
+            demoted_at: now,
+            confirmed_at: now,
+            hit: 0,
+            of: 0,
+            is_deferral: false,
+            next_trial_at: now + trial_interval,
+            trial_interval,
+            trial: None,
+            trials_passed: 0,
+        }
+    }
+
+    /// What it began with, in text that is safe to log: "3 of the last 6 addresses were blocked because of its IP
+    /// address".
+    pub fn evidence(&self) -> String {
+        let Self { hit, of, .. } = *self;
+        let addresses =
+            if hit == of { format!("the last {of} addresses") } else { format!("{hit} of the last {of} addresses") };
+        let cause = match self.reason {
+            DemotionReason::Silent => return format!("it reported nothing about the emails to {addresses}"),
+            DemotionReason::Cause(EventCause::Account) if hit == 0 => {
+                return "it reported that the account is suspended".to_owned();
+            }
+            DemotionReason::Cause(EventCause::Ip) => "its IP address",
+            DemotionReason::Cause(EventCause::Authentication) => "SPF, DKIM or DMARC",
+            DemotionReason::Cause(EventCause::Account) => "the account",
+        };
+        let verb = if self.is_deferral { "deferred" } else { "blocked" };
+        format!("{addresses} were {verb} because of {cause}")
+    }
+
+    /// Whether the next email in its scope may be a trial.
+    pub fn is_trial_due(&self, now: OffsetDateTime) -> bool {
+        self.trial.is_none() && self.next_trial_at <= now
+    }
+
+    /// Makes this email the trial, if one is due. Returns whether it did.
+    pub fn start_trial(&mut self, id: Uuid, now: OffsetDateTime) -> bool {
+        if !self.is_trial_due(now) {
+            return false;
+        }
+        self.trial = Some(Trial { id, started_at: now });
+        self.next_trial_at = now + self.trial_interval;
+        true
+    }
+}

@@ -1,0 +1,181 @@
+//! The demotions of providers in `provider_state`: how they are stored and changed, and who gets a trial.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use super::Cluster;
+use crate::{
+    delivery::ProviderName,
+    message::MessageId,
+    provider_health::demotion::{Demotion, DemotionReason, DemotionScope, Trial},
+    store::{StoreError, database::Tx},
+};
+
+impl Cluster {
+    /// Makes a message the trial of a demotion, if one is due. Of all callers, one gets true for each trial. One
+    /// transaction.
+    pub async fn claim_trial(
+        &self,
+        provider: &ProviderName,
+        scope: &DemotionScope,
+        message_id: MessageId,
+    ) -> Result<bool, StoreError> {
+        let claim = |demotions: &mut Vec<Demotion>| {
+            let demotion = demotions.iter_mut().find(|demotion| demotion.scope == *scope);
+            demotion.is_some_and(|demotion| demotion.start_trial(message_id.as_uuid(), self.clock().now()))
+        };
+        self.change_demotions(provider, claim).await
+    }
+
+    /// Changes the demotions of a provider under a lock. Other processes are not notified. One transaction, which may be
+    /// retried.
+    pub async fn change_demotions<T>(
+        &self,
+        provider: &ProviderName,
+        change: impl Fn(&mut Vec<Demotion>) -> T,
+    ) -> Result<T, StoreError> {
+        let transaction = || async {
+            let mut tx = self.database.general.begin("").await?;
+            let before = lock_demotions(&mut tx, provider.as_str()).await?.current();
+            let mut after = before.clone();
+            let result = change(&mut after);
+            if after != before {
+                save_demotions(&mut tx, provider.as_str(), &after).await?;
+            }
+            tx.commit().await?;
+            Ok(result)
+        };
+        self.database.general.repeat("provider_state", transaction).await
+    }
+}
+
+/// The columns of `provider_state` that say for what a provider is demoted.
+#[derive(Default)]
+pub(in crate::store) struct DemotionColumns {
+    pub(in crate::store) demotions: Value,
+    pub(in crate::store) put_back_at: Option<OffsetDateTime>,
+}
+
+impl DemotionColumns {
+    /// The demotions, including those that an operator has ended. Those that only a newer version knows are left out.
+    pub(in crate::store) fn all(&self) -> Vec<Demotion> {
+        let stored = self.demotions.as_array().into_iter().flatten();
+        stored.filter_map(|stored| StoredDemotion::deserialize(stored).ok()?.read()).collect()
+    }
+
+    /// The demotions that are in effect.
+    pub(super) fn current(&self) -> Vec<Demotion> {
+        let mut demotions = self.all();
+        demotions.retain(|demotion| self.put_back_at.is_none_or(|at| at < demotion.demoted_at));
+        demotions
+    }
+}
+
+/// Locks the provider's row. A provider that no process has sent through has none.
+pub(in crate::store) async fn lock_demotions(tx: &mut Tx, provider: &str) -> sqlx::Result<DemotionColumns> {
+    let statement = sqlx::query_as!(
+        DemotionColumns,
+        "select demotions, put_back_at from provider_state where provider = $1 for update",
+        provider
+    );
+    Ok(statement.fetch_optional(tx).await?.unwrap_or_default())
+}
+
+/// Replaces the demotions that [`lock_demotions`] has returned.
+pub(in crate::store) async fn save_demotions(tx: &mut Tx, provider: &str, demotions: &[Demotion]) -> sqlx::Result<()> {
+    let stored: Vec<StoredDemotion> = demotions.iter().map(StoredDemotion::of).collect();
+    let statement = sqlx::query!(
+        r#"
+        update provider_state
+        set demotions = $2,
+            causes_version = case when causes_version = version then version + 1 else causes_version end,
+            version = version + 1,
+            changed_at = now()
+        where provider = $1
+        "#,
+        provider,
+        serde_json::to_value(stored).expect("texts and numbers can be written as JSON")
+    );
+    statement.execute(tx).await.map(drop)
+}
+
+/// A time in JSON: microseconds since 1970.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+#[serde(into = "i64", try_from = "i64")]
+pub(in crate::store) struct StoredTime(pub(in crate::store) OffsetDateTime);
+
+impl From<StoredTime> for i64 {
+    fn from(time: StoredTime) -> Self {
+        Self::try_from(time.0.unix_timestamp_nanos() / 1_000).unwrap_or(Self::MAX)
+    }
+}
+
+impl TryFrom<i64> for StoredTime {
+    type Error = time::error::ComponentRange;
+
+    fn try_from(microseconds: i64) -> Result<Self, Self::Error> {
+        OffsetDateTime::from_unix_timestamp_nanos(i128::from(microseconds) * 1_000).map(Self)
+    }
+}
+
+/// The names of the fields are part of the stored data.
+#[derive(Serialize, Deserialize)]
+struct StoredDemotion {
+    recipient_domain: Option<String>,
+    sender_domain: Option<String>,
+    reason: String,
+    since: StoredTime,
+    demoted_at: StoredTime,
+    confirmed_at: StoredTime,
+    hit: u32,
+    of: u32,
+    is_deferral: bool,
+    next_trial_at: StoredTime,
+    trial_interval: Duration,
+    trial_id: Option<String>,
+    trial_started_at: Option<StoredTime>,
+    trials_passed: u32,
+}
+
+impl StoredDemotion {
+    fn of(demotion: &Demotion) -> Self {
+        Self {
+            recipient_domain: demotion.scope.recipient_domain.clone(),
+            sender_domain: demotion.scope.sender_domain.clone(),
+            reason: demotion.reason.as_str().to_owned(),
+            since: StoredTime(demotion.since),
+            demoted_at: StoredTime(demotion.demoted_at),
+            confirmed_at: StoredTime(demotion.confirmed_at),
+            hit: demotion.hit,
+            of: demotion.of,
+            is_deferral: demotion.is_deferral,
+            next_trial_at: StoredTime(demotion.next_trial_at),
+            trial_interval: demotion.trial_interval,
+            trial_id: demotion.trial.map(|trial| trial.id.to_string()),
+            trial_started_at: demotion.trial.map(|trial| StoredTime(trial.started_at)),
+            trials_passed: demotion.trials_passed,
+        }
+    }
+
+    fn read(self) -> Option<Demotion> {
+        let trial_id = self.trial_id.and_then(|id| Uuid::parse_str(&id).ok());
+        Some(Demotion {
+            scope: DemotionScope { recipient_domain: self.recipient_domain, sender_domain: self.sender_domain },
+            reason: DemotionReason::parse(&self.reason)?,
+            since: self.since.0,
+            demoted_at: self.demoted_at.0,
+            confirmed_at: self.confirmed_at.0,
+            hit: self.hit,
+            of: self.of,
+            is_deferral: self.is_deferral,
+            next_trial_at: self.next_trial_at.0,
+            trial_interval: self.trial_interval,
+            trial: trial_id.zip(self.trial_started_at).map(|(id, at)| Trial { id, started_at: at.0 }),
+            trials_passed: self.trials_passed,
+        })
+    }
+}
