@@ -284,6 +284,7 @@ impl From<ResendRefusal> for Status {
             ResendRefusal::ContentGone => CONTENT_NOT_STORED.status(&message),
             ResendRefusal::Sensitive
             | ResendRefusal::OnItsWay
+            | ResendRefusal::AlreadySent(_)
             | ResendRefusal::ClientGone(_)
             | ResendRefusal::Policy(..) => RESEND_REFUSED.status(&message),
             ResendRefusal::Suppressed(_) => RECIPIENT_SUPPRESSED.status(&message),

@@ -115,6 +115,12 @@ impl Chain {
         named.map(|(missing, provider)| (provider.name().clone(), missing)).collect()
     }
 
+    /// Whether a provider besides this one can carry an email to all of its recipients.
+    pub fn can_avoid(&self, provider: &ProviderName, email: &Email) -> bool {
+        let others = self.providers().filter(|other| other.name() != provider);
+        missing_at_all(email, others.map(|other| other.capabilities())).is_none()
+    }
+
     fn providers(&self) -> impl Iterator<Item = &Arc<ManagedProvider>> + Clone {
         self.positions.iter().flat_map(|position| &position.0).map(|(provider, _)| provider)
     }

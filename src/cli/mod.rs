@@ -19,6 +19,7 @@ mod output;
 mod proto;
 mod providers;
 mod resend;
+mod resend_matching;
 mod retry;
 mod send;
 mod serve;

@@ -1,4 +1,4 @@
-//! `postrider resend`.
+//! `postrider resend`: its options, and the copy of one message.
 
 use std::time::Duration;
 
@@ -9,34 +9,46 @@ use super::{
     CommandError, ExitStatus,
     confirmation::{self, Confirmation},
     connection::{ConnectionOptions, OperatorClient},
+    filter::{FilterArgs, not_blank},
     output::{self, Format},
+    resend_matching::ResendMatching,
     status::{or_null, strip, time},
     suppressions::entry_json,
 };
-use crate::proto::v1::{ResendMessageRequest, ResendMessageResponse};
+use crate::proto::v1::{MessageFilter, ResendMessageRequest, ResendMessageResponse, ResendMessagesRequest};
 
 /// How often a call is made while the service is unavailable.
 const TRIES: u32 = 3;
 
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Send a copy of a message, to its recipients or to another address.
+/// Send a copy of one message, or of all that match.
 ///
-/// The copy is a separate message of the same client. If the first message has failed and the copy takes its place, the
-/// first is canceled. On a terminal, it asks first if only some of the recipients were not reached.
+/// A copy is a separate message of the same client. With an ID: if the first message has failed and the copy takes its
+/// place, the first is canceled. On a terminal, it asks first if only some of the recipients were not reached.
+///
+/// With filters, a copy goes to the matching recipients that a provider has accepted and has not reported as delivered.
+/// None of them gets a second one, so the command can be interrupted and run again. On a terminal, it counts and asks
+/// first.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   postrider resend 01a231ab-bfb8-7e39-84bf-7aabb408eade --dry-run
-  postrider resend 01a231ab-bfb8-7e39-84bf-7aabb408eade --to ada@example.org")]
+  postrider resend 01a231ab-bfb8-7e39-84bf-7aabb408eade --to ada@example.org
+  postrider resend --provider primary --delivery none --since 3h --dry-run")]
 pub(super) struct Resend {
     /// The message ID.
-    message_id: String,
+    message_id: Option<String>,
     /// Send it to this address alone.
     ///
     /// Nobody in To, Cc or Bcc gets a copy. Unless it is a recipient of the message, this needs the scope operate.
     #[arg(long, value_name = "ADDRESS", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     to: Option<String>,
+    /// Send through any provider but this one.
+    ///
+    /// With filters, the default is the provider that has accepted the first message, if the chain has another.
+    #[arg(long, value_name = "PROVIDER", value_parser = not_blank)]
+    not_through: Option<String>,
     /// Take the recipients off the suppression list first.
     ///
     /// This needs the scope operate.
@@ -53,25 +65,53 @@ pub(super) struct Resend {
     #[command(flatten)]
     format: Format,
     #[command(flatten)]
+    filter: FilterArgs,
+    #[command(flatten)]
     service: ConnectionOptions,
 }
 
 impl Resend {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
+        let filter = self.filter.read()?;
+        match (&self.message_id, filter != MessageFilter::default()) {
+            (Some(id), false) => self.resend_one(id).await,
+            (None, true) => self.resend_matching(filter).await,
+            (Some(_), true) => Err(CommandError::usage("use either a message ID or filter options, not both")),
+            (None, false) => Err(CommandError::usage("select messages by a MESSAGE_ID or by filter options")),
+        }
+    }
+
+    async fn resend_matching(&self, filter: MessageFilter) -> Result<ExitStatus, CommandError> {
+        if self.to.is_some() || self.remove_suppression || self.idempotency_key.is_some() {
+            return Err(CommandError::usage("--to, --remove-suppression and --idempotency-key need a message ID"));
+        }
+        self.filter.check_client(&self.service)?;
+        let request = ResendMessagesRequest {
+            filter: Some(filter),
+            not_through: self.not_through.clone().unwrap_or_default(),
+            dry_run: self.dry_run,
+            ..Default::default()
+        };
+        let asks_first = !self.dry_run && self.confirmation.is_needed();
+        Box::pin(ResendMatching { request, asks_first, format: &self.format, service: &self.service }.run()).await
+    }
+
+    async fn resend_one(&self, id: &str) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect_as_operator().await?;
         let request = ResendMessageRequest {
-            message_id: self.message_id.clone(),
+            message_id: id.to_owned(),
             to: self.to.clone().unwrap_or_default(),
             idempotency_key: self.idempotency_key.clone().unwrap_or_else(|| format!("{:032x}", rand::random::<u128>())),
             remove_suppression: self.remove_suppression,
             dry_run: self.dry_run,
+            not_through: self.not_through.clone().unwrap_or_default(),
         };
         if !self.dry_run && self.to.is_none() && self.confirmation.is_needed() {
             let planned = self.call(&mut client, &ResendMessageRequest { dry_run: true, ..request.clone() }).await?;
             self.ask_if_partly_reached(&planned)?;
         }
         let answer = self.call(&mut client, &request).await?;
-        self.format.print_line(&self.json(&answer), &self.text(&answer))?;
+        self.format.print_line(&self.json(&answer), &self.text(id, &answer))?;
         answer.warnings.iter().try_for_each(|warning| output::print_note(warning))?;
         match self.dry_run && self.is_stopped(&answer) {
             true => Err(CommandError::Refused(format!("the copy would be refused\n  {}", output::IF_SUPPRESSED))),
@@ -133,13 +173,11 @@ impl Resend {
         })
     }
 
-    fn text(&self, answer: &ResendMessageResponse) -> String {
+    fn text(&self, first: &str, answer: &ResendMessageResponse) -> String {
         let mut text = match answer.message_id.as_str() {
-            "" => format!("a copy of {}, not sent\n", self.message_id),
-            id if answer.deduplicated => {
-                format!("{id}  copy of {} (accepted before under this key)\n", self.message_id)
-            }
-            id => format!("{id}  copy of {}\n", self.message_id),
+            "" => format!("a copy of {first}, not sent\n"),
+            id if answer.deduplicated => format!("{id}  copy of {first} (accepted before under this key)\n"),
+            id => format!("{id}  copy of {first}\n"),
         };
         let mut fact = |name: &str, value: &str| text.push_str(&format!("  {name:<13} {value}\n"));
         answer.recipients.iter().for_each(|address| fact("to", address));

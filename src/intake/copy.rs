@@ -1,68 +1,135 @@
 //! Accepts a copy of a stored message: a separate message of the same client, under that client's present policy,
 //! routes and quota.
 //!
-//! A copy keeps priority, correlation ID and the policy for unknown outcomes. It is due at once, does not expire, and
-//! respects the suppression list.
+//! A copy keeps correlation ID and the policy for unknown outcomes, and is routed by the priority of the first message.
+//! It is due immediately, and respects the suppression list.
 
-use std::iter;
+use std::{iter, sync::Arc};
 
-use tracing::Span;
+use time::OffsetDateTime;
 
 use super::{
-    Answer, Caller, Error, IdOrigin, Intake, RequestParser,
+    Caller, Error, Intake, RequestParser,
     fingerprint::{of_copy, of_copy_key},
     parse_requests,
 };
 use crate::{
+    delivery::ProviderName,
     eml,
-    message::{Email, EmailAddress, Mailbox, Message, MessageId, Original, TraceContext},
+    message::{Email, EmailAddress, Mailbox, Message, MessageId, Original, Priority, RecipientIndex, TraceContext},
     policy::{Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, MimeRequest, Violations},
-    store::{IdempotencyKey, NewMessage},
+    store::{CopyResult, IdempotencyKey, NewCopy, NewMessage},
 };
 
-/// A copy that has passed the checks, and is not stored yet.
-pub struct CheckedCopy {
-    first: MessageId,
-    message: NewMessage,
+/// How a copy differs from the first message.
+pub(crate) struct CopyOptions {
+    pub recipients: CopyRecipients,
+    pub not_through: Option<NotThrough>,
+    /// The priority of the lane that it waits in.
+    pub priority: Priority,
+    pub expire_at: Option<OffsetDateTime>,
+}
+
+/// Who gets a copy.
+pub(crate) enum CopyRecipients {
+    All,
+    /// This address alone. The headers name nobody else.
+    Only(EmailAddress),
+    /// These recipients of the first message. Those in Bcc stay hidden from each other.
+    Among(Vec<RecipientIndex>),
+}
+
+/// The provider that a copy must not use.
+#[derive(Clone)]
+pub(crate) enum NotThrough {
+    /// The copy is refused if no other provider of its chain can carry it.
+    Required(ProviderName),
+    /// It applies only if another provider of its chain can carry the copy.
+    IfPossible(ProviderName),
 }
 
 /// The idempotency key of a copy. Requests for a copy of the same message with the same `key` get the same one, and are
-/// equal if they name the same recipient.
-pub fn copy_key(first: MessageId, key: &str, to: Option<&EmailAddress>) -> IdempotencyKey {
-    let key = format!("copy:{}", hex::encode(&of_copy_key(first, key)[1..17]));
+/// equal if they name the same recipient. An empty `key` gives another one each time.
+pub(crate) fn copy_key(first: MessageId, key: &str, to: Option<&EmailAddress>) -> IdempotencyKey {
+    let key = if key.is_empty() { rand::random::<u128>().to_string() } else { key.to_owned() };
+    let key = format!("copy:{}", hex::encode(&of_copy_key(first, &key)[1..17]));
     IdempotencyKey { key, fingerprint: of_copy(to), ..IdempotencyKey::default() }
 }
 
 impl Intake {
-    /// Checks a copy for all recipients of the message, or for `to` alone. It stores nothing.
-    pub async fn check_copy(&self, first: Message, to: Option<EmailAddress>) -> Result<CheckedCopy, Error> {
+    /// Checks a copy, and returns it without an idempotency key. It stores nothing.
+    pub(crate) async fn check_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Error> {
         let caller = Caller { client: first.client.clone(), correlation_id: None, trace: TraceContext::default() };
-        let (parser, id) = (self.parser_of_known(caller)?, first.id);
+        let parser = self.parser_of_known(caller)?;
         let size_bytes = usize::try_from(first.email.content_bytes()).unwrap_or(usize::MAX);
-        let parsed = parse_requests(iter::once_with(move || parser.parse_copy(first, to)), size_bytes).await?;
-        let message = parsed.into_iter().next().ok_or(Error::Panicked)?.map_err(Error::Invalid)?;
-        Ok(CheckedCopy { first: id, message })
+        let parsed = parse_requests(iter::once_with(move || parser.parse_copy(first, options)), size_bytes).await?;
+        parsed.into_iter().next().ok_or(Error::Panicked)?.map_err(Error::Invalid)
     }
 
-    /// Stores a copy under a key from [`copy_key`], and links it to the first message.
-    pub async fn submit_copy(&self, copy: CheckedCopy, key: IdempotencyKey) -> Answer {
-        // The link comes first, so that no copy is without one.
-        self.outbox.link_copy(&copy.message.message.client, &key, copy.first).await?;
-        self.accept(NewMessage { idempotency: Some(key), ..copy.message }, IdOrigin::Generated, &Span::none()).await
+    /// Stores checked copies of different messages in one commit, each under a key from [`copy_key`]. Returns the
+    /// result of each, in their order.
+    pub(crate) async fn submit_copies(&self, copies: Vec<NewCopy>) -> Vec<Result<CopyResult, Error>> {
+        let quotas = self.rules.get().quotas.clone();
+        let mut results = vec![Err(Error::Panicked); copies.len()];
+        let (mut indexes, mut counted) = (Vec::new(), Vec::new());
+        for (index, copy) in copies.into_iter().enumerate() {
+            match quotas.count(&copy.new.message.client, &self.outbox).await {
+                Ok(()) => {
+                    indexes.push(index);
+                    counted.push(copy);
+                }
+                Err(refusal) => results[index] = Err(refusal),
+            }
+        }
+        let stored = Box::pin(self.outbox.accept_copies(&counted)).await;
+        for (position, copy) in counted.iter().enumerate() {
+            let result = match &stored {
+                Ok(stored) => Ok(stored[position]),
+                Err(error) => Err(Error::Outbox(error.clone())),
+            };
+            match &result {
+                Ok(CopyResult::Stored { lane, .. }) => self.notifier.accepted(*lane, copy.new.send_at),
+                _ => quotas.refund(&copy.new.message.client, &self.outbox).await,
+            }
+            results[indexes[position]] = result;
+        }
+        results
     }
 }
 
 impl RequestParser {
-    fn parse_copy(&self, first: Message, to: Option<EmailAddress>) -> Result<NewMessage, Violations> {
+    fn parse_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Violations> {
         let Message { priority, unknown_outcome, correlation_id, mut email, .. } = first;
         let request = EmailRequest { priority, unknown_outcome, correlation_id, ..EmailRequest::default() };
-        let to = to.map(|address| mailbox_of(&email, address));
-        if let Some(to) = &to {
-            (email.to, email.cc, email.bcc) = (vec![to.clone()], Vec::new(), Vec::new());
-        }
-        match email.original() {
-            Some(original) => self.copy_submitted(request, &email, original, to.as_ref()),
-            None => self.message(EmailRequest { email: Some(draft(email)), ..request }, None),
+        let to = set_recipients(&mut email, options.recipients);
+        let mut new = match email.original() {
+            Some(original) => self.copy_submitted(request, &email, original, to.as_ref())?,
+            None => self.message(EmailRequest { email: Some(draft(email)), ..request }, None)?,
+        };
+        let not_through = self.provider_to_avoid(&new, options.not_through)?;
+        // Not in the past, since claims seldom read that part of a lane.
+        new.expire_at = options.expire_at.map(|at| at.max(self.now).truncate_to_microsecond());
+        let message = Arc::make_mut(&mut new.message);
+        message.expire_at = new.expire_at;
+        message.priority = options.priority;
+        message.not_through = not_through.map(|provider| provider.as_str().to_owned());
+        Ok(new)
+    }
+
+    fn provider_to_avoid(
+        &self,
+        copy: &NewMessage,
+        wish: Option<NotThrough>,
+    ) -> Result<Option<ProviderName>, Violations> {
+        let has_other = |provider: &ProviderName| self.routes.can_avoid(&copy.chain, provider, &copy.message.email);
+        match wish {
+            None => Ok(None),
+            Some(NotThrough::IfPossible(provider)) => Ok(Some(provider).filter(|it| has_other(it) == Some(true))),
+            Some(NotThrough::Required(provider)) if has_other(&provider) == Some(false) => {
+                let cause = format!("names the only provider of chain {} that can carry the email", copy.chain);
+                Err(Violations::one("not_through", cause))
+            }
+            Some(NotThrough::Required(provider)) => Ok(Some(provider)),
         }
     }
 
@@ -88,6 +155,30 @@ impl RequestParser {
         self.policy.check_mime(&draft, self.now)?;
         drop(draft.parts);
         self.route(request, draft.email, id)
+    }
+}
+
+/// Returns the only recipient, if the headers of a submitted email are to name nobody else.
+fn set_recipients(email: &mut Email, recipients: CopyRecipients) -> Option<Mailbox> {
+    match recipients {
+        CopyRecipients::All => None,
+        CopyRecipients::Only(address) => {
+            let to = mailbox_of(email, address);
+            (email.to, email.cc, email.bcc) = (vec![to.clone()], Vec::new(), Vec::new());
+            Some(to)
+        }
+        CopyRecipients::Among(kept) => {
+            let mut indexes = (0..).map(RecipientIndex);
+            for list in [&mut email.to, &mut email.cc, &mut email.bcc] {
+                list.retain(|_| indexes.next().is_some_and(|index| kept.contains(&index)));
+            }
+            // Some providers carry no email without To.
+            if email.to.is_empty() {
+                let is_one_in_bcc = email.cc.is_empty() && email.bcc.len() == 1;
+                email.to = std::mem::take(if is_one_in_bcc { &mut email.bcc } else { &mut email.cc });
+            }
+            None
+        }
     }
 }
 

@@ -4,8 +4,7 @@
 //! A repeated request gets the answer of the first one, even if it would be refused today.
 //!
 //! A server calls [`Intake::submit`] with fields, or [`Intake::submit_mime`] with MIME. It checks the rate limit of the
-//! client itself, and records each refusal in [`Intake::refusals`]. [`Intake::submit_copy`] accepts a stored message
-//! again, for an operator.
+//! client itself, and records each refusal in [`Intake::refusals`]. `copy.rs` accepts stored messages again.
 
 mod assigned;
 mod commit_queue;
@@ -37,7 +36,7 @@ use crate::{
 pub use assigned::RefusalCode;
 use commit_queue::IdOrigin;
 pub use commit_queue::{CommitQueue, Receipt};
-pub use copy::{CheckedCopy, copy_key};
+pub(crate) use copy::{CopyOptions, CopyRecipients, NotThrough, copy_key};
 use fingerprint::{fingerprint, redacted};
 pub(crate) use mime::DERIVED_KEY_PREFIX;
 pub use refusal_log::{Protocol, RefusalLog};
@@ -57,6 +56,7 @@ pub struct Intake {
     /// The clients that send by SQL.
     with_source: Arc<HashSet<ClientId>>,
     queue: CommitQueue,
+    notifier: Notifier,
     refusals: RefusalLog,
     longest_wait: time::Duration,
 }
@@ -140,7 +140,8 @@ impl Intake {
         Self {
             rules,
             with_source: Arc::new(settings.intake.values().map(|source| ClientId::new(&source.client)).collect()),
-            queue: CommitQueue::new(outbox.clone(), settings.server.waiting_bytes, express, notifier),
+            queue: CommitQueue::new(outbox.clone(), settings.server.waiting_bytes, express, notifier.clone()),
+            notifier,
             refusals: RefusalLog::default(),
             longest_wait: settings.retry.longest_wait.try_into().unwrap_or(time::Duration::MAX),
             outbox,

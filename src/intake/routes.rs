@@ -9,6 +9,7 @@ use std::{
 use crate::{
     chain::Chain,
     config::{self, DEFAULT_CHAIN},
+    delivery::ProviderName,
     message::{ClientId, Email, Mailbox, Priority},
     policy::{DomainPatterns, Violations},
 };
@@ -63,6 +64,11 @@ impl Routes {
             violations.add(missing.field(email), description);
         }
         Err(violations)
+    }
+
+    /// Whether a provider of the chain besides this one can carry the email; `None` if this process lacks the chain.
+    pub(super) fn can_avoid(&self, chain: &str, provider: &ProviderName, email: &Email) -> Option<bool> {
+        Some(self.chains.get(chain)?.can_avoid(provider, email))
     }
 
     /// The chain of the first matching route, else the default chain.

@@ -80,7 +80,7 @@ impl Operator {
         id: MessageId,
     ) -> Result<(MessageStatus, Option<Content>), Error> {
         let found = self.message(id).await?;
-        let memory = self.reserve_content(found.id).await?;
+        let memory = self.reserve_content(&[found.id]).await?;
         let contents = self.store.outbox.contents(&[found.id]).await?;
         let (_, message) = contents.into_iter().next().ok_or_else(|| self.statuses.not_found(id, OWNER))?;
         let content = match message {
@@ -94,9 +94,9 @@ impl Operator {
         Ok((found, Some(content)))
     }
 
-    /// Waits until there is memory to read the content of a message.
-    pub(super) async fn reserve_content(&self, id: MessageId) -> Result<AnswerMemory, Error> {
-        let size_bytes = self.store.outbox.content_size(id).await?;
+    /// Waits until there is memory to read the content of these messages.
+    pub(super) async fn reserve_content(&self, ids: &[MessageId]) -> Result<AnswerMemory, Error> {
+        let size_bytes: usize = self.store.outbox.content_sizes(ids).await?.into_iter().sum();
         Ok(self.memory.reserve_content(size_bytes.saturating_mul(RESERVED_PER_BYTE)).await?)
     }
 }

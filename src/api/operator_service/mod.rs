@@ -112,6 +112,12 @@ impl OperatorService for OperatorApi {
         Ok(Response::new(resend::response(resent)))
     }
 
+    async fn resend_messages(&self, request: Request<pb::ResendMessagesRequest>) -> Reply<pb::ResendMessagesResponse> {
+        let (actor, request) = of_actor(request);
+        let page = self.operator().resend_matching(&actor, resend::read_bulk_request(&request)?).await?;
+        Ok(Response::new(resend::bulk_response(&request, page)))
+    }
+
     async fn cancel_messages(&self, request: Request<pb::CancelMessagesRequest>) -> Reply<pb::CancelMessagesResponse> {
         let (actor, pb::CancelMessagesRequest { selection, dry_run }) = of_actor(request);
         let selection = messages::read_selection(selection)?;

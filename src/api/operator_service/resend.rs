@@ -1,20 +1,60 @@
-//! Reads the request of `ResendMessage`, and converts what it returns.
+//! Reads the requests of `ResendMessage` and `ResendMessages`, and converts what they return.
 
 use tonic::Status;
 
-use super::suppressions;
+use super::{messages, suppressions};
 use crate::{
-    api::context::read_id,
+    api::{context::read_id, errors},
+    delivery::ProviderName,
     message::EmailAddress,
-    operator::{ResendRequest, Resent, input},
+    operator::{BulkResendPage, BulkResendRequest, ResendRequest, Resent, input},
     proto::v1 as pb,
 };
 
 pub(super) fn read_request(request: pb::ResendMessageRequest, may_operate: bool) -> Result<ResendRequest, Status> {
-    let pb::ResendMessageRequest { message_id, to, idempotency_key, remove_suppression, dry_run } = request;
+    let pb::ResendMessageRequest { message_id, to, idempotency_key, remove_suppression, dry_run, not_through } =
+        request;
     let id = read_id(&message_id)?;
     let to = (!to.is_empty()).then(|| input::address("to", &to)).transpose()?;
-    Ok(ResendRequest { id, to, idempotency_key, remove_suppression, dry_run, may_operate })
+    let not_through = read_provider(&not_through);
+    Ok(ResendRequest { id, to, not_through, idempotency_key, remove_suppression, dry_run, may_operate })
+}
+
+pub(super) fn read_bulk_request(request: &pb::ResendMessagesRequest) -> Result<BulkResendRequest, Status> {
+    if request.filter.as_ref().is_none_or(|filter| *filter == pb::MessageFilter::default()) {
+        return Err(errors::invalid_field("filter", "has no condition"));
+    }
+    let list = list_of(request);
+    Ok(BulkResendRequest {
+        filter: messages::read_query(&list)?.filter,
+        not_through: read_provider(&request.not_through),
+        dry_run: request.dry_run,
+        from: messages::read_token(&list, &request.page_token)?,
+        limit: (request.max_count > 0).then_some(request.max_count),
+    })
+}
+
+pub(super) fn bulk_response(request: &pb::ResendMessagesRequest, page: BulkResendPage) -> pb::ResendMessagesResponse {
+    let BulkResendPage { counts, warnings, next } = page;
+    pb::ResendMessagesResponse {
+        count: counts.sent,
+        already_sent: counts.already_sent,
+        delivered: counts.delivered,
+        expired: counts.expired,
+        sensitive: counts.sensitive,
+        other_skipped: counts.other,
+        warnings,
+        next_page_token: next.map(|next| messages::write_token(&list_of(request), next)).unwrap_or_default(),
+    }
+}
+
+/// The list of the same messages. A page token is valid for that list only.
+fn list_of(request: &pb::ResendMessagesRequest) -> pb::ListMessagesRequest {
+    pb::ListMessagesRequest { filter: request.filter.clone(), ..Default::default() }
+}
+
+fn read_provider(name: &str) -> Option<ProviderName> {
+    (!name.is_empty()).then(|| ProviderName::new(name))
 }
 
 pub(super) fn response(Resent { copy, is_repeat, plan, suppressions, .. }: Resent) -> pb::ResendMessageResponse {

@@ -92,7 +92,7 @@ async fn page(context: &PageContext, mut problem: Option<Problem>) -> Result<Pag
     let mut subject = String::new();
     match operator.resend(&context.session.actor(), dry_run(context, first.id, selected.clone())).await {
         Ok(planned) => subject = planned.subject,
-        Err(operator::Error::Resend(refusal @ ResendRefusal::Policy(..))) => {
+        Err(operator::Error::Resend(refusal @ (ResendRefusal::Policy(..) | ResendRefusal::AlreadySent(_)))) => {
             problem.get_or_insert(Problem::Refused(refusal));
         }
         Err(operator::Error::Resend(refusal)) => return Ok(impossible(first.id, &refusal)),
@@ -106,7 +106,15 @@ async fn page(context: &PageContext, mut problem: Option<Problem>) -> Result<Pag
 
 fn dry_run(context: &PageContext, id: MessageId, to: Option<EmailAddress>) -> ResendRequest {
     let may_operate = context.may(Access::Operate);
-    ResendRequest { id, to, idempotency_key: String::new(), remove_suppression: false, dry_run: true, may_operate }
+    ResendRequest {
+        id,
+        to,
+        not_through: None,
+        idempotency_key: String::new(),
+        remove_suppression: false,
+        dry_run: true,
+        may_operate,
+    }
 }
 
 /// The recipient of the first message that is selected; `None` for all.

@@ -1,19 +1,26 @@
 //! Sends a message again, as a copy: a separate message of the same client, linked to the first.
 //!
 //! Requests with the same key send one copy, because the copy has an idempotency key that is derived from it.
+//! `exclusive.rs` sends the copies of which a recipient gets one at most, and `bulk.rs` does that for a filter.
 
+mod bulk;
+mod exclusive;
 mod plan;
 mod refusal;
 
 use super::{Error, Operator, audit::target};
 use crate::{
     config::ClientScope,
-    delivery::{Status, SuppressionEntry},
-    intake::{CheckedCopy, Submitted, copy_key},
-    message::{ClientId, EmailAddress, MessageId},
+    delivery::{ProviderName, Status, SuppressionEntry},
+    intake::{CopyOptions, CopyRecipients, NotThrough, copy_key},
+    message::{ClientId, EmailAddress, Message, MessageId},
     policy::request::{MAX_IDEMPOTENCY_KEY, is_idempotency_key},
-    store::{Accepted, Actor, AuditAction, AuditTarget, IdempotencyKey, MessageStatus, StoreError},
+    store::{
+        Accepted, Actor, AuditAction, AuditTarget, CopyResult, IdempotencyKey, MessageStatus, NewCopy, NewMessage,
+        StoreError,
+    },
 };
+pub(crate) use bulk::{BulkResendPage, BulkResendRequest};
 pub(crate) use plan::ResendPlan;
 pub(crate) use refusal::ResendRefusal;
 
@@ -22,6 +29,8 @@ pub(crate) struct ResendRequest {
     pub id: MessageId,
     /// The only recipient of the copy; `None` for all recipients of the first message.
     pub to: Option<EmailAddress>,
+    /// The provider that must not get the copy.
+    pub not_through: Option<ProviderName>,
     /// If empty, each request sends a copy.
     pub idempotency_key: String,
     /// Remove the recipients from the suppression list, instead of refusing.
@@ -46,7 +55,7 @@ pub(crate) struct Resent {
 
 /// A copy that may be sent, once its recipients are not suppressed.
 struct PreparedCopy {
-    copy: CheckedCopy,
+    copy: NewMessage,
     subject: String,
     suppressions: Vec<SuppressionEntry>,
 }
@@ -58,8 +67,9 @@ impl Operator {
             let cause = format!("is not one line of at most {MAX_IDEMPOTENCY_KEY} bytes");
             return Err(Error::invalid("idempotency_key", cause));
         }
+        self.check_not_through(request.not_through.as_ref()).await?;
         // Outside the task, so that no copy is sent for a caller who gave up during this wait.
-        let memory = self.reserve_content(self.message(request.id).await?.id).await?;
+        let memory = self.reserve_content(&[self.message(request.id).await?.id]).await?;
         let (operator, actor) = (self.clone(), actor.clone());
         // In a task of its own, so that a caller who stops waiting does not leave the first message to a retry.
         let task = tokio::spawn(async move {
@@ -75,10 +85,7 @@ impl Operator {
         if !request.may_operate && (plan.is_to_another_address || request.remove_suppression) {
             return Err(ResendRefusal::NeedsOperate.into());
         }
-        let key = match request.idempotency_key.as_str() {
-            "" => copy_key(first.id, &rand::random::<u128>().to_string(), request.to.as_ref()),
-            key => copy_key(first.id, key, request.to.as_ref()),
-        };
+        let key = copy_key(first.id, &request.idempotency_key, request.to.as_ref());
         let prepared = self.prepare_copy(&first, request, &plan).await;
         // After the checks: a copy that was sent meanwhile may have bounced, and put its address on the list.
         if let Some(copy) = self.earlier_copy(&first.client, &key).await? {
@@ -97,8 +104,11 @@ impl Operator {
             return Err(ResendRefusal::Suppressed(resent.suppressions).into());
         }
         self.remove_entries(actor, &first.client, &mut resent).await?;
-        let target = audit_target(first.id, request.to.as_ref(), &resent.plan);
-        self.store_copy(actor, target, &first, (copy, key), resent).await
+        let target = audit_target(first.id, request, &resent.plan);
+        let new = NewMessage { idempotency: Some(key), ..copy };
+        let copy =
+            NewCopy { new, first: first.id, recipients: resent.plan.stands_for.clone(), kind: resent.plan.kind() };
+        self.store_copy(actor, target, &first, copy, resent).await
     }
 
     async fn prepare_copy(
@@ -107,8 +117,7 @@ impl Operator {
         request: &ResendRequest,
         plan: &ResendPlan,
     ) -> Result<PreparedCopy, Error> {
-        let (settings, client) = (self.settings(), &first.client);
-        let may_send = settings.clients.get(client.as_str()).is_some_and(|it| it.scopes.contains(&ClientScope::Send));
+        let client = &first.client;
         let message = match self.store.outbox.contents(&[first.id]).await?.pop() {
             None | Some((_, Err(StoreError::Erased))) => return Err(ResendRefusal::ContentGone.into()),
             Some((_, message)) => message?,
@@ -119,14 +128,43 @@ impl Operator {
         if first.status.is_queued() {
             return Err(ResendRefusal::OnItsWay.into());
         }
-        if !may_send && !settings.clients.is_empty() {
-            return Err(ResendRefusal::ClientGone(client.clone()).into());
-        }
         let subject = message.email.subject.clone();
-        let copy = self.intake.check_copy(message, request.to.clone()).await;
-        let copy = copy.map_err(|error| refusal::of_intake(error, client))?;
+        let options = CopyOptions {
+            recipients: request.to.clone().map_or(CopyRecipients::All, CopyRecipients::Only),
+            not_through: request.not_through.clone().map(NotThrough::Required),
+            priority: message.priority,
+            expire_at: None,
+        };
+        let copy = self.check_copy(message, options).await?;
+        let links = self.store.outbox.copy_links(&[first.id]).await?;
+        if let Some(link) = links.conflict(first.id, plan.kind(), &plan.stands_for) {
+            return Err(ResendRefusal::AlreadySent(link.copy).into());
+        }
         let suppressions = self.suppressions_of(client, &plan.recipients).await?;
         Ok(PreparedCopy { copy, subject, suppressions })
+    }
+
+    /// Checks a copy against the present settings for its client.
+    async fn check_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Error> {
+        let (settings, client) = (self.settings(), first.client.clone());
+        let may_send = settings.clients.get(client.as_str()).is_some_and(|it| it.scopes.contains(&ClientScope::Send));
+        if !may_send && !settings.clients.is_empty() {
+            return Err(ResendRefusal::ClientGone(client).into());
+        }
+        self.intake.check_copy(first, options).await.map_err(|error| refusal::of_intake(error, &client))
+    }
+
+    /// With a misspelled name, the copies would go through the provider that was meant.
+    async fn check_not_through(&self, provider: Option<&ProviderName>) -> Result<(), Error> {
+        let Some(provider) = provider else { return Ok(()) };
+        if self.settings().providers.contains_key(provider.as_str()) {
+            return Ok(());
+        }
+        let states = self.store.cluster.provider_states().await?;
+        if states.iter().any(|state| state.provider == *provider) {
+            return Ok(());
+        }
+        Err(Error::invalid("not_through", "is not a provider of any process"))
     }
 
     async fn earlier_copy(&self, client: &ClientId, key: &IdempotencyKey) -> Result<Option<MessageId>, Error> {
@@ -158,22 +196,29 @@ impl Operator {
         actor: &Actor,
         target: AuditTarget,
         first: &MessageStatus,
-        (copy, key): (CheckedCopy, IdempotencyKey),
+        copy: NewCopy,
         resent: Resent,
     ) -> Result<Resent, Error> {
         let entry = self.begin_audit(actor, AuditAction::ResendMessage, target).await?;
-        let (copy, is_repeat) = match self.intake.submit_copy(copy, key).await {
-            Ok(Submitted::New(id)) => (Some(id), false),
-            Ok(Submitted::Duplicate { id, .. }) => (Some(id), true),
-            Ok(Submitted::Valid) => (None, false),
-            Err(error) => return entry.close(Err(refusal::of_intake(error, &first.client)), describe).await,
+        let stored: Result<(MessageId, bool), Error> = match self.intake.submit_copies(vec![copy]).await.pop() {
+            Some(Ok(CopyResult::Stored { id, .. })) => Ok((id, false)),
+            Some(Ok(CopyResult::Duplicate(id))) => Ok((id, true)),
+            Some(Ok(CopyResult::KeyReused(id))) => Err(ResendRefusal::KeyReused(id).into()),
+            Some(Ok(CopyResult::Conflict(earlier))) => Err(ResendRefusal::AlreadySent(earlier).into()),
+            Some(Err(error)) => Err(refusal::of_intake(error, &first.client)),
+            None => Err(Error::panicked()),
         };
-        let resent = Resent { copy, is_repeat, plan: self.cancel_replaced(first.id, resent.plan).await, ..resent };
-        let Some(copy) = copy.filter(|_| !is_repeat) else {
+        let (copy, is_repeat) = match stored {
+            Ok(stored) => stored,
+            Err(error) => return entry.close(Err(error), describe).await,
+        };
+        let plan = self.cancel_replaced(first.id, resent.plan).await;
+        let resent = Resent { copy: Some(copy), is_repeat, plan, ..resent };
+        if is_repeat {
             // The request that has stored the copy has its own entry.
             entry.discard().await;
             return Ok(resent);
-        };
+        }
         tracing::info!(message_id = %copy, first_message_id = %first.id, "an operator sent a message again");
         entry.add_message(copy).await;
         entry.close(Ok::<_, Error>(resent), describe).await
@@ -201,14 +246,19 @@ impl Operator {
     }
 }
 
-fn audit_target(first: MessageId, to: Option<&EmailAddress>, plan: &ResendPlan) -> AuditTarget {
-    let recipients = match to {
+fn audit_target(first: MessageId, request: &ResendRequest, plan: &ResendPlan) -> AuditTarget {
+    let recipients = match &request.to {
         None => "the same recipients",
         Some(_) if plan.is_to_another_address => "another address",
         Some(_) => "one of its recipients",
     };
-    let described = target::described(format!("1 message, to {recipients}"));
-    AuditTarget { messages: vec![first], address: to.cloned(), ..described }
+    let described = target::described(format!("1 message, to {recipients}{}", avoided(request.not_through.as_ref())));
+    AuditTarget { messages: vec![first], address: request.to.clone(), ..described }
+}
+
+/// The end of a target in the audit log.
+fn avoided(provider: Option<&ProviderName>) -> String {
+    provider.map(|provider| format!(", not through {provider}")).unwrap_or_default()
 }
 
 fn describe(resent: &Resent) -> String {

@@ -2,14 +2,16 @@
 
 use crate::{
     delivery::{DeliveryEventKind, RecipientState, Status},
-    message::EmailAddress,
+    message::{EmailAddress, RecipientIndex},
     status::{self, Recipient},
-    store::MessageStatus,
+    store::{CopyKind, MessageStatus},
 };
 
 /// The recipients of a copy, and its consequences.
 pub(crate) struct ResendPlan {
     pub recipients: Vec<EmailAddress>,
+    /// The recipients of the first message that count as sent again by the copy.
+    pub stands_for: Vec<RecipientIndex>,
     /// Whether the first message does not have the recipient of the copy.
     pub is_to_another_address: bool,
     /// The recipients of the first message that no provider has accepted, or that have bounced.
@@ -34,6 +36,14 @@ impl ResendPlan {
             true => matches!(&missed[..], [only] if only.state == RecipientState::Rejected),
             false => missed.iter().all(|recipient| is_to(recipient.address)),
         };
+        // Another address takes the place of the only recipient, or of the only one that was not reached.
+        let replaced = match (&missed[..], &reached[..]) {
+            ([only], _) | ([], [only]) if is_to_another_address => Some(only.address),
+            _ => None,
+        };
+        let indexed = first.recipients.iter().zip((0..).map(RecipientIndex));
+        let covered = indexed.filter(|&(address, _)| is_to(address) || replaced == Some(address));
+        let stands_for = covered.map(|(_, index)| index).collect();
         let is_unknown = first.status == Status::FailedOutcomeUnknown;
         let cancels_first = first.status.is_failed() && !is_unknown && replaces_first;
 
@@ -60,11 +70,16 @@ impl ResendPlan {
         Self {
             is_partly_sent: reached.iter().chain(&missed).any(|each| each.state == RecipientState::Accepted),
             recipients: to.map_or_else(|| first.recipients.clone(), |to| vec![to.clone()]),
+            stands_for,
             is_to_another_address,
             not_reached: missed.iter().map(|recipient| recipient.address.clone()).collect(),
             cancels_first,
             warnings,
         }
+    }
+
+    pub(super) fn kind(&self) -> CopyKind {
+        if self.is_to_another_address { CopyKind::Redirected } else { CopyKind::Single }
     }
 }
 

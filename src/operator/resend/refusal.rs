@@ -21,6 +21,8 @@ pub(crate) enum ResendRefusal {
     Sensitive,
     #[error("the message is still on its way, so a copy would arrive as well; wait for it, or cancel it first")]
     OnItsWay,
+    #[error("a recipient has a copy already, from a bulk resend or an automatic one{}", earlier(*.0))]
+    AlreadySent(Option<MessageId>),
     #[error("client {0}, which the message belongs to, is not in the settings or lacks the scope send")]
     ClientGone(ClientId),
     #[error("the present settings for client {0} refuse the copy: {list}", list = listed(.1))]
@@ -52,6 +54,10 @@ pub(super) fn of_intake(error: intake::Error, client: &ClientId) -> Error {
         intake::Error::Outbox(error) => return error.into(),
         intake::Error::Panicked => return Error::panicked(),
     })
+}
+
+fn earlier(copy: Option<MessageId>) -> String {
+    copy.map(|copy| format!("; if that has not arrived, send message {copy} again")).unwrap_or_default()
 }
 
 /// The first violation: gRPC sends the text in a header.

@@ -45,6 +45,8 @@ named_enum! {
         RetryMessages = "RETRY_MESSAGES",
         /// Sent a copy of a message.
         ResendMessage = "RESEND_MESSAGE",
+        /// Sent copies of the messages that match a filter.
+        ResendMessages = "RESEND_MESSAGES",
         /// Canceled messages.
         CancelMessages = "CANCEL_MESSAGES",
         /// Erased the messages of a person.

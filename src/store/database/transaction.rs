@@ -194,6 +194,9 @@ pub(in crate::store) const EMPTY_DAY: i64 = TABLES + 1;
 /// The advisory lock for folding the tally.
 pub(in crate::store) const FOLD: i64 = TABLES + 2;
 
+/// The advisory lock for storing copies of messages, so that each process sees the copies of the others.
+pub(in crate::store) const COPIES: i64 = TABLES + 3;
+
 /// The advisory lock for the positions of delivery events and status events, so that these are in the order of commits.
 pub(in crate::store) const EVENT_POSITIONS: i64 = TABLES + 10;
 

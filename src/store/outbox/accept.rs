@@ -3,6 +3,7 @@
 use std::{collections::HashMap, time::Duration};
 
 use futures_util::future::try_join_all;
+use sqlx::PgExecutor;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -15,7 +16,7 @@ use crate::{
     delivery::ProviderName,
     store::{
         LaneId, NewMessage, StoreError,
-        database::measured,
+        database::{Tx, measured},
         error::{interval, is_lost_connection, may_succeed_soon},
     },
 };
@@ -136,55 +137,66 @@ impl Outbox {
     async fn insert(&self, rows: &[NewRow<'_>], terms: InsertOptions) -> sqlx::Result<StoredMessages> {
         let stored = match rows {
             [row] if row.new.idempotency.is_none() && !row.new.message.sensitive => self.insert_one(row, terms).await?,
-            _ => self.insert_many(rows, terms).await?,
+            _ => {
+                let database = self.database.frequent.for_bytes(rows.iter().map(|row| row.content.bytes.len()).sum());
+                insert_many(&database, rows, terms).await?
+            }
         };
         self.statistics.count_accepted(stored.values().filter(|row| row.is_inserted).count());
         Ok(stored)
     }
+}
 
-    async fn insert_many(&self, rows: &[NewRow<'_>], terms: InsertOptions) -> sqlx::Result<StoredMessages> {
-        let bytes = rows.iter().map(|row| row.content.bytes.len()).sum();
-        let mut columns = MessageColumns::default();
-        for row in rows {
-            columns.push(row);
-        }
-        let stored = sqlx::query_file_as!(
-            StoredRow,
-            "src/store/outbox/accept.sql",
-            &columns.id,
-            &columns.client as _,
-            &columns.accepted_at,
-            &columns.chain as _,
-            &columns.priority as _,
-            &columns.unknown_outcome as _,
-            &columns.sender as _,
-            &columns.recipients,
-            &columns.tags,
-            &columns.document_type as _,
-            &columns.correlation_id as _,
-            &columns.traceparent as _,
-            &columns.tracestate as _,
-            &columns.key as _,
-            &columns.fingerprint as _,
-            &columns.content as _,
-            &columns.lane,
-            &columns.send_at,
-            &columns.expire_at as _,
-            &columns.give_up_at,
-            &columns.content_version,
-            &columns.token as _,
-            &columns.provider as _,
-            interval(terms.lease),
-            interval(terms.slack),
-            &columns.sensitive_ids,
-            &columns.size_bytes,
-            &columns.key_expires_at as _,
-            &columns.redacted_fingerprint as _
-        )
-        .fetch_all(&self.database.frequent.for_bytes(bytes))
-        .await?;
-        Ok(stored.into_iter().map(|row| (row.id, row)).collect())
+/// Like [`Outbox::store`], within a transaction and for messages without a claim.
+pub(super) async fn insert_unclaimed(tx: &mut Tx, rows: &[NewRow<'_>]) -> sqlx::Result<StoredMessages> {
+    insert_many(tx, rows, InsertOptions { lease: Duration::ZERO, slack: SLACK }).await
+}
+
+async fn insert_many<'e>(
+    database: impl PgExecutor<'e>,
+    rows: &[NewRow<'_>],
+    terms: InsertOptions,
+) -> sqlx::Result<StoredMessages> {
+    let mut columns = MessageColumns::default();
+    for row in rows {
+        columns.push(row);
     }
+    let stored = sqlx::query_file_as!(
+        StoredRow,
+        "src/store/outbox/accept.sql",
+        &columns.id,
+        &columns.client as _,
+        &columns.accepted_at,
+        &columns.chain as _,
+        &columns.priority as _,
+        &columns.unknown_outcome as _,
+        &columns.sender as _,
+        &columns.recipients,
+        &columns.tags,
+        &columns.document_type as _,
+        &columns.correlation_id as _,
+        &columns.traceparent as _,
+        &columns.tracestate as _,
+        &columns.key as _,
+        &columns.fingerprint as _,
+        &columns.content as _,
+        &columns.lane,
+        &columns.send_at,
+        &columns.expire_at as _,
+        &columns.give_up_at,
+        &columns.content_version,
+        &columns.token as _,
+        &columns.provider as _,
+        interval(terms.lease),
+        interval(terms.slack),
+        &columns.sensitive_ids,
+        &columns.size_bytes,
+        &columns.key_expires_at as _,
+        &columns.redacted_fingerprint as _
+    )
+    .fetch_all(database)
+    .await?;
+    Ok(stored.into_iter().map(|row| (row.id, row)).collect())
 }
 
 #[derive(Default)]

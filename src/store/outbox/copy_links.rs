@@ -1,36 +1,131 @@
-//! Writes and removes the links between a message and its copies. `manage/status.sql` reads them.
+//! Reads, writes and removes the links between a message and its copies, and says which copies rule each other out.
+//! `manage/status.sql` reads them too.
 
+use std::collections::HashMap;
+
+use sqlx::PgExecutor;
 use uuid::Uuid;
 
-use super::Outbox;
+use super::{NewCopy, Outbox};
 use crate::{
-    message::{ClientId, MessageId},
-    store::{IdempotencyKey, StoreError, day::Day},
+    message::{MessageId, RecipientIndex},
+    store::{StoreError, database::Tx, day::Day},
 };
 
+/// Which other copies for the same recipient a copy tolerates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CopyKind {
+    /// Made by a bulk resend or automatically. It tolerates none, before or after it.
+    Exclusive,
+    /// Requested for one message, which an operator may do more than once.
+    Single,
+    /// Sent to another address, which has not had the email. No earlier copy rules it out.
+    Redirected,
+}
+
+/// A copy that was stored.
+pub(crate) struct CopyLink {
+    /// `None` if retention has removed it.
+    pub copy: Option<MessageId>,
+    /// `None` if an older version has made the copy. It then counts for all recipients.
+    recipients: Option<Vec<i16>>,
+    is_exclusive: bool,
+}
+
+/// The copies of some messages, by the first message.
+#[derive(Default)]
+pub(crate) struct CopyLinks(HashMap<Uuid, Vec<CopyLink>>);
+
+impl CopyLinks {
+    /// A copy of `first` that rules out a further one of this kind for these recipients.
+    pub fn conflict(&self, first: MessageId, kind: CopyKind, recipients: &[RecipientIndex]) -> Option<&CopyLink> {
+        self.0.get(&first.as_uuid())?.iter().find(|link| link.rules_out(kind) && link.is_for_any(recipients))
+    }
+}
+
+impl CopyLink {
+    fn rules_out(&self, kind: CopyKind) -> bool {
+        match kind {
+            CopyKind::Exclusive => true,
+            CopyKind::Single => self.is_exclusive,
+            CopyKind::Redirected => false,
+        }
+    }
+
+    fn is_for_any(&self, recipients: &[RecipientIndex]) -> bool {
+        let Some(own) = &self.recipients else { return true };
+        own.iter().any(|index| recipients.contains(&RecipientIndex(index.unsigned_abs())))
+    }
+}
+
+/// The copies of these messages. One statement.
+pub(super) async fn read<'e>(database: impl PgExecutor<'e>, firsts: &[MessageId]) -> sqlx::Result<CopyLinks> {
+    let ids: Vec<Uuid> = firsts.iter().map(|id| id.as_uuid()).collect();
+    let rows = sqlx::query!(
+        r#"
+        select
+            link.first_id as "first_id!", link.recipients as "recipients?", link.is_exclusive as "is_exclusive!",
+            (
+                select message_id
+                from idempotency
+                where idempotency.client = link.client
+                    and idempotency.key = link.idempotency_key
+            ) as "copy_id?"
+        from copy_link as link
+        where link.first_id = any ($1::uuid[])
+        "#,
+        &ids
+    )
+    .fetch_all(database)
+    .await?;
+    let mut links = CopyLinks::default();
+    for row in rows {
+        // An older version writes the link first, and may then fail to store the copy.
+        if row.copy_id.is_some() || row.recipients.is_some() {
+            let copy = row.copy_id.and_then(|id| MessageId::from_uuid(id).ok());
+            let link = CopyLink { copy, recipients: row.recipients, is_exclusive: row.is_exclusive };
+            links.0.entry(row.first_id).or_default().push(link);
+        }
+    }
+    Ok(links)
+}
+
+/// Links copies that this transaction has stored. One statement.
+pub(super) async fn insert(tx: &mut Tx, copies: &[&NewCopy]) -> sqlx::Result<()> {
+    let clients: Vec<&str> = copies.iter().map(|copy| copy.new.message.client.as_str()).collect();
+    let keys: Vec<Option<&str>> =
+        copies.iter().map(|copy| copy.new.idempotency.as_ref().map(|key| key.key.as_str())).collect();
+    let firsts: Vec<Uuid> = copies.iter().map(|copy| copy.first.as_uuid()).collect();
+    let recipients: Vec<String> = copies.iter().map(|copy| joined(&copy.recipients)).collect();
+    let are_exclusive: Vec<bool> = copies.iter().map(|copy| copy.kind == CopyKind::Exclusive).collect();
+    sqlx::query!(
+        "
+        insert into copy_link (client, idempotency_key, first_id, recipients, is_exclusive)
+        select client, key, first_id, string_to_array(recipients, ',')::smallint[], is_exclusive
+        from unnest($1::text[], $2::text[], $3::uuid[], $4::text[], $5::boolean[])
+            as link (client, key, first_id, recipients, is_exclusive)
+        on conflict do nothing
+        ",
+        &clients as _,
+        &keys as _,
+        &firsts,
+        &recipients,
+        &are_exclusive
+    )
+    .execute(tx)
+    .await?;
+    Ok(())
+}
+
+/// Postgres has no arrays of arrays of different lengths.
+fn joined(recipients: &[RecipientIndex]) -> String {
+    recipients.iter().map(|index| index.0.to_string()).collect::<Vec<_>>().join(",")
+}
+
 impl Outbox {
-    /// Records that the client's message with this key, once it is stored, is a copy of `first`. One statement;
-    /// repeating it changes nothing.
-    pub(crate) async fn link_copy(
-        &self,
-        client: &ClientId,
-        key: &IdempotencyKey,
-        first: MessageId,
-    ) -> Result<(), StoreError> {
-        let statement = || {
-            sqlx::query!(
-                "
-                insert into copy_link (client, idempotency_key, first_id)
-                values ($1, $2, $3)
-                on conflict do nothing
-                ",
-                client.as_str(),
-                &key.key,
-                first.as_uuid()
-            )
-            .execute(&self.database.general)
-        };
-        self.database.general.repeat("accept", statement).await.map(drop)
+    /// The copies of these messages. One statement.
+    pub(crate) async fn copy_links(&self, firsts: &[MessageId]) -> Result<CopyLinks, StoreError> {
+        self.database.general.repeat("query", || read(&self.database.general, firsts)).await
     }
 
     /// Removes, in batches, the links of a day's messages that are gone. Also those of days before `oldest`, the first

@@ -3,6 +3,7 @@
 //! What happens to a message is decided in `delivery/transition.rs`. Its header lists the rules that are in SQL.
 
 mod accept;
+mod accept_copies;
 mod accept_keys;
 mod aliases;
 mod content;
@@ -27,8 +28,10 @@ use lanes::LaneCache;
 use write_probe::WriteHealth;
 
 pub(crate) use accept::{CommitError, NewRow, StoredMessages};
+pub(crate) use accept_copies::{CopyResult, NewCopy};
 pub(super) use content::NEWEST_VERSION;
 pub(crate) use content::{MessageRead, RowContent, encode_message as encode_content, with_call_limit};
+pub(crate) use copy_links::{CopyKind, CopyLinks};
 pub(super) use dispatch::history::{VerdictColumns, read_provider};
 pub use dispatch::obstacles::{ContentFault, Unblocked};
 pub use dispatch::{Accepted, IdempotencyKey, Lane, LaneId};

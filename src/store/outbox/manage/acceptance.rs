@@ -1,8 +1,10 @@
 //! Reads how a message was accepted. Unlike the content, this is kept as long as the message.
 
+use uuid::Uuid;
+
 use crate::{
     message::{MessageId, Priority},
-    store::{Outbox, StoreError, error::read_priority, outbox::content::Kind},
+    store::{Outbox, StoreError, day::id_range, error::read_priority, outbox::content::Kind},
 };
 
 /// How a message was accepted. No `Debug`, since the key may contain an address.
@@ -14,14 +16,32 @@ pub(crate) struct Acceptance {
 }
 
 impl Outbox {
-    /// The bytes of a message's content before it was packed; 0 if there is no such message. One statement.
-    pub(crate) async fn content_size(&self, id: MessageId) -> Result<usize, StoreError> {
+    /// The bytes of each message's content before it was packed, in their order; 0 if there is no such message. One
+    /// statement.
+    pub(crate) async fn content_sizes(&self, ids: &[MessageId]) -> Result<Vec<usize>, StoreError> {
+        let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
+        let (least, greatest) = id_range(&uuids);
         let statement = || {
-            sqlx::query_scalar!(r#"select size_bytes as "size_bytes!" from message where id = $1"#, id.as_uuid())
-                .fetch_optional(&self.database.general)
+            sqlx::query_scalar!(
+                r#"
+                select (
+                    select size_bytes
+                    from message
+                    where message.id = wanted.id
+                        and message.id >= $2
+                        and message.id <= $3
+                ) as "size_bytes?"
+                from unnest($1::uuid[]) with ordinality as wanted (id, nth)
+                order by wanted.nth
+                "#,
+                &uuids,
+                least,
+                greatest
+            )
+            .fetch_all(&self.database.general)
         };
-        let size_bytes = self.database.general.repeat("query", statement).await?;
-        Ok(size_bytes.and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(0))
+        let sizes = self.database.general.repeat("query", statement).await?;
+        Ok(sizes.into_iter().map(|size| size.and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(0)).collect())
     }
 
     /// `None` if there is no such message. One statement.

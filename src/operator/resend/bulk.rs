@@ -1,0 +1,231 @@
+//! Sends the messages that match a filter again, a page at a time.
+//!
+//! The copies have the priority `BULK`, so that they do not wait in the lanes of new emails. A call can be retried with
+//! any filter, since `exclusive.rs` sends a recipient one copy at most.
+
+use std::time::{Duration, Instant};
+
+use super::{
+    avoided,
+    exclusive::{Candidate, CopyTerms, ResendSkip, SentCopy},
+};
+use crate::{
+    delivery::{DeliveryEventKind, ProviderName},
+    message::{MessageId, Priority, RecipientIndex},
+    operator::{
+        Error, Operator, PAGE_LIMIT,
+        audit::{counts, target},
+    },
+    status,
+    store::{Actor, AuditAction, Filter, MessageStatus, PageCursor},
+};
+
+/// The most copies, and the most bytes of content, in one commit. A larger message goes alone.
+const GROUP_MESSAGES: usize = 100;
+const GROUP_BYTES: usize = 2 << 20;
+
+/// After this time, a page ends with the group that it is at.
+const PAGE_TIME: Duration = Duration::from_secs(2);
+
+const MAX_WARNINGS: usize = 10;
+
+const MAY_ARRIVE_TWICE: &str =
+    "the provider may still deliver emails that are delayed or have no event, and they then arrive twice";
+const BOUNCED_WITHOUT_CAUSE: &str =
+    "some emails have bounced for a reason that is not the provider's fault, so their copies may bounce too";
+
+/// A request to send the messages that match a filter again.
+#[derive(Clone)]
+pub(crate) struct BulkResendRequest {
+    /// It also selects the recipients.
+    pub filter: Filter,
+    /// `None` avoids the provider that has accepted each message, if its chain has another.
+    pub not_through: Option<ProviderName>,
+    pub dry_run: bool,
+    /// The `next` of the page before.
+    pub from: Option<PageCursor>,
+    /// The most copies that this call sends.
+    pub limit: Option<u64>,
+}
+
+/// What has become of a page of messages.
+#[derive(Default)]
+pub(crate) struct BulkResendPage {
+    pub counts: ResendCounts,
+    /// Sentences without their full stop. Other pages can have the same ones.
+    pub warnings: Vec<String>,
+    /// Where to continue; `None` at the end.
+    pub next: Option<PageCursor>,
+}
+
+/// How many messages got a copy, or would get one, and why the others were skipped.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ResendCounts {
+    pub sent: u64,
+    /// They have a copy, or are one.
+    pub already_sent: u64,
+    pub delivered: u64,
+    pub expired: u64,
+    pub sensitive: u64,
+    /// The warnings have the reasons.
+    pub other: u64,
+}
+
+impl Operator {
+    /// Sends copies of a page of the messages that match, newest first. A page can be empty although others follow.
+    pub(crate) async fn resend_matching(
+        &self,
+        actor: &Actor,
+        request: BulkResendRequest,
+    ) -> Result<BulkResendPage, Error> {
+        self.check_not_through(request.not_through.as_ref()).await?;
+        if request.dry_run {
+            return Box::pin(self.resend_page(&request)).await;
+        }
+        let (operator, actor) = (self.clone(), actor.clone());
+        // In a task of its own, so that the audit log gets the result even if the caller is interrupted.
+        let task = tokio::spawn(async move { Box::pin(operator.resend_recorded(&actor, &request)).await });
+        task.await.map_err(|_| Error::panicked())?
+    }
+
+    async fn resend_recorded(&self, actor: &Actor, request: &BulkResendRequest) -> Result<BulkResendPage, Error> {
+        let mut target = target::messages(&request.filter);
+        target.description += &avoided(request.not_through.as_ref());
+        let entry = self.begin_audit(actor, AuditAction::ResendMessages, target).await?;
+        let page = self.resend_page(request).await;
+        match page.as_ref().ok().map(|page| page.counts.sent) {
+            Some(0) if request.from.is_some() => {
+                entry.discard().await;
+                return page;
+            }
+            Some(count) => tracing::info!(count, "an operator sent messages again"),
+            None => {}
+        }
+        entry.close(page, |page| counts(&[(page.counts.sent, "sent again"), (page.counts.skipped(), "skipped")])).await
+    }
+
+    async fn resend_page(&self, request: &BulkResendRequest) -> Result<BulkResendPage, Error> {
+        let (ids, next) = self.store.outbox.list_ids(&request.filter, request.from, PAGE_LIMIT).await?;
+        let sizes = self.store.outbox.content_sizes(&ids).await?;
+        let (mut page, began) = (BulkResendPage { next, ..BulkResendPage::default() }, Instant::now());
+        let mut handled = 0;
+        while handled < ids.len() {
+            let left = request.limit.map_or(u64::MAX, |limit| limit.saturating_sub(page.counts.sent));
+            if left == 0 || (handled > 0 && began.elapsed() > PAGE_TIME) {
+                page.next = ids[..handled].last().map(|id| PageCursor::from(*id));
+                break;
+            }
+            let end = handled + group_length(&sizes[handled..], left);
+            self.resend_group(&ids[handled..end], request, &mut page).await?;
+            handled = end;
+        }
+        Ok(page)
+    }
+
+    async fn resend_group(
+        &self,
+        ids: &[MessageId],
+        request: &BulkResendRequest,
+        page: &mut BulkResendPage,
+    ) -> Result<(), Error> {
+        let mut firsts = Vec::new();
+        for snapshot in self.store.outbox.statuses(ids, None).await? {
+            match snapshot.status {
+                Ok(first) => firsts.push(first),
+                Err(_) => page.add_skipped(&ResendSkip::Unreadable),
+            }
+        }
+        let candidates: Vec<Candidate<'_>> =
+            firsts.iter().filter_map(|first| candidate(first, &request.filter)).collect();
+        let (not_through, dry_run) = (request.not_through.as_ref(), request.dry_run);
+        let terms = CopyTerms { not_through, priority: Some(Priority::Bulk), dry_run };
+        let results = Box::pin(self.send_copies(&candidates, terms)).await?;
+        for (candidate, result) in candidates.iter().zip(results) {
+            match result {
+                Ok(SentCopy { recipients, .. }) => page.add_sent(&Candidate { first: candidate.first, recipients }),
+                Err(skip) => page.add_skipped(&skip),
+            }
+        }
+        Ok(())
+    }
+}
+
+impl BulkResendPage {
+    fn add_sent(&mut self, sent: &Candidate<'_>) {
+        self.counts.sent += 1;
+        for (_, recipient) in sent.wanted() {
+            match recipient.delivery.filter(|event| event.kind == DeliveryEventKind::Bounced) {
+                None => self.warn(MAY_ARRIVE_TWICE),
+                Some(bounce) if bounce.cause.is_none() => self.warn(BOUNCED_WITHOUT_CAUSE),
+                Some(_) => {}
+            }
+        }
+    }
+
+    fn add_skipped(&mut self, skip: &ResendSkip) {
+        match skip {
+            ResendSkip::AlreadySent => self.counts.already_sent += 1,
+            ResendSkip::Delivered => self.counts.delivered += 1,
+            ResendSkip::Expired => self.counts.expired += 1,
+            ResendSkip::Sensitive => self.counts.sensitive += 1,
+            ResendSkip::NotAccepted | ResendSkip::Suppressed | ResendSkip::Unreadable | ResendSkip::Refused(_) => {
+                self.counts.other += 1;
+                self.warn(&format!("an email is skipped because {skip}"));
+            }
+        }
+    }
+
+    /// The warning about duplicates is never left out.
+    fn warn(&mut self, warning: &str) {
+        let has_room = self.warnings.len() < MAX_WARNINGS || warning == MAY_ARRIVE_TWICE;
+        if has_room && !self.warnings.iter().any(|known| known == warning) {
+            self.warnings.push(warning.to_owned());
+        }
+    }
+}
+
+impl ResendCounts {
+    /// How many messages got no copy.
+    pub fn skipped(&self) -> u64 {
+        self.already_sent + self.delivered + self.expired + self.sensitive + self.other
+    }
+}
+
+/// `None` if no recipient matches, because an event has arrived since the message was listed.
+fn candidate<'a>(first: &'a MessageStatus, filter: &Filter) -> Option<Candidate<'a>> {
+    let matching = status::matching_recipients(first, filter);
+    let indexed = first.recipients.iter().zip((0..).map(RecipientIndex));
+    let recipients: Vec<RecipientIndex> =
+        indexed.filter(|(address, _)| matching.contains(address)).map(|(_, index)| index).collect();
+    (!recipients.is_empty()).then_some(Candidate { first, recipients })
+}
+
+/// How many of the messages with these sizes make the next group: at least one, and otherwise at most `max`.
+fn group_length(sizes: &[usize], max: u64) -> usize {
+    let max = usize::try_from(max).unwrap_or(usize::MAX).min(GROUP_MESSAGES);
+    let mut bytes = 0;
+    let fitting = sizes.iter().take(max).take_while(|size| {
+        bytes += **size;
+        bytes <= GROUP_BYTES
+    });
+    fitting.count().max(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_group_is_limited_by_count_and_bytes_and_is_never_empty() {
+        let half = GROUP_BYTES / 2;
+        for (sizes, max, expected) in [
+            (&[1; 300][..], u64::MAX, GROUP_MESSAGES),
+            (&[1; 300][..], 7, 7),
+            (&[half, half, 1][..], u64::MAX, 2),
+            (&[GROUP_BYTES + 1, 1][..], u64::MAX, 1),
+            (&[1, GROUP_BYTES][..], u64::MAX, 1),
+        ] {
+            assert_eq!(group_length(sizes, max), expected, "{sizes:?}");
+        }
+    }
+}

@@ -1,0 +1,278 @@
+//! Sends copies to recipients whose email a provider has accepted and not delivered. A recipient gets one at most,
+//! whoever asks for it and how often.
+//!
+//! The recipients are chosen without a lock. The store refuses a copy if another process has sent one of them a copy
+//! meanwhile, and they are then chosen again.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{ResendRefusal, refusal};
+use crate::{
+    delivery::{DeliveryEventKind, ProviderName, RecipientState},
+    intake::{CopyOptions, CopyRecipients, NotThrough, copy_key},
+    message::{ClientId, EmailAddress, Message, MessageId, Priority, RecipientIndex},
+    operator::{Error, Operator, PAGE_LIMIT},
+    status::{self, Recipient},
+    store::{CopyKind, CopyLinks, CopyResult, MessageStatus, NewCopy, NewMessage, StoreError},
+};
+
+/// How many addresses are looked up in the suppression list together. Each can have two entries for a client.
+const SUPPRESSION_LOOKUPS: usize = PAGE_LIMIT / 2;
+
+/// A message, and the recipients that are to get a copy unless something speaks against it.
+#[derive(Clone)]
+pub(super) struct Candidate<'a> {
+    pub first: &'a MessageStatus,
+    pub recipients: Vec<RecipientIndex>,
+}
+
+/// What applies to all copies of a call.
+#[derive(Clone, Copy)]
+pub(super) struct CopyTerms<'a> {
+    /// `None` avoids the provider that has accepted the first message, if the chain has another.
+    pub not_through: Option<&'a ProviderName>,
+    /// `None` keeps the priority of the first message.
+    pub priority: Option<Priority>,
+    pub dry_run: bool,
+}
+
+/// A copy that was accepted, or would be.
+pub(super) struct SentCopy {
+    pub id: MessageId,
+    /// Those of the first message that get it.
+    pub recipients: Vec<RecipientIndex>,
+}
+
+/// Why a message gets no copy.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum ResendSkip {
+    #[error("the recipient has a copy, or the message is one")]
+    AlreadySent,
+    #[error("it is reported as delivered")]
+    Delivered,
+    #[error("its expire_at has passed")]
+    Expired,
+    #[error("it is marked as sensitive")]
+    Sensitive,
+    #[error("no provider has accepted it for the recipient; retry it if it has failed")]
+    NotAccepted,
+    #[error("the recipient is on the suppression list")]
+    Suppressed,
+    #[error("it cannot be read")]
+    Unreadable,
+    /// The text of a [`ResendRefusal`].
+    #[error("{0}")]
+    Refused(String),
+}
+
+/// The addresses on the suppression list, each with a client that it applies to.
+type Suppressed = BTreeSet<(ClientId, String)>;
+
+impl Operator {
+    /// Sends one copy of a message, with its priority, to those of `recipients` that have no copy and are not reported
+    /// as delivered. Without `not_through`, it avoids the provider that has accepted the message, if the chain has
+    /// another. The audit log gets no entry. After an `Error`, the call can be retried.
+    pub(crate) async fn resend_to(
+        &self,
+        first: &MessageStatus,
+        recipients: &[RecipientIndex],
+        not_through: Option<&ProviderName>,
+    ) -> Result<Result<MessageId, ResendSkip>, Error> {
+        let candidates = [Candidate { first, recipients: recipients.to_vec() }];
+        let terms = CopyTerms { not_through, priority: None, dry_run: false };
+        let result = Box::pin(self.send_copies(&candidates, terms)).await?.pop().ok_or_else(Error::panicked)?;
+        Ok(result.map(|copy| copy.id))
+    }
+
+    /// Sends a copy of each of these different messages, and returns the result of each, in their order. All their
+    /// contents are in memory together.
+    pub(super) async fn send_copies(
+        &self,
+        candidates: &[Candidate<'_>],
+        terms: CopyTerms<'_>,
+    ) -> Result<Vec<Result<SentCopy, ResendSkip>>, Error> {
+        let mut results = BTreeMap::new();
+        let mut open = candidates.to_vec();
+        // A candidate stays open only if another copy has taken some of its recipients, so this ends.
+        while !open.is_empty() {
+            let chosen = self.choose_recipients(&open, &mut results).await?;
+            if !chosen.is_empty() {
+                Box::pin(self.send_chosen(&chosen, terms, &mut results)).await?;
+            }
+            open.retain(|candidate| !results.contains_key(&candidate.first.id));
+        }
+        Ok(candidates.iter().filter_map(|candidate| results.remove(&candidate.first.id)).collect())
+    }
+
+    /// The candidates with those of their recipients that may get a copy. The others get their result.
+    async fn choose_recipients<'a>(
+        &self,
+        candidates: &[Candidate<'a>],
+        results: &mut BTreeMap<MessageId, Result<SentCopy, ResendSkip>>,
+    ) -> Result<Vec<Candidate<'a>>, Error> {
+        let ids: Vec<MessageId> = candidates.iter().map(|candidate| candidate.first.id).collect();
+        let links = self.store.outbox.copy_links(&ids).await?;
+        let suppressed = self.suppressed_among(candidates).await?;
+        let mut chosen = Vec::new();
+        for candidate in candidates {
+            match candidate.allowed_recipients(&links, &suppressed) {
+                Ok(recipients) => chosen.push(Candidate { first: candidate.first, recipients }),
+                Err(skip) => {
+                    results.insert(candidate.first.id, Err(skip));
+                }
+            }
+        }
+        Ok(chosen)
+    }
+
+    async fn suppressed_among(&self, candidates: &[Candidate<'_>]) -> Result<Suppressed, Error> {
+        let mut by_client = BTreeMap::<ClientId, Vec<EmailAddress>>::new();
+        for Candidate { first, .. } in candidates {
+            by_client.entry(first.client.clone()).or_default().extend_from_slice(&first.recipients);
+        }
+        let mut suppressed = Suppressed::new();
+        for (client, addresses) in &by_client {
+            for addresses in addresses.chunks(SUPPRESSION_LOOKUPS) {
+                for entry in self.suppressions_of(client, addresses).await? {
+                    suppressed.insert((client.clone(), entry.address));
+                }
+            }
+        }
+        Ok(suppressed)
+    }
+
+    /// Makes the copies, and stores them in one commit. One that another copy rules out gets no result.
+    async fn send_chosen(
+        &self,
+        chosen: &[Candidate<'_>],
+        terms: CopyTerms<'_>,
+        results: &mut BTreeMap<MessageId, Result<SentCopy, ResendSkip>>,
+    ) -> Result<(), Error> {
+        let ids: Vec<MessageId> = chosen.iter().map(|candidate| candidate.first.id).collect();
+        let _memory = self.reserve_content(&ids).await?;
+        let contents = self.store.outbox.contents(&ids).await?;
+        let (mut copies, mut firsts) = (Vec::new(), Vec::new());
+        for (candidate, (first, content)) in chosen.iter().zip(contents) {
+            let copy = self.make_copy(candidate, content, terms).await?;
+            let recipients = candidate.recipients.clone();
+            results.insert(first, copy.clone().map(|copy| SentCopy { id: copy.message.id, recipients }));
+            if let Ok(copy) = copy
+                && !terms.dry_run
+            {
+                let new = NewMessage { idempotency: Some(copy_key(first, "", None)), ..copy };
+                copies.push(NewCopy {
+                    new,
+                    first,
+                    recipients: candidate.recipients.clone(),
+                    kind: CopyKind::Exclusive,
+                });
+                firsts.push(candidate.first);
+            }
+        }
+        let stored = self.intake.submit_copies(copies).await;
+        for (first, stored) in firsts.into_iter().zip(stored) {
+            match stored {
+                Ok(CopyResult::Stored { .. }) => None,
+                Ok(_) => results.remove(&first.id),
+                Err(error) => results.insert(first.id, Err(skip_of(refusal::of_intake(error, &first.client))?)),
+            };
+        }
+        Ok(())
+    }
+
+    async fn make_copy(
+        &self,
+        candidate: &Candidate<'_>,
+        content: Result<Message, StoreError>,
+        terms: CopyTerms<'_>,
+    ) -> Result<Result<NewMessage, ResendSkip>, Error> {
+        let message = match content {
+            Ok(message) => message,
+            Err(StoreError::Erased) => return Ok(Err(ResendSkip::Refused(ResendRefusal::ContentGone.to_string()))),
+            Err(error @ StoreError::ContentStoreUnavailable(_)) => return Err(error.into()),
+            Err(_) => return Ok(Err(ResendSkip::Unreadable)),
+        };
+        if message.sensitive {
+            return Ok(Err(ResendSkip::Sensitive));
+        }
+        if message.expire_at.is_some_and(|at| at <= self.store.outbox.clock().now()) {
+            return Ok(Err(ResendSkip::Expired));
+        }
+        let is_for_all = candidate.recipients.len() == candidate.first.recipients.len();
+        let options = CopyOptions {
+            recipients: if is_for_all {
+                CopyRecipients::All
+            } else {
+                CopyRecipients::Among(candidate.recipients.clone())
+            },
+            not_through: match terms.not_through {
+                Some(provider) => Some(NotThrough::Required(provider.clone())),
+                None => candidate.accepted_by().map(NotThrough::IfPossible),
+            },
+            priority: terms.priority.unwrap_or(message.priority),
+            expire_at: message.expire_at,
+        };
+        match self.check_copy(message, options).await {
+            Ok(copy) => Ok(Ok(copy)),
+            Err(error) => skip_of(error).map(Err),
+        }
+    }
+}
+
+impl Candidate<'_> {
+    /// Those of its recipients that may get a copy. If there are none, it fails with the reason for one of them.
+    fn allowed_recipients(
+        &self,
+        links: &CopyLinks,
+        suppressed: &Suppressed,
+    ) -> Result<Vec<RecipientIndex>, ResendSkip> {
+        if self.first.copy_of.is_some() {
+            return Err(ResendSkip::AlreadySent);
+        }
+        let (mut allowed, mut skips) = (Vec::new(), Vec::new());
+        for (index, recipient) in self.wanted() {
+            if is_delivered(&recipient) {
+                skips.push(ResendSkip::Delivered);
+            } else if links.conflict(self.first.id, CopyKind::Exclusive, &[index]).is_some() {
+                skips.push(ResendSkip::AlreadySent);
+            } else if recipient.state != RecipientState::Accepted {
+                // A retry may still send the first message to this recipient, but never to an accepted one.
+                skips.push(ResendSkip::NotAccepted);
+            } else if suppressed.contains(&(self.first.client.clone(), recipient.address.key())) {
+                skips.push(ResendSkip::Suppressed);
+            } else {
+                allowed.push(index);
+            }
+        }
+        if !allowed.is_empty() {
+            return Ok(allowed);
+        }
+        // That one recipient has the email does not say why the others get no copy.
+        Err(skips.into_iter().find(|skip| *skip != ResendSkip::Delivered).unwrap_or(ResendSkip::Delivered))
+    }
+
+    /// The provider that has accepted the message for the first of its recipients.
+    fn accepted_by(&self) -> Option<ProviderName> {
+        self.wanted().into_iter().find_map(|(_, recipient)| recipient.provider.cloned())
+    }
+
+    /// What is known about its recipients.
+    pub fn wanted(&self) -> Vec<(RecipientIndex, Recipient<'_>)> {
+        let all = (0..).map(RecipientIndex).zip(status::recipients(self.first));
+        all.filter(|(index, _)| self.recipients.contains(index)).collect()
+    }
+}
+
+/// Only somebody who has an email can complain about it or unsubscribe.
+fn is_delivered(recipient: &Recipient<'_>) -> bool {
+    use DeliveryEventKind::{Complained, Delivered, Unsubscribed};
+    recipient.delivery.is_some_and(|event| matches!(event.kind, Delivered | Complained | Unsubscribed))
+}
+
+/// A refusal concerns one message. Any other error ends the call.
+fn skip_of(error: Error) -> Result<ResendSkip, Error> {
+    match error {
+        Error::Resend(refusal) => Ok(ResendSkip::Refused(refusal.to_string())),
+        error => Err(error),
+    }
+}

@@ -1,0 +1,124 @@
+//! Stores copies of messages with their links, so that no recipient gets a second copy by mistake.
+//!
+//! Every process stores copies under one lock, and reads the links after it has the lock. Copies do not pass the commit
+//! queue or the express path, so they take nothing from new emails there.
+
+use std::collections::HashMap;
+
+use futures_util::future::try_join_all;
+
+use super::{
+    Outbox,
+    accept::{NewRow, StoredMessages, insert_unclaimed},
+    content,
+    copy_links::{self, CopyKind},
+};
+use crate::{
+    message::{MessageId, RecipientIndex},
+    store::{Accepted, LaneId, NewMessage, StoreError, database::transaction::COPIES},
+};
+
+/// A copy to store.
+pub(crate) struct NewCopy {
+    /// It must have an idempotency key, by which the link names it.
+    pub new: NewMessage,
+    pub first: MessageId,
+    /// The recipients of the first message that it is for.
+    pub recipients: Vec<RecipientIndex>,
+    pub kind: CopyKind,
+}
+
+/// What has become of a [`NewCopy`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CopyResult {
+    Stored {
+        id: MessageId,
+        lane: LaneId,
+    },
+    /// An equal request with the same key has stored this copy.
+    Duplicate(MessageId),
+    /// Another request with the same key has stored this copy.
+    KeyReused(MessageId),
+    /// An earlier copy for one of its recipients rules it out. `None` if retention has removed that one.
+    Conflict(Option<MessageId>),
+}
+
+/// The copies that were ruled out, each with the earlier one.
+type Conflicts = HashMap<MessageId, Option<MessageId>>;
+
+impl Outbox {
+    /// Stores copies of different messages, and returns the result of each, in their order. One transaction, and one
+    /// more statement if a key was used before.
+    pub(crate) async fn accept_copies(&self, copies: &[NewCopy]) -> Result<Vec<CopyResult>, StoreError> {
+        if copies.is_empty() {
+            return Ok(Vec::new());
+        }
+        let messages: Vec<&NewMessage> = copies.iter().map(|copy| &copy.new).collect();
+        let lanes = self.lanes_of(messages.clone()).await?;
+        let mut packing = Vec::new();
+        for new in &messages {
+            packing.push(self.pack(new.message.id, content::encode_message(&new.message)));
+        }
+        let contents = try_join_all(packing).await?;
+        let rows: Vec<NewRow<'_>> = (0..copies.len())
+            .map(|index| NewRow { new: messages[index], content: &contents[index], lane: lanes[index], claim: None })
+            .collect();
+        let (stored, conflicts) = self.database.general.repeat("accept", || self.commit_copies(copies, &rows)).await?;
+        self.statistics.count_accepted(stored.values().filter(|row| row.is_inserted).count());
+
+        let mut results = Vec::new();
+        for row in &rows {
+            let id = row.new.message.id;
+            results.push(match conflicts.get(&id) {
+                Some(earlier) => CopyResult::Conflict(*earlier),
+                None if stored.contains_key(&id.as_uuid()) => CopyResult::Stored { id, lane: row.lane },
+                None => self.resolve_copy(row).await?,
+            });
+        }
+        Ok(results)
+    }
+
+    /// Retrying it after a lost answer stores nothing twice.
+    async fn commit_copies(
+        &self,
+        copies: &[NewCopy],
+        rows: &[NewRow<'_>],
+    ) -> sqlx::Result<(StoredMessages, Conflicts)> {
+        let firsts: Vec<MessageId> = copies.iter().map(|copy| copy.first).collect();
+        let database = self.database.general.for_bytes(rows.iter().map(|row| row.content.row_bytes()).sum());
+        let lock = format!("select pg_advisory_xact_lock({COPIES});");
+        let mut tx = database.begin(&lock).await?;
+        let links = copy_links::read(&mut tx, &firsts).await?;
+
+        let (mut allowed, mut conflicts) = (Vec::new(), Conflicts::new());
+        for (copy, row) in copies.iter().zip(rows) {
+            let id = copy.new.message.id;
+            match links.conflict(copy.first, copy.kind, &copy.recipients) {
+                // An earlier try of this call may have stored the copy itself.
+                Some(link) if link.copy != Some(id) => {
+                    conflicts.insert(id, link.copy);
+                }
+                _ => allowed.push(*row),
+            }
+        }
+        let stored = insert_unclaimed(&mut tx, &allowed).await?;
+        let linked: Vec<&NewCopy> =
+            copies.iter().filter(|copy| stored.contains_key(&copy.new.message.id.as_uuid())).collect();
+        copy_links::insert(&mut tx, &linked).await?;
+        tx.commit().await?;
+        Ok((stored, conflicts))
+    }
+
+    /// The result for a copy that was not inserted, although no link rules it out.
+    async fn resolve_copy(&self, row: &NewRow<'_>) -> Result<CopyResult, StoreError> {
+        match self.resolve_repeats(&[row.new]).await?.pop().flatten() {
+            Some(Accepted::New) => Ok(CopyResult::Stored { id: row.new.message.id, lane: row.lane }),
+            Some(Accepted::Duplicate { id, .. }) => Ok(CopyResult::Duplicate(id)),
+            Some(Accepted::KeyReused { id }) => Ok(CopyResult::KeyReused(id)),
+            None => {
+                self.database.measure_clock().await?;
+                Err(StoreError::Unavailable("the clock or an idempotency key has changed; try again".into()))
+            }
+        }
+    }
+}
