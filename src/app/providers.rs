@@ -112,7 +112,7 @@ mod tests {
 
     #[test]
     fn each_state_has_its_label() {
-        let state = |health| ProviderState { health, mode: ProviderMode::On };
+        let state = |health| ProviderState { health, ..ProviderState::default() };
         assert_eq!(labels(&ProviderState::default()), (vec!["closed"], vec![]));
         for (mode, word) in [(ProviderMode::Off, "OFF"), (ProviderMode::Drain, "DRAIN")] {
             assert_eq!(labels(&ProviderState { mode, ..ProviderState::default() }), (vec!["closed"], vec![word]));

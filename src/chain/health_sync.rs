@@ -70,7 +70,7 @@ impl ManagedProviders {
         let times = ClockPair::now(&self.context.clock);
         if let Some(provider) = self.get(&state.provider) {
             let known = state.known.map(|time| times.moment_of(time));
-            provider.health.merge(known, state.mode, state.version, state.reenabled_at_version);
+            provider.health.merge(known, state.demotions, state.mode, state.version, state.reenabled_at_version);
         }
     }
 

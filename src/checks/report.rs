@@ -42,7 +42,7 @@ impl Report {
         // A provider that is in no chain must raise no alert.
         for (provider, record) in records.iter().filter(|(provider, _)| !chains_with(settings, provider).is_empty()) {
             let state = registry.provider(&ProviderName::new(provider)).unwrap_or_default();
-            let assessment = record.evidence.assess(&state.health, now);
+            let assessment = record.evidence.assess(&state.health, &state.demotions, now);
             self.log_change(provider, &assessment);
             states.insert(provider.as_str(), (state.mode, assessment.condition));
             let values =
@@ -67,8 +67,8 @@ impl Report {
             }
             return;
         };
-        // The chain logs the failures of emails.
-        if problem.source == ProblemSource::Emails {
+        // The chain logs the failures of emails, and a demotion is logged where it is decided.
+        if matches!(problem.source, ProblemSource::Emails | ProblemSource::Demotion) {
             return;
         }
         let current = (problem.summary.clone(), problem.at < Some(self.started_at));

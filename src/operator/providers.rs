@@ -8,8 +8,8 @@ use super::{Error, Operator};
 use crate::{
     delivery::StepResult,
     provider_health::{
-        Assessment, ChainCondition, CircuitState, ProblemSource, ProviderMode, ProviderStatus, UnavailableReason,
-        registry::rfc3339_rounded_up, with_cause,
+        Assessment, ChainCondition, CircuitState, Demotion, ProblemSource, ProviderMode, ProviderStatus,
+        UnavailableReason, registry::rfc3339_rounded_up, with_cause,
     },
     store::ProviderRecord,
 };
@@ -24,6 +24,8 @@ pub(crate) struct ProviderSummary {
     pub resting_until: Option<OffsetDateTime>,
     /// All reasons why it is not used; empty if there is none.
     pub reason: String,
+    /// The emails for which it comes behind the other providers. It is still used, so `reason` leaves them out.
+    pub demotions: Vec<Demotion>,
     pub assessment: Assessment,
     /// When it last accepted an email or a test email.
     pub accepted_at: Option<OffsetDateTime>,
@@ -86,7 +88,8 @@ impl ProviderSummary {
             circuit: state.known.circuit_state(now),
             resting_until: unavailable.map(|(_, until)| until),
             reason: reasons(state, now).join("; "),
-            assessment: record.evidence.assess(&state.known, now),
+            demotions: state.demotions.clone(),
+            assessment: record.evidence.assess(&state.known, &state.demotions, now),
             accepted_at: record.evidence.accepted_at,
             last_event_at: record.last_event_at,
             check: record.evidence.check,

@@ -3,7 +3,7 @@
 
 use time::{Duration, OffsetDateTime};
 
-use super::{ProviderHealth, ProviderMode, UnavailableReason, with_cause};
+use super::{Demotion, ProviderHealth, ProviderMode, UnavailableReason, with_cause};
 use crate::delivery::{HealthCause, Outcome, OutcomeClass, ProviderSignal, StepResult, named_enum};
 
 /// A failed email counts once the provider has accepted none for this long. So a busy provider that fails now and then
@@ -74,6 +74,8 @@ named_enum! {
         Emails = "emails",
         /// A test email, or its delivery.
         TestEmail = "test_email",
+        /// The delivery events, or their absence, for which it is demoted for all emails.
+        Demotion = "demotion",
     }
 }
 
@@ -141,13 +143,14 @@ pub struct Assessment {
 
 impl Evidence {
     /// Whether the provider works. `health` is what its circuit breaker and cooldowns know.
-    pub fn assess(&self, health: &ProviderHealth, now: OffsetDateTime) -> Assessment {
+    pub fn assess(&self, health: &ProviderHealth, demotions: &[Demotion], now: OffsetDateTime) -> Assessment {
         let problem = self
             .check_problem()
             .or_else(|| self.sandbox_problem())
             .or_else(|| self.test_email_problem())
             .or_else(|| self.email_problem(health, now))
-            .or_else(|| self.delivery_problem());
+            .or_else(|| self.delivery_problem())
+            .or_else(|| demotion_problem(demotions));
         let worked_at = self.worked_at();
         let condition = if problem.is_some() {
             Condition::Failing
@@ -288,6 +291,14 @@ impl Evidence {
     }
 }
 
+/// A provider that is demoted for some domains still works for the others.
+fn demotion_problem(demotions: &[Demotion]) -> Option<ProviderProblem> {
+    let demotion = demotions.iter().find(|demotion| demotion.scope.is_all())?;
+    let summary = format!("demoted for {}: {}", demotion.scope, demotion.evidence());
+    let at = Some(demotion.demoted_at);
+    Some(ProviderProblem { source: ProblemSource::Demotion, at, summary, reply: String::new() })
+}
+
 /// Describes a failed check by its stored cause, such as "TLS (certificate expired)". The step `login` is also the one
 /// request to an API, so it is named only if the credentials are the cause.
 fn check_summary(step_and_cause: &str) -> String {
@@ -384,7 +395,7 @@ mod tests {
                 _ => unreachable!("{what}"),
             }
         }
-        found.assess(&ProviderHealth::default(), at(1_000)).condition
+        found.assess(&ProviderHealth::default(), &[], at(1_000)).condition
     }
 
     #[test]
@@ -448,7 +459,7 @@ mod tests {
     fn a_provider_with_an_open_circuit_fails_whatever_its_check_says() {
         let found = Evidence { passed_at: Some(at(0)), ..Evidence::default() };
         let circuit = Some(OpenCircuit { until: at(5), reopened: 0 });
-        let problem = found.assess(&ProviderHealth { circuit, ..ProviderHealth::default() }, at(1)).problem;
+        let problem = found.assess(&ProviderHealth { circuit, ..ProviderHealth::default() }, &[], at(1)).problem;
         assert_eq!(problem.unwrap().summary, "emails fail: circuit is open");
     }
 }

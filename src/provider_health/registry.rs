@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use parking_lot::RwLock;
 use time::{Duration, OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::{ProviderHealth, ProviderMode, ProviderStatus, with_cause};
+use super::{Demotion, ProviderHealth, ProviderMode, ProviderStatus, with_cause};
 use crate::delivery::ProviderName;
 
 /// The state of one provider when it last changed.
@@ -17,6 +17,8 @@ pub struct ProviderState {
     pub health: ProviderHealth,
     /// The mode set by an operator.
     pub mode: ProviderMode,
+    /// The emails for which it comes behind the other providers.
+    pub demotions: Vec<Demotion>,
 }
 
 /// The states of all providers. Clones share them.
@@ -49,7 +51,11 @@ impl ProviderRegistry {
 
     /// Publishes the providers of other processes, in a process that has none of its own.
     pub fn publish_shared(&self, providers: &[ProviderStatus]) {
-        let state = |shared: &ProviderStatus| ProviderState { health: shared.known.clone(), mode: shared.mode };
+        let state = |shared: &ProviderStatus| ProviderState {
+            health: shared.known.clone(),
+            mode: shared.mode,
+            demotions: shared.demotions.clone(),
+        };
         let states = providers.iter().map(|shared| (shared.provider.clone(), state(shared))).collect();
         *self.states.write() = states;
     }
@@ -79,7 +85,7 @@ impl ProviderRegistry {
     /// Why a provider is unavailable, as text; `None` if it is available.
     pub fn unavailable_text(&self, provider: &ProviderName, now: OffsetDateTime) -> Option<String> {
         let states = self.states.read();
-        let ProviderState { health, mode } = states.get(provider)?;
+        let ProviderState { health, mode, .. } = states.get(provider)?;
         if let Some(reason) = mode.unavailable_reason() {
             return Some(reason.of(provider));
         }
@@ -124,12 +130,12 @@ mod tests {
 
     fn open(until: OffsetDateTime) -> ProviderState {
         let circuit = Some(OpenCircuit { until, reopened: 0 });
-        ProviderState { health: ProviderHealth { circuit, ..ProviderHealth::default() }, mode: ProviderMode::On }
+        ProviderState { health: ProviderHealth { circuit, ..ProviderHealth::default() }, ..ProviderState::default() }
     }
 
     fn cooling_down(reason: UnavailableReason, until: OffsetDateTime) -> ProviderState {
         let rest = Some(Cooldown { reason, until });
-        ProviderState { health: ProviderHealth { rest, ..ProviderHealth::default() }, mode: ProviderMode::On }
+        ProviderState { health: ProviderHealth { rest, ..ProviderHealth::default() }, ..ProviderState::default() }
     }
 
     #[test]

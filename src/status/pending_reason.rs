@@ -159,7 +159,7 @@ pub(super) mod tests {
     use super::*;
     use crate::{
         contract::to_proto,
-        provider_health::{OpenCircuit, ProviderHealth, ProviderMode, registry::ProviderState},
+        provider_health::{OpenCircuit, ProviderHealth, registry::ProviderState},
     };
 
     const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
@@ -183,7 +183,7 @@ pub(super) mod tests {
         registry.set_chain("default", vec![primary.clone()]);
         let circuit = until.map(|until| OpenCircuit { until, reopened: 0 });
         let health = ProviderHealth { circuit, ..ProviderHealth::default() };
-        registry.set(&primary, ProviderState { health, mode: ProviderMode::On });
+        registry.set(&primary, ProviderState { health, ..ProviderState::default() });
         registry
     }
 

@@ -21,7 +21,7 @@ use crate::{
     delivery::{HealthCause, ProviderName, ProviderSignal},
     message::{ClientId, Clock, Message, Priority},
     provider_health::{
-        HealthChange, ProviderHealth, ProviderMode, UnavailableReason,
+        Demotion, HealthChange, ProviderHealth, ProviderMode, UnavailableReason,
         registry::{ProviderRegistry, ProviderState},
     },
 };
@@ -98,8 +98,8 @@ impl HealthTracker {
         self.shared.state.lock().is_retired = true;
     }
 
-    /// The tracker for the same provider with other settings. Mode and cooldown stay. The settings may have repaired an
-    /// open circuit or a misconfiguration, so these are probed at once.
+    /// The tracker for the same provider with other settings. Mode, cooldown and demotions stay. The settings may have
+    /// repaired an open circuit or a misconfiguration, so these are probed at once.
     pub(super) fn successor(&self, settings: config::Provider) -> Self {
         let now = Instant::now();
         let TrackerInner { provider, context, state, .. } = &*self.shared;
@@ -112,6 +112,7 @@ impl HealthTracker {
         let next = Self::new(provider.clone(), settings, context.clone());
         let mut state = next.shared.state.lock();
         (state.version, state.mode, state.logged) = (before.version, before.mode, before.logged.clone());
+        state.demotions.clone_from(&before.demotions);
         // If the account is refused with these settings too, that is logged again.
         state.is_unconfirmed = health.misconfigured_until.is_some();
         state.unshared = before.unshared.clone();
@@ -242,6 +243,7 @@ impl HealthTracker {
     pub(in crate::chain) fn merge(
         &self,
         mut remote: ProviderHealth<Instant>,
+        demotions: Vec<Demotion>,
         mode: ProviderMode,
         version: i64,
         reenabled_at_version: i64,
@@ -272,6 +274,10 @@ impl HealthTracker {
         state.version = version;
         state.mode = mode;
         state.adopt(remote, self.shared.context.random, now);
+        if state.demotions != demotions && !state.is_retired {
+            state.demotions = demotions;
+            self.shared.register(&state);
+        }
         self.shared.publish(state, now);
     }
 }
@@ -318,6 +324,8 @@ impl TrackerInner {
         }
         let times = ClockPair::now(&self.context.clock);
         let health = health.map(|moment| times.time_of(moment));
-        self.context.registry.set(&self.provider, ProviderState { health, mode: state.mode });
+        self.context
+            .registry
+            .set(&self.provider, ProviderState { health, mode: state.mode, demotions: state.demotions.to_vec() });
     }
 }

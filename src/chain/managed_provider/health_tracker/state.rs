@@ -15,7 +15,7 @@ use crate::{
     config,
     delivery::{HealthCause, ProviderSignal},
     message::MessageId,
-    provider_health::{HealthChange, ProviderHealth, ProviderMode, UnavailableReason},
+    provider_health::{Demotion, HealthChange, ProviderHealth, ProviderMode, UnavailableReason},
 };
 
 /// When to ask again for a provider that an operator turned off.
@@ -31,6 +31,7 @@ pub(super) struct TrackerState {
     pub(super) deferrals: Deferrals,
     pub(super) unclear_refusals: UnclearRefusals,
     pub(super) mode: ProviderMode,
+    pub(super) demotions: Vec<Demotion>,
     /// The cause of each reason why the provider is unavailable.
     pub(super) causes: BTreeMap<UnavailableReason, HealthCause>,
     /// Whether the account is misconfigured only by what was found before this process read the provider's settings.
@@ -60,6 +61,7 @@ impl TrackerState {
             deferrals: Deferrals::default(),
             unclear_refusals: UnclearRefusals::default(),
             mode: ProviderMode::On,
+            demotions: Vec::new(),
             causes: BTreeMap::new(),
             is_unconfirmed: false,
             logged: LoggedHealth::HEALTHY,
