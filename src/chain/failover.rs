@@ -2,6 +2,7 @@
 //! decides what happens after the round.
 
 use std::{
+    borrow::Cow,
     collections::BTreeSet,
     convert::Infallible,
     sync::Arc,
@@ -14,13 +15,14 @@ use tower::Service;
 
 use super::{
     Chain, Offer, Proceed,
+    demotions::DemotedProviders,
     managed_provider::{ManagedProvider, admission::Permits, cooldown::Unavailable, health_tracker::CallContext},
 };
 use crate::{
     config::WhenBusy,
     delivery::{Attempt, HealthCause, OutcomeClass, ProviderName, ProviderSignal, Round, Skip, SkipEnd},
     message::{RecipientIndex, mime::MimeCache},
-    provider::{ConversionCache, MissingCapability, OtherRecipients, Submission},
+    provider::{ConversionCache, OtherRecipients, Submission},
     provider_health::UnavailableReason,
     telemetry,
 };
@@ -50,12 +52,15 @@ pub(super) struct FailoverRound {
     pub(super) chain: Chain,
     pub(super) offer: Offer,
     pub(super) provider_order: Vec<Arc<ManagedProvider>>,
+    pub(super) demoted: DemotedProviders,
+    /// The demoted provider whose trial this message is.
+    pub(super) trial_of: Option<ProviderName>,
     /// The recipients to offer to the next provider.
     pub(super) offered: Vec<RecipientIndex>,
     /// Providers that were skipped because of our own limits. They are asked if no other takes the message.
     busy: Vec<Arc<ManagedProvider>>,
     pub(super) round: Round,
-    conversion: ConversionCache,
+    pub(super) conversion: ConversionCache,
     mime: MimeCache,
 }
 
@@ -69,10 +74,11 @@ enum NextStep {
 
 impl FailoverRound {
     fn new(chain: Chain, offer: Offer) -> Self {
-        let provider_order = provider_order(&chain, &offer);
+        let demoted = DemotedProviders::of(&chain, &offer);
+        let provider_order = provider_order(&chain, &offer, &demoted);
         let (offered, busy, round) = (offer.open.clone(), Vec::new(), Round::default());
         let (conversion, mime) = (ConversionCache::default(), MimeCache::default());
-        Self { chain, offer, provider_order, offered, busy, round, conversion, mime }
+        Self { chain, offer, provider_order, demoted, trial_of: None, offered, busy, round, conversion, mime }
     }
 
     async fn run(mut self) -> Round {
@@ -82,6 +88,7 @@ impl FailoverRound {
         {
             self.skip(&first, "not in this chain", SkipEnd::Never);
         }
+        self.start_trial().await;
         if let NextStep::NextProvider = self.ask_in_order().await {
             self.wait_for_busy_providers().await;
         }
@@ -93,6 +100,12 @@ impl FailoverRound {
 
     async fn ask_in_order(&mut self) -> NextStep {
         for provider in self.provider_order.clone() {
+            // Our own limits are no reason to use a demoted provider.
+            if self.is_last_resort(provider.name())
+                && let NextStep::EndRound = self.wait_for_busy_providers().await
+            {
+                return NextStep::EndRound;
+            }
             loop {
                 match self.try_provider(&provider).await {
                     NextStep::SameProvider => {}
@@ -139,28 +152,36 @@ impl FailoverRound {
     }
 
     /// Whether the message goes to the next provider while this one is busy. Not if this one deferred the message or
-    /// may have it: our own limit is no reason to offer it to another.
+    /// may have it: our own limit is no reason to offer it to another. Nor if the message is its trial, or the next
+    /// one is demoted.
     fn skips_when_busy(&self, provider: &ManagedProvider) -> bool {
-        provider.when_busy() == WhenBusy::Next && self.offer.ask_first.as_ref() != Some(provider.name())
+        let name = provider.name();
+        let is_kept = self.offer.ask_first.as_ref() == Some(name) || self.trial_of.as_ref() == Some(name);
+        provider.when_busy() == WhenBusy::Next && !is_kept && !self.is_last_before_demoted(name)
     }
 
     /// Whether a provider can carry the message to the remaining recipients. If not, it is skipped.
     fn can_carry(&mut self, provider: &ManagedProvider) -> bool {
-        let missing = self.missing(provider, &self.offered, self.others(&self.offered));
-        missing.map(|missing| self.skip(provider.name(), missing, SkipEnd::Never)).is_none()
+        let reason = self.unfit_reason(provider, &self.offered, self.others(&self.offered));
+        reason.map(|reason| self.skip(provider.name(), reason, SkipEnd::Never)).is_none()
     }
 
-    /// What a provider lacks to carry the message to these recipients.
-    pub(super) fn missing(
+    /// Why a provider can never carry the message to these recipients.
+    pub(super) fn unfit_reason(
         &self,
         provider: &ManagedProvider,
         offered: &[RecipientIndex],
         others: OtherRecipients,
-    ) -> Option<MissingCapability> {
-        self.conversion.missing(&self.offer.message, provider.capabilities(), offered, others)
+    ) -> Option<String> {
+        if self.offer.avoids(provider.name()) {
+            return Some("this copy must go through another provider".to_owned());
+        }
+        let missing = self.conversion.missing(&self.offer.message, provider.capabilities(), offered, others);
+        missing.map(|missing| missing.to_string())
     }
 
     async fn ask(&mut self, provider: &Arc<ManagedProvider>, permits: Permits) -> NextStep {
+        self.note_demotions_before(provider.name());
         let open = self.round.still_open(&self.offer.open);
         let skipped = self.round.skipped_since_last_attempt().to_vec();
         let finished = &self.round.attempts;
@@ -236,7 +257,7 @@ impl FailoverRound {
             self.round.attempts.iter().filter_map(|attempt| attempt.provider.as_ref()).collect();
         self.provider_order
             .iter()
-            .filter(|provider| !self.chain.excludes(provider) && self.missing(provider, &open, others).is_none())
+            .filter(|provider| !self.chain.excludes(provider) && self.unfit_reason(provider, &open, others).is_none())
             .filter_map(|provider| match provider.health.admits(self.call_context(provider)) {
                 Ok(()) if asked.contains(provider.name()) => None,
                 Ok(()) => Some(provider.database_time(Instant::now())),
@@ -271,16 +292,17 @@ impl FailoverRound {
     }
 
     /// Asks the busy providers if no other took the message, beginning with the first that has a free slot.
-    async fn wait_for_busy_providers(&mut self) {
+    async fn wait_for_busy_providers(&mut self) -> NextStep {
         while !self.busy.is_empty() {
-            let Some((provider, permits)) = self.first_available().await else { return };
+            let Some((provider, permits)) = self.first_available().await else { break };
             self.busy.retain(|busy| busy.name() != provider.name());
             match self.ask(&provider, permits).await {
                 NextStep::SameProvider => self.busy.insert(0, provider),
                 NextStep::NextProvider => {}
-                NextStep::EndRound => return,
+                NextStep::EndRound => return NextStep::EndRound,
             }
         }
+        NextStep::NextProvider
     }
 
     /// Waits for all busy providers at once. Those that become unavailable are skipped.
@@ -310,8 +332,12 @@ impl FailoverRound {
     /// working failover must not hide a broken provider. A provider that an operator turned off is not broken; the next
     /// one then counts as the first.
     fn log_failover(&self, by: &ProviderName) {
-        let first = self.provider_order.iter().find(|provider| provider.name() == by || provider.health.is_on());
-        let Some(first) = first.filter(|first| first.name() != by && self.failed(first.name())) else { return };
+        let order = self.usual_order();
+        let first = order.iter().find(|provider| provider.name() == by || provider.health.is_on());
+        let Some(first) = first.filter(|first| first.name() != by) else { return };
+        if !self.failed(first.name()) && !self.is_last_resort(first.name()) {
+            return;
+        }
         telemetry::count_failover(&self.chain.name, first.name(), by);
         if first.health.note_failover() {
             tracing::warn!(
@@ -324,6 +350,14 @@ impl FailoverRound {
         }
     }
 
+    /// The order that the providers would have without demotions.
+    pub(super) fn usual_order(&self) -> Cow<'_, [Arc<ManagedProvider>]> {
+        if self.demoted.is_empty() {
+            return Cow::Borrowed(&self.provider_order);
+        }
+        Cow::Owned(provider_order(&self.chain, &self.offer, &DemotedProviders::default()))
+    }
+
     /// Whether a provider failed or was skipped in this round, other than for its capabilities or our own limits.
     fn failed(&self, provider: &ProviderName) -> bool {
         let asks_next = |class: OutcomeClass| class.asks_next() && class != OutcomeClass::UnfitHere;
@@ -334,11 +368,12 @@ impl FailoverRound {
     }
 }
 
-/// The order in which the providers are asked, each at most once: `ask_first`, then the chain's order for this message.
-/// With `ask_last` that order starts behind this provider, so that every provider is asked in some round even if two of
-/// them keep failing.
-fn provider_order(chain: &Chain, offer: &Offer) -> Vec<Arc<ManagedProvider>> {
+/// The order in which the providers are asked, each at most once: `ask_first`, then the chain's order for this message
+/// with the demoted providers at its end. With `ask_last` that order starts behind this provider, so that every
+/// provider is asked in some round even if two of them keep failing.
+fn provider_order(chain: &Chain, offer: &Offer, demoted: &DemotedProviders) -> Vec<Arc<ManagedProvider>> {
     let mut order: Vec<Arc<ManagedProvider>> = chain.provider_order(offer.message.id).cloned().collect();
+    order.sort_by_key(|provider| demoted.get(provider.name()).is_some());
     let is = |name: &Option<ProviderName>, provider: &Arc<ManagedProvider>| name.as_ref() == Some(provider.name());
     if let Some(last) = order.iter().position(|provider| is(&offer.ask_last, provider)) {
         order.rotate_left(last + 1);

@@ -2,6 +2,7 @@
 
 mod capacity;
 mod clock_pair;
+mod demotions;
 mod failover;
 mod health_sync;
 mod managed_provider;
@@ -25,6 +26,7 @@ use crate::{
     delivery::{Attempt, ProviderName, Skip},
     message::{Email, Message, MessageId, RecipientIndex},
     provider::{MissingCapability, missing_at_all},
+    provider_health::DemotionScope,
 };
 pub use capacity::{ChainCapacity, ReadyChain};
 use managed_provider::ManagedProvider;
@@ -38,7 +40,8 @@ pub type Chains = BTreeMap<String, Chain>;
 
 /// A named, ordered list of providers that messages are offered to. Clones are the same chain.
 ///
-/// Providers that share a position are ordered by weight, for each message anew.
+/// Providers that share a position are ordered by weight, for each message anew. Those that are demoted for a message
+/// come behind the others.
 ///
 /// An unavailable provider is skipped. A provider at one of our own limits is waited for until the deadline of the
 /// offer: the limit says nothing against the provider, and operators do not expect it to cause failover. With
@@ -152,10 +155,19 @@ pub struct Offer {
     /// Whether only `ask_first` may be asked: it may have the message, and the client does not want to risk a
     /// duplicate.
     pub only_first: bool,
+    /// Whether the message has an `expire_at`.
+    pub expires: bool,
     /// When the round must end.
     pub deadline: Instant,
     /// Records the steps of the round.
     pub attempt_log: Arc<dyn AttemptLog>,
+}
+
+impl Offer {
+    /// Whether the message is a copy that must not go through this provider.
+    fn avoids(&self, provider: &ProviderName) -> bool {
+        self.message.not_through.as_deref() == Some(provider.as_str())
+    }
 }
 
 /// Records the steps of a round before they are taken.
@@ -174,6 +186,9 @@ pub trait AttemptLog: Send + Sync {
 
     /// Called after each attempt, with all finished attempts of this round.
     fn after_attempt(&self, finished: &[Attempt]);
+
+    /// Records the message as the trial of a demoted provider. Returns false if it may not be that trial.
+    fn claim_trial<'a>(&'a self, provider: &'a ProviderName, scope: &'a DemotionScope) -> BoxFuture<'a, bool>;
 }
 
 /// Whether the next provider may be asked.

@@ -44,7 +44,7 @@ impl Chain {
     /// message gets a round that records why it waits.
     pub(super) fn claims_for(&self, provider: &ManagedProvider) -> bool {
         let has_alternative = || self.providers().any(|other| !other.delivers_nothing() && other.is_ready());
-        provider.is_ready() && !(provider.delivers_nothing() && has_alternative())
+        provider.is_ready() && !(provider.delivers_nothing() && has_alternative()) && !self.bypasses(provider)
     }
 }
 

@@ -32,7 +32,8 @@ use crate::{
     },
     provider::{Capabilities, Provider, Submission},
     provider_health::{
-        CircuitState, ProviderHealth, ProviderMode, ProviderStatus, registry::ProviderRegistry, with_cause,
+        CircuitState, DemotionScope, ProviderHealth, ProviderMode, ProviderStatus, registry::ProviderRegistry,
+        with_cause,
     },
 };
 
@@ -291,11 +292,16 @@ pub(super) fn shared(provider: &str, known: ProviderHealth, version: i64) -> Pro
 pub(super) struct MockAttemptLog {
     steps: Mutex<Vec<String>>,
     stop_before: Option<&'static str>,
+    grants_trials: bool,
 }
 
 impl MockAttemptLog {
     pub(super) fn stopping_before(provider: &'static str) -> Self {
         Self { stop_before: Some(provider), ..Self::default() }
+    }
+
+    pub(super) fn granting_trials() -> Self {
+        Self { grants_trials: true, ..Self::default() }
     }
 
     /// Each step as `finished / open / next`.
@@ -323,6 +329,11 @@ impl AttemptLog for MockAttemptLog {
         let last = finished.last().unwrap();
         self.steps.lock().push(format!("{} answered", last.provider.as_ref().unwrap()));
     }
+
+    fn claim_trial<'a>(&'a self, provider: &'a ProviderName, _: &'a DemotionScope) -> BoxFuture<'a, bool> {
+        self.steps.lock().push(format!("trial of {provider}"));
+        Box::pin(std::future::ready(self.grants_trials))
+    }
 }
 
 /// An offer of a message to this many recipients.
@@ -338,6 +349,7 @@ pub(super) fn offer_of(message: Message) -> Offer {
         ask_first: None,
         ask_last: None,
         only_first: false,
+        expires: false,
         deadline: Instant::now() + Duration::from_secs(3600),
         attempt_log: Arc::new(MockAttemptLog::default()),
     }

@@ -66,7 +66,7 @@ pub enum SkipEnd {
     At(OffsetDateTime),
     /// Nobody knows: an operator turned it off, or it is busy.
     Unknown,
-    /// Never for this message, which it cannot carry.
+    /// The message does not wait for it: it cannot carry the message, or a demotion has put another provider first.
     Never,
 }
 

@@ -10,11 +10,13 @@ use tokio_util::sync::CancellationToken;
 use super::{
     capacity::SendSlots,
     leases::{LeaseState, Leases},
+    trials::Trials,
 };
 use crate::{
     chain::{AttemptLog, Chain, Proceed},
     delivery::{Attempt, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Round, Skip, Verdict},
     message::RecipientIndex,
+    provider_health::DemotionScope,
     store::{Outbox, StatisticsStore},
 };
 
@@ -35,6 +37,7 @@ pub(super) enum StopReason {
 pub(super) struct LeasedAttemptLog {
     pub(super) outbox: Outbox,
     pub(super) statistics: StatisticsStore,
+    pub(super) trials: Arc<Trials>,
     pub(super) leases: Leases,
     pub(super) lease: Arc<LeaseState>,
     pub(super) chain: Chain,
@@ -145,6 +148,10 @@ impl AttemptLog for LeasedAttemptLog {
         }
         let mut steps = self.progress.0.lock();
         (steps.finished, steps.in_flight) = (finished.to_vec(), None);
+    }
+
+    fn claim_trial<'a>(&'a self, provider: &'a ProviderName, scope: &'a DemotionScope) -> BoxFuture<'a, bool> {
+        Box::pin(self.trials.claim(provider, scope, self.lease.lease.id))
     }
 }
 

@@ -16,6 +16,7 @@ mod poll_schedule;
 mod send;
 mod settler;
 mod suppression;
+mod trials;
 
 use std::{sync::Arc, time::Duration};
 
@@ -32,13 +33,16 @@ use crate::{
     telemetry,
 };
 
-pub use self::express::{Delivery, ExpressPath, ExpressReceiver, ExpressSlot};
 use self::{
     claim_loop::ClaimLoop,
     leases::{DatabaseOutage, Leases},
     obstacles::ObstacleTracker,
     send::Sender,
     settler::Settler,
+};
+pub use self::{
+    express::{Delivery, ExpressPath, ExpressReceiver, ExpressSlot},
+    trials::Trials,
 };
 
 /// The minimum time allowed for writing the last outcomes, even if the drain limit is shorter.
@@ -52,6 +56,8 @@ pub struct Dispatcher {
     pub suppressions: SuppressionList,
     /// Where attempts are counted.
     pub statistics: StatisticsStore,
+    /// Where the trials of demoted providers are claimed.
+    pub trials: Trials,
     /// The chains. After replacing them, notify the dispatcher.
     pub chains: Reloadable<Chains>,
     /// The policies, whose lists of recipients apply to each round.
@@ -92,6 +98,7 @@ impl Dispatcher {
             outbox: self.outbox.clone(),
             suppressions: self.suppressions.clone(),
             statistics: self.statistics.clone(),
+            trials: Arc::new(self.trials.clone()),
             chains: self.chains.clone(),
             policies: self.policies.clone(),
             retry: self.retry.clone(),

@@ -14,6 +14,7 @@ use super::{
     content_wait::Postponement,
     leases::{Leases, RenewalGuard},
     settler::{SendTiming, SettlerHandle},
+    trials::Trials,
 };
 use crate::{
     chain::{Chain, Chains, Offer, Reservation},
@@ -32,6 +33,7 @@ pub(super) struct Sender {
     pub(super) outbox: Outbox,
     pub(super) suppressions: SuppressionList,
     pub(super) statistics: StatisticsStore,
+    pub(super) trials: Arc<Trials>,
     pub(super) chains: Reloadable<Chains>,
     pub(super) policies: Reloadable<Policies>,
     pub(super) retry: RetryPolicy,
@@ -192,6 +194,7 @@ impl Sender {
             ask_first: claimed.ask_first.then(|| claimed.provider.clone()),
             ask_last: claimed.state.ask_last(&self.retry).cloned(),
             only_first: may_not_duplicate(&claimed),
+            expires: claimed.state.expire_at.is_some(),
             deadline: Instant::now() + self.round_timeout.min(window),
             attempt_log: attempt_log.clone(),
         };
@@ -266,6 +269,7 @@ impl Sender {
         LeasedAttemptLog {
             outbox: self.outbox.clone(),
             statistics: self.statistics.clone(),
+            trials: self.trials.clone(),
             leases: self.leases.clone(),
             lease: renewal.lease().clone(),
             chain: chain.clone(),

@@ -1,6 +1,7 @@
-//! Health of one provider: its circuit breaker, cooldowns and mode under one lock. Publishes, logs and shares changes.
-//! Our own rate and concurrency limits are not part of it.
+//! Health of one provider: its circuit breaker, cooldowns, demotions and mode under one lock. Publishes, logs and
+//! shares changes. Our own rate and concurrency limits are not part of it.
 
+mod demotions;
 mod permit;
 mod state;
 
@@ -275,6 +276,7 @@ impl HealthTracker {
         state.mode = mode;
         state.adopt(remote, self.shared.context.random, now);
         if state.demotions != demotions && !state.is_retired {
+            state.trial_pacing.retain(|scope, _| demotions.iter().any(|demotion| demotion.scope == *scope));
             state.demotions = demotions;
             self.shared.register(&state);
         }
@@ -324,8 +326,7 @@ impl TrackerInner {
         }
         let times = ClockPair::now(&self.context.clock);
         let health = health.map(|moment| times.time_of(moment));
-        self.context
-            .registry
-            .set(&self.provider, ProviderState { health, mode: state.mode, demotions: state.demotions.to_vec() });
+        let published = ProviderState { health, mode: state.mode, demotions: state.demotions.clone() };
+        self.context.registry.set(&self.provider, published);
     }
 }

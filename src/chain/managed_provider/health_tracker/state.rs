@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use tokio::time::Instant;
 
-use super::CallContext;
+use super::{CallContext, demotions::TrialPacing};
 use crate::{
     chain::managed_provider::{
         circuit_breaker::{BreakerCall, CallResult, CircuitBreaker, Generation},
@@ -15,7 +15,7 @@ use crate::{
     config,
     delivery::{HealthCause, ProviderSignal},
     message::MessageId,
-    provider_health::{Demotion, HealthChange, ProviderHealth, ProviderMode, UnavailableReason},
+    provider_health::{Demotion, DemotionScope, HealthChange, ProviderHealth, ProviderMode, UnavailableReason},
 };
 
 /// When to ask again for a provider that an operator turned off.
@@ -32,6 +32,7 @@ pub(super) struct TrackerState {
     pub(super) unclear_refusals: UnclearRefusals,
     pub(super) mode: ProviderMode,
     pub(super) demotions: Vec<Demotion>,
+    pub(super) trial_pacing: BTreeMap<DemotionScope, TrialPacing>,
     /// The cause of each reason why the provider is unavailable.
     pub(super) causes: BTreeMap<UnavailableReason, HealthCause>,
     /// Whether the account is misconfigured only by what was found before this process read the provider's settings.
@@ -62,6 +63,7 @@ impl TrackerState {
             unclear_refusals: UnclearRefusals::default(),
             mode: ProviderMode::On,
             demotions: Vec::new(),
+            trial_pacing: BTreeMap::new(),
             causes: BTreeMap::new(),
             is_unconfirmed: false,
             logged: LoggedHealth::HEALTHY,

@@ -1,0 +1,135 @@
+//! What demotions change in a round: the order of the providers, trials, and the entries in the history.
+//!
+//! A demoted provider is asked after the others and is never left out. So a chain whose other providers are down or
+//! demoted too works as it does without demotions.
+
+use std::sync::Arc;
+
+use tokio::time::Instant;
+
+use super::{Chain, Offer, failover::FailoverRound, managed_provider::ManagedProvider};
+use crate::{
+    delivery::{ProviderName, SkipEnd},
+    message::Priority,
+    provider_health::{Demotion, registry::rfc3339_rounded_up},
+};
+
+/// Of this many emails that a demotion moves, at most one is a trial.
+const EMAILS_PER_TRIAL: u32 = 10;
+
+/// The providers that are demoted for one message, each with its demotion.
+#[derive(Clone, Default)]
+pub(super) struct DemotedProviders(Vec<(Arc<ManagedProvider>, Demotion)>);
+
+impl DemotedProviders {
+    pub(super) fn of(chain: &Chain, offer: &Offer) -> Self {
+        let candidates = chain.providers().filter(|provider| !offer.avoids(provider.name()));
+        let demoted = candidates.filter_map(|provider| {
+            let demotion = provider.health.demotion_for(&offer.message.email, &offer.open)?;
+            Some((provider.clone(), demotion))
+        });
+        Self(demoted.collect())
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn get(&self, provider: &ProviderName) -> Option<&Demotion> {
+        self.0.iter().find(|(demoted, _)| demoted.name() == provider).map(|(_, demotion)| demotion)
+    }
+}
+
+impl Chain {
+    /// Whether another provider gets all the messages that this one would get.
+    pub(super) fn bypasses(&self, provider: &ManagedProvider) -> bool {
+        let takes_over = |other: &Arc<ManagedProvider>| {
+            other.is_ready() && !other.health.is_demoted_for_all() && !self.excludes(other)
+        };
+        provider.health.is_demoted_for_all() && self.providers().any(takes_over)
+    }
+}
+
+impl FailoverRound {
+    /// Whether the provider is demoted for this message, and another is not.
+    pub(super) fn is_last_resort(&self, provider: &ProviderName) -> bool {
+        self.demoted.get(provider).is_some() && self.demoted.0.len() < self.chain.providers().count()
+    }
+
+    /// Whether this provider is not demoted for the message, and the next one is.
+    pub(super) fn is_last_before_demoted(&self, provider: &ProviderName) -> bool {
+        let next = self.provider_order.iter().skip_while(|other| other.name() != provider).nth(1);
+        !self.is_last_resort(provider) && next.is_some_and(|next| self.is_last_resort(next.name()))
+    }
+
+    /// Makes the message the trial of a demoted provider, if one is due and the message suits it.
+    pub(super) async fn start_trial(&mut self) {
+        if self.offer.ask_first.is_some() || self.offer.ask_last.is_some() {
+            return;
+        }
+        for (provider, demotion) in self.demoted.clone().0 {
+            let first = self.provider_order.iter().find(|first| first.is_ready() && !self.chain.excludes(first));
+            let displaced = first.map(|first| first.name().clone()).filter(|first| first != provider.name());
+            let emails = provider.health.count_demoted_email(&demotion.scope);
+            // A message that goes to this provider anyway risks nothing.
+            let suits = displaced.is_none() || (emails >= EMAILS_PER_TRIAL && tolerates_trial(&self.offer));
+            if !suits || !self.claim_trial(&provider, &demotion).await {
+                continue;
+            }
+            provider.health.note_trial(&demotion.scope);
+            if let Some(displaced) = displaced {
+                let reason = format!("this email is a trial of {}, which is {}", provider.name(), describe(&demotion));
+                self.skip(&displaced, reason, SkipEnd::Never);
+                self.provider_order.sort_by_key(|other| other.name() != provider.name());
+            }
+            self.trial_of = Some(provider.name().clone());
+            return;
+        }
+    }
+
+    /// Claims a due trial, unless the provider would not get the message.
+    async fn claim_trial(&self, provider: &ManagedProvider, demotion: &Demotion) -> bool {
+        if !demotion.is_trial_due(provider.database_time(Instant::now())) {
+            return false;
+        }
+        self.conversion.prepare(&self.offer.message, provider.capabilities()).await;
+        let would_get_it = self.unfit_reason(provider, &self.offered, self.others(&self.offered)).is_none()
+            && !self.chain.excludes(provider)
+            && provider.health.admits(self.call_context(provider)).is_ok();
+        would_get_it
+            && provider.health.reserve_trial_claim(&demotion.scope)
+            && self.offer.attempt_log.claim_trial(provider.name(), &demotion.scope).await
+    }
+
+    /// Records the demoted providers that would have been asked before this one.
+    ///
+    /// These entries only explain the order. They have no end, since one would make the message wait for a provider
+    /// that may yet decline it in this round.
+    pub(super) fn note_demotions_before(&mut self, next: &ProviderName) {
+        if self.demoted.is_empty() {
+            return;
+        }
+        let usual_order = self.usual_order().into_owned();
+        for provider in usual_order.iter().map(|provider| provider.name()).take_while(|provider| *provider != next) {
+            let is_recorded = self.round.attempts.iter().any(|attempt| attempt.is_at(provider))
+                || self.round.skipped.iter().any(|skip| skip.provider == *provider);
+            if let Some(reason) = self.demoted.get(provider).filter(|_| !is_recorded).map(describe) {
+                self.skip(provider, reason, SkipEnd::Never);
+            }
+        }
+    }
+}
+
+/// Whether the message may be delayed or lost for a trial. A copy that avoids a provider was hit once already.
+fn tolerates_trial(offer: &Offer) -> bool {
+    let message = &offer.message;
+    message.priority != Priority::High && !message.sensitive && !offer.expires && message.not_through.is_none()
+}
+
+fn describe(demotion: &Demotion) -> String {
+    let since = rfc3339_rounded_up(demotion.demoted_at);
+    format!("demoted for {} since {since}: {}", demotion.scope, demotion.evidence())
+}
+
+#[cfg(test)]
+mod tests;

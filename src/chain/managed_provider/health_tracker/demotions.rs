@@ -1,0 +1,65 @@
+//! The demotions of one provider as this process knows them, and how often it asks for a trial.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::HealthTracker;
+use crate::{
+    message::{Email, RecipientIndex},
+    provider_health::{Demotion, DemotionScope},
+};
+
+/// The shortest time between two claims of a trial. A process may not know yet that another has claimed it.
+const CLAIM_INTERVAL: Duration = Duration::from_secs(1);
+
+/// What this process has done toward the next trial of one demotion.
+#[derive(Default)]
+pub(super) struct TrialPacing {
+    /// The emails in its scope since the last trial of this process.
+    emails: u32,
+    claimed_at: Option<Instant>,
+}
+
+impl HealthTracker {
+    /// The demotion that applies to one of the open recipients; of several, the one for all emails.
+    pub(in crate::chain) fn demotion_for(&self, email: &Email, open: &[RecipientIndex]) -> Option<Demotion> {
+        let applies = |demotion: &&Demotion| {
+            let mut recipients = open.iter().filter_map(|index| email.recipient(*index));
+            recipients.any(|recipient| demotion.scope.covers(email.from.address.domain(), recipient.address.domain()))
+        };
+        let state = self.shared.state.lock();
+        state.demotions.iter().filter(applies).min_by_key(|demotion| !demotion.scope.is_all()).cloned()
+    }
+
+    pub(in crate::chain) fn is_demoted_for_all(&self) -> bool {
+        self.shared.state.lock().demotions.iter().any(|demotion| demotion.scope.is_all())
+    }
+
+    /// Counts an email in the scope of a demotion. Returns how many there were since the last trial.
+    pub(in crate::chain) fn count_demoted_email(&self, scope: &DemotionScope) -> u32 {
+        let mut state = self.shared.state.lock();
+        let pacing = state.trial_pacing.entry(scope.clone()).or_default();
+        pacing.emails = pacing.emails.saturating_add(1);
+        pacing.emails
+    }
+
+    /// Returns whether the caller may claim the trial now. If so, no other caller may for a moment.
+    pub(in crate::chain) fn reserve_trial_claim(&self, scope: &DemotionScope) -> bool {
+        let now = Instant::now();
+        let mut state = self.shared.state.lock();
+        let pacing = state.trial_pacing.entry(scope.clone()).or_default();
+        if pacing.claimed_at.is_some_and(|at| now < at + CLAIM_INTERVAL) {
+            return false;
+        }
+        pacing.claimed_at = Some(now);
+        true
+    }
+
+    /// Records that an email of this process has become the trial.
+    pub(in crate::chain) fn note_trial(&self, scope: &DemotionScope) {
+        if let Some(pacing) = self.shared.state.lock().trial_pacing.get_mut(scope) {
+            pacing.emails = 0;
+        }
+    }
+}

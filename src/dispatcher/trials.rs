@@ -1,0 +1,31 @@
+//! Claims the trials of demoted providers for clients' messages.
+
+use crate::{
+    config::{Reloadable, Settings},
+    delivery::ProviderName,
+    message::MessageId,
+    provider_health::DemotionScope,
+    store::Cluster,
+};
+
+/// Decides for all processes which message is a trial.
+#[derive(Clone)]
+pub struct Trials {
+    /// Where the demotions are stored.
+    pub cluster: Cluster,
+    /// The settings, which say whether there are test emails.
+    pub settings: Reloadable<Settings>,
+}
+
+impl Trials {
+    /// Whether the message has become the trial. Where a test email can be the trial, no client's message is risked.
+    pub(super) async fn claim(&self, provider: &ProviderName, scope: &DemotionScope, message_id: MessageId) -> bool {
+        if scope.is_all() && self.settings.get().checks.to.is_some() {
+            return false;
+        }
+        self.cluster.claim_trial(provider, scope, message_id).await.unwrap_or_else(|error| {
+            tracing::debug!(provider = provider.as_str(), %error, "a trial was not claimed; a later message tries again");
+            false
+        })
+    }
+}
