@@ -334,6 +334,34 @@ groups:
             chain, or wait if there is none.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderproviderdown
 
+      # New emails go to the next provider, but those that this one has accepted need a decision. Only a provider that
+      # is in a chain has a condition.
+      - alert: PostriderProviderDemoted
+        expr: |
+          max by (job, provider, reason) (postrider_provider_demotions{scope="all"}) > 0
+          and on (job, provider) postrider_provider_condition
+          unless on (job, provider) postrider_provider_out{reason="OFF"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: Provider {{ $labels.provider }} accepts emails and may not deliver them
+          description: >-
+            It is demoted for all emails ({{ $labels.reason }}). Those that it has accepted may have to be sent again.
+          runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderproviderdemoted
+
+      - alert: PostriderDemotedForDomain
+        expr: |
+          max by (job, provider, scope, reason) (postrider_provider_demotions{scope!="all"}) > 0
+          and on (job, provider) postrider_provider_condition
+          unless on (job, provider) postrider_provider_out{reason="OFF"} == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: Provider {{ $labels.provider }} does not deliver the emails of some domains
+          description: >-
+            It is demoted for them ({{ $labels.reason }}). Those that it has accepted may have to be sent again.
+          runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderdemotedfordomain
+
       # Every provider fails now and then, and the next one takes over. One email in twenty for a quarter of an hour
       # costs time, money or reputation.
       - alert: PostriderFailingOver

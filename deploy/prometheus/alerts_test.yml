@@ -694,6 +694,55 @@ tests:
                 Its checks, emails or test emails fail. It may not take over when another provider fails.
               runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderproviderfailing
 
+  # The other two providers are off and in no chain.
+  - name: PostriderProviderDemoted and PostriderDemotedForDomain
+    interval: 1m
+    input_series:
+      - series: 'postrider_provider_demotions{job="postrider", provider="primary", scope="all", reason="SILENT"}'
+        values: 0x9 1x10
+      - series: 'postrider_provider_demotions{job="postrider", provider="primary", scope="recipient_domain", reason="IP"}'
+        values: 0x4 2x15
+      - series: 'postrider_provider_condition{job="postrider", provider="primary", state="working"}'
+        values: 1x9 0x10
+      - series: 'postrider_provider_demotions{job="postrider", provider="old", scope="all", reason="ACCOUNT"}'
+        values: 1x20
+      - series: 'postrider_provider_condition{job="postrider", provider="old", state="working"}'
+        values: 0x20
+      - series: 'postrider_provider_out{job="postrider", provider="old", reason="OFF"}'
+        values: 1x20
+      - series: 'postrider_provider_demotions{job="postrider", provider="spare", scope="all", reason="SILENT"}'
+        values: 1x20
+    alert_rule_test:
+      - alertname: PostriderDemotedForDomain
+        eval_time: 4m
+      - alertname: PostriderProviderDemoted
+        eval_time: 9m
+      - alertname: PostriderDemotedForDomain
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels:
+              job: postrider
+              provider: primary
+              scope: recipient_domain
+              reason: IP
+              severity: warning
+            exp_annotations:
+              summary: Provider primary does not deliver the emails of some domains
+              description: It is demoted for them (IP). Those that it has accepted may have to be sent again.
+              runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderdemotedfordomain
+      - alertname: PostriderProviderDemoted
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels:
+              job: postrider
+              provider: primary
+              reason: SILENT
+              severity: critical
+            exp_annotations:
+              summary: Provider primary accepts emails and may not deliver them
+              description: It is demoted for all emails (SILENT). Those that it has accepted may have to be sent again.
+              runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderproviderdemoted
+
   # Nothing shows that the backup works. The other chains have two working providers, and only one provider.
   - name: PostriderNoSecondProvider
     interval: 1m

@@ -9,11 +9,11 @@ use crate::{
     chain::{ConfiguredProvider, ManagedProviders},
     config::{self, ApiProvider, ApiService, Changes, ProviderKind, Settings},
     content_store::ContentStore,
-    delivery::ProviderName,
+    delivery::{EventCause, ProviderName},
     message::Clock,
     provider::{self, registry::BuildError},
     provider_health::{
-        CircuitState, ProviderMode, UnavailableReason,
+        CircuitState, Demotion, DemotionReason, DemotionScope, ProviderMode, UnavailableReason,
         registry::{ProviderRegistry, ProviderState},
     },
     store::Cluster,
@@ -91,7 +91,33 @@ fn provider_gauges(provider: ProviderName, state: &ProviderState, now: OffsetDat
         ("DRAIN", state.mode == ProviderMode::Drain),
     ];
     let circuit = CircuitState::ALL.map(|each| (each.label(), each == circuit));
-    ProviderGauges { provider, circuit: circuit.to_vec(), out: out.to_vec() }
+    ProviderGauges {
+        provider,
+        circuit: circuit.to_vec(),
+        out: out.to_vec(),
+        demotions: demotion_counts(&state.demotions),
+    }
+}
+
+/// Domains are no labels, since there can be very many.
+fn demotion_counts(demotions: &[Demotion]) -> Vec<(&'static str, &'static str, u64)> {
+    let reasons = EventCause::ALL.map(DemotionReason::Cause).into_iter().chain([DemotionReason::Silent]);
+    let mut counts = Vec::new();
+    for reason in reasons {
+        for scope in ["all", "sender_domain", "recipient_domain"] {
+            let matches = |demotion: &&Demotion| demotion.reason == reason && scope_label(&demotion.scope) == scope;
+            counts.push((scope, reason.as_str(), demotions.iter().filter(matches).count() as u64));
+        }
+    }
+    counts
+}
+
+fn scope_label(scope: &DemotionScope) -> &'static str {
+    match (&scope.recipient_domain, &scope.sender_domain) {
+        (Some(_), _) => "recipient_domain",
+        (None, Some(_)) => "sender_domain",
+        (None, None) => "all",
+    }
 }
 
 #[cfg(test)]
@@ -108,6 +134,21 @@ mod tests {
         assert_eq!((gauges.circuit.len(), gauges.out.len()), (3, 7), "labels that do not apply are exported too");
         let so = |all: Vec<(&'static str, bool)>| all.into_iter().filter(|(_, is_so)| *is_so).map(|(word, _)| word);
         (so(gauges.circuit).collect(), so(gauges.out).collect())
+    }
+
+    #[test]
+    fn demotions_are_counted_by_scope_and_reason() {
+        let demotion = |recipient_domain: Option<&str>, reason| {
+            let scope = DemotionScope { recipient_domain: recipient_domain.map(str::to_owned), sender_domain: None };
+            Demotion::new(scope, reason, NOW, std::time::Duration::ZERO)
+        };
+        let ip = DemotionReason::Cause(EventCause::Ip);
+        let demotions =
+            [demotion(None, DemotionReason::Silent), demotion(Some("a.example"), ip), demotion(Some("b.example"), ip)];
+        let mut counts = demotion_counts(&demotions);
+        assert_eq!(counts.len(), 12, "labels that do not apply are exported too");
+        counts.retain(|(.., count)| *count > 0);
+        assert_eq!(counts, [("recipient_domain", "IP", 2), ("all", "SILENT", 1)]);
     }
 
     #[test]

@@ -9,7 +9,7 @@ use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
     output::{Format, cell, table},
-    providers::time_to_second,
+    providers::{demotion_json, demotions_table, time_to_second},
     send::PriorityWord,
     status::{or_null, strip, time, word},
 };
@@ -129,7 +129,7 @@ fn whole_seconds(duration: Duration) -> String {
     humantime::format_duration(Duration::from_secs(duration.as_secs().max(1))).to_string()
 }
 
-/// Show the messages by status, and the deliveries and bounces of the last 7 days.
+/// Show the messages by status, the deliveries and bounces of the last 7 days, and demoted providers.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -165,7 +165,8 @@ fn overview_json(overview: &GetOverviewResponse) -> Value {
         overview.oldest_due.iter().map(|one| (oldest_priority(one).to_owned(), oldest_age(one).as_secs_f64().into()));
     let (counts, oldest): (Map<String, Value>, Map<String, Value>) = (counts.collect(), oldest.collect());
     let deliveries = overview.deliveries.as_ref().map(deliveries_json);
-    json!({ "messages": counts, "oldest_due_seconds": oldest, "deliveries": deliveries })
+    let demotions: Value = overview.demotions.iter().map(demotion_json).collect();
+    json!({ "messages": counts, "oldest_due_seconds": oldest, "deliveries": deliveries, "demotions": demotions })
 }
 
 fn kind(count: &DeliveryCount) -> &'static str {
@@ -214,6 +215,7 @@ fn overview_text(overview: &GetOverviewResponse) -> String {
     let oldest = overview.oldest_due.iter().map(|one| [oldest_priority(one).to_owned(), due(one)]);
     let mut parts = vec![table(["STATUS", "MESSAGES"], counts), table(["PRIORITY", "OLDEST DUE FOR"], oldest)];
     parts.extend(overview.deliveries.as_ref().map(deliveries_text));
+    parts.extend(demotions_table(overview.demotions.iter()));
     parts.join("\n")
 }
 
@@ -231,7 +233,7 @@ mod tests {
         let overview = GetOverviewResponse {
             counts: vec![StatusCount { status: Status::SuccessSent.into(), count: 7 }],
             oldest_due: vec![oldest(Priority::High, 0), oldest(Priority::Bulk, 75)],
-            deliveries: None,
+            ..GetOverviewResponse::default()
         };
         let expected = "\
 STATUS        MESSAGES

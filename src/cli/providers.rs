@@ -10,8 +10,8 @@ use super::{
     status::{or_null, strip, time},
 };
 use crate::proto::v1::{
-    ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain, ProviderCondition, ProviderMode,
-    ProviderTest, SetProviderModeRequest, TestProviderRequest, TestStep,
+    EventCause, ListProvidersRequest, ListProvidersResponse, Provider, ProviderChain, ProviderCondition,
+    ProviderDemotion, ProviderMode, ProviderTest, SetProviderModeRequest, TestProviderRequest, TestStep,
 };
 
 /// Show the state of each provider, test providers, or turn one off or on.
@@ -72,7 +72,7 @@ impl TestEmailOptions {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum ModeWord {
-    /// In use. The provider is tried at once, even if it was unavailable.
+    /// In use. The provider is tried at once, even if it was unavailable or demoted.
     On,
     /// Not called. Calls in progress are completed.
     Off,
@@ -186,11 +186,42 @@ fn provider_json(provider: &Provider, chains: &[ProviderChain]) -> Value {
         "checked_at": or_null(time(provider.checked_at)),
         "last_event_at": or_null(time(provider.last_event_at)),
         "problem": problem,
+        "demotions": provider.demotions.iter().map(demotion_json).collect::<Value>(),
         "chains": chains.iter().filter(has_it).map(chain).collect::<Value>(),
     })
 }
 
-/// The providers, then their problems, then the chains.
+pub(super) fn demotion_json(demotion: &ProviderDemotion) -> Value {
+    let cause = Some(demotion.cause()).filter(|cause| *cause != EventCause::Unspecified);
+    json!({
+        "provider": demotion.provider,
+        "recipient_domain": or_null(demotion.recipient_domain.clone()),
+        "sender_domain": or_null(demotion.sender_domain.clone()),
+        "cause": cause.map(|cause| strip(cause.as_str_name(), "EVENT_CAUSE_")),
+        "evidence": demotion.evidence,
+        "hit_since": or_null(time(demotion.hit_since)),
+        "demoted_at": or_null(time(demotion.demoted_at)),
+        "next_trial_at": or_null(time(demotion.next_trial_at)),
+    })
+}
+
+/// `None` if there are no demotions.
+pub(super) fn demotions_table<'a>(demotions: impl Iterator<Item = &'a ProviderDemotion>) -> Option<String> {
+    let row = |demotion: &ProviderDemotion| {
+        [
+            demotion.provider.clone(),
+            cell(&demotion.scope),
+            time_to_second(demotion.demoted_at),
+            time_to_second(demotion.hit_since),
+            cell(&demotion.evidence),
+        ]
+    };
+    let mut rows = demotions.map(row).peekable();
+    rows.peek()?;
+    Some(table(["PROVIDER", "DEMOTED FOR", "SINCE", "EMAILS HIT SINCE", "EVIDENCE"], rows))
+}
+
+/// The providers, then their problems and demotions, then the chains.
 fn providers_text(shown: &ListProvidersResponse) -> String {
     let row = |provider: &Provider| {
         let Provider { name, kind, reason, .. } = provider;
@@ -222,7 +253,9 @@ fn providers_text(shown: &ListProvidersResponse) -> String {
         true => String::new(),
         false => table(["CHAIN", "WORKING SECOND PROVIDER", "KNOWN TO WORK"], shown.chains.iter().map(chain_row)),
     };
-    let parts = [table(heads, shown.providers.iter().map(row)), problems.collect(), chains];
+    let demotions =
+        demotions_table(shown.providers.iter().flat_map(|provider| &provider.demotions)).unwrap_or_default();
+    let parts = [table(heads, shown.providers.iter().map(row)), problems.collect(), demotions, chains];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
 }
 
@@ -274,6 +307,30 @@ CHAIN    WORKING SECOND PROVIDER  KNOWN TO WORK
 default  no                       primary
 ";
         assert_eq!(providers_text(&ListProvidersResponse { providers, chains: vec![chain] }), expected);
+    }
+
+    #[test]
+    fn a_demotion_is_printed_with_its_scope_times_and_evidence() {
+        let at = |seconds: i64| Some(prost_types::Timestamp { seconds: 1_796_126_400 + seconds, nanos: 0 });
+        let demotion = ProviderDemotion {
+            provider: "primary".into(),
+            scope: "emails to example.net".into(),
+            recipient_domain: "example.net".into(),
+            cause: EventCause::Ip.into(),
+            evidence: "3 addresses were blocked".into(),
+            hit_since: at(0),
+            demoted_at: at(60),
+            ..ProviderDemotion::default()
+        };
+        let provider = Provider { demotions: vec![demotion], ..provider("primary", ProviderCondition::Working) };
+        let json = &provider_json(&provider, &[])["demotions"][0];
+        assert_eq!((&json["cause"], &json["recipient_domain"]), (&json!("IP"), &json!("example.net")));
+        let expected = "
+PROVIDER  DEMOTED FOR            SINCE                 EMAILS HIT SINCE      EVIDENCE
+primary   emails to example.net  2026-12-01T12:01:00Z  2026-12-01T12:00:00Z  3 addresses were blocked
+";
+        let text = providers_text(&ListProvidersResponse { providers: vec![provider], chains: Vec::new() });
+        assert!(text.ends_with(expected), "{text}");
     }
 
     #[test]

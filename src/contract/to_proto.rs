@@ -58,6 +58,7 @@ pub(crate) fn overview(counts: &[(Status, u64)], oldest_due: &[(Priority, Durati
         counts: counts.iter().map(count).collect(),
         oldest_due: oldest_due.iter().map(oldest).collect(),
         deliveries: None,
+        demotions: Vec::new(),
     }
 }
 

@@ -366,7 +366,7 @@ mod tests {
     use crate::{
         delivery::{OutcomeScope, Verdict},
         message::RecipientIndex,
-        provider_health::OpenCircuit,
+        provider_health::{DemotionReason, DemotionScope, OpenCircuit},
     };
 
     fn at(seconds: i64) -> OffsetDateTime {
@@ -452,6 +452,16 @@ mod tests {
             ("TLS (certificate expired)", "the check failed at TLS (certificate expired)"),
         ] {
             assert_eq!(check_summary(cause), expected);
+        }
+    }
+
+    #[test]
+    fn a_provider_that_accepts_emails_fails_if_it_is_demoted_for_all_of_them() {
+        let found = Evidence { accepted_at: Some(at(1)), ..Evidence::default() };
+        for (domain, expected) in [(None, Condition::Failing), (Some("example.net".to_owned()), Condition::Working)] {
+            let scope = DemotionScope { recipient_domain: domain, sender_domain: None };
+            let demotion = Demotion::new(scope, DemotionReason::Silent, at(0), std::time::Duration::ZERO);
+            assert_eq!(found.assess(&ProviderHealth::default(), &[demotion], at(2)).condition, expected);
         }
     }
 

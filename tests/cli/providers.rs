@@ -19,7 +19,7 @@ async fn providers_are_shown_and_turned_off_and_on() {
     let expected = json!([{
         "name": "gateway", "kind": "http", "mode": "off", "circuit": "closed", "resting_until": null,
         "reason": "provider gateway is turned off by an operator", "condition": "unknown", "worked_at": null,
-        "accepted_at": null, "checked_at": null, "last_event_at": null, "problem": null,
+        "accepted_at": null, "checked_at": null, "last_event_at": null, "problem": null, "demotions": [],
         "chains": [{ "name": "default", "has_second_provider": false }],
     }]);
     assert_eq!(told, expected);

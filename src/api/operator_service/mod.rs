@@ -246,7 +246,10 @@ impl OperatorService for OperatorApi {
         let (counts, oldest_due) =
             tokio::try_join!(self.context.store.outbox.counts(), self.context.store.outbox.oldest_due())?;
         let deliveries = Some(overview::deliveries(&self.operator().deliveries().await?));
-        Ok(Response::new(pb::GetOverviewResponse { deliveries, ..to_proto::overview(&counts, &oldest_due) }))
+        let states = self.context.store.cluster.provider_states().await?;
+        let demotions =
+            states.iter().flat_map(|state| providers::demotions(state.provider.as_str(), &state.demotions)).collect();
+        Ok(Response::new(pb::GetOverviewResponse { deliveries, demotions, ..to_proto::overview(&counts, &oldest_due) }))
     }
 
     async fn list_providers(&self, request: Request<pb::ListProvidersRequest>) -> Reply<pb::ListProvidersResponse> {

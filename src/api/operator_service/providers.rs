@@ -5,7 +5,7 @@ use crate::{
     delivery::{CheckStep, StepResult},
     operator::{ProviderSummary, ProviderTest},
     proto::v1 as pb,
-    provider_health::{ChainCondition, Condition},
+    provider_health::{ChainCondition, Condition, Demotion, DemotionReason},
 };
 
 pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
@@ -20,6 +20,7 @@ pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
         seen_at: problem.at.map(to_proto::timestamp),
     });
     pb::Provider {
+        demotions: demotions(&summary.name, &summary.demotions),
         name: summary.name,
         kind: summary.kind,
         mode: to_proto::mode(summary.mode).into(),
@@ -33,6 +34,24 @@ pub(super) fn provider(summary: ProviderSummary) -> pb::Provider {
         problem,
         last_event_at: summary.last_event_at.map(to_proto::timestamp),
     }
+}
+
+pub(super) fn demotions(provider: &str, demotions: &[Demotion]) -> Vec<pb::ProviderDemotion> {
+    let convert = |demotion: &Demotion| pb::ProviderDemotion {
+        provider: provider.to_owned(),
+        scope: demotion.scope.to_string(),
+        recipient_domain: demotion.scope.recipient_domain.clone().unwrap_or_default(),
+        sender_domain: demotion.scope.sender_domain.clone().unwrap_or_default(),
+        cause: match demotion.reason {
+            DemotionReason::Silent => pb::EventCause::Unspecified.into(),
+            DemotionReason::Cause(cause) => to_proto::event_cause(cause).into(),
+        },
+        evidence: demotion.evidence(),
+        hit_since: Some(to_proto::timestamp(demotion.since)),
+        demoted_at: Some(to_proto::timestamp(demotion.demoted_at)),
+        next_trial_at: Some(to_proto::timestamp(demotion.next_trial_at)),
+    };
+    demotions.iter().map(convert).collect()
 }
 
 pub(super) fn chain(chain: ChainCondition) -> pb::ProviderChain {

@@ -147,6 +147,8 @@ pub struct ProviderGauges {
     pub circuit: Vec<(&'static str, bool)>,
     /// Each reason not to use a provider, with whether it applies.
     pub out: Vec<(&'static str, bool)>,
+    /// Each kind of scope with each reason, and how many such demotions the provider has.
+    pub demotions: Vec<(&'static str, &'static str, u64)>,
 }
 
 /// Records the outcome and the duration of an attempt.
@@ -177,7 +179,7 @@ pub fn count_failover(chain: &str, failed: &ProviderName, by: &ProviderName) {
 /// Exports the state of each provider. What does not apply is exported as zero, so that an alert can tell it from
 /// missing data.
 pub fn observe_providers(figures: impl Fn() -> Vec<ProviderGauges> + Clone + Send + Sync + 'static) {
-    let circuits = figures.clone();
+    let (circuits, demotions) = (figures.clone(), figures.clone());
     let description = "The state of each provider's circuit breaker: 1 for the current one.";
     gauge_by("postrider.provider.circuit", description, "{provider}", move || {
         circuits().into_iter().flat_map(|gauges| applying(named(&gauges.provider), "state", gauges.circuit))
@@ -185,6 +187,14 @@ pub fn observe_providers(figures: impl Fn() -> Vec<ProviderGauges> + Clone + Sen
     let description = "Why a provider is not used: 1 for each reason that applies.";
     gauge_by("postrider.provider.out", description, "{provider}", move || {
         figures().into_iter().flat_map(|gauges| applying(named(&gauges.provider), "reason", gauges.out))
+    });
+    let description = "The demotions of each provider, by what they apply to and why.";
+    gauge_by("postrider.provider.demotions", description, "{demotion}", move || {
+        demotions().into_iter().flat_map(|ProviderGauges { provider, demotions, .. }| {
+            demotions.into_iter().map(move |(scope, reason, count)| {
+                (count, [named(&provider), KeyValue::new("scope", scope), KeyValue::new("reason", reason)])
+            })
+        })
     });
 }
 
