@@ -9,6 +9,7 @@ mod large;
 mod limits;
 mod messages;
 mod overview;
+mod recipient_filter;
 mod refusals;
 mod search;
 mod selection;

@@ -241,12 +241,25 @@ async fn page_tokens_that_are_invalid_or_of_another_list_are_refused() {
         tag: "a\0b".into(),
         accepted_after: Some(Timestamp { seconds: i64::MAX, nanos: 0 }),
         last_outcome: -1,
+        recipient_domain: "ada@example.org".into(),
+        delivery: 8,
+        cause: 9,
         ..Default::default()
     };
     let request = ListMessagesRequest { filter: Some(filter), ..Default::default() };
     let status = operator.list_messages(request).await.expect_err("refused");
     let fields: BTreeSet<String> = wrong_fields(&status).into_iter().collect();
-    let expected = ["statuses[0]", "client", "recipient", "tag", "accepted_after", "last_outcome"];
+    let expected = [
+        "statuses[0]",
+        "client",
+        "recipient",
+        "tag",
+        "accepted_after",
+        "last_outcome",
+        "recipient_domain",
+        "delivery",
+        "cause",
+    ];
     assert_eq!(fields, expected.map(|name| format!("filter.{name}")).into());
 }
 

@@ -6,8 +6,9 @@ use postrider::{
     delivery::{self, OutcomeClass},
     message::MessageId,
     proto::v1::{
-        CancelMessagesRequest, EventKind, GetStatusRequest, MessageFilter, MessageIds, MessageSelection,
-        RetryMessagesRequest, SendEmailRequest, Status, UnknownOutcomePolicy, message_selection::Selection,
+        CancelMessagesRequest, DeliveryFilter, EventCause, EventKind, GetStatusRequest, MessageFilter, MessageIds,
+        MessageSelection, RetryMessagesRequest, SendEmailRequest, Status, UnknownOutcomePolicy,
+        message_selection::Selection,
     },
 };
 
@@ -299,6 +300,12 @@ async fn a_filter_is_counted_like_the_ids_of_its_messages() {
     let columns = "client = 'x', correlation_id = 'c', document_type = 'd', tags = '{t}', recipients = '{R@b.example}'";
     service.database.execute(&format!("update message set {columns} where id = '{}'", one.refused)).await;
     service.database.execute(&format!("update pending set last_provider = 'p' where id = '{}'", one.refused)).await;
+    let bounce = format!(
+        "insert into delivery_event (message_id, fingerprint, occurred_at, kind, cause, recipient_index, provider, code, detail)
+        values ('{}', 0, now(), 'BOUNCED', 'IP', 0, 'p', '', '')",
+        one.refused
+    );
+    service.database.execute(&bounce).await;
     let accepted = format!("select accepted_at from message where id = '{}'", one.refused);
     let accepted: SystemTime = service.database.scalar::<time::OffsetDateTime>(&accepted).await.into();
     let (after, before) = (accepted.into(), (accepted + Duration::from_micros(1)).into());
@@ -310,6 +317,9 @@ async fn a_filter_is_counted_like_the_ids_of_its_messages() {
         MessageFilter { document_type: "d".into(), ..any() },
         MessageFilter { tag: "t".into(), ..any() },
         MessageFilter { recipient: "r@b.example".into(), ..any() },
+        MessageFilter { recipient_domain: "B.example".into(), ..any() },
+        MessageFilter { delivery: DeliveryFilter::Bounced.into(), ..any() },
+        MessageFilter { cause: EventCause::Ip.into(), ..any() },
         MessageFilter { provider: "p".into(), ..any() },
         MessageFilter { last_outcome: postrider::proto::v1::OutcomeClass::MessageRejected.into(), ..any() },
         MessageFilter { accepted_after: Some(after), accepted_before: Some(before), ..any() },

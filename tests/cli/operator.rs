@@ -27,7 +27,8 @@ async fn messages_are_listed_shown_and_retried() {
 
     let output = program.run(["list"]).await;
     let shown = lines(output.well());
-    assert_eq!(shown[0].join(" "), "MESSAGE STATUS ACCEPTED CLIENT ATTEMPTS PROVIDER OUTCOME CODE DELIVERY TO SUBJECT");
+    let heads = "MESSAGE STATUS ACCEPTED CLIENT ATTEMPTS PROVIDER OUTCOME CODE DELIVERY TO SUBJECT DETAIL";
+    assert_eq!(shown[0].join(" "), heads);
     assert_eq!((shown[1][0], shown[1][1], shown[1][5]), (sent.as_str(), "SUCCESS_SENT", "gateway"));
     assert_eq!((shown[2][0], shown[2][1]), (refused.as_str(), "FAILED_NOT_RETRYABLE"));
     let output = program.run(["list", "--json", "--status", "failed"]).await;
@@ -65,24 +66,34 @@ async fn list_searches_and_shows_recipient_subject_and_delivery() {
     let sent = send(&program, &["--subject", &subject, "--cc", "bob@example.com", "--wait"]).await;
     let queued = send(&program, &["--subject", "Welcome", "--send-at", &in_an_hour()]).await;
     let bounce = format!(
-        "insert into delivery_event (message_id, fingerprint, occurred_at, kind, recipient_index, provider, code, detail)
-        values ('{sent}', 0, now(), 'BOUNCED', 1, 'gateway', '', '')"
+        "insert into delivery_event (
+            message_id, fingerprint, occurred_at, kind, bounce_reason, cause, recipient_index, provider, code, detail
+        )
+        values ('{sent}', 0, now(), 'BOUNCED', 'BLOCKED', 'IP', 1, 'gateway', '550', '550 IP\nlisted')"
     );
     program.database().execute(&bounce).await;
 
     let output = program.run(["list", "--search", "INVOICE"]).await;
     let shown = lines(output.well());
     assert_eq!((shown.len(), shown[1][0]), (2, sent.as_str()));
-    let end = format!("BOUNCED anna@example.com +1 Invoice \\u202e7 {}…", "x".repeat(49));
+    let detail = "BOUNCED (BLOCKED, temporary, cause IP) 550 IP listed";
+    let end = format!("BOUNCED anna@example.com +1 Invoice \\u202e7 {}… {detail}", "x".repeat(49));
     assert!(shown[1].join(" ").ends_with(&end), "{output:?}");
     let output = program.run(["list", "--json", "--delivery", "bounced"]).await;
     let told: Value = serde_json::from_str(output.well().trim()).expect("one line of JSON");
     assert_eq!((&told["subject"], &told["delivery"]), (&subject.into(), &"BOUNCED".into()));
     assert_eq!(told["recipients"], serde_json::json!(["anna@example.com", "bob@example.com"]));
+    assert_eq!((&told["delivery_event"]["cause"], &told["has_copy"]), (&"IP".into(), &false.into()));
 
     for (options, expected) in [
         (["--status", "sent"], vec![&sent]),
         (["--status", "queued"], vec![&queued]),
+        (["--delivery", "blocked"], vec![&sent]),
+        (["--delivery", "none"], vec![&sent]),
+        (["--cause", "ip"], vec![&sent]),
+        (["--cause", "account"], vec![]),
+        (["--recipient-domain", "example.com"], vec![&queued, &sent]),
+        (["--recipient-domain", "example.org"], vec![]),
         (["--since", "1h"], vec![&queued, &sent]),
         (["--before", "1h"], vec![]),
         (["--since", "2020-12-24"], vec![&queued, &sent]),
@@ -110,6 +121,7 @@ async fn nothing_is_retried_by_mistake() {
         &["list", "--since", "yesterday"],
         &["list", "--since", "0"],
         &["list", "--delivery", "lost"],
+        &["list", "--cause", "lost"],
         &["list", "--search", " "],
     ] {
         let output = program.run(wrong).await;

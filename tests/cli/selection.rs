@@ -54,7 +54,7 @@ async fn an_option_that_only_looks_like_a_filter_is_refused() {
 #[tokio::test]
 async fn an_empty_filter_is_refused() {
     let of_messages = "--of-client --provider --recipient --tag --correlation-id --document-type --status --outcome \
-                       --since --before";
+                       --since --before --recipient-domain --delivery --cause";
     let of_entries = "--domain --for-client --reason --since --before --added-since --added-before --imported-from \
                       --import-id";
     for (command, options) in [

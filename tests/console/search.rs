@@ -25,7 +25,29 @@ async fn the_list_shows_subject_recipient_and_state_and_is_narrowed_by_a_search_
     let all = visitor.get("messages").await;
     all.assert(200, "Bounced Invoice 8 full@example.net shop");
     all.assert(200, "Delivered Invoice &lt;b&gt;7&lt;/b&gt; ada@example.net shop");
+    all.assert(200, "primary: Bounced (mailbox full)");
+    let copy =
+        system.sent(SendEmailRequest { idempotency_key: "copy".into(), ..email_about("ada@example.net", "Copy") });
+    let copy = copy.await;
+    let block = format!(
+        "update delivery_event set cause = 'IP', detail = 'private <i>' where message_id = '{other}';
+        insert into copy_link (client, idempotency_key, first_id)
+        select client, key, '{other}' from idempotency where message_id = '{copy}'"
+    );
+    system.app.database.execute(&block).await;
+    let blocked = visitor.get("messages?delivery=blocked").await;
+    blocked.assert(200, "Bounced Sent again Welcome");
+    blocked.assert(200, "private &lt;i&gt;");
+    assert!(!blocked.text().contains("primary: Accepted"), "{}", blocked.text());
+    let api = with_clients(&system).await;
+    let for_monitor = Visitor::signed_in(&api, "monitor").await.get("messages?cause=ip").await;
+    for_monitor.assert(200, "primary: Bounced");
+    assert!(!for_monitor.body.contains("private"), "{}", for_monitor.body);
+    api.finish().await;
     for (query, expected) in [
+        ("delivery=bounced&recipient_domain=example.net".to_owned(), vec![&*bounced]),
+        ("cause=IP".to_owned(), vec![&*other]),
+        ("delivery=none&search=invoice".to_owned(), vec![]),
         ("search=INVOICE".to_owned(), vec![&*bounced, &*delivered]),
         ("search=ull@exam".to_owned(), vec![&*other, &*bounced]),
         (format!("search={}", short(&other)), vec![&*other]),
