@@ -1,4 +1,14 @@
 //! Demotion: a provider that accepts emails and does not deliver them is asked after the others of its chain.
+//!
+//! [`decide()`] says when a demotion begins and ends. The table of its rules is at the top of `decide.rs`.
+
+mod causes;
+mod decide;
+mod input;
+mod silence;
+#[cfg(test)]
+mod tests;
+mod trials;
 
 use std::{fmt, time::Duration};
 
@@ -6,6 +16,11 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::delivery::EventCause;
+pub use decide::{Decision, DemotionEnd, decide};
+pub use input::{
+    AddressResult, DemotionSettings, EVIDENCE_LASTS, EmailFacts, EndedDemotion, Input, MAX_EMAILS, MAX_REPORTS, Memory,
+    Report, SentEmail, Window,
+};
 
 /// The emails that a demotion applies to. The default is all emails.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -74,6 +89,12 @@ impl DemotionScope {
         self.sender_domain.as_deref().is_none_or(|domain| domain == sender_domain)
             && self.recipient_domain.as_deref().is_none_or(|domain| domain == recipient_domain)
     }
+
+    /// Whether it has every email of the other scope.
+    fn includes(&self, other: &Self) -> bool {
+        (self.sender_domain.is_none() || self.sender_domain == other.sender_domain)
+            && (self.recipient_domain.is_none() || self.recipient_domain == other.recipient_domain)
+    }
 }
 
 impl fmt::Display for DemotionScope {
@@ -119,6 +140,11 @@ impl Demotion {
             trial: None,
             trials_passed: 0,
         }
+    }
+
+    fn with_counts(self, hit: usize, of: usize) -> Self {
+        let [hit, of] = [hit, of].map(|count| u32::try_from(count).unwrap_or(u32::MAX));
+        Self { hit, of, ..self }
     }
 
     /// What it began with, in text that is safe to log: "3 of the last 6 addresses were blocked because of its IP

@@ -1,0 +1,177 @@
+//! Finds the emails that a provider cannot deliver through its own fault, by the causes in its events.
+//!
+//! Each scope in which an address was hit has a window of its last addresses, which lasts from one decision to the next.
+//! So a small domain is judged by its own addresses, however many emails go elsewhere.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeSet, HashSet},
+    mem,
+};
+
+use super::{AddressResult, Demotion, DemotionReason, DemotionScope, Input, Memory, Report, Window, decide::Cutoffs};
+use crate::delivery::{DeliveryEventKind, EventCause};
+
+/// `hits` of the last `of` addresses have a cause, and these are at `domains` domains or more.
+struct Rule {
+    hits: usize,
+    of: usize,
+    domains: usize,
+    /// The only cause that counts.
+    cause: Option<EventCause>,
+}
+
+const FOR_ALL: &[Rule] = &[
+    Rule { hits: 3, of: 3, domains: 1, cause: Some(EventCause::Account) },
+    Rule { hits: 10, of: 20, domains: 3, cause: None },
+];
+
+const FOR_A_DOMAIN: &[Rule] = &[Rule { hits: 3, of: 6, domains: 1, cause: None }];
+
+/// A rule applies only if one in this many of the scope's results since the last decision is a hit. With little traffic
+/// that is the hit itself. With much traffic it rules out a few hits that are close together by chance.
+const AT_LEAST_ONE_IN: usize = 4;
+
+/// The most windows that are kept.
+const MAX_WINDOWS: usize = 200;
+
+/// Adds the results since the last decision to the windows. Returns a demotion for each that meets a rule.
+pub(super) fn find(memory: &mut Memory, input: &Input, cutoffs: &Cutoffs) -> Vec<Demotion> {
+    let mut new = new_results(memory, input);
+    new.retain(|result| cutoffs.is_evidence(&result.email));
+    for result in &new {
+        for scope in scopes_hit_by(result) {
+            let since = result.email.accepted_at;
+            let window = memory.windows.entry(scope).or_insert(Window { since, results: Vec::new() });
+            window.since = window.since.min(since);
+        }
+    }
+
+    let has_several_senders = memory.sender_changed_at.is_some();
+    let mut found = Vec::new();
+    for (scope, window) in &mut memory.windows {
+        let rules = if scope.recipient_domain.is_some() { FOR_A_DOMAIN } else { FOR_ALL };
+        let in_scope: Vec<&AddressResult> = new.iter().filter(|result| result.email.is_in(scope)).collect();
+        window.add(&in_scope, rules.iter().map(|rule| rule.of).fold(0, usize::max), cutoffs);
+        if has_enough_hits(&in_scope)
+            && let Some(hits) = rules.iter().find_map(|rule| rule.apply(&window.results))
+        {
+            found.push(Demotion { since: window.since, ..hits.demotion(scope, has_several_senders, input) });
+        }
+    }
+    drop_windows(memory);
+    found
+}
+
+/// What has become of emails since the last decision, newest first.
+fn new_results(memory: &Memory, input: &Input) -> Vec<AddressResult> {
+    // A late delivery or bounce does not show that the provider works, and must not hide the deferral before it.
+    let is_telling = |report: &&Report| {
+        report.cause.is_some() || report.received_at <= report.email.sent_at + input.settings.slow_after
+    };
+    let reported = input.reports.iter().filter(is_telling).map(|report| AddressResult {
+        email: report.email.clone(),
+        cause: report.cause,
+        is_deferral: report.kind == DeliveryEventKind::Delayed,
+    });
+    let mut results: Vec<AddressResult> = reported.collect();
+    if !memory.expects_deliveries(input) {
+        // If only bounces are reported, an email counts as delivered until it bounces.
+        let quiet = input.emails.iter().filter(|sent| !sent.has_event && memory.is_newly_sampled(&sent.email));
+        results.extend(quiet.map(|sent| AddressResult { email: sent.email.clone(), cause: None, is_deferral: false }));
+    }
+    results
+}
+
+/// The scopes that a result counts against. An IP address is the same for all senders; other causes may concern one.
+fn scopes_hit_by(result: &AddressResult) -> Vec<DemotionScope> {
+    let senders = match result.cause {
+        None => return Vec::new(),
+        Some(EventCause::Ip) => vec![None],
+        Some(EventCause::Authentication | EventCause::Account) => vec![None, Some(result.email.sender_domain.clone())],
+    };
+    let mut scopes = Vec::new();
+    for sender_domain in senders {
+        scopes.push(DemotionScope { recipient_domain: None, sender_domain: sender_domain.clone() });
+        scopes.push(DemotionScope { recipient_domain: Some(result.email.recipient_domain.clone()), sender_domain });
+    }
+    scopes
+}
+
+fn has_enough_hits(new: &[&AddressResult]) -> bool {
+    let hits = new.iter().filter(|result| result.cause.is_some()).count();
+    hits > 0 && hits * AT_LEAST_ONE_IN >= new.len()
+}
+
+/// Drops the windows without a hit. If too many are left, those with the fewest and oldest hits go too.
+fn drop_windows(memory: &mut Memory) {
+    memory.windows.retain(|_, window| window.hits().next().is_some());
+    if memory.windows.len() > MAX_WINDOWS {
+        let mut windows = Vec::from_iter(mem::take(&mut memory.windows));
+        windows.sort_by_cached_key(|(_, window)| {
+            Reverse((window.hits().count(), window.hits().map(|hit| hit.email.sent_at).max()))
+        });
+        memory.windows.extend(windows.into_iter().take(MAX_WINDOWS));
+    }
+}
+
+impl Window {
+    /// Puts newer results in front, and keeps the last one of `max` different addresses.
+    fn add(&mut self, newer: &[&AddressResult], max: usize, cutoffs: &Cutoffs) {
+        let had_hits = self.hits().next().is_some();
+        self.results.retain(|result| cutoffs.is_evidence(&result.email));
+        if had_hits && self.hits().next().is_none() {
+            // The earlier hits were another incident.
+            let hits = newer.iter().filter(|result| result.cause.is_some());
+            self.since = hits.map(|hit| hit.email.accepted_at).min().unwrap_or(self.since);
+        }
+        if newer.is_empty() {
+            return;
+        }
+        let mut seen = HashSet::new();
+        let all = newer.iter().copied().chain(&self.results);
+        self.results = all.filter(|result| seen.insert(result.email.address_hash)).take(max).cloned().collect();
+    }
+
+    fn hits(&self) -> impl Iterator<Item = &AddressResult> {
+        self.results.iter().filter(|result| result.cause.is_some())
+    }
+}
+
+/// The addresses that have met a rule.
+struct Hits<'a> {
+    hits: Vec<&'a AddressResult>,
+    of: usize,
+}
+
+impl Rule {
+    fn apply<'a>(&self, results: &'a [AddressResult]) -> Option<Hits<'a>> {
+        let last = &results[..results.len().min(self.of)];
+        let counts = |cause: EventCause| self.cause.is_none_or(|only| only == cause);
+        let hits: Vec<&AddressResult> = last.iter().filter(|result| result.cause.is_some_and(counts)).collect();
+        let domains: BTreeSet<&str> = hits.iter().map(|hit| hit.email.recipient_domain.as_str()).collect();
+        (hits.len() >= self.hits && domains.len() >= self.domains).then_some(Hits { hits, of: last.len() })
+    }
+}
+
+impl Hits<'_> {
+    /// The demotion is limited to a sender domain if the fault may concern only that one, and there are others.
+    fn demotion(&self, window: &DemotionScope, has_several_senders: bool, input: &Input) -> Demotion {
+        let cause = self.most_frequent_cause();
+        let sender_domain = self.only_sender_domain().filter(|_| has_several_senders && cause != EventCause::Ip);
+        let scope = DemotionScope { recipient_domain: window.recipient_domain.clone(), sender_domain };
+        let deferrals = self.hits.iter().filter(|hit| hit.is_deferral).count();
+        let found = input.demotion(scope, DemotionReason::Cause(cause)).with_counts(self.hits.len(), self.of);
+        Demotion { is_deferral: deferrals * 2 > self.hits.len(), ..found }
+    }
+
+    fn most_frequent_cause(&self) -> EventCause {
+        let count = |cause: &EventCause| self.hits.iter().filter(|hit| hit.cause == Some(*cause)).count();
+        EventCause::ALL.into_iter().max_by_key(count).expect("there are causes")
+    }
+
+    fn only_sender_domain(&self) -> Option<String> {
+        let first = &self.hits.first()?.email.sender_domain;
+        self.hits.iter().all(|hit| hit.email.sender_domain == *first).then(|| first.clone())
+    }
+}

@@ -1,0 +1,277 @@
+//! Decides for which emails a provider is demoted. It is pure: no clock, no database.
+//!
+//! | demoted for | when | in |
+//! | --- | --- | --- |
+//! | all | an event says that the account is suspended | this file |
+//! | all | the last 3 addresses have an event with the cause `ACCOUNT` | `causes.rs` |
+//! | all | 10 of the last 20 addresses have an event with a cause, at 3 or more domains | `causes.rs` |
+//! | a domain | 3 of the last 6 addresses there have an event with a cause | `causes.rs` |
+//! | all | since the last email that has an event, 4 addresses are overdue, 2 of them outside the worst domain | `silence.rs` |
+//! | all | 15 of the last 50 addresses are overdue, 12 of them outside the worst domain | `silence.rs` |
+//! | a domain | those 4 or 15 addresses are at that domain | `silence.rs` |
+//!
+//! An address is overdue if its email has no event after `events.slow_after`. The rules count different addresses, so
+//! they work with little traffic. With much traffic, a few addresses in a row fail by chance every day, so each rule also
+//! has a condition that grows stricter with the traffic, or counts enough addresses.
+//!
+//! A demotion ends after two trials in a row have passed (`trials.rs`), after a day in which its fault was not seen, or
+//! by an operator.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+
+use super::{
+    Demotion, DemotionReason, DemotionScope, EVIDENCE_LASTS, EmailFacts, EndedDemotion, Input, Memory, causes, silence,
+    trials,
+};
+use crate::delivery::{DeliveryEventKind, EventCause};
+
+/// The most demotions of a provider, besides one for all emails.
+const MAX_DEMOTIONS: usize = 100;
+
+/// How many trials in a row end a demotion.
+const TRIALS_TO_PASS: u32 = 2;
+
+/// A demotion ends if its fault was not seen for this long.
+const EXPIRES_AFTER: Duration = Duration::from_hours(24);
+
+/// A demotion that begins this soon after another has ended gets trials half as often.
+const RELAPSE_WITHIN: Duration = Duration::from_hours(1);
+
+/// The time between trials does not double beyond this.
+const MAX_TRIAL_INTERVAL: Duration = Duration::from_hours(4);
+
+/// A provider is expected to report on each email for this long after it has reported a delivery.
+const DELIVERIES_EXPECTED_FOR: Duration = Duration::from_hours(7 * 24);
+
+/// The result of [`decide`].
+#[derive(Clone, Debug, Default)]
+pub struct Decision {
+    /// The demotions that are in effect.
+    pub demotions: Vec<Demotion>,
+    /// What the next decision needs.
+    pub memory: Memory,
+    /// The demotions that have begun.
+    pub begun: Vec<Demotion>,
+    /// The demotions that have ended.
+    pub ended: Vec<(Demotion, DemotionEnd)>,
+}
+
+/// Why a demotion has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DemotionEnd {
+    /// Its trials have passed.
+    Recovered,
+    /// Its fault was not seen for a day.
+    Expired,
+    /// A demotion for more emails has taken its place.
+    Widened,
+    /// An operator has set the provider to `on`.
+    Reenabled,
+    /// The settings turn demotion off.
+    TurnedOff,
+}
+
+impl DemotionEnd {
+    /// The reason as a clause, for logs.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Recovered => "its trials have passed",
+            Self::Expired => "the fault was not seen for a day",
+            Self::Widened => "it is demoted for more emails",
+            Self::Reenabled => "an operator has set it to on",
+            Self::TurnedOff => "events.slow_after is zero",
+        }
+    }
+}
+
+/// Makes the next decision about a provider, from the demotions and the memory of the last one.
+pub fn decide(demotions: Vec<Demotion>, memory: Memory, input: &Input) -> Decision {
+    if input.settings.slow_after.is_zero() {
+        let ended = demotions.into_iter().map(|demotion| (demotion, DemotionEnd::TurnedOff)).collect();
+        return Decision { ended, ..Decision::default() };
+    }
+    let mut decision = Decision { memory, ..Decision::default() };
+    decision.memory.forget_old(input.now);
+    decision.memory.note_events(input);
+    for demotion in demotions {
+        decision.keep_or_end(demotion, input);
+    }
+
+    let cutoffs = Cutoffs::new(&decision.memory, input);
+    let suspension = find_suspension(input, &cutoffs);
+    let blocks = causes::find(&mut decision.memory, input, &cutoffs);
+    let silence = silence::find(&decision.memory, input, &cutoffs);
+    for found in suspension.into_iter().chain(blocks).chain(silence) {
+        decision.begin(found, input);
+    }
+    for demotion in &mut decision.demotions {
+        confirm(demotion, input, &cutoffs);
+    }
+    decision.memory.sampled_until = Some(input.settings.sample_until(input.now));
+    decision
+}
+
+impl Decision {
+    fn keep_or_end(&mut self, mut demotion: Demotion, input: &Input) {
+        // Silence does not pass for a delivery, however long it lasts.
+        let is_silent = input.settings.can_report_deliveries && demotion.reason == DemotionReason::Silent;
+        trials::advance(&mut demotion, input, is_silent || self.memory.expects_deliveries(input));
+        let Some(end) = end_of(&demotion, input) else {
+            self.demotions.push(demotion);
+            return;
+        };
+        if end != DemotionEnd::Reenabled {
+            let (scope, trial_interval) = (demotion.scope.clone(), demotion.trial_interval);
+            self.memory.ended.push(EndedDemotion { scope, ended_at: input.now, trial_interval });
+        }
+        self.ended.push((demotion, end));
+    }
+
+    /// Adds a demotion, unless the provider is already demoted for those emails.
+    fn begin(&mut self, mut found: Demotion, input: &Input) {
+        let is_covered = self.demotions.iter().any(|demotion| demotion.scope.includes(&found.scope));
+        let is_full = self.demotions.len() >= MAX_DEMOTIONS && !found.scope.is_all();
+        if is_covered || is_full {
+            return;
+        }
+        let is_replaced = |old: &Demotion| found.scope.includes(&old.scope) && old.reason == found.reason;
+        let replaced: Vec<Demotion> = self.demotions.extract_if(.., |old| is_replaced(old)).collect();
+        for old in replaced {
+            found.since = found.since.min(old.since);
+            self.ended.push((old, DemotionEnd::Widened));
+        }
+        found.trial_interval = self.memory.trial_interval_for(&found.scope, input);
+        found.next_trial_at = input.now + found.trial_interval;
+        self.begun.push(found.clone());
+        self.demotions.push(found);
+    }
+}
+
+fn end_of(demotion: &Demotion, input: &Input) -> Option<DemotionEnd> {
+    if input.reenabled_at.is_some_and(|at| at >= demotion.demoted_at) {
+        Some(DemotionEnd::Reenabled)
+    } else if demotion.trials_passed >= TRIALS_TO_PASS {
+        Some(DemotionEnd::Recovered)
+    } else if demotion.confirmed_at + EXPIRES_AFTER <= input.now {
+        Some(DemotionEnd::Expired)
+    } else {
+        None
+    }
+}
+
+fn find_suspension(input: &Input, cutoffs: &Cutoffs) -> Option<Demotion> {
+    let suspended_at = input.suspended_at.filter(|at| *at > cutoffs.for_all)?;
+    let found = input.demotion(DemotionScope::default(), DemotionReason::Cause(EventCause::Account));
+    // The emails of the minutes before may not have left the provider either.
+    Some(Demotion { since: suspended_at - input.settings.slow_after, ..found })
+}
+
+/// Notes further emails that the demotion's fault has hit. Their events may arrive in any order.
+fn confirm(demotion: &mut Demotion, input: &Input, cutoffs: &Cutoffs) {
+    let hits: Vec<(&EmailFacts, OffsetDateTime)> = match demotion.reason {
+        DemotionReason::Cause(cause) => {
+            let hits = input.reports.iter().filter(|report| report.cause == Some(cause));
+            hits.map(|report| (&report.email, report.received_at)).collect()
+        }
+        DemotionReason::Silent => {
+            let hits = input.emails.iter().filter(|sent| !sent.has_event && sent.email.sent_at >= demotion.since);
+            hits.map(|sent| (&sent.email, sent.email.sent_at)).collect()
+        }
+    };
+    for (email, seen_at) in hits {
+        if email.is_in(&demotion.scope) && cutoffs.is_evidence(email) {
+            demotion.since = demotion.since.min(email.accepted_at);
+            demotion.confirmed_at = demotion.confirmed_at.max(seen_at);
+        }
+    }
+}
+
+/// Up to when sent emails are no evidence: they are too old, or a demotion for them has ended since.
+pub(super) struct Cutoffs {
+    for_all: OffsetDateTime,
+    ended: Vec<EndedDemotion>,
+}
+
+impl Cutoffs {
+    fn new(memory: &Memory, input: &Input) -> Self {
+        let ends = memory.ended.iter().filter(|ended| ended.scope.is_all()).map(|ended| ended.ended_at);
+        let for_all = ends.chain(input.reenabled_at).fold(input.now - EVIDENCE_LASTS, OffsetDateTime::max);
+        Self { for_all, ended: memory.ended.clone() }
+    }
+
+    pub(super) fn is_evidence(&self, email: &EmailFacts) -> bool {
+        let is_settled = |ended: &EndedDemotion| email.sent_at <= ended.ended_at && email.is_in(&ended.scope);
+        email.sent_at > self.for_all && !self.ended.iter().any(is_settled)
+    }
+}
+
+impl Input {
+    /// A demotion that begins now.
+    pub(super) fn demotion(&self, scope: DemotionScope, reason: DemotionReason) -> Demotion {
+        Demotion::new(scope, reason, self.now, self.settings.trial_interval)
+    }
+}
+
+impl Memory {
+    /// Whether the provider reports on every email. Some can, and are set up to post only bounces.
+    pub(super) fn expects_deliveries(&self, input: &Input) -> bool {
+        input.settings.can_report_deliveries && self.deliveries.is_some()
+    }
+
+    fn forget_old(&mut self, now: OffsetDateTime) {
+        self.deliveries.take_if(|(_, last)| *last + DELIVERIES_EXPECTED_FOR <= now);
+        self.sender_changed_at.take_if(|at| *at + EVIDENCE_LASTS <= now);
+        self.ended.retain(|ended| ended.ended_at + EVIDENCE_LASTS > now);
+        self.ended.drain(..self.ended.len().saturating_sub(MAX_DEMOTIONS));
+    }
+
+    fn note_events(&mut self, input: &Input) {
+        for report in input.reports.iter().rev() {
+            self.note_event(&report.email, report.kind == DeliveryEventKind::Delivered);
+            self.note_sender(&report.email.sender_domain, input.now);
+        }
+        // Only these include test emails, and the emails of a provider that reports only bounces.
+        for sent in &input.emails {
+            if sent.has_event {
+                self.note_event(&sent.email, sent.delivered_at.is_some());
+            } else if self.is_newly_sampled(&sent.email) {
+                self.note_sender(&sent.email.sender_domain, input.now);
+            }
+        }
+    }
+
+    fn note_event(&mut self, email: &EmailFacts, is_delivery: bool) {
+        let sent_at = email.sent_at;
+        self.reported_until = Some(self.reported_until.map_or(sent_at, |until| until.max(sent_at)));
+        if is_delivery {
+            let (first, last) = self.deliveries.unwrap_or((sent_at, sent_at));
+            self.deliveries = Some((first.min(sent_at), last.max(sent_at)));
+        }
+    }
+
+    fn note_sender(&mut self, domain: &str, now: OffsetDateTime) {
+        if self.last_sender_domain.as_deref() == Some(domain) {
+            return;
+        }
+        if self.last_sender_domain.replace(domain.to_owned()).is_some() {
+            self.sender_changed_at = Some(now);
+        }
+    }
+
+    /// Whether the last decision did not get this one of [`Input::emails`].
+    pub(super) fn is_newly_sampled(&self, email: &EmailFacts) -> bool {
+        self.sampled_until.is_none_or(|until| email.sent_at > until)
+    }
+
+    fn trial_interval_for(&self, scope: &DemotionScope, input: &Input) -> Duration {
+        let is_relapse = |ended: &&EndedDemotion| {
+            ended.scope == *scope
+                && ended.ended_at + RELAPSE_WITHIN > input.now
+                && input.reenabled_at.is_none_or(|at| at < ended.ended_at)
+        };
+        let doubled = self.ended.iter().rfind(is_relapse).map(|ended| ended.trial_interval.saturating_mul(2));
+        doubled.unwrap_or_default().min(MAX_TRIAL_INTERVAL).max(input.settings.trial_interval)
+    }
+}

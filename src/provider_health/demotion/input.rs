@@ -1,0 +1,162 @@
+//! What a decision about one provider reads: what has happened since the last decision, and what that one remembered.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use time::OffsetDateTime;
+use uuid::Uuid;
+
+use super::DemotionScope;
+use crate::delivery::{DeliveryEventKind, EventCause};
+
+/// The most events that a decision gets. If more have arrived, it gets the newest.
+pub const MAX_REPORTS: usize = 2_000;
+
+/// The most sent emails that a decision gets.
+pub const MAX_EMAILS: usize = 100;
+
+/// Emails that were sent longer ago are no evidence.
+pub const EVIDENCE_LASTS: Duration = Duration::from_hours(24);
+
+/// The longest time between two decisions.
+const MAX_DECISION_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The settings that a decision depends on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DemotionSettings {
+    /// `events.slow_after`; zero turns demotion off.
+    pub slow_after: Duration,
+    /// `events.trial_interval`.
+    pub trial_interval: Duration,
+    /// Whether the provider posts events, and is of a kind that can report deliveries.
+    pub can_report_deliveries: bool,
+}
+
+/// An email to one address.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EmailFacts {
+    /// The domain of its sender.
+    pub sender_domain: String,
+    /// The domain of the address.
+    pub recipient_domain: String,
+    /// Tells a few addresses apart, and is too short to identify one.
+    pub address_hash: u16,
+    /// When Postrider accepted the email.
+    pub accepted_at: OffsetDateTime,
+    /// When the provider accepted it.
+    pub sent_at: OffsetDateTime,
+}
+
+/// An event that reports a delivery, a delay or a bounce.
+#[derive(Clone, Debug)]
+pub struct Report {
+    /// What it is about.
+    pub email: EmailFacts,
+    /// What happened.
+    pub kind: DeliveryEventKind,
+    /// Set if the provider is at fault.
+    pub cause: Option<EventCause>,
+    /// When it arrived.
+    pub received_at: OffsetDateTime,
+}
+
+/// An email or a test email that the provider has accepted, with what it has reported so far.
+#[derive(Clone, Debug)]
+pub struct SentEmail {
+    /// Its ID.
+    pub id: Uuid,
+    /// One recipient stands for all.
+    pub email: EmailFacts,
+    /// Whether it has any event.
+    pub has_event: bool,
+    /// Whether one of its events has a cause.
+    pub has_cause: bool,
+    /// When its delivery was reported.
+    pub delivered_at: Option<OffsetDateTime>,
+}
+
+/// What is known about one provider at one moment.
+#[derive(Clone, Debug)]
+pub struct Input {
+    /// That moment.
+    pub now: OffsetDateTime,
+    /// The settings.
+    pub settings: DemotionSettings,
+    /// The events that have arrived since the last decision, newest first: [`MAX_REPORTS`] at most.
+    pub reports: Vec<Report>,
+    /// The last emails that were sent up to [`DemotionSettings::sample_until`], newest first: [`MAX_EMAILS`] at most.
+    pub emails: Vec<SentEmail>,
+    /// The open trials that the provider has accepted.
+    pub trials: Vec<SentEmail>,
+    /// When an event last said that the account is suspended.
+    pub suspended_at: Option<OffsetDateTime>,
+    /// When an operator last set the provider to `on`.
+    pub reenabled_at: Option<OffsetDateTime>,
+}
+
+/// What a decision leaves for the next one. Its size does not depend on the traffic.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Memory {
+    /// Up to when the last decision got sent emails.
+    pub sampled_until: Option<OffsetDateTime>,
+    /// When the newest email that has an event was sent.
+    pub reported_until: Option<OffsetDateTime>,
+    /// When the first and the last email were sent whose delivery was reported; `None` after a week without one.
+    pub deliveries: Option<(OffsetDateTime, OffsetDateTime)>,
+    /// The sender domain of the last event.
+    pub last_sender_domain: Option<String>,
+    /// When that last changed; `None` after a day without a change.
+    pub sender_changed_at: Option<OffsetDateTime>,
+    /// The last addresses of each scope in which one of them has an event with a cause.
+    pub windows: BTreeMap<DemotionScope, Window>,
+    /// The demotions that have ended within a day, oldest first.
+    pub ended: Vec<EndedDemotion>,
+}
+
+/// What was reported about the last addresses of a scope.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Window {
+    /// When Postrider accepted the first email that was hit, even if it has left the window.
+    pub since: OffsetDateTime,
+    /// One for each address, newest first.
+    pub results: Vec<AddressResult>,
+}
+
+/// What became of the last email to an address.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AddressResult {
+    /// The email.
+    pub email: EmailFacts,
+    /// Set if it was hit.
+    pub cause: Option<EventCause>,
+    /// Whether the provider is still trying to deliver it.
+    pub is_deferral: bool,
+}
+
+/// A demotion that has ended. Emails that were sent before are no evidence for another one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EndedDemotion {
+    /// The emails that it applied to.
+    pub scope: DemotionScope,
+    /// When it ended.
+    pub ended_at: OffsetDateTime,
+    /// The time between its trials.
+    pub trial_interval: Duration,
+}
+
+impl DemotionSettings {
+    /// The time between two decisions.
+    pub fn decision_interval(slow_after: Duration) -> Duration {
+        if slow_after.is_zero() { MAX_DECISION_INTERVAL } else { MAX_DECISION_INTERVAL.min(slow_after / 4) }
+    }
+
+    /// Up to when [`Input::emails`] were sent. If deliveries can be reported, these are the emails whose event is due.
+    pub fn sample_until(&self, now: OffsetDateTime) -> OffsetDateTime {
+        if self.can_report_deliveries { now - self.slow_after } else { now }
+    }
+}
+
+impl EmailFacts {
+    pub(super) fn is_in(&self, scope: &DemotionScope) -> bool {
+        scope.covers(&self.sender_domain, &self.recipient_domain)
+    }
+}

@@ -1,0 +1,84 @@
+//! Finds a provider that accepts emails and reports nothing about them.
+//!
+//! Some providers report no deferral, so an email that is greylisted, or goes to a slow server, is silent too. That is
+//! why one recipient domain never demotes a provider for the others.
+
+use std::{
+    collections::{BTreeMap, HashSet},
+    time::Duration,
+};
+
+use time::OffsetDateTime;
+
+use super::{Demotion, DemotionReason, DemotionScope, Input, MAX_EMAILS, Memory, SentEmail, decide::Cutoffs};
+
+/// `overdue` addresses demote a provider for all emails, if `elsewhere` of them are not at the domain that has the most.
+/// Otherwise they demote it for that domain, if it alone has `overdue`.
+struct Rule {
+    overdue: usize,
+    elsewhere: usize,
+}
+
+/// For the addresses since the last email that has an event. The more traffic there is, the more emails were sent after
+/// these, and one event for any of them ends the series.
+const SINCE_THE_LAST_EVENT: Rule = Rule { overdue: 4, elsewhere: 2 };
+
+/// For the last [`LAST_ADDRESSES`] addresses. It finds a provider that still delivers some emails.
+const AMONG_THE_LAST: Rule = Rule { overdue: 15, elsewhere: 12 };
+
+const LAST_ADDRESSES: usize = 50;
+
+/// The last decisions may have seen the start of a silence, and too little of it for a rule.
+const UNNOTICED_FOR: Duration = Duration::from_secs(60);
+
+/// Returns a demotion for each rule that is met.
+pub(super) fn find(memory: &Memory, input: &Input, cutoffs: &Cutoffs) -> Vec<Demotion> {
+    let Some((first_delivery, _)) = memory.deliveries.filter(|_| memory.expects_deliveries(input)) else {
+        return Vec::new();
+    };
+    // Emails before the first reported delivery may have been sent before the webhook was set up.
+    let is_evidence = |sent: &&SentEmail| sent.email.sent_at >= first_delivery && cutoffs.is_evidence(&sent.email);
+    let emails: Vec<&SentEmail> = input.emails.iter().filter(is_evidence).collect();
+    let is_unanswered = |sent: &SentEmail| memory.reported_until.is_none_or(|until| sent.email.sent_at > until);
+    let unanswered = emails.iter().take_while(|sent| is_unanswered(sent)).count();
+
+    let found =
+        [SINCE_THE_LAST_EVENT.apply(&emails[..unanswered], input), AMONG_THE_LAST.apply(&emails, input)].into_iter();
+    let unseen = unseen_time(memory, input);
+    found.flatten().map(|found| Demotion { since: found.since - unseen, ..found }).collect()
+}
+
+impl Rule {
+    fn apply(&self, emails: &[&SentEmail], input: &Input) -> Option<Demotion> {
+        let mut seen = HashSet::new();
+        let different = emails.iter().copied().filter(|sent| seen.insert(sent.email.address_hash));
+        let last: Vec<&SentEmail> = different.take(LAST_ADDRESSES).collect();
+        let mut by_domain: BTreeMap<&str, usize> = BTreeMap::new();
+        for sent in last.iter().filter(|sent| !sent.has_event) {
+            *by_domain.entry(sent.email.recipient_domain.as_str()).or_default() += 1;
+        }
+        let overdue: usize = by_domain.values().sum();
+        let (worst_domain, at_worst_domain) = by_domain.into_iter().max_by_key(|(_, count)| *count)?;
+
+        let (recipient_domain, hit) = if overdue >= self.overdue && overdue - at_worst_domain >= self.elsewhere {
+            (None, overdue)
+        } else if at_worst_domain >= self.overdue {
+            (Some(worst_domain.to_owned()), at_worst_domain)
+        } else {
+            return None;
+        };
+        let scope = DemotionScope { recipient_domain, sender_domain: None };
+        let of = last.iter().filter(|sent| sent.email.is_in(&scope)).count();
+        let silent = emails.iter().filter(|sent| !sent.has_event && sent.email.is_in(&scope));
+        let since = silent.map(|sent| sent.email.accepted_at).min()?;
+        Some(Demotion { since, ..input.demotion(scope, DemotionReason::Silent).with_counts(hit, of) })
+    }
+}
+
+/// How long before its oldest sampled email a silence may have begun: a busy provider gets more emails between two
+/// decisions than one of them reads.
+fn unseen_time(memory: &Memory, input: &Input) -> time::Duration {
+    let oldest: Option<OffsetDateTime> = input.emails.get(MAX_EMAILS - 1).map(|sent| sent.email.sent_at);
+    let Some((oldest, seen_until)) = oldest.zip(memory.sampled_until) else { return time::Duration::ZERO };
+    (oldest - (seen_until - UNNOTICED_FOR)).max(time::Duration::ZERO)
+}

@@ -1,0 +1,55 @@
+//! Judges the trials of a demoted provider.
+
+use super::{Demotion, Input, SentEmail, Trial};
+
+enum TrialResult {
+    Open,
+    Passed,
+    Failed,
+    /// It shows nothing: it went through another provider, or bounced or was deferred through no fault of this one.
+    Void,
+}
+
+/// Counts the result of the demotion's trial, once there is one.
+pub(super) fn advance(demotion: &mut Demotion, input: &Input, expects_deliveries: bool) {
+    adopt_trial(demotion, input);
+    let Some(trial) = demotion.trial else { return };
+    let sent = input.trials.iter().chain(&input.emails).find(|sent| sent.id == trial.id);
+    match judge(trial, sent, input, expects_deliveries) {
+        TrialResult::Open => return,
+        TrialResult::Passed => demotion.trials_passed += 1,
+        TrialResult::Failed => (demotion.trials_passed, demotion.confirmed_at) = (0, input.now),
+        TrialResult::Void => {}
+    }
+    demotion.trial = None;
+    if let Some(sent) = sent {
+        // However long it took to send, it is not adopted as the next trial.
+        demotion.next_trial_at = demotion.next_trial_at.max(sent.email.sent_at + demotion.trial_interval);
+    }
+}
+
+/// An email that the provider got while a trial was due is the trial: a test email, or one that no other provider took.
+fn adopt_trial(demotion: &mut Demotion, input: &Input) {
+    let is_eligible =
+        |sent: &&SentEmail| demotion.is_trial_due(sent.email.sent_at) && sent.email.is_in(&demotion.scope);
+    if let Some(sent) = input.emails.iter().rfind(is_eligible) {
+        demotion.start_trial(sent.id, sent.email.sent_at);
+    }
+}
+
+fn judge(trial: Trial, sent: Option<&SentEmail>, input: &Input, expects_deliveries: bool) -> TrialResult {
+    let slow_after = input.settings.slow_after;
+    let Some(sent) = sent else {
+        return if input.now < trial.started_at + slow_after { TrialResult::Open } else { TrialResult::Void };
+    };
+    let deadline = sent.email.sent_at + slow_after;
+    match sent.delivered_at {
+        _ if sent.has_cause => TrialResult::Failed,
+        Some(at) if at <= deadline => TrialResult::Passed,
+        Some(_) => TrialResult::Failed,
+        None if input.now < deadline => TrialResult::Open,
+        None if sent.has_event => TrialResult::Void,
+        None if expects_deliveries => TrialResult::Failed,
+        None => TrialResult::Passed,
+    }
+}
