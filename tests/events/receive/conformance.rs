@@ -54,7 +54,7 @@ async fn only_unknown_addresses_and_complaints_suppress(account: &mut Account) {
         (Fact::Complained, "Complained", true),
         (UNKNOWN_USER, "Bounced NoSuchAddress", true),
         (Fact::HardBounce("552 5.2.2 Mailbox full"), "Bounced MailboxFull", false),
-        (Fact::HardBounce("550 5.1.1 Client host blocked using Spamhaus"), "Bounced Blocked", false),
+        (Fact::HardBounce("550 5.1.1 Client host blocked using Spamhaus"), "Bounced Blocked Ip", false),
         (Fact::HardBounce("554 5.7.1 Message contains a virus"), "Bounced Content", false),
         (Fact::HardBounce("550 5.1.1 <billing@shop.example>... User unknown"), "Bounced Other", false),
         (Fact::HardBounce("550 Zustellung abgelehnt"), "Bounced Other", false),

@@ -216,9 +216,9 @@ fn email_to_all(to: &[impl AsRef<str>]) -> SendEmailRequest {
     request
 }
 
-/// "Delivered", or for a bounce "Bounced MailboxFull".
+/// "Delivered", or for a bounce "Bounced MailboxFull", followed by its cause.
 fn in_short(event: &DeliveryEvent) -> String {
-    format!("{:?} {:?}", event.kind(), event.bounce_reason()).replace(" Unspecified", "")
+    format!("{:?} {:?} {:?}", event.kind(), event.bounce_reason(), event.cause()).replace(" Unspecified", "")
 }
 
 fn now() -> i64 {

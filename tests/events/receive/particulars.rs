@@ -29,10 +29,17 @@ async fn check_variants(kind: Kind, variants: &[(Value, &str)]) {
 
 const SUPPRESSED: &str = "Bounced NoSuchAddress, suppressed";
 
+/// A reply that has a cause.
+const BANNED: &str = "550 5.7.606 Access denied, banned sending IP [192.0.2.1]";
+
 #[tokio::test]
 async fn a_gateway_may_classify_bounces_itself() {
     let variants = [
         (json!({"bounce_reason": "BLOCKED"}), "Bounced Blocked"),
+        (json!({"bounce_reason": "BLOCKED", "detail": BANNED}), "Bounced Blocked Ip"),
+        (json!({"bounce_reason": "CONTENT", "detail": BANNED}), "Bounced Content"),
+        (json!({"kind": "DELAYED", "detail": BANNED}), "Delayed Ip"),
+        (json!({"kind": "DELIVERED", "detail": BANNED}), "Delivered"),
         (json!({"permanent": false}), "Bounced NoSuchAddress"),
         (json!({"detail": null, "recipient": null, "permanent": true, "bounce_reason": "NO_SUCH_ADDRESS"}), SUPPRESSED),
         (json!({"kind": "unsubscribed"}), "Unsubscribed"),
@@ -46,14 +53,34 @@ async fn drops_and_blocks_of_sendgrid_do_not_suppress() {
         (json!({"event": "dropped", "reason": "Bounced Address"}), "Bounced Other"),
         (json!({"type": "blocked", "bounce_classification": "Reputation"}), "Bounced Blocked"),
         (json!({"event": "group_unsubscribe"}), "Unsubscribed"),
+        (json!({"type": "blocked", "reason": BANNED}), "Bounced Blocked Ip"),
+        (json!({"event": "deferred", "reason": null, "response": BANNED}), "Delayed Ip"),
+        (json!({"event": "dropped", "reason": BANNED}), "Bounced Other"),
     ];
     check_variants(Kind::Sendgrid, &variants).await;
+}
+
+#[tokio::test]
+async fn a_suspension_at_sendgrid_is_recorded_once() {
+    let account = Account::start(Kind::Sendgrid).await;
+    let change = |kind: &str| json!({"event": "account_status_change", "type": kind, "sg_event_id": kind});
+    let suspended_at = "select coalesce(max(suspended_at)::text, '') from provider_traffic where provider = 'mail'";
+    let mut times: Vec<String> = Vec::new();
+    for kind in ["reactivate", "compliance_suspend", "compliance_suspend", "compliance_ban"] {
+        account.report(&[change(kind)]).await;
+        times.push(account.app.database.scalar(suspended_at).await);
+    }
+    assert!(times[0].is_empty() && !times[1].is_empty() && times[1] == times[2] && times[2] != times[3], "{times:?}");
+    account.app.finish().await;
 }
 
 #[tokio::test]
 async fn drops_and_expired_emails_of_mailgun_do_not_suppress() {
     let variants = [
         (json!({"reason": "suppress-bounce", "delivery-status": {"code": 605}}), "Bounced Other"),
+        (json!({"reason": "espblock", "delivery-status": {"message": BANNED}}), "Bounced Blocked Ip"),
+        (json!({"reason": "espblock", "delivery-status": {"message": "Refused"}}), "Bounced Blocked"),
+        (json!({"reason": "suppress-bounce", "delivery-status": {"message": BANNED}}), "Bounced Other"),
         (json!({"reason": "old"}), "Bounced NoSuchAddress"),
         (json!({"reason": "generic", "delivery-status": {"code": "5.1.1", "message": ""}}), SUPPRESSED),
         (json!({"event": "unsubscribed", "delivery-status": null}), "Unsubscribed"),
@@ -69,6 +96,9 @@ async fn not_every_bounce_or_subscription_change_of_postmark_is_one() {
         (json!({"Type": "AutoResponder"}), ""),
         (json!({"Type": "SpamNotification"}), "Bounced Content"),
         (json!({"Type": "Transient", "Details": "smtp; 554 4.4.7 Message expired"}), "Bounced Other"),
+        (json!({"Type": "Blocked", "Details": BANNED}), "Bounced Blocked Ip"),
+        (json!({"Type": "SpamNotification", "Details": BANNED}), "Bounced Blocked"),
+        (json!({"Type": "DMARCPolicy", "Details": ""}), "Bounced Blocked Authentication"),
         (json!({"Details": ""}), SUPPRESSED),
         (change("ManualSuppression"), "Unsubscribed"),
         (change("HardBounce"), ""),
@@ -80,6 +110,10 @@ async fn not_every_bounce_or_subscription_change_of_postmark_is_one() {
 async fn addresses_that_brevo_blocks_are_not_suppressed() {
     let variants = [
         (json!({"event": "blocked"}), "Bounced Other"),
+        (json!({"event": "blocked", "reason": BANNED}), "Bounced Other"),
+        (json!({"event": "soft_bounce", "reason": BANNED}), "Bounced Blocked Ip"),
+        (json!({"event": "error", "reason": "The sender you used is not valid"}), "Bounced Other Account"),
+        (json!({"event": "error", "reason": "No template for account@example.net"}), "Bounced Other"),
         (json!({"event": "soft_bounce"}), "Bounced NoSuchAddress"),
         (json!({"event": "unsubscribed"}), "Unsubscribed"),
     ];
@@ -95,7 +129,11 @@ async fn brevo_has_two_names_for_a_complaint() {
 #[tokio::test]
 async fn without_a_reply_the_category_of_resend_counts() {
     let bounce = |sub_type: &str| json!({"data": {"bounce": {"subType": sub_type, "diagnosticCode": null}}});
+    let failed = |reason: &str| json!({"type": "email.failed", "data": {"bounce": null, "failed": {"reason": reason}}});
     let variants = [
+        (failed("reached_daily_quota"), "Bounced Other Account"),
+        (failed("invalid_recipient"), "Bounced Other"),
+        (json!({"data": {"bounce": {"diagnosticCode": [BANNED]}}}), "Bounced Blocked Ip"),
         (bounce("General"), SUPPRESSED),
         (bounce("Suppressed"), "Bounced Other"),
         (bounce("MailboxFull"), "Bounced MailboxFull"),
@@ -172,7 +210,16 @@ async fn not_every_bounce_or_complaint_of_ses_is_one() {
         let details = json!({"complainedRecipients": [{"emailAddress": "ADDRESS@"}], field: value});
         json!({"eventType": "Complaint", "bounce": null, "complaint": details})
     };
+    let delay = |delay_type: &str, reply: &str| {
+        let recipients = json!([{"emailAddress": "ADDRESS@", "diagnosticCode": reply}]);
+        let details = json!({"delayType": delay_type, "delayedRecipients": recipients});
+        json!({"eventType": "DeliveryDelay", "bounce": null, "deliveryDelay": details})
+    };
     let variants = [
+        (delay("General", BANNED), "Delayed Ip"),
+        (delay("IPFailure", ""), "Delayed Ip"),
+        (delay("InternalFailure", ""), "Delayed Account"),
+        (delay("SpamDetected", BANNED), "Delayed"),
         (json!({"eventType": null, "notificationType": "Bounce"}), SUPPRESSED),
         (json!({"bounce": {"bounceSubType": "OnAccountSuppressionList"}}), "Bounced Other"),
         (json!({"bounce": {"bouncedRecipients": [{"emailAddress": "ADDRESS@", "action": "delayed"}]}}), "Delayed"),

@@ -122,3 +122,76 @@ fn has_ip(text: &str) -> bool {
     dotted.any(|word| word.trim_matches('.').parse::<Ipv4Addr>().is_ok())
         || with_colons.any(|word| word.len() > "::1".len() && word.parse::<Ipv6Addr>().is_ok())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check(expected: Option<EventCause>, replies: &[&str]) {
+        let anna = EmailAddress::parse("anna@example.org").unwrap();
+        let found =
+            replies.iter().map(|reply| (cause_of_reply(SmtpStatus::find("", reply), reply, Some(&anna)), reply));
+        let wrong: Vec<_> = found.filter(|(cause, _)| *cause != expected).collect();
+        assert!(wrong.is_empty(), "{wrong:#?}");
+    }
+
+    #[test]
+    fn a_blocked_or_deferred_ip_address_is_the_fault_of_the_provider() {
+        let replies = [
+            "550 5.7.1 Unfortunately, messages from [192.0.2.1] weren't sent. Please contact your Internet service \
+             provider since part of their network is on our block list (S3150).",
+            "451 4.7.650 The mail server [192.0.2.1] has been temporarily rate limited due to IP reputation.",
+            "550 5.7.606 Access denied, banned sending IP [192.0.2.1]",
+            "421 4.7.0 [TSS04] Messages from 192.0.2.1 temporarily deferred due to unexpected volume or user complaints",
+            "421-4.7.28 Gmail has detected an unusual rate of unsolicited mail originating from your IP\n\
+             421-4.7.28 address. Mail sent from your IP address has been temporarily rate\n421 4.7.28 limited.",
+            "550 5.7.1 This message is likely suspicious due to the very low reputation of the sending IP address.",
+            "host mx.example.org[198.51.100.7] said: 554 5.7.1 Client host [192.0.2.1] blocked using zen.spamhaus.org",
+            "554 Blocked - see https://lookup.example/?ip=192.0.2.1",
+            "554 5.7.1 [2001:db8::25] is listed",
+            "450 4.7.1 Client host rejected: cannot find your reverse hostname",
+            "550 No PTR record",
+        ];
+        check(Some(EventCause::Ip), &replies);
+    }
+
+    #[test]
+    fn failed_authentication_and_a_banned_account_are_causes() {
+        let replies = [
+            "550 5.7.26 The MAIL FROM domain has an SPF record with a hard fail policy. To protect our users from spam \
+             and phishing, the message has been blocked.",
+            "550 5.7.515 Access denied, sending domain SHOP.EXAMPLE doesn't meet the required authentication level.",
+            "554 5.7.5 Permanent error evaluating DMARC policy",
+            "550 5.7.1 192.0.2.1 is blocked by the SPF record of shop.example",
+        ];
+        check(Some(EventCause::Authentication), &replies);
+        check(
+            Some(EventCause::Account),
+            &["550 5.7.501 Access denied, spam abuse detected", "550 5.7.705 Access denied"],
+        );
+    }
+
+    #[test]
+    fn a_refusal_that_would_follow_the_email_has_no_cause() {
+        let replies = [
+            "",
+            "550 5.7.1 Access denied",
+            "550 5.1.1 <anna@example.org>: User unknown; your IP 192.0.2.1 will be blocked after further tries",
+            "452 4.2.2 Mailbox full, mail from 192.0.2.1 deferred",
+            "450 4.2.0 Client host rejected: 192.0.2.1 is deferred by greylisting",
+            "550 5.7.1 [192.0.2.1 12] Our system has detected that this message is likely unsolicited mail. This \
+             message has been blocked.",
+            "550 5.7.1 [192.0.2.1 19] Blocked due to the very low reputation of the sending domain.",
+            "421 4.7.28 An unusual rate of unsolicited mail originating from your DKIM domain has been rate limited.",
+            "421 4.7.28 [192.0.2.1] Mail containing one of your URL domains has been temporarily rate limited.",
+            "554 5.7.1 Helo command [shop.example] blocked using dbl.spamhaus.org",
+            "554 5.7.1 Rejected as spam (dkim=pass spf=pass)",
+            "550 5.7.1 [192.0.2.1] The sender is blocked by the recipient",
+            "550 5.7.1 <spf@ip.example> is blocked, see https://example.org/dmarc (ID e9spf4)",
+            "host mx.example.org[198.51.100.7] said: 550 5.7.1 Sender blocked",
+            "Deferred: Connection timed out with [198.51.100.7]",
+            "unable to get mx info: failed to get IPs from PTR record: lookup <nil>: unrecognized address",
+        ];
+        check(None, &replies);
+    }
+}

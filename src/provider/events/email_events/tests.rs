@@ -7,7 +7,7 @@ use proptest::{
 
 use super::*;
 use crate::{
-    delivery::{DeliveryEvent, ProviderName},
+    delivery::{DeliveryEvent, EventCause, ProviderName},
     provider::events::{EventBatch, EventRequest},
 };
 
@@ -169,6 +169,16 @@ fn check<'a>(cases: impl IntoIterator<Item = (String, &'a str)>) {
     let found = cases.into_iter().map(|(email, expected)| (in_short(&email), expected, email));
     let wrong: Vec<_> = found.filter(|(found, expected, _)| found != expected).collect();
     assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn a_bounce_has_the_cause_of_its_reply_unless_the_email_was_forwarded() {
+    let reply = "550 5.7.26 Unauthenticated email is not accepted";
+    let direct = status("anna", "5.7.26", reply);
+    let forwarded = format!("Original-Recipient: rfc822; vera@example.org\n{direct}");
+    let in_words = in_free_text(&format!("Delivery to this address has failed:\n\n<anna@example.org>: {reply}\n"));
+    let causes = [report("", &direct), in_words, report("", &forwarded)].map(|email| read(email.as_bytes())[0].cause);
+    assert_eq!(causes, [Some(EventCause::Authentication), Some(EventCause::Authentication), None]);
 }
 
 #[test]
