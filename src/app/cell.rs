@@ -231,7 +231,7 @@ impl<'a> Cell<'a> {
         }
     }
 
-    /// Accepts emails. A process without the role for the API has none.
+    /// Accepts emails, or only copies if the process maintains and has no API. A process with neither role has none.
     pub(super) fn intake(&self, express: Option<ExpressPath>) -> Option<Intake> {
         let intake = || {
             Intake::new(
@@ -242,16 +242,18 @@ impl<'a> Cell<'a> {
                 self.notifier.clone(),
             )
         };
-        self.has(Role::Api).then(intake)
+        (self.has(Role::Api) || self.has(Role::Maintain)).then(intake)
     }
 
-    /// Reads the sources of the SQL intake until `stop`, if this process accepts emails.
+    /// Reads the sources of the SQL intake until `stop`, if this process has the API.
     pub(super) fn sql_intake(
         &self,
         intake: Option<&Intake>,
         stop: &CancellationToken,
     ) -> Result<BoxFuture<'static, ()>, StartError> {
-        let Some(intake) = intake else { return Ok(stop.clone().cancelled_owned().boxed()) };
+        let Some(intake) = intake.filter(|_| self.has(Role::Api)) else {
+            return Ok(stop.clone().cancelled_owned().boxed());
+        };
         let positions = &self.store.intake_positions;
         Ok(Readers::new(self.settings, intake, positions, self.source_warning.clone(), stop.clone())?.run().boxed())
     }

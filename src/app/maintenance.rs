@@ -1,5 +1,5 @@
 //! Periodic jobs: measure the clock, create partitions ahead and missing indexes, remove old messages and content that
-//! is not kept, fold the tally, and count waiting and unreported messages for metrics.
+//! is not kept, fold the tally, send blocked emails again, and count waiting and unreported messages for metrics.
 //!
 //! A job that fails is tried again at its next run.
 
@@ -14,6 +14,7 @@ use tokio::{
 use super::faults::Faults;
 use crate::{
     config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings},
+    operator::{Operator, resending_clients},
     store::{
         AuditLog, AuditRetention, CheckStore, ContentPurge, EventLog, EventRetention, Outbox, PartitionStatus,
         ReportCheck, RetentionBacklog, RetentionJob, StoreError,
@@ -32,6 +33,9 @@ const COUNT_INTERVAL: Duration = Duration::from_secs(15);
 
 /// The longest time between two counts of unreported messages.
 const UNREPORTED_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The longest time between two runs that send blocked emails again.
+const RESEND_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The pause before the tally is folded again: the shorter one while there is something to fold.
 const FOLD_SHORTEST: Duration = Duration::from_secs(5);
@@ -61,15 +65,16 @@ pub(super) struct Maintenance {
 }
 
 impl Maintenance {
-    /// Runs until dropped. Every process may run it at the same time.
-    pub(super) async fn run(self) {
-        if !self.roles.has(Role::Maintain) {
+    /// Runs until dropped. Every process may run it at the same time. One that maintains has an operator.
+    pub(super) async fn run(self, operator: Option<Operator>) {
+        let Some(operator) = operator.filter(|_| self.roles.has(Role::Maintain)) else {
             return self.watch_partitions().await;
-        }
+        };
         tokio::join!(
             self.watch_partitions(),
             self.run_retention(),
             self.purge(),
+            self.resend_blocked(&operator),
             self.fold_tally(),
             self.count(),
             self.count_unreported(),
@@ -143,6 +148,22 @@ impl Maintenance {
                 self.gauges.set_unreported(counts);
             }
             drop(timeout(self.retention.interval.min(UNREPORTED_INTERVAL), self.settings.replaced(&settings)).await);
+        }
+    }
+
+    /// Sends blocked emails again. While no client has the setting, it makes one statement after each reload.
+    async fn resend_blocked(&self, operator: &Operator) {
+        const JOB: &str = "send blocked emails again";
+        let period = self.retention.interval.min(RESEND_INTERVAL);
+        loop {
+            let settings = self.settings.get();
+            if !resending_clients(&settings).is_empty() {
+                self.log_failure(JOB, Box::pin(operator.resend_blocked(&settings, period))).await;
+            } else if self.log_failure(JOB, self.event_log.forget_blocked()).await.is_some() {
+                self.settings.replaced(&settings).await;
+                continue;
+            }
+            tokio::time::sleep(period).await;
         }
     }
 

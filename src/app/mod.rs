@@ -26,7 +26,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use crate::{
     api::{Api, ApiContext},
     chain::UnknownProvider,
-    config::{CertificateError, Settings, SettingsSource},
+    config::{CertificateError, Role, Settings, SettingsSource},
     console::{Console, Revocations},
     delivery::ProviderName,
     dispatcher::LAST_WRITES,
@@ -176,6 +176,8 @@ impl App {
         let intake = cell.intake(express);
         let sql_intake = cell.sql_intake(intake.as_ref(), &stop)?;
         let context = intake.clone().map(|intake| cell.api_context(intake));
+        let maintenance = maintenance.run(context.as_ref().map(|context| context.operator.clone())).boxed();
+        let context = context.filter(|_| settings.process.roles.has(Role::Api));
         let mut revocations = async {}.boxed();
         if let Some(context) = context.clone().filter(|_| web.is_some() && settings.has_console()) {
             revocations = Revocations::start(&cell.parts.settings, context.store.sessions.clone()).await.run().boxed();
@@ -196,7 +198,7 @@ impl App {
             web,
             sending: spawn(while_it_runs(sending, cell.checks(&stop)), &failed),
             webhooks: spawn(cell.parts.webhooks.clone().run(stop.clone()), &failed),
-            maintenance: spawn(stop.clone().run_until_cancelled_owned(maintenance.run()), &failed),
+            maintenance: spawn(stop.clone().run_until_cancelled_owned(maintenance), &failed),
             api: spawn(while_it_runs(api, watching), &failed),
             submission: spawn(submission, &failed),
             events: spawn(events, &failed),

@@ -31,6 +31,8 @@ section! {
         attachment_types: Vec<String> = ATTACHMENT_TYPES.map(str::to_owned).to_vec() => any,
         /// Media types that are allowed besides those of `attachment_types`.
         extra_attachment_types: Vec<String> => any,
+        /// Whether an email that bounces through the fault of its provider is sent again through another.
+        resend_blocked: bool = false => any,
     }
 }
 
@@ -86,6 +88,8 @@ section! {
         attachment_types: Option<Vec<String>> => optional,
         /// Replaces [`Policy::extra_attachment_types`].
         extra_attachment_types: Option<Vec<String>> => optional,
+        /// Replaces [`Policy::resend_blocked`].
+        resend_blocked: Option<bool> => optional,
     }
 }
 
@@ -104,6 +108,7 @@ impl ClientPolicy {
             document_types: list(&self.document_types, &all.document_types),
             attachment_types: list(&self.attachment_types, &all.attachment_types),
             extra_attachment_types: list(&self.extra_attachment_types, extra),
+            resend_blocked: self.resend_blocked.unwrap_or(all.resend_blocked),
         }
     }
 }

@@ -40,7 +40,9 @@ pub(crate) use messages::{Content, FilterText};
 pub(crate) use modes::LaneName;
 pub(crate) use provider_tests::ProviderTest;
 pub(crate) use providers::ProviderSummary;
-pub(crate) use resend::{BulkResendPage, BulkResendRequest, ResendPlan, ResendRefusal, ResendRequest, Resent};
+pub(crate) use resend::{
+    BulkResendPage, BulkResendRequest, ResendPlan, ResendRefusal, ResendRequest, Resent, resending_clients,
+};
 pub(crate) use suppressed_recipients::SuppressedOnRetry;
 pub(crate) use suppressions::{AddressRemoval, EntryRemoval, ImportRequest, RemovedAddress};
 

@@ -36,6 +36,7 @@ pub use cluster::{Cluster, Member, Membership, ReloadFailure};
 pub use database::Database;
 pub(crate) use database::Servers;
 pub use error::{DatabaseFault, FaultKind, StoreError};
+pub(crate) use events::blocked::{BlockedMessage, ResendingClients};
 pub(crate) use events::bounces::RecentBounces;
 pub use events::client_event::{ClientEvent, EventBody, EventId};
 pub use events::stream::{StreamBounds, StreamPosition, StreamSelection};

@@ -4,6 +4,7 @@ mod figures;
 mod history;
 pub mod receive;
 pub mod reports;
+mod resend_blocked;
 mod sandbox;
 mod status;
 mod stream;

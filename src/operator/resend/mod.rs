@@ -3,6 +3,7 @@
 //! Requests with the same key send one copy, because the copy has an idempotency key that is derived from it.
 //! `exclusive.rs` sends the copies of which a recipient gets one at most, and `bulk.rs` does that for a filter.
 
+mod automatic;
 mod bulk;
 mod exclusive;
 mod plan;
@@ -20,6 +21,7 @@ use crate::{
         StoreError,
     },
 };
+pub(crate) use automatic::resending_clients;
 pub(crate) use bulk::{BulkResendPage, BulkResendRequest};
 pub(crate) use plan::ResendPlan;
 pub(crate) use refusal::ResendRefusal;

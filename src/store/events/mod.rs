@@ -1,5 +1,6 @@
 //! Delivery events and status events in the database: how they are stored, read and removed.
 
+pub(super) mod blocked;
 pub(super) mod bounces;
 pub(super) mod client_event;
 mod provider_ids;

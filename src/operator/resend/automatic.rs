@@ -1,0 +1,160 @@
+//! The job of `policy.resend_blocked`: sends a copy through another provider after a bounce with a cause.
+//!
+//! The provider has given up, so the copy is no duplicate. But the fault may be the sender's own. So a domain gets few
+//! copies at first, and none once the other providers are demoted there.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use time::OffsetDateTime;
+
+use super::exclusive::ResendSkip;
+use crate::{
+    config::Settings,
+    delivery::{DeliveryEventKind, ProviderName, Status, latest_event},
+    message::{MessageId, RecipientIndex},
+    operator::{Error, Operator},
+    provider_health::ProviderStatus,
+    status,
+    store::{BlockedMessage, MessageStatus, ResendingClients, StoreError},
+};
+
+/// A domain gets this many copies in a run, and one more for each recent copy since the last refusal. So the number
+/// doubles with each run.
+const FIRST_COPIES: u64 = 3;
+
+/// An email that was first sent longer ago gets no copy.
+const MAX_AGE: Duration = Duration::from_hours(24);
+
+/// What one run decides by.
+struct Run<'a> {
+    settings: &'a Settings,
+    clients: ResendingClients<'a>,
+    providers: Vec<ProviderStatus>,
+    now: OffsetDateTime,
+    /// How many more copies each domain may get.
+    allowances: BTreeMap<String, u64>,
+}
+
+/// The clients that have `policy.resend_blocked`.
+pub(crate) fn resending_clients(settings: &Settings) -> ResendingClients<'_> {
+    let is_default = settings.policy.resend_blocked;
+    let exceptions = settings.clients.iter().filter(|(_, client)| client.policy.resend_blocked == Some(!is_default));
+    ResendingClients { is_default, exceptions: exceptions.map(|(name, _)| name.as_str()).collect() }
+}
+
+impl Operator {
+    /// Sends the copies that are due, unless a process has begun a run within the last `period`. Runs that overlap send
+    /// no copy twice.
+    pub(crate) async fn resend_blocked(&self, settings: &Settings, period: Duration) -> Result<(), StoreError> {
+        let (events, clients) = (&self.store.events, resending_clients(settings));
+        if !events.claim_resend_run(period).await? {
+            return Ok(());
+        }
+        events.queue_blocked(&clients).await?;
+        let blocked = events.blocked_recipients().await?;
+        if blocked.messages.is_empty() {
+            return Ok(());
+        }
+        let providers = self.store.cluster.provider_states().await?;
+        let allowances = blocked.unrefused_copies.into_iter().map(|(domain, copies)| (domain, FIRST_COPIES + copies));
+        let now = self.store.outbox.clock().now();
+        let mut run = Run { settings, clients, providers, now, allowances: allowances.collect() };
+        for (id, mut message) in blocked.messages {
+            message.recipients.retain(|(_, domain)| run.allowances.get(domain).is_some_and(|left| *left > 0));
+            if !message.recipients.is_empty() {
+                self.resend_blocked_message(&mut run, id, &message).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn resend_blocked_message(
+        &self,
+        run: &mut Run<'_>,
+        id: MessageId,
+        message: &BlockedMessage,
+    ) -> Result<(), StoreError> {
+        let snapshot = self.store.outbox.statuses(&[id], None).await?.pop();
+        let Some(first) = snapshot.and_then(|snapshot| snapshot.status.ok()) else {
+            let all: Vec<RecipientIndex> = message.recipients.iter().map(|(index, _)| *index).collect();
+            return self.give_up(id, &all, "it is removed or cannot be read").await;
+        };
+        let mut by_provider = BTreeMap::<ProviderName, Vec<RecipientIndex>>::new();
+        for (index, domain) in &message.recipients {
+            match run.provider_to_avoid(&first, *index, &message.sender_domain, domain) {
+                Ok(provider) => by_provider.entry(provider).or_default().push(*index),
+                Err(reason) => self.give_up(id, &[*index], reason).await?,
+            }
+        }
+        for (provider, recipients) in by_provider {
+            match self.resend_to(&first, &recipients, Some(&provider)).await {
+                Ok(Ok(copy)) => {
+                    tracing::info!(message_id = %copy, first_message_id = %id, %provider, "a blocked email was sent again");
+                    run.count_copy(message, &recipients);
+                    self.store.events.settle_blocked(id, &recipients, Some(copy)).await?;
+                }
+                // The bounce has arrived before the provider's answer was stored. The next run tries again.
+                Ok(Err(ResendSkip::NotAccepted)) if first.status == Status::InProcess => {}
+                Ok(Err(skip)) => self.give_up(id, &recipients, &skip.to_string()).await?,
+                Err(Error::DatabaseUnavailable | Error::ContentStoreUnavailable | Error::MemoryFull) => {
+                    // The allowance ends the run soon, so that a fault does not make it try every message.
+                    run.count_copy(message, &recipients);
+                }
+                Err(error) => self.give_up(id, &recipients, &error.to_string()).await?,
+            }
+        }
+        Ok(())
+    }
+
+    async fn give_up(&self, id: MessageId, recipients: &[RecipientIndex], reason: &str) -> Result<(), StoreError> {
+        tracing::info!(message_id = %id, reason, "a blocked email is not sent again");
+        self.store.events.settle_blocked(id, recipients, None).await
+    }
+}
+
+impl Run<'_> {
+    /// The provider through which the email to this recipient has bounced, or why the recipient gets no copy.
+    fn provider_to_avoid(
+        &self,
+        first: &MessageStatus,
+        recipient: RecipientIndex,
+        sender_domain: &str,
+        domain: &str,
+    ) -> Result<ProviderName, &'static str> {
+        if !self.clients.contains(first.client.as_str()) {
+            return Err("policy.resend_blocked was turned off");
+        }
+        // A scheduled email is as old as its first attempt.
+        if first.events.first().map_or(first.accepted_at, |entry| entry.at) + MAX_AGE < self.now {
+            return Err("it is older than a day");
+        }
+        let mut events = first.delivery_events.iter().filter(|recorded| recorded.recipient_index == Some(recipient));
+        if events.any(|recorded| recorded.event.kind == DeliveryEventKind::Delivered) {
+            return Err("it was reported as delivered");
+        }
+        let bounce = latest_event(&first.delivery_events, recipient)
+            .filter(|event| event.kind == DeliveryEventKind::Bounced && event.cause.is_some())
+            .ok_or("a later event does not blame the provider")?;
+        let accepted_by = status::recipients(first).get(usize::from(recipient.0)).and_then(|known| known.provider);
+        let provider = accepted_by.unwrap_or(&bounce.provider);
+        let chain = self.settings.chains.get(&first.chain).ok_or("its chain is not in the settings")?;
+        let mut others = chain.providers().filter(|other| *other != provider.as_str());
+        if others.all(|other| self.is_demoted(other, sender_domain, domain)) {
+            return Err("its chain has no other provider that is not demoted");
+        }
+        Ok(provider.clone())
+    }
+
+    fn is_demoted(&self, provider: &str, sender_domain: &str, domain: &str) -> bool {
+        let states = self.providers.iter().filter(|state| state.provider.as_str() == provider);
+        states.flat_map(|state| &state.demotions).any(|demotion| demotion.scope.covers(sender_domain, domain))
+    }
+
+    fn count_copy(&mut self, message: &BlockedMessage, recipients: &[RecipientIndex]) {
+        for (_, domain) in message.recipients.iter().filter(|(index, _)| recipients.contains(index)) {
+            if let Some(left) = self.allowances.get_mut(domain) {
+                *left = left.saturating_sub(1);
+            }
+        }
+    }
+}

@@ -1,0 +1,53 @@
+-- Adds the recipients of the bounces with a cause in the next batch of delivery events, moves the cursor, and removes the
+-- copies that no longer count. Returns whether there are more events; no row if there were none.
+--
+--  $1, $2  whether a client's blocked emails are sent again by default, and the clients that are an exception
+--  $3      the size of a batch
+--  $4      how long a copy counts
+--
+-- The index of positions begins with the client. Each client that has sent a message has a lane.
+with clients as materialized (
+    select distinct client
+    from lane
+),
+-- A batch begins at the next event, since a restore leaves a wide gap in the positions.
+batch as materialized (
+    select
+        max(unread.newest) as newest,
+        least(max(unread.newest), min(unread.oldest) - 1 + $3::bigint) as last_position
+    from clients
+    cross join lateral (
+        select min(position) as oldest, max(position) as newest
+        from delivery_event
+        where delivery_event.client = clients.client
+            and position > (select position from resend_cursor)
+    ) as unread
+),
+added as (
+    insert into blocked_recipient (message_id, recipient_index, domain, bounced_at)
+    select bounce.message_id, bounce.recipient_index, lower(split_part(bounce.recipient, '@', -1)), bounce.received_at
+    from clients
+    cross join lateral (
+        select message_id, recipient_index, recipient, received_at
+        from delivery_event
+        where delivery_event.client = clients.client
+            and position > (select position from resend_cursor)
+            and position <= (select last_position from batch)
+            and kind = 'BOUNCED'
+            and cause is not null
+            and recipient_index is not null
+            and recipient is not null
+        limit $3::bigint
+    ) as bounce
+    where (clients.client = any ($2::text[])) <> $1::boolean
+    on conflict do nothing
+),
+removed as (
+    delete from blocked_recipient
+    where copied_at < now() - $4::interval
+)
+update resend_cursor
+set position = greatest(resend_cursor.position, batch.last_position)
+from batch
+where batch.newest is not null
+returning batch.last_position < batch.newest as "has_more!"

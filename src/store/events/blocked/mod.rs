@@ -1,0 +1,158 @@
+//! The queue of recipients whose email has bounced with a cause, for `policy.resend_blocked`.
+//!
+//! A cursor over the delivery events fills it. So receiving an event takes no further work, and the work of a run does not
+//! depend on how many events are stored.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use super::EventLog;
+use crate::{
+    message::{MessageId, RecipientIndex},
+    store::{
+        StoreError,
+        error::{interval, unreadable},
+    },
+};
+
+/// How many positions of events one statement reads.
+const EVENT_BATCH: i64 = 5_000;
+
+/// The most waiting recipients that one run reads. Domains take turns.
+const MAX_WAITING: i64 = 1_000;
+
+/// How long a copy counts for the limit of its domain.
+const COUNTED_FOR: Duration = Duration::from_mins(10);
+
+/// The clients whose blocked emails are sent again.
+pub(crate) struct ResendingClients<'a> {
+    /// Whether they are all but the exceptions, and not only these.
+    pub is_default: bool,
+    pub exceptions: Vec<&'a str>,
+}
+
+/// The recipients that wait for a copy.
+#[derive(Default)]
+pub(crate) struct BlockedRecipients {
+    pub messages: BTreeMap<MessageId, BlockedMessage>,
+    /// For each of their domains, the recent copies since the last one that was refused.
+    pub unrefused_copies: BTreeMap<String, u64>,
+}
+
+/// A message with recipients that wait for a copy. Domains are in lower case.
+#[derive(Default)]
+pub(crate) struct BlockedMessage {
+    pub sender_domain: String,
+    /// Each with its domain.
+    pub recipients: Vec<(RecipientIndex, String)>,
+}
+
+impl ResendingClients<'_> {
+    pub fn is_empty(&self) -> bool {
+        !self.is_default && self.exceptions.is_empty()
+    }
+
+    pub fn contains(&self, client: &str) -> bool {
+        self.exceptions.contains(&client) != self.is_default
+    }
+}
+
+impl EventLog {
+    /// Whether this process is to do a run: one does in each period. The first run of all begins after the newest event.
+    /// One statement.
+    pub(crate) async fn claim_resend_run(&self, period: Duration) -> Result<bool, StoreError> {
+        let statement = || {
+            sqlx::query!(
+                "
+                insert into resend_cursor as known (position, due_at)
+                select coalesce(max(newest.position), 0), now() + $1::interval
+                from (select distinct client from lane) as clients
+                cross join lateral (
+                    select max(position) as position
+                    from delivery_event
+                    where delivery_event.client = clients.client
+                ) as newest
+                on conflict (is_only) do update
+                set due_at = excluded.due_at
+                where known.due_at <= now()
+                ",
+                interval(period)
+            )
+            .execute(&self.database.slow)
+        };
+        Ok(self.database.slow.repeat("resend_blocked", statement).await?.rows_affected() > 0)
+    }
+
+    /// Adds the recipients of the bounces that have arrived since the last call. One statement for each batch of events.
+    pub(crate) async fn queue_blocked(&self, clients: &ResendingClients<'_>) -> Result<(), StoreError> {
+        let statement = || {
+            sqlx::query_file_scalar!(
+                "src/store/events/blocked/add.sql",
+                clients.is_default,
+                &clients.exceptions as _,
+                EVENT_BATCH,
+                interval(COUNTED_FOR)
+            )
+            .fetch_optional(&self.database.slow)
+        };
+        while self.database.slow.repeat("resend_blocked", statement).await? == Some(true) {}
+        Ok(())
+    }
+
+    /// The recipients that have waited longest at each domain. One statement.
+    pub(crate) async fn blocked_recipients(&self) -> Result<BlockedRecipients, StoreError> {
+        let statement =
+            || sqlx::query_file!("src/store/events/blocked/waiting.sql", MAX_WAITING).fetch_all(&self.database.slow);
+        let mut blocked = BlockedRecipients::default();
+        for row in self.database.slow.repeat("resend_blocked", statement).await? {
+            let id = MessageId::from_uuid(row.message_id).map_err(unreadable)?;
+            blocked.unrefused_copies.insert(row.domain.clone(), row.unrefused_copies.unsigned_abs());
+            let message = blocked.messages.entry(id).or_default();
+            message.sender_domain = row.sender_domain;
+            message.recipients.push((RecipientIndex(row.recipient_index.unsigned_abs()), row.domain));
+        }
+        Ok(blocked)
+    }
+
+    /// Ends the wait of these recipients, who have got this copy or get none. One statement.
+    pub(crate) async fn settle_blocked(
+        &self,
+        first: MessageId,
+        recipients: &[RecipientIndex],
+        copy: Option<MessageId>,
+    ) -> Result<(), StoreError> {
+        let indexes: Vec<i32> = recipients.iter().map(|index| i32::from(index.0)).collect();
+        let statement = || {
+            sqlx::query!(
+                "
+                with copied as (
+                    update blocked_recipient
+                    set copy_id = $3::uuid, copied_at = now()
+                    where message_id = $1
+                        and recipient_index = any ($2::integer[])
+                        and $3::uuid is not null
+                )
+                delete from blocked_recipient
+                where message_id = $1
+                    and recipient_index = any ($2::integer[])
+                    and copy_id is null
+                    and $3::uuid is null
+                ",
+                first.as_uuid(),
+                &indexes,
+                copy.map(MessageId::as_uuid)
+            )
+            .execute(&self.database.general)
+        };
+        self.database.general.repeat("resend_blocked", statement).await.map(drop)
+    }
+
+    /// Removes the cursor and the queue, so that turning the setting on later sends no copies for earlier bounces. One
+    /// statement.
+    pub(crate) async fn forget_blocked(&self) -> Result<(), StoreError> {
+        let statement = || {
+            sqlx::query!("with emptied as (delete from blocked_recipient) delete from resend_cursor")
+                .execute(&self.database.slow)
+        };
+        self.database.slow.repeat("resend_blocked", statement).await.map(drop)
+    }
+}
