@@ -136,6 +136,7 @@ async fn each_call_needs_its_scope() {
                 "GetMessage",
                 "RetryMessages",
                 "ResendMessage",
+                "ResendMessages",
                 "CancelMessages",
                 "EraseMessages",
                 "ListFailedWebhooks",
@@ -178,7 +179,7 @@ async fn inspect_and_monitor_allow_only_their_reading_calls() {
     })
     .await;
     let channel = lazy(&service);
-    let changes = "CancelMessages EraseMessages RetryWebhooks AddSuppression RemoveSuppression \
+    let changes = "ResendMessages CancelMessages EraseMessages RetryWebhooks AddSuppression RemoveSuppression \
         RemoveSuppressions ImportSuppressions TestProvider SetProviderMode SetLaneMode";
     let reads = "ListMessages GetMessage ListFailedWebhooks ListSuppressions ExportSuppressions";
     // The scope that the error names for a client with read, with monitor and with inspect.

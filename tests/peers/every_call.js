@@ -96,6 +96,7 @@ async function operate(operators, { sent, waiting, failed }) {
 
   const planned = await operators.ResendMessage({ message_id: sent, to: "a@example.com", dry_run: true });
   assert.deepEqual(planned.recipients, ["a@example.com"]);
+  assert.equal((await operators.ResendMessages({ filter: { client: "shop" }, dry_run: true })).other_skipped, 2);
 
   const selection = { ids: { message_ids: [sent, waiting, failed] } };
   assert.equal((await operators.RetryMessages({ selection })).count, 1);

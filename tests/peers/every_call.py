@@ -100,6 +100,8 @@ def operate(operators, sent, waiting, failed):
 
     planned = operators.ResendMessage(operator.ResendMessageRequest(message_id=sent, to="a@example.com", dry_run=True))
     equal(list(planned.recipients), ["a@example.com"])
+    of_shop = operator.MessageFilter(client="shop")
+    equal(operators.ResendMessages(operator.ResendMessagesRequest(filter=of_shop, dry_run=True)).other_skipped, 2)
 
     selection = operator.MessageSelection(ids=operator.MessageIds(message_ids=[sent, waiting, failed]))
     equal(operators.RetryMessages(operator.RetryMessagesRequest(selection=selection)).count, 1)

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::support::caller::{email_to, until};
 
-fn in_an_hour() -> Option<prost_types::Timestamp> {
+pub(super) fn in_an_hour() -> Option<prost_types::Timestamp> {
     Some(prost_types::Timestamp { seconds: OffsetDateTime::now_utc().unix_timestamp() + 3_600, nanos: 0 })
 }
 

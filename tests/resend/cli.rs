@@ -9,7 +9,7 @@ use crate::support::{
     program::{CommandOutput, postrider, run},
 };
 
-async fn run_as(app: &TestApp, key: &str, line: &str) -> CommandOutput {
+pub(super) async fn run_as(app: &TestApp, key: &str, line: &str) -> CommandOutput {
     run(postrider(line.split(' ').chain(["--address", app.url(), "--api-key", key, "--timeout", "120"]))).await
 }
 

@@ -1,6 +1,7 @@
 //! Sending a message again, and the scope `support`: by the API, the command line and the console.
 
 mod api;
+mod bulk;
 mod cli;
 mod console;
 mod submitted;
@@ -32,8 +33,12 @@ struct System {
 
 impl System {
     async fn start() -> Self {
+        Self::start_with(|setup| setup).await
+    }
+
+    async fn start_with(change: impl FnOnce(Setup) -> Setup) -> Self {
         let relay = SmtpServer::start(SmtpOptions::default()).await.unwrap();
-        let setup = Setup::new().smtp("relay", relay.address()).set("database.acquire_timeout", "30s");
+        let setup = change(Setup::new().smtp("relay", relay.address()).set("database.acquire_timeout", "30s"));
         Self { app: TestApp::start(&setup.clone().submission()).await, relay, setup }
     }
 
