@@ -202,6 +202,7 @@ impl<'a> Cell<'a> {
             checks: self.store.checks.clone(),
             events: self.settings.events.clone(),
             settings: self.parts.settings.clone(),
+            notifier: self.notifier.clone(),
             roles: self.settings.process.roles.clone(),
             gauges: self.gauges.clone(),
             partitions: watch::Sender::new(PartitionStatus { is_enough: true, ahead: u32::MAX }),

@@ -1,5 +1,6 @@
 //! Periodic jobs: measure the clock, create partitions ahead and missing indexes, remove old messages and content that
-//! is not kept, fold the tally, send blocked emails again, and count waiting and unreported messages for metrics.
+//! is not kept, fold the tally, demote providers, send blocked emails again, and count waiting and unreported messages
+//! for metrics.
 //!
 //! A job that fails is tried again at its next run.
 
@@ -15,9 +16,10 @@ use super::faults::Faults;
 use crate::{
     config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings},
     operator::{Operator, resending_clients},
+    provider_health::demotion::DemotionSettings,
     store::{
-        AuditLog, AuditRetention, CheckStore, ContentPurge, EventLog, EventRetention, Outbox, PartitionStatus,
-        ReportCheck, RetentionBacklog, RetentionJob, StoreError,
+        AuditLog, AuditRetention, CheckStore, ContentPurge, DemotionCheck, EventLog, EventRetention, Notifier, Outbox,
+        PartitionStatus, ReportCheck, RetentionBacklog, RetentionJob, StoreError,
     },
     telemetry::{self, OutboxGauges},
 };
@@ -52,8 +54,9 @@ pub(super) struct Maintenance {
     pub(super) retention: Retention,
     pub(super) checks: CheckStore,
     pub(super) events: Events,
-    /// For the providers that are expected to report on every message.
+    /// For the providers that post events.
     pub(super) settings: Reloadable<Settings>,
+    pub(super) notifier: Notifier,
     pub(super) roles: Roles,
     pub(super) gauges: OutboxGauges,
     /// Which partitions there are, for readiness.
@@ -78,6 +81,7 @@ impl Maintenance {
             self.fold_tally(),
             self.count(),
             self.count_unreported(),
+            self.demote_providers(),
             self.create_indexes()
         );
     }
@@ -165,6 +169,43 @@ impl Maintenance {
             }
             tokio::time::sleep(period).await;
         }
+    }
+
+    /// Demotes the providers that accept emails and do not deliver them, and brings them back.
+    async fn demote_providers(&self) {
+        let interval = DemotionSettings::decision_interval(self.events.slow_after);
+        loop {
+            tokio::time::sleep(interval).await;
+            self.log_failure("decide which providers are demoted", self.decide_demotions(interval)).await;
+        }
+    }
+
+    /// A failure for one provider does not keep the others waiting.
+    async fn decide_demotions(&self, interval: Duration) -> Result<(), StoreError> {
+        let Events { slow_after, trial_interval, .. } = self.events;
+        let settings = self.settings.get();
+        // A demotion has to end even if the settings that allowed it are gone.
+        let demoted = self.event_log.demoted_providers().await?;
+        let mut result = Ok(());
+        for (name, provider) in settings.providers.iter() {
+            let can_be_demoted = provider.events.is_some() && !slow_after.is_zero();
+            if !can_be_demoted && !demoted.contains(name) {
+                continue;
+            }
+            let can_report_deliveries = provider.reports_deliveries();
+            let check = DemotionCheck {
+                events: self.event_log.clone(),
+                provider: name.clone(),
+                settings: DemotionSettings { slow_after, trial_interval, can_report_deliveries },
+                min_gap: interval / 2,
+            };
+            match check.run_once().await {
+                Ok(true) => self.notifier.provider_modes_changed(),
+                Ok(false) => {}
+                Err(error) => result = Err(error),
+            }
+        }
+        result
     }
 
     /// Removes messages past their retention.

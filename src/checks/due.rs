@@ -5,7 +5,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::steps::LIMIT;
-use crate::{config, store::ProviderRecord};
+use crate::{config, provider_health::Demotion, store::ProviderRecord};
 
 /// After a failure, the next check or test email is due this many times sooner.
 pub(super) const SOONER: u32 = 5;
@@ -35,6 +35,13 @@ pub(super) fn is_own_turn(
 pub(super) fn is_email_due(interval: Duration, record: &ProviderRecord, now: OffsetDateTime) -> bool {
     let delay = if record.evidence.failed_test_email.is_some() { interval / SOONER } else { interval };
     !happened_within(record.email_claimed_at, delay, now)
+}
+
+/// Whether a provider that is demoted for all emails needs a test email as its trial.
+pub(super) fn is_trial_due(demotions: &[Demotion], record: &ProviderRecord, now: OffsetDateTime) -> bool {
+    let Some(demotion) = demotions.iter().find(|demotion| demotion.scope.is_all()) else { return false };
+    // A test email is noted as the trial only once its event is due, and never if it was refused.
+    demotion.is_trial_due(now) && !happened_within(record.email_claimed_at, demotion.trial_interval, now)
 }
 
 /// Whether a process has claimed a check, and may still save its result.
@@ -81,7 +88,7 @@ mod tests {
     use crate::{
         config::{HttpProvider, ProviderKind, SmtpProvider},
         delivery::StepResult,
-        provider_health::{Evidence, Failure, FailureKind},
+        provider_health::{DemotionReason, DemotionScope, Evidence, Failure, FailureKind},
     };
 
     const INTERVAL: Duration = Duration::from_secs(300);
@@ -140,6 +147,20 @@ mod tests {
             let evidence = Evidence { failed_test_email, ..Evidence::default() };
             let record = ProviderRecord { evidence, email_claimed_at: Some(at(0)), ..ProviderRecord::default() };
             assert_eq!((0..1_000).find(|second| is_email_due(INTERVAL, &record, at(*second))), Some(due));
+        }
+    }
+
+    #[test]
+    fn a_test_email_is_the_trial_of_a_demotion_for_all_emails() {
+        let all = Demotion::new(DemotionScope::default(), DemotionReason::Silent, at(0), INTERVAL);
+        let scope = DemotionScope { recipient_domain: Some("a.example".to_owned()), sender_domain: None };
+        let one_domain = Demotion { scope, ..all.clone() };
+        for (demotion, last_email, due) in
+            [(&all, None, Some(300)), (&all, Some(310), Some(610)), (&one_domain, None, None)]
+        {
+            let record = ProviderRecord { email_claimed_at: last_email.map(at), ..ProviderRecord::default() };
+            let is_due = |second: &u64| is_trial_due(std::slice::from_ref(demotion), &record, at(*second));
+            assert_eq!((0..1_000).find(is_due), due);
         }
     }
 

@@ -19,7 +19,7 @@ use tokio::{
 
 use super::{
     Checker, chains_with,
-    due::{SOONER, is_email_due, is_own_turn},
+    due::{SOONER, is_email_due, is_own_turn, is_trial_due},
     has_stopped_logins,
     refused_logins::{is_retry_due, must_stop_logins},
     report::Report,
@@ -218,7 +218,9 @@ impl Schedule {
         let adapter = &provider.adapter;
         let Some((from, to)) = settings.from.clone().zip(settings.to.clone()) else { return Ok(()) };
         let store = &self.checker.store;
-        if is_email_due(settings.email_interval, record, store.database.clock().now())
+        let now = store.database.clock().now();
+        let demotions = self.checker.registry.provider(adapter.name()).unwrap_or_default().demotions;
+        if (is_email_due(settings.email_interval, record, now) || is_trial_due(&demotions, record, now))
             && store.checks.claim_email(adapter.name(), record).await?
         {
             let (checker, adapter) = (self.checker.clone(), adapter.clone());
@@ -269,5 +271,6 @@ fn has_unshared_refusals(provider: &ProviderInUse) -> bool {
 fn read_interval(settings: &Settings, longest: Duration) -> Duration {
     let config::Checks { interval, to, email_interval, .. } = &settings.checks;
     let periods = [Some(*interval).filter(|interval| !interval.is_zero()), to.as_ref().map(|_| *email_interval)];
-    periods.into_iter().flatten().map(|period| period / SOONER).fold(longest, Duration::min)
+    let trial_interval = to.as_ref().map(|_| settings.events.trial_interval);
+    periods.into_iter().chain([trial_interval]).flatten().map(|period| period / SOONER).fold(longest, Duration::min)
 }

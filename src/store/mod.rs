@@ -39,6 +39,7 @@ pub use error::{DatabaseFault, FaultKind, StoreError};
 pub(crate) use events::blocked::{BlockedMessage, ResendingClients};
 pub(crate) use events::bounces::RecentBounces;
 pub use events::client_event::{ClientEvent, EventBody, EventId};
+pub use events::demotion_check::DemotionCheck;
 pub use events::stream::{StreamBounds, StreamPosition, StreamSelection};
 pub use events::unreported::ReportCheck;
 pub use events::{EventLog, record::EventRecorder, remove::EventRetention};

@@ -148,7 +148,7 @@ impl Notifier {
         self.shared.peer_message_ready.notify_one();
     }
 
-    /// Makes every process read the provider states, after an operator has set a provider's mode.
+    /// Makes every process read the provider states, after a provider's mode or its demotions have changed.
     pub fn provider_modes_changed(&self) {
         self.receive(PeerEvents { providers: true, ..PeerEvents::default() });
         self.provider_health_changed();

@@ -1,0 +1,96 @@
+-- The last messages and test emails that a provider has accepted, and its open trials, with what it has reported about
+-- them. Newest first.
+--
+--  $1      the provider
+--  $2, $3  after when, and up to when, the last ones were sent
+--  $4      how many of them to return at most
+--  $5      among how many messages of all providers to look for them
+--  $6, $7  the trials: the ID, and the recipient domain that it is about; null for all
+with last_messages as (
+    select message_id, finished_at, offered
+    from (
+        select message_id, finished_at, offered, status, provider, last_provider, class, last_class
+        from event
+        where finished_at > $2
+            and finished_at <= $3
+        order by finished_at desc
+        limit $5
+    ) as finished
+    where status = 'SUCCESS_SENT'
+        and coalesce(last_provider, provider) = $1
+        and coalesce(last_class, class) = 'ACCEPTED'
+    order by finished_at desc
+    limit $4
+),
+trials as (
+    select id, domain
+    from unnest($6::uuid[], $7::text[]) as trial (id, domain)
+),
+messages as (
+    select false as is_trial, message_id as id, finished_at as sent_at, offered, null::text as domain
+    from last_messages
+    union all
+    select true, trials.id, attempt.sent_at, attempt.offered, trials.domain
+    from trials
+    cross join lateral (
+        select coalesce(finished_at, at) as sent_at, offered
+        from event
+        where event.message_id = trials.id
+            and event.provider = $1
+            and event.class = 'ACCEPTED'
+        limit 1
+    ) as attempt
+),
+last_test_emails as (
+    select id, sent_at, sender, recipient, delivered
+    from test_email
+    where provider = $1
+        and accepted
+        and sent_at > $2
+        and sent_at <= $3
+    order by sent_at desc
+    limit $4
+),
+emails as materialized (
+    select
+        messages.is_trial, messages.id, messages.sent_at, messages.domain, stored.accepted_at, stored.sender,
+        stored.recipients[coalesce(messages.offered[1], 0) + 1] as recipient,
+        null::boolean as test_delivered
+    from messages
+    -- Finds each row by its id, whatever the planner expects of the size of the table.
+    cross join lateral (
+        select accepted_at, sender, recipients
+        from message
+        where message.id = messages.id
+        limit 1
+    ) as stored
+    union all
+    select false, id, sent_at, null, sent_at, sender, recipient, delivered
+    from last_test_emails
+    union all
+    select true, id, sent_at, null, sent_at, sender, recipient, delivered
+    from test_email
+    where id = any ($6)
+        and provider = $1
+        and accepted
+)
+select
+    emails.is_trial as "is_trial!",
+    emails.id as "id!",
+    emails.sender as "sender!",
+    coalesce(emails.recipient, '') as "recipient!",
+    emails.accepted_at as "accepted_at!",
+    emails.sent_at as "sent_at!",
+    reported.events > 0 or emails.test_delivered is not null as "has_event!",
+    reported.causes > 0 as "has_cause!",
+    -- The event of a test email is not found here if it has only the provider's ID.
+    coalesce(reported.delivered_at, case when emails.test_delivered then emails.sent_at end) as "delivered_at?"
+from emails
+cross join lateral (
+    select count(*) as events, count(cause) as causes, min(received_at) filter (where kind = 'DELIVERED') as delivered_at
+    from delivery_event
+    where delivery_event.message_id = emails.id
+        and delivery_event.provider = $1
+        and coalesce(split_part(delivery_event.recipient, '@', -1) = emails.domain, true)
+) as reported
+order by emails.sent_at desc

@@ -1,0 +1,231 @@
+//! The job that demotes providers and brings them back: reads what [`decide`] needs, and stores its decision.
+//!
+//! Every read follows an index and has a limit. So the work of a run does not depend on how many messages are stored,
+//! and grows with the traffic only up to those limits.
+
+mod memory;
+
+use std::time::Duration;
+
+use sha2::{Digest as _, Sha256};
+use time::OffsetDateTime;
+
+use super::EventLog;
+use crate::{
+    delivery::{DeliveryEventKind, EventCause},
+    message::address_key,
+    provider_health::demotion::{
+        Decision, Demotion, DemotionSettings, EVIDENCE_LASTS, EmailFacts, Input, MAX_EMAILS, MAX_REPORTS, Report,
+        SentEmail, decide,
+    },
+    provider_health::registry::rfc3339_rounded_up,
+    store::{
+        ERASED_ADDRESS, StoreError,
+        cluster::demotions::{DemotionColumns, lock_demotions, save_demotions},
+        database::{BY_INDEX, Tx},
+        error::interval,
+    },
+};
+use memory::{read_memory, write_memory};
+
+/// Among how many messages of all providers the last ones of a provider are looked for.
+const MAX_SCANNED: i64 = 2_000;
+
+/// Decides about one provider, one run at a time. Any number of processes may run it concurrently.
+pub struct DemotionCheck {
+    /// Where the events are.
+    pub events: EventLog,
+    /// The provider's name.
+    pub provider: String,
+    /// The settings for it.
+    pub settings: DemotionSettings,
+    /// A run does nothing if any process has begun one less than this long ago.
+    pub min_gap: Duration,
+}
+
+impl EventLog {
+    /// The providers that have stored demotions. One statement.
+    pub async fn demoted_providers(&self) -> Result<Vec<String>, StoreError> {
+        let statement = || {
+            sqlx::query_scalar!("select provider from provider_state where demotions <> '[]'")
+                .fetch_all(&self.database.general)
+        };
+        self.database.general.repeat("demotion", statement).await
+    }
+}
+
+impl DemotionCheck {
+    /// Makes a decision, and logs the demotions that begin and end. Returns whether the provider's shared state has
+    /// changed, so that processes should read it again. One transaction.
+    pub async fn run_once(&self) -> Result<bool, StoreError> {
+        let database = &self.events.database.general;
+        let Some((decision, has_changed)) = database.repeat("demotion", || self.decide_and_save()).await? else {
+            return Ok(false);
+        };
+        self.log(&decision);
+        Ok(has_changed)
+    }
+
+    async fn decide_and_save(&self) -> sqlx::Result<Option<(Decision, bool)>> {
+        let mut tx = self.events.database.general.begin(BY_INDEX).await?;
+        let lock = sqlx::query!(
+            r#"
+            insert into demotion_check as known (provider)
+            values ($1)
+            on conflict (provider) do update
+            set checked_at = clock_timestamp()
+            where known.checked_at <= clock_timestamp() - $2::interval
+                -- The clock was set back.
+                or known.checked_at > clock_timestamp()
+            returning event_position, memory, checked_at
+            "#,
+            self.provider,
+            interval(self.min_gap)
+        );
+        let Some(check) = lock.fetch_optional(&mut tx).await? else {
+            tx.commit().await?;
+            return Ok(None);
+        };
+        let (mut input, last_position) = self.read_input(&mut tx, check.event_position, check.checked_at).await?;
+
+        // This lock comes last, so that the reads do not delay an operator, or a message that claims a trial.
+        let stored = lock_demotions(&mut tx, &self.provider).await?;
+        input.reenabled_at = stored.put_back_at;
+        let before = stored.all();
+        let decision = decide(before.clone(), read_memory(&check.memory), &input);
+        let has_changed = decision.demotions != before;
+        if has_changed {
+            save_demotions(&mut tx, &self.provider, &decision.demotions).await?;
+        }
+        let save = sqlx::query!(
+            "update demotion_check set event_position = $2, memory = $3 where provider = $1",
+            self.provider,
+            last_position,
+            write_memory(&decision.memory)
+        );
+        save.execute(&mut tx).await?;
+        tx.commit().await?;
+        Ok(Some((decision, has_changed)))
+    }
+
+    /// Also returns the position up to which events were read.
+    async fn read_input(&self, tx: &mut Tx, position: i64, now: OffsetDateTime) -> sqlx::Result<(Input, i64)> {
+        let known = sqlx::query!(
+            r#"
+            select
+                (
+                    select greatest($2::bigint, max(of_client.position))
+                    from (select distinct client from lane) as clients
+                    cross join lateral (
+                        select max(position) as position
+                        from delivery_event
+                        where delivery_event.client = clients.client
+                    ) as of_client
+                ) as "last_position!",
+                (select suspended_at from provider_traffic where provider = $1) as "suspended_at?",
+                (select demotions from provider_state where provider = $1) as "demotions?"
+            "#,
+            self.provider,
+            position
+        );
+        let known = known.fetch_one(&mut *tx).await?;
+        let mut input = Input {
+            now,
+            settings: self.settings,
+            reports: Vec::new(),
+            emails: Vec::new(),
+            trials: Vec::new(),
+            suspended_at: known.suspended_at,
+            reenabled_at: None,
+        };
+        if known.last_position > position {
+            input.reports = self.read_reports(tx, position, known.last_position).await?;
+        }
+        let demotions = DemotionColumns { demotions: known.demotions.unwrap_or_default(), put_back_at: None }.all();
+        (input.emails, input.trials) = self.read_emails(tx, &demotions, now).await?;
+        Ok((input, known.last_position))
+    }
+
+    async fn read_reports(&self, tx: &mut Tx, after: i64, last: i64) -> sqlx::Result<Vec<Report>> {
+        let statement = sqlx::query_file!(
+            "src/store/events/demotion_check/reports.sql",
+            self.provider,
+            after,
+            last,
+            MAX_REPORTS as i64,
+            ERASED_ADDRESS
+        );
+        let reports = statement.fetch_all(tx).await?.into_iter().filter_map(|row| {
+            Some(Report {
+                email: email_facts(&row.sender, &row.recipient, row.accepted_at, row.sent_at),
+                kind: DeliveryEventKind::parse(&row.kind)?,
+                cause: row.cause.as_deref().and_then(EventCause::parse),
+                received_at: row.received_at,
+            })
+        });
+        Ok(reports.collect())
+    }
+
+    /// The last emails that were sent, and the open trials of these demotions.
+    async fn read_emails(
+        &self,
+        tx: &mut Tx,
+        demotions: &[Demotion],
+        now: OffsetDateTime,
+    ) -> sqlx::Result<(Vec<SentEmail>, Vec<SentEmail>)> {
+        let open = demotions.iter().filter_map(|demotion| Some((demotion.trial?.id, &demotion.scope)));
+        let (trial_ids, trial_domains): (Vec<_>, Vec<_>) =
+            open.map(|(id, scope)| (id, scope.recipient_domain.as_deref())).unzip();
+        let statement = sqlx::query_file!(
+            "src/store/events/demotion_check/emails.sql",
+            self.provider,
+            now - EVIDENCE_LASTS,
+            self.settings.sample_until(now),
+            MAX_EMAILS as i64,
+            MAX_SCANNED,
+            &trial_ids,
+            &trial_domains as _
+        );
+        let (mut emails, mut trials) = (Vec::new(), Vec::new());
+        for row in statement.fetch_all(tx).await?.into_iter().filter(|row| row.recipient != ERASED_ADDRESS) {
+            let list = if row.is_trial { &mut trials } else { &mut emails };
+            list.push(SentEmail {
+                id: row.id,
+                email: email_facts(&row.sender, &row.recipient, row.accepted_at, row.sent_at),
+                has_event: row.has_event,
+                has_cause: row.has_cause,
+                delivered_at: row.delivered_at,
+            });
+        }
+        emails.truncate(MAX_EMAILS);
+        Ok((emails, trials))
+    }
+
+    fn log(&self, decision: &Decision) {
+        let provider = self.provider.as_str();
+        for demotion in &decision.begun {
+            let (scope, reason, evidence) = (&demotion.scope, demotion.reason.as_str(), demotion.evidence());
+            let since = rfc3339_rounded_up(demotion.since.truncate_to_second());
+            tracing::warn!(provider, %scope, reason, evidence, since, "a provider is demoted");
+        }
+        for (demotion, end) in &decision.ended {
+            let (scope, reason) = (&demotion.scope, demotion.reason.as_str());
+            tracing::info!(provider, %scope, reason, because = end.as_str(), "a provider's demotion has ended");
+        }
+    }
+}
+
+fn email_facts(sender: &str, recipient: &str, accepted_at: OffsetDateTime, sent_at: OffsetDateTime) -> EmailFacts {
+    let hash = Sha256::digest(address_key(recipient));
+    EmailFacts {
+        sender_domain: domain_of(sender),
+        recipient_domain: domain_of(recipient),
+        address_hash: u16::from_be_bytes([hash[0], hash[1]]),
+        accepted_at,
+        sent_at,
+    }
+}
+
+fn domain_of(address: &str) -> String {
+    address.rsplit_once('@').map_or("", |(_, domain)| domain).to_lowercase()
+}

@@ -1,0 +1,52 @@
+-- The deliveries, delays and bounces that a provider has reported between two positions, newest first.
+--
+--  $1      the provider
+--  $2, $3  the position after which to begin, and the last one
+--  $4      how many events of all providers to read at most
+--  $5      what stands for an erased address
+--
+-- The index of positions begins with the client. Each client that has sent a message has a lane.
+with newest as materialized (
+    select of_client.message_id, of_client.position, of_client.provider, of_client.kind, of_client.cause,
+        of_client.recipient, of_client.received_at
+    from (select distinct client from lane) as clients
+    cross join lateral (
+        select message_id, position, provider, kind, cause, recipient, received_at
+        from delivery_event
+        where delivery_event.client = clients.client
+            and position > $2
+            and position <= $3
+        order by position desc
+        limit $4
+    ) as of_client
+    order by of_client.position desc
+    limit $4
+)
+select
+    newest.kind::text as "kind!",
+    newest.cause as "cause?",
+    newest.received_at as "received_at!",
+    stored.sender as "sender!",
+    newest.recipient as "recipient!",
+    stored.accepted_at as "accepted_at!",
+    -- An event can arrive before its message is finished.
+    least(final.finished_at, newest.received_at) as "sent_at!"
+from newest
+-- These find each row by its id, whatever the planner expects of the size of the table.
+cross join lateral (
+    select sender, accepted_at
+    from message
+    where message.id = newest.message_id
+    limit 1
+) as stored
+left join lateral (
+    select finished_at
+    from event
+    where event.message_id = newest.message_id
+        and event.status is not null
+    limit 1
+) as final on true
+where newest.provider = $1
+    and newest.kind in ('DELIVERED', 'DELAYED', 'BOUNCED')
+    and newest.recipient <> $5
+order by newest.position desc
