@@ -25,7 +25,11 @@ use crate::{net::AnswerMemory, telemetry::version};
 /// The links of the navigation: text, who sees it, and the pages that belong to it. It leads to the first one.
 const NAVIGATION: [(&str, Access, &[&str]); 6] = [
     ("Overview", Access::Monitor, &["", "webhooks", "retry-webhooks"]),
-    ("Messages", Access::Monitor, &["messages", "address", "message", "retry", "remove-and-retry", "resend", "cancel"]),
+    (
+        "Messages",
+        Access::Monitor,
+        &["messages", "address", "message", "retry", "remove-and-retry", "resend", "resend-all", "cancel"],
+    ),
     ("Providers", Access::Monitor, &["providers", "provider-mode"]),
     ("Lanes", Access::Monitor, &["lanes", "lane-mode"]),
     ("Suppressions", Access::Inspect, &["suppressions", "add-suppression", "remove-suppression"]),

@@ -26,10 +26,11 @@ mod request;
 mod revocation;
 mod session;
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use axum::{extract::Request, response::Response};
 use http::Method;
+use parking_lot::Mutex;
 use time::OffsetDateTime;
 use tokio::{sync::Semaphore, time::timeout};
 
@@ -68,6 +69,8 @@ pub struct Console {
     page_permits: Semaphore,
     /// Counting the messages of a filter can hold a connection for seconds, so only one count runs at a time.
     count_permit: Arc<Semaphore>,
+    /// The filters of ended demotions whose emails need no attention, so that the overview does not search again.
+    resolved_demotions: Mutex<HashSet<String>>,
 }
 
 /// What a running process knows about itself without asking the database.
@@ -89,6 +92,7 @@ impl Console {
             message_permits: Semaphore::new(PAGES_AT_ONCE),
             page_permits: Semaphore::new(PAGES_AT_ONCE),
             count_permit: Arc::new(Semaphore::new(1)),
+            resolved_demotions: Mutex::default(),
         }
     }
 
@@ -149,7 +153,7 @@ impl Console {
 async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let _permit = match context.input.page.as_str() {
         // They take `count_permit` if they need it.
-        "retry" | "cancel" => None,
+        "retry" | "cancel" | "resend-all" => None,
         "messages" | "address" | "message" | "resend" | "preview" | "download" | "attachment" => {
             context.console.message_permits.acquire().await.ok()
         }
@@ -172,6 +176,7 @@ async fn show(context: &PageContext) -> Result<Reply, PageError> {
         "webhooks" => pages::webhooks::show(inspect()?).await,
         "retry" => pages::bulk::confirm(context.require(access_to_change(context))?, BulkAction::Retry).await,
         "resend" => pages::resend::confirm(context.require(Access::Support)?).await,
+        "resend-all" => pages::bulk_resend::confirm(operate()?).await,
         "cancel" => pages::bulk::confirm(operate()?, BulkAction::Cancel).await,
         "provider-mode" => pages::providers::confirm(operate()?).await,
         "test-provider" => Ok(pages::provider_checks::test_form(operate()?, None).into()),
@@ -200,6 +205,7 @@ async fn change(context: &PageContext) -> Result<Reply, PageError> {
     let reply = match context.input.page.as_str() {
         "retry" => pages::bulk::run(context, BulkAction::Retry).await,
         "resend" => Box::pin(pages::resend::send(context)).await,
+        "resend-all" => Box::pin(pages::bulk_resend::send(context)).await,
         "cancel" => pages::bulk::run(context, BulkAction::Cancel).await,
         "provider-mode" => pages::providers::set_mode(context).await,
         "test-provider" => pages::provider_checks::test(context).await,

@@ -27,6 +27,8 @@ pub(crate) struct ProviderSummary {
     /// The emails for which it comes behind the other providers. It is still used, so `reason` leaves them out.
     pub demotions: Vec<Demotion>,
     pub assessment: Assessment,
+    /// Whether a check has shown that its account is a sandbox.
+    pub is_sandbox: bool,
     /// When it last accepted an email or a test email.
     pub accepted_at: Option<OffsetDateTime>,
     /// When its last delivery event arrived.
@@ -90,6 +92,7 @@ impl ProviderSummary {
             reason: reasons(state, now).join("; "),
             demotions: state.demotions.clone(),
             assessment: record.evidence.assess(&state.known, &state.demotions, now),
+            is_sandbox: record.evidence.sandbox_finding().is_some_and(|(is_sandbox, _)| is_sandbox),
             accepted_at: record.evidence.accepted_at,
             last_event_at: record.last_event_at,
             check: record.evidence.check,

@@ -58,6 +58,9 @@ document.getElementById("select-all")?.addEventListener("change", ({ target }) =
   for (const box of target.form.querySelectorAll("[name=id]")) box.checked = target.checked;
 });
 
+// An action that is made in steps continues by itself, but not when the browser goes back to one of its pages.
+if (performance.getEntriesByType("navigation")[0]?.type !== "back_forward") document.getElementById("continue")?.click();
+
 // A double click posts once. The second post would find nothing to do, and its answer would replace that of the first.
 document.addEventListener("click", (event) => {
   if (event.detail > 1 && event.target.matches("form[method=post] button")) event.preventDefault();

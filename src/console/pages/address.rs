@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use super::{
+    bulk_resend,
     message_list::{MessageList, Rows},
     suppressions,
 };
@@ -11,7 +12,7 @@ use crate::{
         error::PageError,
         format::Severity,
         layout::{Page, Reply},
-        parameters::link,
+        parameters::{Parameters, link},
         request::PageContext,
         session::Access,
     },
@@ -50,7 +51,12 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
         section.card {
             div.heading {
                 h2 { "Emails to this address" }
-                a href=(link("messages", &[("recipient", text)])) { "Filter them" }
+                div.buttons {
+                    a href=(link("messages", &[("recipient", text)])) { "Filter them" }
+                    @if list.may_have_undelivered() {
+                        (bulk_resend::button(context, &Parameters::of(&[("recipient", text)]), "Send them again…"))
+                    }
+                }
             }
             (list.render(context, Rows::Plain))
         }

@@ -54,6 +54,11 @@ impl MessageList {
         self.messages.iter().any(is_unfinished)
     }
 
+    /// Whether it has or may have a sent message that is not reported as delivered.
+    pub fn may_have_undelivered(&self) -> bool {
+        self.has_next_page() || self.messages.iter().any(is_undelivered)
+    }
+
     pub fn has_next_page(&self) -> bool {
         self.next.is_some()
     }
@@ -106,9 +111,16 @@ pub enum Rows {
     Selectable,
 }
 
-fn cursor(context: &PageContext) -> Result<Option<PageCursor>, PageError> {
+/// The position in the parameter `page`.
+pub fn cursor(context: &PageContext) -> Result<Option<PageCursor>, PageError> {
     let read = |text| PageCursor::parse(text).ok_or_else(|| PageError::invalid("page", "is not a page of this list"));
     context.parameters().all("page").next().map(read).transpose()
+}
+
+fn is_undelivered(message: &Summary) -> bool {
+    let reported = message.delivery.as_ref().map(|event| event.kind);
+    message.status == Some(Status::SuccessSent)
+        && matches!(reported, None | Some(DeliveryEventKind::Delayed | DeliveryEventKind::Bounced))
 }
 
 fn is_unfinished(message: &Summary) -> bool {

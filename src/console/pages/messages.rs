@@ -1,10 +1,10 @@
-//! The page Messages: the result of a search, the filters, and the buttons that retry or cancel many messages.
+//! The page Messages: the result of a search, the filters, and the buttons that act on many messages.
 
 use http::StatusCode;
 use maud::{Markup, html};
 
 use super::{
-    address, filter, lanes,
+    address, bulk_resend, filter, lanes,
     message_list::{MessageList, Rows},
 };
 use crate::{
@@ -97,6 +97,7 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
             p.notice.neutral { "Only unfinished messages in the lane of " (lanes::name(lane)) "." }
         }
         (suppression)
+        @if list.may_have_undelivered() { div.buttons { (resend_button(context, &query)) } }
         form.card action="retry" {
             @if context.may(Access::Operate) { (actions(context, &query, &list)) }
             (list.render(context, rows))
@@ -107,6 +108,17 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
 fn searched_address(query: &ListQuery) -> Option<EmailAddress> {
     let recipient = || EmailAddress::parse(query.filter.recipient.as_deref()?).ok();
     query.search.as_ref().and_then(SearchText::address).or_else(recipient)
+}
+
+/// The action takes no search, so a whole address becomes a filter, and any other search has no button.
+fn resend_button(context: &PageContext, query: &ListQuery) -> Markup {
+    let given = context.parameters().without(&["page", "search"]);
+    let filter = match query.search.as_ref().map(SearchText::address) {
+        None => given,
+        Some(Some(address)) if !given.has("recipient") => given.with("recipient", address.as_str()),
+        Some(_) => return Markup::default(),
+    };
+    bulk_resend::button(context, &filter, "Send all that match again…")
 }
 
 /// Each leads to a page that shows the count and asks. The style sheet hides those for a selection until there is one.

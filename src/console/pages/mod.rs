@@ -3,6 +3,8 @@
 pub mod address;
 pub mod audit;
 pub mod bulk;
+pub mod bulk_resend;
+mod chain_effects;
 pub mod content;
 mod deliveries;
 mod filter;

@@ -3,7 +3,10 @@
 use maud::{Markup, html};
 use time::OffsetDateTime;
 
-use super::provider_checks;
+use super::{
+    chain_effects::{self, ChainEffect, Traffic},
+    provider_checks,
+};
 use crate::{
     config::{self, WhenBusy},
     console::{
@@ -16,7 +19,7 @@ use crate::{
         session::Access,
     },
     operator::ProviderSummary,
-    provider_health::{CircuitState, Condition, ProblemSource, ProviderMode},
+    provider_health::{CircuitState, Condition, Demotion, ProblemSource, ProviderMode, ProviderProblem},
     store::{FailedAttempt, ProviderTotals},
 };
 
@@ -38,6 +41,10 @@ pub enum Availability {
     Failing,
     /// It refuses some sender domains, and takes all other messages.
     Partly,
+    /// It does not deliver what it accepts, so it comes after the other providers.
+    Demoted,
+    /// The same for the emails of some domains.
+    PartlyDemoted,
     /// It has failed, and the next calls will show whether it has recovered.
     Probing,
     Unavailable,
@@ -53,6 +60,8 @@ impl Availability {
             Self::Untested => "not known to work",
             Self::Failing => "not working",
             Self::Partly => "partly available",
+            Self::Demoted => "demoted",
+            Self::PartlyDemoted => "demoted for some emails",
             Self::Probing => "being tested",
             Self::Unavailable => "unavailable",
             Self::Draining => "draining",
@@ -63,23 +72,22 @@ impl Availability {
     pub fn severity(self) -> Severity {
         match self {
             Self::Available => Severity::Good,
-            Self::Partly | Self::Probing | Self::Draining | Self::Off => Severity::Warning,
+            Self::Partly | Self::PartlyDemoted | Self::Probing | Self::Draining | Self::Off => Severity::Warning,
             Self::Untested => Severity::Neutral,
-            Self::Unavailable | Self::Failing => Severity::Bad,
+            Self::Unavailable | Self::Failing | Self::Demoted => Severity::Bad,
         }
     }
 
     pub fn takes_messages(self) -> bool {
-        matches!(self, Self::Available | Self::Untested | Self::Failing | Self::Partly)
+        !matches!(self, Self::Probing | Self::Unavailable | Self::Draining | Self::Off)
     }
 }
 
-/// What is left of a chain without one of its providers.
-pub struct ChainEffect<'a> {
-    pub chain: &'a str,
-    /// `Bad` if nothing is left.
-    pub severity: Severity,
-    pub text: String,
+impl ProviderView {
+    /// Why it does not work, unless that is a demotion.
+    pub fn problem(&self) -> Option<&ProviderProblem> {
+        self.provider.assessment.problem.as_ref().filter(|problem| problem.source != ProblemSource::Demotion)
+    }
 }
 
 /// All providers, in the order of their chains.
@@ -90,17 +98,21 @@ pub async fn list(context: &PageContext) -> Result<Vec<ProviderView>, PageError>
         let times = times.get(&provider.name).copied().unwrap_or_default();
         let is_probing = provider.circuit == CircuitState::HalfOpen || times.unavailable_since.is_some();
         let problem = provider.assessment.problem.as_ref();
-        let has_failed_test = problem.is_some_and(|problem| problem.source != ProblemSource::Emails);
+        let has_failed_test =
+            problem.is_some_and(|problem| matches!(problem.source, ProblemSource::Check | ProblemSource::TestEmail));
+        let is_demoted = provider.demotions.iter().any(|demotion| demotion.scope.is_all());
         let (state, since) = match provider.mode {
             ProviderMode::Off => (Availability::Off, times.mode_since),
             ProviderMode::Drain => (Availability::Draining, times.mode_since),
             _ if provider.resting_until.is_some() => (Availability::Unavailable, times.unavailable_since),
             _ if has_failed_test => (Availability::Failing, times.unavailable_since),
+            _ if is_demoted => (Availability::Demoted, None),
             _ if is_probing => (Availability::Probing, times.unavailable_since),
             _ if !provider.reason.is_empty() => (Availability::Partly, None),
             _ => match provider.assessment.condition {
-                Condition::Working => (Availability::Available, None),
                 Condition::Failing => (Availability::Failing, None),
+                _ if !provider.demotions.is_empty() => (Availability::PartlyDemoted, None),
+                Condition::Working => (Availability::Available, None),
                 Condition::Unknown => (Availability::Untested, None),
             },
         };
@@ -110,33 +122,6 @@ pub async fn list(context: &PageContext) -> Result<Vec<ProviderView>, PageError>
     let in_chains = || context.settings.chains.values().flat_map(config::Chain::providers);
     views.sort_by_key(|view| in_chains().take_while(|name| *name != view.provider.name).count());
     Ok(views)
-}
-
-/// The effect on each chain that has this provider, if it takes no messages.
-pub fn chains_without<'a>(context: &'a PageContext, all: &[ProviderView], name: &str) -> Vec<ChainEffect<'a>> {
-    let effect = |(chain, members): (&'a String, &config::Chain)| {
-        let others = |state: Availability| {
-            let has_state = |other: &&str| {
-                *other != name && all.iter().any(|view| view.provider.name == *other && view.state == state)
-            };
-            members.providers().filter(has_state).collect::<Vec<_>>().join(", ")
-        };
-        let others =
-            [Availability::Available, Availability::Untested, Availability::Partly, Availability::Probing].map(others);
-        let (severity, text) = match others.each_ref().map(String::as_str) {
-            ["", "", "", ""] => (Severity::Bad, "has no other available provider".to_owned()),
-            ["", "", "", probing] => (Severity::Warning, format!("depends on {probing}, which may not have recovered")),
-            ["", "", partly, _] => {
-                (Severity::Warning, format!("depends on {partly}, which refuses some sender domains"))
-            }
-            ["", untested, ..] => (Severity::Warning, format!("depends on {untested}, which is not known to work")),
-            [available, ..] => (Severity::Good, format!("continues with {available}")),
-        };
-        let text = format!("Chain {chain} {text}.");
-        ChainEffect { chain, severity, text }
-    };
-    let chains = context.settings.chains.iter();
-    chains.filter(|(_, chain)| chain.providers().any(|each| each == name)).map(effect).collect()
 }
 
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
@@ -187,9 +172,10 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, fai
                     (format::capitalized(&format::plain_times(context.hide_if_address(&provider.reason)))) "."
                 }
             }
-            @if let Some(problem) = &provider.assessment.problem {
+            @if let Some(problem) = view.problem() {
                 p.notice.bad { (provider_checks::problem_text(context, problem)) }
             }
+            @for demotion in &provider.demotions { (demotion_notice(context, demotion)) }
             dl {
                 @if let Some(since) = view.since { dt { "Since" } dd { (format::time_and_age(since, context.now)) } }
                 @if let Some(end) = provider.resting_until {
@@ -211,6 +197,26 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, fai
             }
             (provider_checks::failed_attempts(context, failed))
             p { a href=(link("messages", &[("provider", &provider.name)])) { "Messages last tried here" } }
+        }
+    }
+}
+
+fn demotion_notice(context: &PageContext, demotion: &Demotion) -> Markup {
+    let severity = if demotion.scope.is_all() { Severity::Bad } else { Severity::Warning };
+    html! {
+        div.notice.(severity.class()) {
+            p { "Demoted for " (demotion.scope.to_string()) ": " (demotion.evidence()) "." }
+            small { "First email hit: " (format::time_and_age(demotion.since, context.now)) }
+            small { "Demoted since " (format::time_and_age(demotion.demoted_at, context.now)) }
+            small {
+                @if demotion.trial.is_some() {
+                    "A trial is under way."
+                } @else if demotion.is_trial_due(context.now) {
+                    "A trial is due."
+                } @else {
+                    "The next trial is due in " (format::age(demotion.next_trial_at, context.now)) "."
+                }
+            }
         }
     }
 }
@@ -251,6 +257,8 @@ fn switches(context: &PageContext, view: &ProviderView) -> Markup {
                 (post(to(ProviderMode::On).with("only_if_on", "1"), "End the cooldown"))
             } @else if view.state == Availability::Failing {
                 (post(to(ProviderMode::On).with("only_if_on", "1"), "Clear the problem"))
+            } @else if matches!(view.state, Availability::Demoted | Availability::PartlyDemoted) {
+                (post(to(ProviderMode::On).with("only_if_on", "1"), "End the demotion"))
             } @else if view.state == Availability::Probing {
                 // A provider that is not first in any chain may get no calls that could show its recovery.
                 (post(to(ProviderMode::On).with("only_if_on", "1"), "Mark as available"))
@@ -288,10 +296,11 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
     let action = format!("{verb} {name}");
     let buttons = forms::confirm_buttons("danger", &action, "providers");
     let hidden = Parameters::of(&[("provider", name), ("mode", mode.as_str())]);
+    let effects = chain_effects::find(&context.settings, &all, name, Traffic::Stopped);
     let body = html! {
         p { (effect) " This applies to all processes, until somebody turns it on." }
-        @for ChainEffect { severity, text, .. } in chains_without(context, &all, name) {
-            p.notice.(severity.class()) { (text) @if severity == Severity::Bad { " Its messages will wait." } }
+        @for ChainEffect { severity, text, has_alternative, .. } in effects {
+            p.notice.(severity.class()) { (text) @if !has_alternative { " Its messages will wait." } }
         }
         (forms::post(&context.session, "provider-mode", &hidden, buttons))
     };

@@ -16,7 +16,7 @@ use crate::{
         request::PageContext,
         session::{Access, random_token},
     },
-    delivery::{DeliveryEventKind, RecipientState, Status, SuppressionEntry, text_after_code},
+    delivery::{DeliveryEventKind, ProviderName, RecipientState, Status, SuppressionEntry, text_after_code},
     message::{EmailAddress, MessageId},
     operator::{self, ResendPlan, ResendRefusal, ResendRequest, Resent, input},
     status::{self, Recipient},
@@ -26,7 +26,9 @@ use crate::{
 /// The value of `recipient` for all recipients.
 const ALL: &str = "all";
 
-const LABELS: [(&str, &str); 2] = [("recipient", "Send to"), ("to", "Another address")];
+const NOT_THROUGH: &str = "Do not send through";
+
+const LABELS: [(&str, &str); 3] = [("recipient", "Send to"), ("to", "Another address"), ("not_through", NOT_THROUGH)];
 
 /// The form, as it is shown.
 struct ResendForm<'a> {
@@ -37,6 +39,7 @@ struct ResendForm<'a> {
     subject: String,
     /// Those of the recipients, and of the other address if one was entered.
     suppressions: Vec<SuppressionEntry>,
+    provider_choice: Markup,
     /// Why the last submission has sent nothing, or why the next one would not.
     problem: Option<Problem>,
 }
@@ -53,7 +56,7 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
 
 pub async fn send(context: &PageContext) -> Result<Reply, PageError> {
     let given = context.parameters();
-    given.allow_only(&["token", "id", "key", "recipient", "to", "remove"])?;
+    given.allow_only(&["token", "id", "key", "recipient", "to", "not_through", "remove"])?;
     if !given.has("key") {
         return Err(PageError::invalid("key", "is missing"));
     }
@@ -64,6 +67,7 @@ pub async fn send(context: &PageContext) -> Result<Reply, PageError> {
             idempotency_key: given.get("key").to_owned(),
             // Only entries that the page has shown are removed, not those of an address that was entered afterwards.
             remove_suppression: given.get("remove") == removal_value(given),
+            not_through: not_through(given),
             dry_run: false,
             ..dry_run(context, id, other_address(given)?.map_or_else(|| chosen(given), |other| Ok(Some(other)))?)
         };
@@ -100,7 +104,8 @@ async fn page(context: &PageContext, mut problem: Option<Problem>) -> Result<Pag
     }
     let addresses: Vec<_> = first.recipients.iter().cloned().chain(other_address(given).ok().flatten()).collect();
     let suppressions = operator.suppressions_of(&first.client, &addresses).await?;
-    let form = ResendForm { context, first, selected, subject, suppressions, problem };
+    let provider_choice = provider_choice(context, "Any provider may be used").await?;
+    let form = ResendForm { context, first, selected, subject, suppressions, provider_choice, problem };
     Ok(Page::dialog("Send the email again?", form.render()))
 }
 
@@ -115,6 +120,30 @@ fn dry_run(context: &PageContext, id: MessageId, to: Option<EmailAddress>) -> Re
         dry_run: true,
         may_operate,
     }
+}
+
+/// The field `not_through`, whose first option has the text `default`. With a single provider there is no choice.
+pub(super) async fn provider_choice(context: &PageContext, default: &str) -> Result<Markup, PageError> {
+    let (providers, given) =
+        (context.store().cluster.provider_states().await?, context.parameters().get("not_through"));
+    Ok(html! {
+        @if providers.len() > 1 {
+            div.field {
+                label for="not_through" { (NOT_THROUGH) }
+                select id="not_through" name="not_through" {
+                    option value="" { (default) }
+                    @for name in providers.iter().map(|state| state.provider.as_str()) {
+                        option value=(name) selected[name == given] { (name) }
+                    }
+                }
+            }
+        }
+    })
+}
+
+/// The provider that is chosen in [`provider_choice`].
+pub(super) fn not_through(given: &Parameters) -> Option<ProviderName> {
+    given.all("not_through").next().map(ProviderName::new)
 }
 
 /// The recipient of the first message that is selected; `None` for all.
@@ -184,6 +213,7 @@ impl ResendForm<'_> {
                         small { "That address alone gets the whole email, with its attachments." }
                     }
                 }
+                (self.provider_choice)
                 (self.consequences())
                 (self.buttons())
             }

@@ -151,6 +151,21 @@ impl Operator {
 }
 
 impl BulkResendPage {
+    /// Adds the result of the page that follows.
+    pub fn append(&mut self, later: Self) {
+        let ResendCounts { sent, already_sent, delivered, expired, sensitive, other } = later.counts;
+        self.counts.sent += sent;
+        self.counts.already_sent += already_sent;
+        self.counts.delivered += delivered;
+        self.counts.expired += expired;
+        self.counts.sensitive += sensitive;
+        self.counts.other += other;
+        for warning in &later.warnings {
+            self.warn(warning);
+        }
+        self.next = later.next;
+    }
+
     fn add_sent(&mut self, sent: &Candidate<'_>) {
         self.counts.sent += 1;
         for (_, recipient) in sent.wanted() {

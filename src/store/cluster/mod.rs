@@ -1,6 +1,7 @@
 //! The processes that share this outbox: heartbeats, membership, and each process's share of the provider limits.
 
 pub(super) mod demotions;
+pub(super) mod ended_demotions;
 pub(super) mod notifier;
 pub(super) mod pg_notify;
 pub(super) mod provider_state;

@@ -1,5 +1,6 @@
 //! Finds and lists what needs attention, for the overview.
 
+mod demotions;
 mod failed_messages;
 mod lane_problems;
 mod provider_problems;
@@ -98,6 +99,7 @@ pub async fn find(
         // The calls of a process that has died say nothing about their provider.
         calls.clear();
     }
+    problems.extend(demotions::find(context, providers, &lanes).await?);
     problems.extend(provider_problems::find(context, providers, &lanes, &calls, last_hour).await?);
     problems.extend(lane_problems::find(context, &lanes, backlog));
     problems.extend(failed_messages::find(context, backlog, last_hour).await?);

@@ -11,8 +11,9 @@ use crate::{
         error::PageError,
         format::{self, Severity},
         pages::{
+            chain_effects::{self, Traffic},
             provider_checks,
-            providers::{self, Availability, ProviderView},
+            providers::{Availability, ProviderView},
         },
         parameters::link,
         request::PageContext,
@@ -46,8 +47,9 @@ pub(super) async fn find(
     long_calls: &HashMap<String, CallsInProgress>,
     last_hour: &Statistics,
 ) -> Result<Vec<Problem>, PageError> {
-    let impaired =
-        providers.iter().filter(|view| !matches!(view.state, Availability::Available | Availability::Untested));
+    // Demotions have problems of their own.
+    let others = [Availability::Available, Availability::Untested, Availability::Demoted, Availability::PartlyDemoted];
+    let impaired = providers.iter().filter(|view| !others.contains(&view.state));
     let mut problems: Vec<Problem> = impaired.map(|view| impaired_provider(context, view, providers, lanes)).collect();
     for view in providers {
         let name = &view.provider.name;
@@ -71,7 +73,7 @@ fn impaired_provider(context: &PageContext, view: &ProviderView, all: &[Provider
         reason => Some(reason),
     };
     let reason = reason.map(|reason| format!("{}.", format::capitalized(&format::plain_times(reason))));
-    let problem = provider.assessment.problem.as_ref().map(|problem| provider_checks::problem_text(context, problem));
+    let problem = view.problem().map(|problem| provider_checks::problem_text(context, problem));
     let (mut severity, mut detail) =
         (view.state.severity(), reason.into_iter().chain(problem).collect::<Vec<_>>().join(" "));
     if view.state == Availability::Partly {
@@ -79,7 +81,7 @@ fn impaired_provider(context: &PageContext, view: &ProviderView, all: &[Provider
     }
     let chains = context.operator().chains(all.iter().map(|view| &view.provider));
     let lacks_second_provider = |name| chains.iter().any(|chain| chain.chain == name && !chain.has_second_provider());
-    for effect in providers::chains_without(context, all, &provider.name) {
+    for effect in chain_effects::find(&context.settings, all, &provider.name, Traffic::of(view)) {
         detail += &format!(" {}", effect.text);
         if effect.severity == Severity::Good && lacks_second_provider(effect.chain) {
             detail += " It has no working second provider.";
@@ -170,7 +172,7 @@ fn high_failure_rate(provider: &str, last_hour: &Statistics) -> Option<Problem> 
     })
 }
 
-fn affected_clients(chain: &str, lanes: &[Lane]) -> String {
+pub(super) fn affected_clients(chain: &str, lanes: &[Lane]) -> String {
     let clients: BTreeSet<&str> =
         lanes.iter().filter(|lane| lane.chain == chain).map(|lane| lane.client.as_str()).collect();
     let names = clients.iter().copied().take(NAMED).collect::<Vec<_>>().join(", ");

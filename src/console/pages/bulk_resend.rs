@@ -1,0 +1,234 @@
+//! Sends the messages that match a filter again: shows how many, then sends them in steps and shows the progress.
+//!
+//! The form has all the state, so any process can make the next step, and leaving the page stops the action. A form may
+//! be submitted twice, since a recipient gets one copy at most.
+
+use std::time::Duration;
+
+use maud::{Markup, html};
+use time::OffsetDateTime;
+use tokio::time::Instant;
+
+use super::{filter, message_list, resend};
+use crate::{
+    console::{
+        error::PageError,
+        format::{self, Severity},
+        forms,
+        layout::{Page, Reply},
+        parameters::Parameters,
+        request::PageContext,
+        session::Access,
+    },
+    operator::{BulkResendPage, BulkResendRequest},
+    store::{Filter, PageCursor},
+};
+
+const PAGE: &str = "resend-all";
+
+/// How long messages are counted, and how long one step sends. The call that is running then is completed.
+const COUNT_TIME: Duration = Duration::from_secs(10);
+const STEP_TIME: Duration = Duration::from_secs(5);
+
+/// The value of `count` if the time was too short to count all messages.
+const ALL: &str = "all";
+
+/// The fields of the form that are no conditions of the filter.
+const FORM_FIELDS: [&str; 7] = ["token", "counted_at", "count", "not_through", "page", "sent", "skipped"];
+
+/// The messages of a form.
+struct Selection {
+    /// The filter as the list has it.
+    given: Parameters,
+    /// Limited to the messages that were accepted before they were counted.
+    filter: Filter,
+    counted_at: OffsetDateTime,
+}
+
+/// What the steps have done so far.
+struct Progress {
+    /// `None` if the operator has confirmed all that match.
+    confirmed: Option<u64>,
+    sent: u64,
+    skipped: u64,
+}
+
+/// The link to the confirmation, for those who may use it.
+pub fn button(context: &PageContext, filter: &Parameters, text: &str) -> Markup {
+    html! { @if context.may(Access::Operate) { a.button href=(filter.link(PAGE)) { (text) } } }
+}
+
+pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
+    let selection = Selection::read(context, context.parameters().clone(), context.now).await?;
+    let _permit = context.console.count_permit.acquire().await.ok();
+    let (filter, not_through) = (selection.filter.clone(), None);
+    let request = BulkResendRequest { filter, not_through, dry_run: true, from: None, limit: None };
+    let counted = call_for(context, request, COUNT_TIME).await?;
+    let choice = resend::provider_choice(context, "The provider that accepted it, if there is another").await?;
+    Ok(selection.confirmation_page(context, &counted, choice).into())
+}
+
+/// Makes one step.
+pub async fn send(context: &PageContext) -> Result<Reply, PageError> {
+    let form = context.parameters();
+    let counted_at = filter::time(form, "counted_at")?.unwrap_or(context.now);
+    let selection = Selection::read(context, form.without(&FORM_FIELDS), counted_at).await?;
+    let mut progress = Progress::read(form)?;
+    let request = BulkResendRequest {
+        filter: selection.filter.clone(),
+        not_through: resend::not_through(form),
+        dry_run: false,
+        from: message_list::cursor(context)?,
+        limit: progress.remaining(),
+    };
+    let step = call_for(context, request, STEP_TIME).await?;
+    progress.sent = progress.sent.saturating_add(step.counts.sent);
+    progress.skipped = progress.skipped.saturating_add(step.counts.skipped());
+    let page = match step.next {
+        Some(next) if progress.remaining() != Some(0) => selection.progress_page(context, &progress, next),
+        _ => selection.result_page(&progress, &step),
+    };
+    Ok(page.into())
+}
+
+/// Handles page after page until the end, the limit or the time is reached, and adds up the results.
+async fn call_for(
+    context: &PageContext,
+    mut request: BulkResendRequest,
+    time: Duration,
+) -> Result<BulkResendPage, PageError> {
+    let (began, actor, mut total) = (Instant::now(), context.session.actor(), BulkResendPage::default());
+    loop {
+        let page = context.operator().resend_matching(&actor, request.clone()).await?;
+        request.from = page.next;
+        request.limit = request.limit.map(|limit| limit.saturating_sub(page.counts.sent));
+        total.append(page);
+        if request.from.is_none() || request.limit == Some(0) || began.elapsed() > time {
+            return Ok(total);
+        }
+    }
+}
+
+impl Progress {
+    fn read(form: &Parameters) -> Result<Self, PageError> {
+        let confirmed = if form.get("count") == ALL { None } else { Some(number(form, "count")?) };
+        let sent = if form.has("sent") { number(form, "sent")? } else { 0 };
+        let skipped = if form.has("skipped") { number(form, "skipped")? } else { 0 };
+        Ok(Self { confirmed, sent, skipped })
+    }
+
+    fn remaining(&self) -> Option<u64> {
+        self.confirmed.map(|confirmed| confirmed.saturating_sub(self.sent))
+    }
+}
+
+fn number(form: &Parameters, name: &str) -> Result<u64, PageError> {
+    form.get(name).parse().map_err(|_| PageError::invalid(name, "is not a number"))
+}
+
+impl Selection {
+    async fn read(context: &PageContext, given: Parameters, counted_at: OffsetDateTime) -> Result<Self, PageError> {
+        if given.has("search") {
+            return Err(PageError::invalid("search", "cannot be used to send emails again. Use the filters"));
+        }
+        let (mut filter, counted_at) =
+            (filter::read_for_action(context, &given).await?, counted_at.truncate_to_millisecond());
+        filter.accepted_before = Some(filter.accepted_before.map_or(counted_at, |before| before.min(counted_at)));
+        Ok(Self { given, filter, counted_at })
+    }
+
+    fn confirmation_page(&self, context: &PageContext, counted: &BulkResendPage, provider_choice: Markup) -> Page {
+        let (count, is_complete) = (counted.counts.sent, counted.next.is_none());
+        let (emails, confirmed) = if is_complete {
+            (format::count(count, "email"), count.to_string())
+        } else {
+            ("all that match".to_owned(), ALL.to_owned())
+        };
+        let (action, back) = (format!("Send {emails} again"), self.given.link("messages"));
+        let is_empty = is_complete && count == 0;
+        let hidden = self.given.clone().with("counted_at", &filter::write_time(self.counted_at));
+        let controls = html! { div.stack { (provider_choice) (forms::confirm_buttons("primary", &action, &back)) } };
+        let body = html! {
+            (filter::describe(&self.given, self.filter.lane.as_ref()))
+            @if !is_complete {
+                p.notice.warning {
+                    "There are too many messages to count them all. At least " (format::count(count, "email"))
+                    " would be sent again."
+                }
+            }
+            (skipped(counted))
+            (warnings(counted))
+            @if is_empty {
+                div.buttons { a.button href=(back) { "Go back" } }
+            } @else {
+                p { "Each copy is a separate message. It goes only to the recipients that match, once at most." }
+                (forms::post(&context.session, PAGE, &hidden.with("count", &confirmed), controls))
+            }
+        };
+        Page::dialog(&if is_empty { "Nothing to send again".to_owned() } else { format!("{action}?") }, body)
+    }
+
+    /// The script submits its form.
+    fn progress_page(&self, context: &PageContext, progress: &Progress, next: PageCursor) -> Page {
+        let hidden = context.parameters().without(&["token", "page", "sent", "skipped"]).with("page", &next.token());
+        let hidden = hidden.with("sent", &progress.sent.to_string()).with("skipped", &progress.skipped.to_string());
+        let buttons = html! {
+            div.buttons {
+                button.primary id="continue" { "Continue" }
+                a.button href=(self.given.link("messages")) { "Stop" }
+            }
+        };
+        let body = html! {
+            p role="status" {
+                (format::number(progress.sent))
+                @if let Some(confirmed) = progress.confirmed { " of " (format::number(confirmed)) }
+                " are on their way."
+            }
+            @if let Some(confirmed) = progress.confirmed {
+                progress value=(progress.sent) max=(confirmed) aria-label="Emails sent again" {}
+            }
+            p.muted { "Leaving this page stops it. If you start again, only the remaining emails are sent." }
+            (forms::post(&context.session, PAGE, &hidden, buttons))
+        };
+        Page::dialog("Sending emails again", body)
+    }
+
+    fn result_page(&self, progress: &Progress, last_step: &BulkResendPage) -> Page {
+        let is_short = progress.remaining().is_some_and(|remaining| remaining > 0);
+        let severity = if is_short { Severity::Warning } else { Severity::Good };
+        // Copies are newer than the count, and keep these properties of their emails.
+        let kept = ["client", "recipient", "recipient_domain", "tag", "correlation_id", "document_type"];
+        let since = Parameters::of(&kept.map(|name| (name, self.given.get(name))));
+        let since = since.with("accepted_after", &filter::write_time(self.counted_at));
+        let body = html! {
+            p.notice.(severity.class()) role="status" {
+                @if progress.sent > 0 { "The copies are on their way. " }
+                @if is_short { "That is fewer than you confirmed. " }
+                @if progress.skipped > 0 { "Skipped: " (format::count(progress.skipped, "message")) "." }
+            }
+            @if is_short { (warnings(last_step)) }
+            div.buttons {
+                a.button.primary href=(since.link("messages")) { "Show the copies and later messages" }
+                a.button href=(self.given.link(PAGE)) { "Count again" }
+            }
+        };
+        Page::dialog(&format!("Sent {} again", format::count(progress.sent, "email")), body)
+    }
+}
+
+fn skipped(page: &BulkResendPage) -> Markup {
+    let reasons = [
+        (page.counts.already_sent, "already sent again"),
+        (page.counts.delivered, "delivered"),
+        (page.counts.expired, "expired"),
+        (page.counts.sensitive, "sensitive"),
+        (page.counts.other, "for other reasons"),
+    ];
+    let reasons = reasons.into_iter().filter(|(count, _)| *count > 0);
+    let reasons: Vec<String> = reasons.map(|(count, reason)| format!("{} {reason}", format::number(count))).collect();
+    html! { @if !reasons.is_empty() { p { "Skipped: " (reasons.join(", ")) "." } } }
+}
+
+fn warnings(page: &BulkResendPage) -> Markup {
+    html! { @for warning in &page.warnings { p.notice.warning { (format::capitalized(warning)) "." } } }
+}

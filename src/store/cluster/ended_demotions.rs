@@ -1,0 +1,39 @@
+//! Reads the demotions that have ended in the last day. A trigger on `provider_state` records them.
+
+use serde_json::Value;
+use time::OffsetDateTime;
+
+use super::{Cluster, demotions::DemotionColumns};
+use crate::{provider_health::Demotion, store::StoreError};
+
+/// A demotion that is over.
+pub(crate) struct EndedDemotion {
+    pub provider: String,
+    pub demotion: Demotion,
+    pub ended_at: OffsetDateTime,
+}
+
+impl Cluster {
+    /// The last `max` demotions that have ended within a day, the latest first. One statement.
+    pub(crate) async fn ended_demotions(&self, max: u32) -> Result<Vec<EndedDemotion>, StoreError> {
+        let statement = || {
+            sqlx::query!(
+                "
+                select provider, demotion, ended_at
+                from ended_demotion
+                where ended_at > now() - interval '1 day'
+                order by ended_at desc, provider, demotion
+                limit $1
+                ",
+                i64::from(max)
+            )
+            .fetch_all(&self.database.general)
+        };
+        let rows = self.database.general.repeat("provider_state", statement).await?;
+        let ended = rows.into_iter().filter_map(|row| {
+            let columns = DemotionColumns { demotions: Value::Array(vec![row.demotion]), ..DemotionColumns::default() };
+            Some(EndedDemotion { provider: row.provider, demotion: columns.all().pop()?, ended_at: row.ended_at })
+        });
+        Ok(ended.collect())
+    }
+}
