@@ -22,7 +22,11 @@ async fn an_unused_provider_is_not_called_available_until_it_is_tested() {
     system.set_fault("status:banner:554 5.3.2 Closed for good");
     visitor.post("test-provider", "provider=primary").await.assert(200, "Greeting: failed");
     let overview = visitor.get("").await;
-    for text in ["Provider primary is not working", "Closed for good", "with backup. It has no working second"] {
+    for text in [
+        "Provider primary is not working",
+        "Closed for good",
+        "still sends emails to primary, and tries those that it refuses with backup. It has no working second",
+    ] {
         overview.assert(200, text);
     }
     visitor.get("providers").await.assert(200, "No working second provider");

@@ -13,12 +13,13 @@ use crate::support::{
 };
 
 /// Each action, with fields that make it change something.
-const ACTIONS: [(&str, &str); 8] = [
+const ACTIONS: [(&str, &str); 9] = [
     ("lane-mode", "client=shop&chain=default&priority=NORMAL&mode=pause"),
     ("provider-mode", "provider=primary&mode=off"),
     ("test-provider", "provider=backup"),
     ("retry-webhooks", "client=shop"),
     ("retry", "all=1&count=1"),
+    ("resend-all", "client=other&count=1"),
     ("cancel", "all=1&count=1"),
     ("add-suppression", "address=ada@example.org"),
     ("remove-suppression", "address=ada@example.org"),
@@ -51,10 +52,10 @@ async fn every_action_needs_a_session_its_token_the_own_site_and_the_scope() {
     beside.finish().await;
 
     for (page, fields) in ACTIONS {
-        let expected = if page == "test-provider" { 200 } else { 303 };
+        let expected = if ["test-provider", "resend-all"].contains(&page) { 200 } else { 303 };
         assert_eq!(operator.post(page, fields).await.status, expected, "{page}");
     }
-    assert_eq!(system.count(CHANGES).await, 8);
+    assert_eq!(system.count(CHANGES).await, 9);
     system.app.finish().await;
 }
 
@@ -196,6 +197,9 @@ async fn bad_input_is_named_and_changes_nothing() {
         ("add-suppression", "address=ada@example.org&for_client=shop", "for_client: is not a field"),
         ("remove-suppression", "address=ada@example.org&reason=BOUNCE", "reason: is not a field"),
         ("retry", "all=1", "count: is not a number"),
+        ("resend-all", "client=shop", "count: is not a number"),
+        ("resend-all", "count=1&clinet=other", "clinet: is not a filter"),
+        ("resend-all", "count=1&search=other", "search: cannot be used to send emails again"),
         ("provider-mode", "provider=other&mode=off", "provider: is not a provider"),
         ("provider-mode", "provider=primary", "mode: is missing"),
         ("add-suppression", "address=ada", "Address: has no"),

@@ -7,6 +7,7 @@ mod address;
 mod bulk;
 mod checks;
 mod database;
+mod demotions;
 mod guards;
 mod inbox;
 mod live;

@@ -1,0 +1,211 @@
+//! Providers that accept emails and do not deliver them, and sending those emails again.
+
+use postrider::{
+    delivery::{EventCause, ProviderName},
+    proto::v1::Status,
+    provider_health::{Demotion, DemotionReason, DemotionScope},
+    sandbox::events::{EventEndpoint, random_secret},
+};
+use time::{Duration, OffsetDateTime, macros::datetime};
+
+use super::{KEY, System, accessibility::check_page, column, visitor::Visitor};
+use crate::support::{
+    caller::{email_to, emails, until},
+    chromium::Scripts,
+    postgres::Database,
+    setup::Setup,
+};
+
+const BLOCKED: DemotionReason = DemotionReason::Cause(EventCause::Ip);
+
+fn demotion(reason: DemotionReason, domain: Option<&str>) -> Demotion {
+    let scope = DemotionScope { recipient_domain: domain.map(str::to_owned), sender_domain: None };
+    let begun = Demotion::new(scope, reason, OffsetDateTime::now_utc(), std::time::Duration::from_hours(1));
+    Demotion { since: datetime!(2020-01-02 10:00 UTC), hit: 3, of: 6, ..begun }
+}
+
+async fn set_demotions(system: &System, provider: &str, demotions: &[Demotion]) {
+    let cluster = &system.app.database.store.cluster;
+    cluster.change_demotions(&ProviderName::new(provider), |stored| *stored = demotions.to_vec()).await.unwrap();
+}
+
+/// The target of the first link to that page.
+fn link_to(body: &str, page: &str) -> String {
+    let (_, rest) = body.split_once(&format!("href=\"{page}?")).unwrap_or_else(|| panic!("{page}: {body}"));
+    format!("{page}?{}", rest.split('"').next().unwrap().replace("&amp;", "&"))
+}
+
+#[tokio::test]
+async fn a_demotion_is_a_problem_with_its_real_start_its_emails_and_where_others_go() {
+    let system = System::start().await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    let (silent, blocked) = (demotion(DemotionReason::Silent, None), demotion(BLOCKED, Some("outlook.example")));
+    let deferred = Demotion { is_deferral: true, ..blocked.clone() };
+    let suspended = Demotion { hit: 0, ..demotion(DemotionReason::Cause(EventCause::Account), None) };
+    for (demotion, title, filter) in [
+        (&silent, "Provider primary accepts emails and reports nothing", "delivery=NONE"),
+        (&suspended, "The account at provider primary is suspended", "delivery=NONE"),
+        (&deferred, "to outlook.example are deferred at provider primary", "cause=IP&recipient_domain=outlook.example"),
+        (
+            &blocked,
+            "to outlook.example bounce at provider primary",
+            "delivery=BLOCKED&recipient_domain=outlook.example",
+        ),
+    ] {
+        set_demotions(&system, "primary", std::slice::from_ref(demotion)).await;
+        let overview = visitor.get("").await;
+        overview.assert(200, title);
+        overview.assert(200, "Chain default continues with backup. Since 2020-01-02 10:00:00");
+        overview.assert(200, "(1) Overview");
+        let filter = format!("provider=primary&{filter}&accepted_after=2020-01-02T10%3A00%3A00");
+        for (page, text) in [("messages", "No message matches"), ("resend-all", "Nothing to send again")] {
+            assert_eq!(link_to(&overview.body, page), format!("{page}?{filter}"));
+            visitor.get(&format!("{page}?{filter}")).await.assert(200, text);
+        }
+        let card = format!("Demoted for {}: {}. First email hit: 2020-01-02", demotion.scope, demotion.evidence());
+        visitor.get("providers").await.assert(200, &card);
+    }
+
+    for (backup, text) in [
+        (demotion(BLOCKED, Some("other.example")), "depends on backup, which is demoted for some emails"),
+        (blocked, "keeps its order, since backup is demoted too"),
+        (silent, "keeps its order, since backup is demoted too"),
+    ] {
+        set_demotions(&system, "backup", &[backup]).await;
+        visitor.get("").await.assert(200, text);
+    }
+    visitor.post("provider-mode", "provider=backup&mode=off").await;
+    visitor.get("").await.assert(200, "has no other available provider, so these emails stay with primary");
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_problem_outlasts_its_demotion_until_the_emails_are_sent_again() {
+    let system = System::start_with_events().await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    system.set_fault("blocked:*@outlook.example");
+    // Two addresses demote nothing.
+    for address in ["ada@outlook.example", "bob@outlook.example", "eve@example.net"] {
+        system.reported(address, "Invoice").await;
+    }
+    let mut blocked = demotion(BLOCKED, Some("outlook.example"));
+    set_demotions(&system, "primary", &[blocked.clone()]).await;
+    blocked.next_trial_at += Duration::HOUR;
+    set_demotions(&system, "primary", &[blocked]).await;
+    assert_eq!(system.count("ended_demotion").await, 0, "a demotion that changes has not ended");
+    set_demotions(&system, "primary", &[]).await;
+
+    let title = "Emails to outlook.example were not delivered by provider primary";
+    let overview = visitor.get("").await;
+    overview.assert(200, title);
+    let page = link_to(&overview.body, "resend-all");
+    let question = visitor.get(&page).await;
+    question.assert(200, "Send 2 emails again?");
+    let form = question.hidden_fields();
+    visitor.post("resend-all", &format!("{form}&not_through=primray")).await.assert(400, "is not a provider");
+    // No more are sent than were confirmed.
+    visitor.post("resend-all", &form.replace("count=2", "count=1")).await.assert(200, "Sent 1 email again");
+    visitor.get("").await.assert(200, title);
+    let question = visitor.get(&page).await;
+    question.assert(200, "Send 1 email again?");
+    question.assert(200, "Skipped: 1 already sent again.");
+    visitor.post("resend-all", &question.hidden_fields()).await.assert(200, "Sent 1 email again");
+    visitor.post("resend-all", &form).await.assert(200, "Sent 0 emails again");
+    visitor.get("").await.assert(200, "Nothing needs attention");
+    until("the copies have arrived", || async { system.inbox.count() == 3 }).await;
+    assert_eq!(system.count("message").await, 5);
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_single_copy_avoids_the_provider_that_is_chosen() {
+    let system = System::start().await;
+    let first = system.sent(email_to("ada@example.net")).await;
+    let visitor = Visitor::signed_in(&system.app, KEY).await;
+    let form = visitor.get(&format!("resend?id={first}")).await;
+    form.assert(200, "Do not send through Any provider may be used backup primary");
+    let submit =
+        async |name: &str| visitor.post("resend", &format!("{}&not_through={name}", form.hidden_fields())).await;
+    submit("primray").await.assert(400, "Do not send through: is not a provider");
+    assert_eq!(submit("primary").await.status, 303);
+    until("the copy has arrived", || async { system.inbox.count() == 2 }).await;
+    assert_eq!(&*system.inbox.get(1).unwrap().provider, "backup");
+    system.app.finish().await;
+}
+
+#[tokio::test]
+#[ignore = "needs chromium"]
+async fn emails_that_bounce_at_one_domain_go_from_the_overview_to_delivered_in_three_clicks() {
+    let secret = random_secret();
+    let with_events = |setup: Setup| {
+        setup
+            .set("events.listen", "127.0.0.1:0")
+            .set("providers.primary.events.secret", secret.as_str())
+            .set("providers.backup.events.secret", secret.as_str())
+    };
+    let system = System::start_on(Database::new().await, with_events).await;
+    let endpoint = |provider| EventEndpoint::new(system.app.events_address(), provider, &secret).unwrap();
+    system.primary.report_to(endpoint("primary"));
+    system.backup.report_to(endpoint("backup"));
+    system.set_fault("blocked:*@outlook.example");
+    // The third bounce demotes the provider, so all of these go through it.
+    let hit = ["ada@outlook.example", "bob@outlook.example", "eve@outlook.example"];
+    for address in ["zoe@example.net"].into_iter().chain(hit) {
+        system.reported(address, "Invoice").await;
+    }
+    until("the demotion", || async { system.count("provider_state where demotions <> '[]'").await == 1 }).await;
+
+    let browser = system.browser(Scripts::Off, "").await;
+    browser.use_phone().await;
+    check_page(&browser).await;
+    browser.press_near("Emails to outlook.example bounce at provider primary", "Send again…").await;
+    check_page(&browser).await;
+    browser.press("Send 3 emails again").await;
+    check_page(&browser).await;
+    let delivered = "delivery_event where provider = 'backup' and kind = 'DELIVERED'";
+    until(delivered, || async { system.count(delivered).await == 3 }).await;
+    until("all are sent", || async { system.count("pending").await == 0 }).await;
+    browser.press("Show the copies and later messages").await;
+
+    assert_eq!(column(&browser, "State").await, ["Delivered"; 3]);
+    let mut recipients = column(&browser, "To").await;
+    recipients.sort();
+    assert_eq!(recipients, hit);
+    assert_eq!(system.inbox.count(), 4);
+    system.finish(browser).await;
+}
+
+#[tokio::test]
+#[ignore = "needs chromium"]
+async fn a_long_resend_shows_its_progress_can_be_stopped_and_continues_by_itself_with_scripts() {
+    let patient = |setup: Setup| setup.set("database.statement_timeout", "1m");
+    let system = System::start_on(Database::new().await, patient).await;
+    let ids = system.app.send_all(emails("ada", 201)).await;
+    system.reach(&ids, Status::SuccessSent).await;
+    // A full group of copies outlasts a step.
+    let slow_groups = "
+        create function slow_group() returns trigger language plpgsql as $$
+        begin
+            perform pg_sleep(5.1) from added having count(*) = 100;
+            return null;
+        end $$;
+        create trigger slow_group after insert on copy_link referencing new table as added
+        for each statement execute function slow_group()";
+    system.app.database.execute(slow_groups).await;
+
+    let (visitor, list) = (Visitor::signed_in(&system.app, KEY).await, "messages?provider=primary&delivery=NONE");
+    let question = visitor.get(&link_to(&visitor.get(list).await.body, "resend-all")).await;
+    question.assert(200, "may still deliver");
+    let progress = visitor.post("resend-all", &question.hidden_fields()).await;
+    progress.assert(200, "100 of 201 are on their way.");
+    assert_eq!(system.count("copy_link").await, 100);
+
+    let browser = system.browser(Scripts::On, list).await;
+    browser.press("Send all that match again…").await;
+    browser.choose("Do not send through", "primary").await;
+    browser.press("Send 101 emails again").await;
+    browser.sees_in("h1", "Sent 101 emails again").await;
+    until("all copies have arrived", || async { system.inbox.count() == 402 }).await;
+    assert_eq!(system.inbox.all().iter().filter(|mail| &*mail.provider == "backup").count(), 201);
+    system.finish(browser).await;
+}
