@@ -21,6 +21,7 @@ use crate::{
         Inbox, SandboxError,
         events::{EventEndpoint, random_secret},
         http::{HttpOptions, HttpServer},
+        inbox::Keep,
         inbox_server::InboxServer,
         postgres::{Mode, Postgres, PostgresOptions},
         smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
@@ -145,6 +146,9 @@ Let the first provider fail, send again, and let it recover:
   curl -X POST {inbox}faults/{PRIMARY}/status:503
   curl -X POST {inbox}faults/{PRIMARY}/none
 
+With the fault stall or blocked:*@example.org, it accepts emails and does not deliver them. Send to four different
+addresses, and it is demoted within seconds.
+
 "#,
         submission = system.app.submission_addresses().plain.map(|smtp| smtp.to_string()).unwrap_or_default(),
         console = system.sign_in_link(),
@@ -204,13 +208,15 @@ pub(super) struct LocalSystem {
 
 impl LocalSystem {
     /// Without options, it has a temporary database, a free port, no SMTP, no console, no metrics and no SQL
-    /// function, and a third provider that does not work.
+    /// function, a third provider that does not work, and it sends blocked emails again.
     pub(super) async fn start(options: Option<&Dev>) -> Result<Self, CommandError> {
         let dir = options.and_then(|options| options.data.clone());
         let preferred_port = options.map(|_| POSTGRES_PORT);
         let postgres = Postgres::start(PostgresOptions { dir, preferred_port, ..PostgresOptions::default() }).await?;
         postgres.create_database(DATABASE).await?;
-        let inbox = Inbox::default();
+        // The demo checks every email that it has sent.
+        let mails = if options.is_some() { Keep::CONTENT.mails } else { usize::MAX };
+        let inbox = Inbox::new(Keep { mails, ..Keep::CONTENT });
         let primary =
             HttpServer::start(HttpOptions { name: PRIMARY.to_owned(), inbox: inbox.clone(), token: None }).await?;
         let backup =
@@ -226,6 +232,14 @@ impl LocalSystem {
         settings.console.allows_key_in_link = true;
         settings.retry.pause = Duration::from_secs(2);
         settings.events.listen = Some(([127, 0, 0, 1], 0).into());
+        // A demotion and its end are to be seen within seconds.
+        let patience = Duration::from_secs(if options.is_some() { 10 } else { 1 });
+        (settings.events.slow_after, settings.events.trial_interval) = (patience, patience);
+        if options.is_none() {
+            settings.policy.resend_blocked = true;
+            // Copies are made at least as often as maintenance runs.
+            settings.retention.interval = patience;
+        }
         let secret = random_secret();
         settings.providers = [
             (PRIMARY.to_owned(), provider(ProviderKind::Http(HttpProvider::new(primary.url())), &secret)),

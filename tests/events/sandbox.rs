@@ -10,7 +10,7 @@ use crate::support::{
     caller::{Caller, email_to, until},
     dev::Dev,
     http_peer::{Behaviour, HttpPeer, response},
-    program::terminate,
+    program::{postrider, terminate},
 };
 
 #[tokio::test]
@@ -41,6 +41,17 @@ async fn the_address_decides_what_is_reported_and_whether_the_next_email_is_supp
         turn_off_primary(&caller).await;
     }
     assert!(terminate(&mut process).await.success());
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_demo_survives_a_block_and_a_silence() {
+    let output = postrider(["demo", "--emails=20"]).output().await.unwrap();
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{report}{}", String::from_utf8_lossy(&output.stderr));
+    for words in ["demoted for emails to mail.example", "it reported nothing about", "has passed its trials"] {
+        assert!(report.contains(words), "{report}");
+    }
 }
 
 /// Returns when the dispatcher uses the backup.

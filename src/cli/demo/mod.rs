@@ -1,0 +1,329 @@
+//! `postrider demo`: sends emails while a provider fails in several ways and recovers, and checks every inbox.
+
+mod report;
+
+use std::{convert::Infallible, time::Duration};
+
+use bytes::Bytes;
+use clap::Args;
+use tokio::{task::JoinSet, time::Instant};
+use tonic::transport::Channel;
+
+use self::report::{Accepted, DemoReport, Note};
+use super::{
+    CommandError, ExitStatus,
+    dev::{LocalSystem, PRIMARY, SPARE},
+    output,
+};
+use crate::{
+    config::{Telemetry, Web},
+    delivery::ProviderName,
+    proto::v1::{
+        self, GetStatusRequest, email_service_client::EmailServiceClient,
+        operator_service_client::OperatorServiceClient,
+    },
+    provider_health::{Demotion, DemotionReason},
+    sandbox::{AddressPattern, DeliveryFault, http::Fault},
+    telemetry,
+};
+
+/// The domain of most recipients.
+const USUAL_DOMAIN: &str = "example.org";
+
+/// The domain that blocks the first provider.
+const BLOCKING_DOMAIN: &str = "mail.example";
+
+/// The time between two emails while the demo waits for a demotion or its end.
+const DEMOTION_PACE: Duration = Duration::from_millis(50);
+
+/// How many emails are sent after a demotion, while the fault lasts.
+const EMAILS_AFTER_DEMOTION: u32 = 5;
+
+/// An email with its own idempotency key, and an invoice attached.
+fn request(index: u32, recipient: &str) -> v1::SendEmailRequest {
+    let mailbox = |address: String, name: &str| v1::Mailbox { address, name: name.to_owned() };
+    let invoice = v1::Attachment {
+        filename: format!("invoice-{index}.pdf"),
+        content_type: "application/pdf".to_owned(),
+        content: invoice(index),
+        content_id: String::new(),
+    };
+    let email = v1::Email {
+        from: Some(mailbox("billing@shop.example".to_owned(), "The Shop")),
+        to: vec![mailbox(recipient.to_owned(), "")],
+        subject: format!("Your invoice {index}"),
+        text: "Dear customer,\n\nyour invoice is attached.\n".to_owned(),
+        html: "<p>Dear customer,</p><p>your invoice is attached.</p>".to_owned(),
+        attachments: vec![invoice],
+        document_type: "INVOICE".to_owned(),
+        ..v1::Email::default()
+    };
+    v1::SendEmailRequest {
+        idempotency_key: format!("demo-invoice-{index}"),
+        email: Some(email),
+        ..v1::SendEmailRequest::default()
+    }
+}
+
+/// A small PDF of 16 KB.
+fn invoice(index: u32) -> Bytes {
+    let mut pdf = format!("%PDF-1.4\n% Invoice {index}\n").into_bytes();
+    let line = format!("% {index:0>60}\n");
+    while pdf.len() < 16 * 1024 {
+        pdf.extend_from_slice(line.as_bytes());
+    }
+    pdf.extend_from_slice(b"%%EOF\n");
+    pdf.into()
+}
+
+/// Demonstrate a failover.
+///
+/// Sends 200 emails while a provider fails and recovers. Sends some more while a domain blocks it,
+/// and while it accepts emails without delivering them. Then checks every inbox. Also shows the
+/// warning for a provider with a wrong password.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  postrider demo
+  postrider demo --emails 1000 --rate 100")]
+pub(super) struct Demo {
+    /// Number of emails during the first failure.
+    #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u32).range(20..=100_000))]
+    emails: u32,
+    /// Emails per second.
+    #[arg(long, default_value_t = 40, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    rate: u32,
+}
+
+/// The longest time from the last `SendEmail` to the last arrival: far more than the pauses between rounds.
+const LONGEST: Duration = Duration::from_secs(60);
+
+impl Demo {
+    pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
+        let quiet = Telemetry { log_level: "error".into(), ..Telemetry::default() };
+        let telemetry = telemetry::init(&quiet, &Web::default())
+            .map_err(|error| CommandError::Usage(format!("telemetry: {error}")))?;
+        output::print_result("Starting a private Postgres, three providers and Postrider …\n")?;
+        let system = LocalSystem::start(None).await?;
+        let (start, mut circuit) = (Instant::now(), Vec::new());
+        let report = tokio::select! {
+            report = self.run_script(&system, start) => report,
+            never = watch_circuit(&system, start, &mut circuit) => match never {},
+        };
+        system.stop().await?;
+        telemetry.shutdown().await;
+        let mut report = report?;
+        report.notes.extend(circuit);
+        report.notes.sort_by_key(|(at, _)| *at);
+        output::print_result(&report.to_string())?;
+        if report.has_passed() { Ok(ExitStatus::Done) } else { Err(CommandError::other("the demo found a fault")) }
+    }
+
+    async fn run_script(&self, system: &LocalSystem, start: Instant) -> Result<DemoReport, CommandError> {
+        let client = EmailServiceClient::connect(format!("http://{}", system.app.address())).await;
+        let client = client.map_err(|error| CommandError::Unavailable(error.to_string()))?;
+        let mut script = Script { system, client, start, report: DemoReport::default() };
+        self.outage(&mut script).await?;
+        script.block().await?;
+        script.stall().await?;
+        let mut report = script.report;
+        report.unsent = count_unsent(script.client, &report).await?;
+        report.read_inbox(&system.inbox, start);
+        report.warning = wait_for_warning(system).await?;
+        Ok(report)
+    }
+
+    /// Sends at a steady rate. Meanwhile the first provider fails in two ways and recovers.
+    async fn outage(&self, script: &mut Script<'_>) -> Result<(), CommandError> {
+        let mut sends = JoinSet::new();
+        let mut pace = tokio::time::interval(Duration::from_secs(1) / self.rate);
+        for index in 0..self.emails {
+            pace.tick().await;
+            if let Some((fault, words)) = self.fault_at(index) {
+                script.switch_to(fault, words)?;
+            }
+            sends.spawn(send(script.client.clone(), index, USUAL_DOMAIN, script.start));
+        }
+        script.report.accepted = sends.join_all().await.into_iter().collect::<Result<_, _>>()?;
+        script.wait_for_arrivals().await;
+        Ok(())
+    }
+
+    /// The change at the first provider before the email `index`.
+    fn fault_at(&self, index: u32) -> Option<(Fault, &'static str)> {
+        let part = |teindexs: u32| self.emails * teindexs / 10;
+        match index {
+            n if n == part(3) => {
+                Some((Fault::Status { code: 503, retry_after: None }, "primary breaks: it answers 503 to everything"))
+            }
+            n if n == part(5) => Some((Fault::Refuse, "primary breaks further: it refuses connections")),
+            n if n == part(7) => Some((Fault::None, "primary works again")),
+            _ => None,
+        }
+    }
+}
+
+/// The running demo.
+struct Script<'a> {
+    system: &'a LocalSystem,
+    client: EmailServiceClient<Channel>,
+    start: Instant,
+    report: DemoReport,
+}
+
+impl Script<'_> {
+    /// One domain blocks the first provider. The emails that bounce are sent again by `policy.resend_blocked`.
+    async fn block(&mut self) -> Result<(), CommandError> {
+        let fault = DeliveryFault::Blocked(AddressPattern::new(&format!("*@{BLOCKING_DOMAIN}")));
+        self.switch_to(Fault::Delivery(fault), &format!("{BLOCKING_DOMAIN} blocks the IP address of primary"))?;
+        self.send_until_demoted(BLOCKING_DOMAIN, |demotion| demotion.reason != DemotionReason::Silent).await?;
+        if self.wait_for_arrivals().await {
+            self.note("the emails that bounced were sent again through backup");
+        }
+        Ok(())
+    }
+
+    /// The first provider goes silent, and recovers.
+    async fn stall(&mut self) -> Result<(), CommandError> {
+        let is_silent = |demotion: &Demotion| demotion.reason == DemotionReason::Silent;
+        let words = "primary goes silent: it accepts emails and delivers none";
+        self.switch_to(Fault::Delivery(DeliveryFault::Stall), words)?;
+        self.send_until_demoted(USUAL_DOMAIN, is_silent).await?;
+        self.switch_to(Fault::None, "primary works again, and delivers the emails that it has held")?;
+        if self.send_until(USUAL_DOMAIN, |demotions| !demotions.iter().any(is_silent)).await? {
+            self.note("primary has passed its trials: it gets emails again");
+        }
+        self.wait_for_arrivals().await;
+        Ok(())
+    }
+
+    /// Sends until the first provider has such a demotion, and then a few more emails.
+    async fn send_until_demoted(
+        &mut self,
+        domain: &'static str,
+        is_expected: impl Fn(&Demotion) -> bool,
+    ) -> Result<(), CommandError> {
+        self.send_until(domain, |demotions| demotions.iter().any(&is_expected)).await?;
+        if let Some(demotion) = self.demotions().into_iter().find(is_expected) {
+            self.note(&format!("primary is demoted for {}: {}", demotion.scope, demotion.evidence()));
+        }
+        for _ in 0..EMAILS_AFTER_DEMOTION {
+            self.send_next(domain).await?;
+        }
+        Ok(())
+    }
+
+    /// Sends until the demotions of the first provider meet the condition. Returns whether they did in time.
+    async fn send_until(
+        &mut self,
+        domain: &'static str,
+        condition: impl Fn(&[Demotion]) -> bool,
+    ) -> Result<bool, CommandError> {
+        let deadline = Instant::now() + LONGEST;
+        while !condition(&self.demotions()) {
+            if Instant::now() > deadline {
+                self.give_up("gave up waiting for a demotion to begin or end");
+                return Ok(false);
+            }
+            self.send_next(domain).await?;
+        }
+        Ok(true)
+    }
+
+    async fn send_next(&mut self, domain: &'static str) -> Result<(), CommandError> {
+        let index = u32::try_from(self.report.accepted.len()).map_err(CommandError::other)?;
+        let (recipient, accepted) = send(self.client.clone(), index, domain, self.start).await?;
+        self.report.accepted.insert(recipient, accepted);
+        tokio::time::sleep(DEMOTION_PACE).await;
+        Ok(())
+    }
+
+    /// Returns whether as many emails arrived in time as were sent.
+    async fn wait_for_arrivals(&mut self) -> bool {
+        let expected = self.report.accepted.len() as u64;
+        let have_arrived = self.system.inbox.wait_until(|inbox| inbox.count() >= expected, LONGEST).await.is_ok();
+        if !have_arrived {
+            self.give_up("gave up waiting for the last emails");
+        }
+        have_arrived
+    }
+
+    fn demotions(&self) -> Vec<Demotion> {
+        self.system.app.providers().provider(&ProviderName::new(PRIMARY)).unwrap_or_default().demotions
+    }
+
+    fn switch_to(&mut self, fault: Fault, words: &str) -> Result<(), CommandError> {
+        self.system.primary.set_fault(fault)?;
+        self.note(words);
+        Ok(())
+    }
+
+    fn give_up(&mut self, words: &str) {
+        self.report.has_given_up = true;
+        self.note(words);
+    }
+
+    fn note(&mut self, words: &str) {
+        self.report.notes.push((self.start.elapsed(), words.to_owned()));
+    }
+}
+
+/// Sends an email to a recipient of its own at this domain, and returns that recipient.
+async fn send(
+    mut client: EmailServiceClient<Channel>,
+    index: u32,
+    domain: &'static str,
+    start: Instant,
+) -> Result<(String, Accepted), tonic::Status> {
+    let recipient = format!("customer-{index}@{domain}");
+    let message_id = client.send_email(request(index, &recipient)).await?.into_inner().message_id;
+    Ok((recipient, Accepted { message_id, at: start.elapsed() }))
+}
+
+/// Polls the status of each message until it is sent or the time is up: a message is settled shortly after it arrives.
+async fn count_unsent(mut client: EmailServiceClient<Channel>, report: &DemoReport) -> Result<usize, CommandError> {
+    let (deadline, mut unsent) = (Instant::now() + LONGEST, 0);
+    for Accepted { message_id, .. } in report.accepted.values() {
+        let request = GetStatusRequest { message_id: message_id.clone() };
+        while client.get_status(request.clone()).await?.into_inner().status() != v1::Status::SuccessSent {
+            if Instant::now() > deadline {
+                unsent += 1;
+                break;
+            }
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    }
+    Ok(unsent)
+}
+
+/// What the check of the third provider has found; `None` if it has found nothing in time.
+async fn wait_for_warning(system: &LocalSystem) -> Result<Option<v1::ProviderProblem>, CommandError> {
+    let client = OperatorServiceClient::connect(format!("http://{}", system.app.address())).await;
+    let mut client = client.map_err(|error| CommandError::Unavailable(error.to_string()))?;
+    let deadline = Instant::now() + LONGEST;
+    loop {
+        let providers = client.list_providers(v1::ListProvidersRequest {}).await?.into_inner().providers;
+        let problem = providers.into_iter().find(|provider| provider.name == SPARE).and_then(|spare| spare.problem);
+        if problem.is_some() || Instant::now() > deadline {
+            return Ok(problem);
+        }
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+}
+
+/// Notes each change of the first provider's circuit. It misses a change that is undone between two polls.
+async fn watch_circuit(system: &LocalSystem, start: Instant, notes: &mut Vec<Note>) -> Infallible {
+    let mut last = "closed";
+    loop {
+        tokio::time::sleep(Duration::from_millis(2)).await;
+        let state = system.app.circuit_state(PRIMARY);
+        let note = match state {
+            _ if state == last => continue,
+            "closed" => "circuit of primary is closed: it gets emails again",
+            "open" => "circuit of primary is open: it gets no emails",
+            _ => "circuit of primary is half-open: a few emails test it",
+        };
+        notes.push((start.elapsed(), note.to_owned()));
+        last = state;
+    }
+}

@@ -1,0 +1,121 @@
+//! What the demo observed, and whether it has passed.
+
+use std::{collections::HashMap, fmt, time::Duration};
+
+use time::OffsetDateTime;
+use tokio::time::Instant;
+
+use crate::{
+    cli::dev::{BACKUP, PRIMARY, SPARE},
+    message::counted,
+    proto::v1,
+    sandbox::Inbox,
+};
+
+/// The time since the start, and what happened then.
+pub(super) type Note = (Duration, String);
+
+/// What the demo observed.
+#[derive(Default)]
+pub(super) struct DemoReport {
+    /// The emails by their recipients, since a copy arrives with another ID.
+    pub(super) accepted: HashMap<String, Accepted>,
+    pub(super) unsent: usize,
+    pub(super) notes: Vec<Note>,
+    /// Whether something that the demo waited for did not happen.
+    pub(super) has_given_up: bool,
+    /// The problem of the third provider.
+    pub(super) warning: Option<v1::ProviderProblem>,
+    arrivals: Vec<Arrival>,
+}
+
+/// An email that Postrider has accepted.
+pub(super) struct Accepted {
+    pub(super) message_id: String,
+    pub(super) at: Duration,
+}
+
+/// An email in an inbox.
+struct Arrival {
+    recipient: String,
+    provider: String,
+    at: Duration,
+    times: u32,
+}
+
+impl DemoReport {
+    /// Adds the emails that arrived.
+    pub(super) fn read_inbox(&mut self, inbox: &Inbox, start: Instant) {
+        let started_at = OffsetDateTime::now_utc() - start.elapsed();
+        self.arrivals = inbox
+            .all()
+            .iter()
+            .map(|mail| Arrival {
+                recipient: mail.recipients.join(", "),
+                provider: mail.provider.to_string(),
+                at: (mail.received_at - started_at).try_into().unwrap_or_default(),
+                times: mail.repeats + 1,
+            })
+            .collect();
+        if let Some(at) = self.through(BACKUP).map(|arrival| arrival.at).min() {
+            self.notes.push((at, "first email through backup".to_owned()));
+        }
+    }
+
+    /// Whether every email is SUCCESS_SENT and arrived exactly once, both working providers were used, and the broken one
+    /// was found.
+    pub(super) fn has_passed(&self) -> bool {
+        let is_used = |provider| self.through(provider).next().is_some();
+        let has_delivered_all = self.unsent == 0 && self.misdelivered() == 0;
+        has_delivered_all && !self.has_given_up && self.warning.is_some() && is_used(BACKUP) && is_used(PRIMARY)
+    }
+
+    /// Emails that did not arrive exactly once, and arrivals that belong to no email.
+    fn misdelivered(&self) -> usize {
+        let mut times: HashMap<&str, u32> = HashMap::new();
+        for arrival in &self.arrivals {
+            *times.entry(&arrival.recipient).or_default() += arrival.times;
+        }
+        let unexpected = times.keys().filter(|recipient| !self.accepted.contains_key(**recipient)).count();
+        unexpected + self.accepted.keys().filter(|recipient| times.get(recipient.as_str()) != Some(&1)).count()
+    }
+
+    fn through(&self, provider: &str) -> impl Iterator<Item = &Arrival> {
+        self.arrivals.iter().filter(move |arrival| arrival.provider == provider)
+    }
+
+    /// Times from the response of `SendEmail` to the arrival through this provider, shortest first.
+    fn delays(&self, provider: &str) -> Vec<Duration> {
+        let delay = |arrival: &Arrival| Some(arrival.at.saturating_sub(self.accepted.get(&arrival.recipient)?.at));
+        let mut delays: Vec<Duration> = self.through(provider).filter_map(delay).collect();
+        delays.sort();
+        delays
+    }
+}
+
+impl fmt::Display for DemoReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "\nWhat happened, in seconds since the first SendEmail:\n")?;
+        for (at, what) in &self.notes {
+            writeln!(f, "  {:>7.3}  {what}", at.as_secs_f64())?;
+        }
+        writeln!(f, "\nEmails through each provider, and the time from the response of SendEmail to the inbox:\n")?;
+        for (provider, kind) in [(PRIMARY, "http"), (BACKUP, "smtp")] {
+            let delays = self.delays(provider);
+            let ms = |delay: Option<&Duration>| delay.map_or(0.0, |delay| delay.as_secs_f64() * 1000.0);
+            let (count, median, max) = (delays.len(), ms(delays.get(delays.len() / 2)), ms(delays.last()));
+            writeln!(f, "  {provider:<8} {kind}  {count:>5} emails   median {median:>6.1} ms   longest {max:>6.1} ms")?;
+        }
+        writeln!(f, "\nThe third provider, {SPARE}, has a wrong password. No email was needed to find that out:\n")?;
+        match &self.warning {
+            Some(problem) => writeln!(f, "  Warning: {SPARE} does not work: {}\n  {}", problem.summary, problem.reply)?,
+            None => writeln!(f, "  NO warning was given")?,
+        }
+        let total = self.accepted.len();
+        let verdict = |bad: usize| {
+            if bad == 0 { "yes".to_owned() } else { format!("NO, {}", counted(bad as u64, "is not", "are not")) }
+        };
+        writeln!(f, "\nAll {total} emails are SUCCESS_SENT: {}", verdict(self.unsent))?;
+        writeln!(f, "Each is in exactly one inbox, exactly once: {}", verdict(self.misdelivered()))
+    }
+}
