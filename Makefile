@@ -8,6 +8,7 @@
 # make endurance   processes killed, the database crashed, silent and replaced, under load; prints what was counted
 # make fuzz        generated requests, SMTP sessions, bounce emails, events, CSV files and replication messages, for half an hour
 # make model       every state of a message, in larger worlds than the other tests explore
+# make simulation  months of traffic and incidents for the rules of demotion; prints the figures of the manual
 # make newest      a build with the newest dependencies that Cargo.toml allows, and its demo
 # make bench       the speed of this build on this machine
 
@@ -20,8 +21,9 @@ threads = $(shell echo $$(($(1) < 16 ? $(1) : 16)))
 
 # Too slow for test-peers.
 MODEL_TEST := model::exhaustive::larger_worlds_have_the_same_properties
+SIMULATION_TESTS := _at_every_size
 
-.PHONY: help postgres run demo test test-peers check dist sqlx endurance fuzz model newest bench
+.PHONY: help postgres run demo test test-peers check dist sqlx endurance fuzz model simulation newest bench
 
 help:
 	@sed -n 's/^# make/make/p' Makefile
@@ -44,7 +46,7 @@ test: postgres
 test-peers: export RUST_TEST_THREADS ?= $(call threads,$(CORES) + 1)
 test-peers: postgres
 	@.ci/peers
-	cargo test --locked -- --ignored --skip $(MODEL_TEST)
+	cargo test --locked -- --ignored --skip $(MODEL_TEST) --skip $(SIMULATION_TESTS)
 
 check: postgres
 	@.ci/packages shellcheck=shellcheck
@@ -77,6 +79,9 @@ fuzz: postgres
 
 model:
 	cargo test --locked --test it $(MODEL_TEST) -- --ignored --nocapture
+
+simulation:
+	cargo test --release --locked --test it $(SIMULATION_TESTS) -- --ignored --nocapture --test-threads=1
 
 # Ignores Cargo.lock, as `cargo install` does for users. The result depends on the day, so CI does not run it.
 newest: postgres

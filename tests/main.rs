@@ -33,6 +33,7 @@ mod resend;
 mod routing;
 mod sandbox;
 mod sensitive;
+mod simulation;
 mod smtp;
 mod sql_intake;
 mod submission;
