@@ -3,6 +3,7 @@
 mod busy;
 mod capabilities;
 mod decisions;
+mod demotions;
 mod routes;
 mod shares;
 mod unknown;
