@@ -13,6 +13,7 @@ mod connect;
 mod console;
 mod content;
 mod database;
+mod demotion;
 mod deploy;
 mod dispatch;
 mod documents;

@@ -20,7 +20,7 @@ use crate::{
         EventFormat, accepted,
         bodies::{Fact, Report, merge, rfc3339},
         parsed,
-        signing::TOPIC,
+        signing::{TOPIC, sns_message},
     },
     support::{
         aws::{Aws, IDENTITY},
@@ -112,7 +112,7 @@ pub const EVENTS: EventFormat = EventFormat {
     event,
     post: |signing| {
         let fields = json!({"Message": signing.first(), "Timestamp": rfc3339(signing.at)});
-        signing.account.sns_message(signing.signer, &fields)
+        sns_message(signing.sns_url, signing.signer, &fields)
     },
     has_batches: false,
 };

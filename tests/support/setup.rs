@@ -57,6 +57,13 @@ impl Setup {
         self
     }
 
+    /// Moves the settings that begin with one text, such as `providers.mail.`, to another.
+    pub fn moved(mut self, from: &str, to: &str) -> Self {
+        let new_path = |path: String| path.strip_prefix(from).map_or_else(|| path.clone(), |end| format!("{to}{end}"));
+        self.settings = self.settings.into_iter().map(|(path, value)| (new_path(path), value)).collect();
+        self
+    }
+
     /// Sets an environment variable of a program.
     pub fn env(mut self, name: &str, value: &str) -> Self {
         self.environment.push((name.to_owned(), value.to_owned()));

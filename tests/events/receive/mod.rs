@@ -148,10 +148,7 @@ impl Account {
     }
 
     async fn post_to(&self, address: SocketAddr, post: &Post) -> (u16, Value) {
-        let request = self.client.post(format!("http://{address}/events/mail")).body(post.body.clone());
-        let request = post.headers.iter().fold(request, |request, (name, value)| request.header(name, value));
-        let response = request.send().await.unwrap();
-        (response.status().as_u16(), response.json().await.unwrap())
+        post.send(&self.client, address, "mail").await
     }
 
     /// Posts events in as few requests as the provider needs. All must be acknowledged and readable.

@@ -1,6 +1,6 @@
 //! Signs requests as providers do, without the code under test.
 
-use std::{fs, process::Command, sync::LazyLock};
+use std::{fs, net::SocketAddr, process::Command, sync::LazyLock};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use rcgen::{KeyPair, SigningKey as _};
@@ -33,7 +33,8 @@ pub enum Signer {
 
 /// Events that are to be posted in one request.
 pub struct Signing<'a> {
-    pub account: &'a Account,
+    /// The URL of the test's SNS server.
+    pub sns_url: &'a str,
     pub signer: Signer,
     /// The signer's secret.
     pub password: &'a str,
@@ -59,7 +60,7 @@ static RSA_KEYS: LazyLock<[KeyPair; 2]> = LazyLock::new(|| {
     [(); 2].map(|()| KeyPair::from_pem(&pem()).unwrap())
 });
 
-pub(super) fn sns_certificate() -> &'static str {
+pub fn sns_certificate() -> &'static str {
     static PEM: LazyLock<String> = LazyLock::new(|| {
         rcgen::CertificateParams::new(["sns.example".to_owned()]).unwrap().self_signed(&RSA_KEYS[0]).unwrap().pem()
     });
@@ -73,31 +74,35 @@ impl Account {
 
     pub(super) fn signed_by(&self, signer: Signer, at: i64, events: &[Value]) -> Post {
         let password = [PASSWORD, "the-secret-of-a-stranger"][signer as usize];
-        (self.kind.format().post)(&Signing { account: self, signer, password, at, events })
+        (self.kind.format().post)(&Signing { sns_url: &self.sns.base(), signer, password, at, events })
     }
 
-    /// A notification, with these fields changed before it is signed.
-    pub fn sns_message(&self, signer: Signer, fields: &Value) -> Post {
-        let message = json!({
-            "Type": "Notification", "MessageId": unique(), "TopicArn": TOPIC, "Timestamp": rfc3339(now()),
-            "Message": "Successfully validated SNS topic for Amazon SES event publishing.",
-            "SignatureVersion": "2", "SigningCertURL": self.sns.base() + CERTIFICATE_PATH,
-        });
-        let mut message = merge(message, fields);
-        let names = match message["Type"].as_str() {
-            Some("Notification") => "Message MessageId Subject Timestamp TopicArn Type",
-            _ => "Message MessageId SubscribeURL Timestamp Token TopicArn Type",
-        };
-        let text: String =
-            names.split(' ').filter_map(|name| Some(format!("{name}\n{}\n", message[name].as_str()?))).collect();
-        let key = &RSA_KEYS[signer as usize];
-        let signature = match message["SignatureVersion"].as_str() {
-            Some("1") => openssl("dgst -sha1 -sign key text", &[("key", &key.serialize_pem()), ("text", &text)]),
-            _ => key.sign(text.as_bytes()).unwrap(),
-        };
-        message["Signature"] = BASE64_STANDARD.encode(signature).into();
-        Post::new(message).with("content-type", "text/plain; charset=UTF-8")
+    pub(super) fn sns_message(&self, signer: Signer, fields: &Value) -> Post {
+        sns_message(&self.sns.base(), signer, fields)
     }
+}
+
+/// A notification, with these fields changed before it is signed.
+pub fn sns_message(sns_url: &str, signer: Signer, fields: &Value) -> Post {
+    let message = json!({
+        "Type": "Notification", "MessageId": unique(), "TopicArn": TOPIC, "Timestamp": rfc3339(now()),
+        "Message": "Successfully validated SNS topic for Amazon SES event publishing.",
+        "SignatureVersion": "2", "SigningCertURL": format!("{sns_url}{CERTIFICATE_PATH}"),
+    });
+    let mut message = merge(message, fields);
+    let names = match message["Type"].as_str() {
+        Some("Notification") => "Message MessageId Subject Timestamp TopicArn Type",
+        _ => "Message MessageId SubscribeURL Timestamp Token TopicArn Type",
+    };
+    let text: String =
+        names.split(' ').filter_map(|name| Some(format!("{name}\n{}\n", message[name].as_str()?))).collect();
+    let key = &RSA_KEYS[signer as usize];
+    let signature = match message["SignatureVersion"].as_str() {
+        Some("1") => openssl("dgst -sha1 -sign key text", &[("key", &key.serialize_pem()), ("text", &text)]),
+        _ => key.sign(text.as_bytes()).unwrap(),
+    };
+    message["Signature"] = BASE64_STANDARD.encode(signature).into();
+    Post::new(message).with("content-type", "text/plain; charset=UTF-8")
 }
 
 impl Post {
@@ -108,6 +113,14 @@ impl Post {
     pub fn with(mut self, name: &str, value: impl ToString) -> Self {
         self.headers.push((name.to_owned(), value.to_string()));
         self
+    }
+
+    /// Returns the status and the body of the response.
+    pub async fn send(&self, client: &reqwest::Client, listener: SocketAddr, provider: &str) -> (u16, Value) {
+        let request = client.post(format!("http://{listener}/events/{provider}")).body(self.body.clone());
+        let request = self.headers.iter().fold(request, |request, (name, value)| request.header(name, value));
+        let response = request.send().await.unwrap();
+        (response.status().as_u16(), response.json().await.unwrap())
     }
 }
 
