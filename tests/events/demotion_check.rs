@@ -57,7 +57,11 @@ impl East {
         database.execute("update pending set due_at = now() - interval '1 minute'").await;
         let claimed = claim(&database.outbox, 1).await;
         let accepted = attempt(provider, &vec![OutcomeClass::Accepted; recipients.len()]);
-        database.outbox.settle(&[settlement(&claimed[0], 1, vec![accepted])]).await.unwrap();
+        database
+            .outbox
+            .settle(&[settlement(&claimed[0], recipients.len().try_into().unwrap(), vec![accepted])])
+            .await
+            .unwrap();
         id
     }
 
