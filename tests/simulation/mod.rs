@@ -9,7 +9,7 @@ use postrider::delivery::EventCause::{Account, Authentication, Ip};
 
 use self::{
     traffic::{BURST_AT, DAY, HOUR, LARGEST_DOMAIN, MAILBOX_PROVIDERS, MINUTE, SECOND_DOMAIN, SLOW_DOMAIN},
-    world::{Effect, Incident, Reporting, World},
+    world::{Effect, Incident, Reporting, SENDER_DOMAIN, World},
 };
 
 const SIZES: [u32; 3] = [100, 10_000, 1_000_000];
@@ -49,18 +49,16 @@ fn each_incident_moves_traffic_until_it_ends() {
 #[test]
 #[ignore = "slow"]
 fn months_of_traffic_at_every_size() {
-    eprintln!("| emails a day | the provider posts | months | demotions for the slow domain | for others | moved |");
-    for (per_day, months) in SIZES.into_iter().zip([30, 1, 1]) {
+    eprintln!("| emails a day | the provider posts | months | demotions for a domain | emails moved |");
+    for (per_day, months) in SIZES.into_iter().zip([30, 3, 1]) {
         for reporting in [Reporting::Everything, Reporting::NoDeferrals, Reporting::OnlyBounces] {
-            let (mut slow, mut others, mut moved, mut emails) = (0, 0, 0, 0);
+            let (mut demotions, mut moved, mut emails) = (0, 0, 0);
             for seed in 0..months {
                 let world = run_ordinary(per_day, reporting, Duration::ZERO, 30 * DAY, seed);
-                let of_slow_domain = world.begun.iter().filter(|begun| begun.scope.covers("", SLOW_DOMAIN)).count();
-                (slow, others) = (slow + of_slow_domain, others + world.begun.len() - of_slow_domain);
+                demotions += world.begun.len();
                 (moved, emails) = (moved + world.moved, emails + world.emails);
             }
-            let percent = 100.0 * f64::from(moved) / f64::from(emails);
-            eprintln!("| {per_day} | {reporting:?} | {months} | {slow} | {others} | {percent:.2} % |");
+            eprintln!("| {per_day} | {reporting:?} | {months} | {demotions} | {moved} of {emails} |");
         }
     }
 }
@@ -88,12 +86,12 @@ fn incidents_at_every_size() {
     }
 }
 
-/// Runs a provider that works, and checks that it is never demoted for more than a domain.
+/// Runs a provider that works, and checks that it is demoted neither for all emails nor for the slow domain.
 fn run_ordinary(per_day: u32, reporting: Reporting, start: Duration, time: Duration, seed: u64) -> World {
     let mut world = World::new(per_day, reporting, start, seed);
     world.run_for(time);
-    let for_all: Vec<_> = world.begun.iter().filter(|begun| begun.scope.recipient_domain.is_none()).collect();
-    assert!(for_all.is_empty(), "{per_day} emails a day, {reporting:?}, seed {seed}: {for_all:#?}");
+    let wrong: Vec<_> = world.begun.iter().filter(|begun| begun.scope.covers(SENDER_DOMAIN, SLOW_DOMAIN)).collect();
+    assert!(wrong.is_empty(), "{per_day} emails a day, {reporting:?}, seed {seed}: {wrong:#?}");
     world
 }
 

@@ -21,7 +21,7 @@ use uuid::Uuid;
 
 use super::traffic::{Email, Event, HOUR, Random, Traffic, ordinary_events};
 
-const SENDER_DOMAIN: &str = "shop.example";
+pub const SENDER_DOMAIN: &str = "shop.example";
 
 /// The chain makes one in this many emails of a demoted provider a trial, at most.
 const EMAILS_PER_TRIAL: u32 = 10;

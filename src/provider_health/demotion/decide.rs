@@ -8,7 +8,7 @@
 //! | a domain | 3 of the last 6 addresses there have an event with a cause | `causes.rs` |
 //! | all | since the last email that has an event, 4 addresses are overdue, 2 of them outside the worst domain | `silence.rs` |
 //! | all | 15 of the last 50 addresses are overdue, 12 of them outside the worst domain | `silence.rs` |
-//! | a domain | those 4 or 15 addresses are at that domain | `silence.rs` |
+//! | a domain | those 4 or 15 addresses are at that domain, and it is usually punctual | `silence.rs` |
 //!
 //! An address is overdue if its email has no event after `events.slow_after`. The rules count different addresses, so
 //! they work with little traffic. With much traffic, a few addresses in a row fail by chance every day, so each rule also
@@ -95,6 +95,7 @@ pub fn decide(demotions: Vec<Demotion>, memory: Memory, input: &Input) -> Decisi
     let mut decision = Decision { memory, ..Decision::default() };
     decision.memory.forget_old(input.now);
     decision.memory.note_events(input);
+    decision.memory.note_punctual_domains(input);
     for demotion in demotions {
         decision.keep_or_end(demotion, input);
     }

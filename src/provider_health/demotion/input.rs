@@ -102,6 +102,8 @@ pub struct Memory {
     pub reported_until: Option<OffsetDateTime>,
     /// When the first and the last email were sent whose delivery was reported; `None` after a week without one.
     pub deliveries: Option<(OffsetDateTime, OffsetDateTime)>,
+    /// The last recipient domains at which an email was reported as delivered within `slow_after`, oldest first.
+    pub punctual_domains: Vec<String>,
     /// The sender domain of the last event.
     pub last_sender_domain: Option<String>,
     /// When that last changed; `None` after a day without a change.

@@ -1,7 +1,8 @@
 //! Finds a provider that accepts emails and reports nothing about them.
 //!
 //! Some providers report no deferral, so an email that is greylisted, or goes to a slow server, is silent too. That is
-//! why one recipient domain never demotes a provider for the others.
+//! why one recipient domain never demotes a provider for the others. A domain that is always slow does not demote it
+//! at all: no other provider would be faster, and no trial would pass.
 
 use std::{
     collections::{BTreeMap, HashSet},
@@ -28,6 +29,12 @@ const AMONG_THE_LAST: Rule = Rule { overdue: 15, elsewhere: 12 };
 
 const LAST_ADDRESSES: usize = 50;
 
+/// The most domains that are remembered as punctual.
+const MAX_PUNCTUAL_DOMAINS: usize = 100;
+
+/// While fewer are known, it says nothing that a domain is not among them.
+const MIN_PUNCTUAL_DOMAINS: usize = 10;
+
 /// The last decisions may have seen the start of a silence, and too little of it for a rule.
 const UNNOTICED_FOR: Duration = Duration::from_secs(60);
 
@@ -45,7 +52,26 @@ pub(super) fn find(memory: &Memory, input: &Input, cutoffs: &Cutoffs) -> Vec<Dem
     let found =
         [SINCE_THE_LAST_EVENT.apply(&emails[..unanswered], input), AMONG_THE_LAST.apply(&emails, input)].into_iter();
     let unseen = unseen_time(memory, input);
-    found.flatten().map(|found| Demotion { since: found.since - unseen, ..found }).collect()
+    let is_unusual =
+        |found: &Demotion| !found.scope.recipient_domain.as_ref().is_some_and(|domain| memory.is_always_slow(domain));
+    found.flatten().filter(is_unusual).map(|found| Demotion { since: found.since - unseen, ..found }).collect()
+}
+
+impl Memory {
+    pub(super) fn note_punctual_domains(&mut self, input: &Input) {
+        for sent in input.emails.iter().rev() {
+            let is_punctual = |at| at <= sent.email.sent_at + input.settings.slow_after;
+            if self.is_newly_sampled(&sent.email) && sent.delivered_at.is_some_and(is_punctual) {
+                self.punctual_domains.retain(|domain| *domain != sent.email.recipient_domain);
+                self.punctual_domains.push(sent.email.recipient_domain.clone());
+            }
+        }
+        self.punctual_domains.drain(..self.punctual_domains.len().saturating_sub(MAX_PUNCTUAL_DOMAINS));
+    }
+
+    fn is_always_slow(&self, domain: &str) -> bool {
+        self.punctual_domains.len() >= MIN_PUNCTUAL_DOMAINS && self.punctual_domains.iter().all(|other| other != domain)
+    }
 }
 
 impl Rule {
