@@ -29,7 +29,10 @@ async fn a_demotion_moves_emails_and_is_shown_until_an_operator_ends_it() {
     let service = Process::start(&database, &setup).await;
     let (web, cluster) = (WebPort::of(&service).await, &database.store.cluster);
     until("the providers are known", || async { service.list_providers().await.len() == 2 }).await;
-    let send = async || service.wait_for(&service.send(email_to("ada@example.net")).await, Status::SuccessSent).await;
+    let send = async |number: u32| {
+        let id = service.send(email_to(&format!("reader-{number}@example.net"))).await;
+        service.wait_for(&id, Status::SuccessSent).await
+    };
     let labels = [("provider", "primary"), ("scope", "all"), ("reason", "ACCOUNT")];
     let demotions = async || web.metrics().await.value("postrider_provider_demotions", &labels);
 
@@ -40,14 +43,14 @@ async fn a_demotion_moves_emails_and_is_shown_until_an_operator_ends_it() {
     service.set_provider_mode("backup", ProviderMode::On).await.unwrap();
     until("the process knows of it", || async { demotions().await == 1.0 }).await;
 
-    for _ in 0..9 {
-        let sent = send().await;
+    for number in 1..=9 {
+        let sent = send(number).await;
         assert_eq!(taken_by(&sent), "backup");
         let skipped = passed_over(&sent.events[0].skipped).concat();
         assert!(skipped.starts_with("primary: demoted for all emails since "), "{skipped}");
         assert!(skipped.ends_with(&demotion.evidence()), "{skipped}");
     }
-    let trial = send().await;
+    let trial = send(10).await;
     assert_eq!(taken_by(&trial), "primary");
     assert!(passed_over(&trial.events[0].skipped)[0].starts_with("backup: this email is a trial of primary"));
     let states = cluster.provider_states().await.unwrap();
@@ -62,6 +65,6 @@ async fn a_demotion_moves_emails_and_is_shown_until_an_operator_ends_it() {
 
     assert_eq!(service.set_provider_mode("primary", ProviderMode::On).await.unwrap().demotions, []);
     until("the process knows of the end", || async { demotions().await == 0.0 }).await;
-    assert_eq!(taken_by(&send().await), "primary");
+    assert_eq!(taken_by(&send(11).await), "primary");
     service.finish().await;
 }
