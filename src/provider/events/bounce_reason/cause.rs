@@ -4,7 +4,7 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use super::{Evidence, has_any, is_among};
+use super::{Evidence, has_any, is_among, phrases::UNKNOWN_MAILBOX};
 use crate::{
     delivery::{BounceReason, EventCause},
     message::EmailAddress,
@@ -88,7 +88,8 @@ pub(in crate::provider::events) fn cause_of_reply(
         evidence.reason(),
         Some(BounceReason::NoSuchAddress | BounceReason::MailboxFull | BounceReason::Content)
     );
-    if has_other_reason || has_any(text, NOT_THE_PROVIDER) {
+    // For the reason, any sign of a block outweighs an unknown mailbox. Here the two together leave doubt.
+    if has_other_reason || evidence.states(UNKNOWN_MAILBOX) || has_any(text, NOT_THE_PROVIDER) {
         return None;
     }
     if has_word(text, AUTHENTICATION_WORDS) {
