@@ -209,7 +209,8 @@ async fn bounces_that_are_not_the_fault_of_the_provider_move_nothing() {
 
 #[tokio::test]
 async fn traffic_moves_once_for_each_provider_whose_webhooks_are_down() {
-    let (service, mut chains) = start(["http"], 0).await;
+    let mut chains = vec![Chain::start(0, "http", 0).await.with_events_of_the_backup()];
+    let service = Service::start(&chains).await;
     let chain = &mut chains[0];
     let mut demoted_at = Vec::new();
     for (silent, other) in [(PRIMARY, BACKUP), (BACKUP, PRIMARY)] {

@@ -63,6 +63,7 @@ pub fn reports_deliveries(kind: &str) -> bool {
 pub struct Provider {
     pub name: String,
     pub kind: &'static str,
+    pub posts_events: bool,
     api: HttpPeer,
     relay: SmtpPeer,
     /// Serves the certificate of SNS, or the token for Graph.
@@ -81,6 +82,7 @@ impl Provider {
         Self {
             name,
             kind,
+            posts_events: true,
             api: HttpPeer::start(&answers).await,
             relay: SmtpPeer::start(vec![closing; refusals]).await,
             credentials: HttpPeer::start(&[Behaviour::Answer(response(200, CLOSE, credential))]).await,
@@ -88,7 +90,7 @@ impl Provider {
         }
     }
 
-    /// Adds it to the settings, with its events.
+    /// Adds it to the settings.
     pub fn configure(&self, setup: Setup) -> Setup {
         let setup = match self.kind {
             "http" => setup.http("mail", &self.api.url()),
@@ -103,7 +105,8 @@ impl Provider {
                 .set("providers.mail.oauth.client_secret", "secret"),
             kind => setup.api("mail", kind, &self.api.base()),
         };
-        let setup = (format_of(self.kind).settings)(setup, &self.credentials.base());
+        let with_events = format_of(self.kind).settings;
+        let setup = if self.posts_events { with_events(setup, &self.credentials.base()) } else { setup };
         setup.moved("providers.mail.", &format!("providers.{}.", self.name))
     }
 

@@ -80,7 +80,9 @@ impl Service {
             .set("web.listen", "127.0.0.1:0")
             .set("events.slow_after", "1s")
             .set("events.trial_interval", "1s")
+            .set("dispatch.poll_shortest", "200ms")
             .set("dispatch.poll_longest", "1s")
+            .set("dispatch.lease_renewal", "2s")
             .set("server.call_timeout", "2m");
         for Chain { name, providers, .. } in chains {
             let names = json!(providers.each_ref().map(|provider| &provider.name));
@@ -89,7 +91,9 @@ impl Service {
             setup = setup.route(&format!("sender_domains = [\"{name}.example\", \"other.{name}.example\"]"), name);
         }
         let database = Database::new().await;
-        let nodes = [Node::start(&database, &setup).await, Node::start(&database, &setup).await];
+        // The second process learns of each demotion from the first.
+        let other = setup.clone().set("process.roles", ["api", "dispatch"]);
+        let nodes = [Node::start(&database, &setup).await, Node::start(&database, &other).await];
         Self { database, nodes, client: reqwest::Client::builder().no_proxy().tls_certs_only([]).build().unwrap() }
     }
 
@@ -151,7 +155,9 @@ impl Chain {
     pub async fn start(index: usize, kind: &'static str, refusals: usize) -> Self {
         let name = format!("{kind}-{index}");
         let primary = Provider::start(name.clone(), kind, refusals).await;
-        let backup = Provider::start(format!("{name}-backup"), "http", 0).await;
+        let mut backup = Provider::start(format!("{name}-backup"), "http", 0).await;
+        // Each provider with events costs four decisions a second.
+        backup.posts_events = false;
         Self {
             name,
             providers: [primary, backup],
@@ -160,6 +166,11 @@ impl Chain {
             emails: 0,
             node: 0,
         }
+    }
+
+    pub fn with_events_of_the_backup(mut self) -> Self {
+        self.providers[BACKUP].posts_events = true;
+        self
     }
 
     pub fn kind(&self) -> &'static str {
@@ -190,7 +201,7 @@ impl Chain {
         match &self.faults[place] {
             Some(Fault::Silent) => self.unreported[place].push(sent),
             Some(Fault::Reports(event)) => self.report(service, place, &sent, event).await,
-            None if reports_deliveries(self.providers[place].kind) => {
+            None if self.providers[place].posts_events && reports_deliveries(self.providers[place].kind) => {
                 self.report(service, place, &sent, &Event::delivery()).await;
             }
             None => {}
