@@ -1,7 +1,7 @@
 //! Finds the emails that a provider cannot deliver through its own fault, by the causes in its events.
 //!
-//! Each scope in which an address was hit has a window of its last addresses, which lasts from one decision to the next.
-//! So a small domain is judged by its own addresses, however many emails go elsewhere.
+//! Each scope in which an address was hit has a window of its last addresses, which lasts from one decision to the
+//! next. So a small domain is judged by its own addresses, however many emails go elsewhere.
 
 use std::{
     cmp::Reverse,

@@ -11,8 +11,8 @@
 //! | a domain | those 4 or 15 addresses are at that domain, and it is usually punctual | `silence.rs` |
 //!
 //! An address is overdue if its email has no event after `events.slow_after`. The rules count different addresses, so
-//! they work with little traffic. With much traffic, a few addresses in a row fail by chance every day, so each rule also
-//! has a condition that grows stricter with the traffic, or counts enough addresses.
+//! they work with little traffic. With much traffic, a few addresses in a row fail by chance every day, so each rule
+//! also has a condition that grows stricter with the traffic, or counts enough addresses.
 //!
 //! A demotion ends after two trials in a row have passed (`trials.rs`), after a day in which its fault was not seen, or
 //! by an operator.

@@ -20,8 +20,8 @@ struct Rule {
     elsewhere: usize,
 }
 
-/// For the addresses since the last email that has an event. The more traffic there is, the more emails were sent after
-/// these, and one event for any of them ends the series.
+/// For the addresses since the last email that has an event. The more traffic there is, the more emails were sent
+/// after these, and one event for any of them ends the series.
 const SINCE_THE_LAST_EVENT: Rule = Rule { overdue: 4, elsewhere: 2 };
 
 /// For the last [`LAST_ADDRESSES`] addresses. It finds a provider that still delivers some emails.

@@ -31,8 +31,8 @@ impl Cluster {
         self.change_demotions(provider, claim).await
     }
 
-    /// Changes the demotions of a provider under a lock. Other processes are not notified. One transaction, which may be
-    /// retried.
+    /// Changes the demotions of a provider under a lock. Other processes are not notified. One transaction, which may
+    /// be retried.
     pub async fn change_demotions<T>(
         &self,
         provider: &ProviderName,
