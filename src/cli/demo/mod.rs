@@ -27,8 +27,8 @@ use crate::{
     telemetry,
 };
 
-/// The domain of most recipients.
-const USUAL_DOMAIN: &str = "example.org";
+/// The domains of most recipients. Silence at only one would demote the provider only for that one.
+const USUAL_DOMAINS: &[&str] = &["example.org", "example.net", "example.com"];
 
 /// The domain that blocks the first provider.
 const BLOCKING_DOMAIN: &str = "mail.example";
@@ -142,7 +142,7 @@ impl Demo {
             if let Some((fault, words)) = self.fault_at(index) {
                 script.switch_to(fault, words)?;
             }
-            sends.spawn(send(script.client.clone(), index, USUAL_DOMAIN, script.start));
+            sends.spawn(send(script.client.clone(), index, USUAL_DOMAINS, script.start));
         }
         script.report.accepted = sends.join_all().await.into_iter().collect::<Result<_, _>>()?;
         script.wait_for_arrivals().await;
@@ -174,9 +174,11 @@ struct Script<'a> {
 impl Script<'_> {
     /// One domain blocks the first provider. The emails that bounce are sent again by `policy.resend_blocked`.
     async fn block(&mut self) -> Result<(), CommandError> {
+        // On a busy machine, events can be so late that the provider is demoted already.
+        self.send_until(USUAL_DOMAINS, <[Demotion]>::is_empty).await?;
         let fault = DeliveryFault::Blocked(AddressPattern::new(&format!("*@{BLOCKING_DOMAIN}")));
         self.switch_to(Fault::Delivery(fault), &format!("{BLOCKING_DOMAIN} blocks the IP address of primary"))?;
-        self.send_until_demoted(BLOCKING_DOMAIN, |demotion| demotion.reason != DemotionReason::Silent).await?;
+        self.send_until_demoted(&[BLOCKING_DOMAIN], |_| true).await?;
         if self.wait_for_arrivals().await {
             self.note("the emails that bounced were sent again through backup");
         }
@@ -185,12 +187,12 @@ impl Script<'_> {
 
     /// The first provider goes silent, and recovers.
     async fn stall(&mut self) -> Result<(), CommandError> {
-        let is_silent = |demotion: &Demotion| demotion.reason == DemotionReason::Silent;
+        let is_silent = |demotion: &Demotion| demotion.reason == DemotionReason::Silent && demotion.scope.is_all();
         let words = "primary goes silent: it accepts emails and delivers none";
         self.switch_to(Fault::Delivery(DeliveryFault::Stall), words)?;
-        self.send_until_demoted(USUAL_DOMAIN, is_silent).await?;
+        self.send_until_demoted(USUAL_DOMAINS, is_silent).await?;
         self.switch_to(Fault::None, "primary works again, and delivers the emails that it has held")?;
-        if self.send_until(USUAL_DOMAIN, |demotions| !demotions.iter().any(is_silent)).await? {
+        if self.send_until(USUAL_DOMAINS, |demotions| !demotions.iter().any(is_silent)).await? {
             self.note("primary has passed its trials: it gets emails again");
         }
         self.wait_for_arrivals().await;
@@ -200,15 +202,15 @@ impl Script<'_> {
     /// Sends until the first provider has such a demotion, and then a few more emails.
     async fn send_until_demoted(
         &mut self,
-        domain: &'static str,
+        domains: &'static [&'static str],
         is_expected: impl Fn(&Demotion) -> bool,
     ) -> Result<(), CommandError> {
-        self.send_until(domain, |demotions| demotions.iter().any(&is_expected)).await?;
+        self.send_until(domains, |demotions| demotions.iter().any(&is_expected)).await?;
         if let Some(demotion) = self.demotions().into_iter().find(is_expected) {
             self.note(&format!("primary is demoted for {}: {}", demotion.scope, demotion.evidence()));
         }
         for _ in 0..EMAILS_AFTER_DEMOTION {
-            self.send_next(domain).await?;
+            self.send_next(domains).await?;
         }
         Ok(())
     }
@@ -216,7 +218,7 @@ impl Script<'_> {
     /// Sends until the demotions of the first provider meet the condition. Returns whether they did in time.
     async fn send_until(
         &mut self,
-        domain: &'static str,
+        domains: &'static [&'static str],
         condition: impl Fn(&[Demotion]) -> bool,
     ) -> Result<bool, CommandError> {
         let deadline = Instant::now() + LONGEST;
@@ -225,14 +227,14 @@ impl Script<'_> {
                 self.give_up("gave up waiting for a demotion to begin or end");
                 return Ok(false);
             }
-            self.send_next(domain).await?;
+            self.send_next(domains).await?;
         }
         Ok(true)
     }
 
-    async fn send_next(&mut self, domain: &'static str) -> Result<(), CommandError> {
+    async fn send_next(&mut self, domains: &'static [&'static str]) -> Result<(), CommandError> {
         let index = u32::try_from(self.report.accepted.len()).map_err(CommandError::other)?;
-        let (recipient, accepted) = send(self.client.clone(), index, domain, self.start).await?;
+        let (recipient, accepted) = send(self.client.clone(), index, domains, self.start).await?;
         self.report.accepted.insert(recipient, accepted);
         tokio::time::sleep(DEMOTION_PACE).await;
         Ok(())
@@ -268,14 +270,14 @@ impl Script<'_> {
     }
 }
 
-/// Sends an email to a recipient of its own at this domain, and returns that recipient.
+/// Sends an email to a recipient of its own at one of these domains, and returns that recipient.
 async fn send(
     mut client: EmailServiceClient<Channel>,
     index: u32,
-    domain: &'static str,
+    domains: &'static [&'static str],
     start: Instant,
 ) -> Result<(String, Accepted), tonic::Status> {
-    let recipient = format!("customer-{index}@{domain}");
+    let recipient = format!("customer-{index}@{}", domains[index as usize % domains.len()]);
     let message_id = client.send_email(request(index, &recipient)).await?.into_inner().message_id;
     Ok((recipient, Accepted { message_id, at: start.elapsed() }))
 }
