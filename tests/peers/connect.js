@@ -101,8 +101,8 @@ async function manageMessages({ sent, waiting, failed }) {
 
   const planned = await call("ResendMessage", { messageId: sent, to: "a@example.com", dryRun: true });
   assert.deepEqual(planned.recipients, ["a@example.com"]);
-  const page = await call("ResendMessages", { filter: { statuses: ["STATUS_FAILED_NOT_RETRYABLE"] }, dryRun: true });
-  assert.equal(page.otherSkipped, "1");
+  const counted = await call("ResendMessages", { filter: { statuses: ["STATUS_FAILED_NOT_RETRYABLE"] }, dryRun: true });
+  assert.equal(counted.otherSkipped, "1");
 
   const selection = { ids: { messageIds: [sent, failed] } };
   assert.equal((await call("RetryMessages", { selection })).count, "1");
