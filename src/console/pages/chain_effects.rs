@@ -123,16 +123,10 @@ fn best_alternative(
 fn state_for(view: &ProviderView, traffic: Traffic<'_>) -> Availability {
     let is_asked = view.state.takes_messages() || view.state == Availability::Probing;
     let is_demoted = view.provider.demotions.iter().any(|demotion| match traffic {
-        Traffic::Demoted(scope) => includes(&demotion.scope, scope),
+        Traffic::Demoted(scope) => demotion.scope.includes(scope),
         _ => demotion.scope.is_all(),
     });
     if is_asked && is_demoted { Availability::Demoted } else { view.state }
-}
-
-/// Whether `wide` has all emails of `narrow`.
-pub fn includes(wide: &DemotionScope, narrow: &DemotionScope) -> bool {
-    let sender_domain = narrow.sender_domain.as_deref().unwrap_or_default();
-    wide.covers(sender_domain, narrow.recipient_domain.as_deref().unwrap_or_default())
 }
 
 /// Whether every email is first offered to another provider, one that is available.

@@ -1,7 +1,7 @@
 //! Sends a message again, as a copy: a separate message of the same client, linked to the first.
 //!
 //! Requests with the same key send one copy, because the copy has an idempotency key that is derived from it.
-//! `exclusive.rs` sends the copies of which a recipient gets one at most, and `bulk.rs` does that for a filter.
+//! `exclusive.rs` sends each recipient one copy at most: for a filter (`bulk.rs`), or after a block (`automatic.rs`).
 
 mod automatic;
 mod bulk;

@@ -66,10 +66,10 @@ pub(super) fn find(memory: &mut Memory, input: &Input, cutoffs: &Cutoffs) -> Vec
 /// What has become of emails since the last decision, newest first.
 fn new_results(memory: &Memory, input: &Input) -> Vec<AddressResult> {
     // A late delivery or bounce does not show that the provider works, and must not hide the deferral before it.
-    let is_telling = |report: &&Report| {
+    let is_evidence = |report: &&Report| {
         report.cause.is_some() || report.received_at <= report.email.sent_at + input.settings.slow_after
     };
-    let reported = input.reports.iter().filter(is_telling).map(|report| AddressResult {
+    let reported = input.reports.iter().filter(is_evidence).map(|report| AddressResult {
         email: report.email.clone(),
         cause: report.cause,
         is_deferral: report.kind == DeliveryEventKind::Delayed,

@@ -203,8 +203,8 @@ impl Cutoffs {
     }
 
     pub(super) fn is_evidence(&self, email: &EmailFacts) -> bool {
-        let is_settled = |ended: &EndedDemotion| email.sent_at <= ended.ended_at && email.is_in(&ended.scope);
-        email.sent_at > self.for_all && !self.ended.iter().any(is_settled)
+        let predates = |ended: &EndedDemotion| email.sent_at <= ended.ended_at && email.is_in(&ended.scope);
+        email.sent_at > self.for_all && !self.ended.iter().any(predates)
     }
 }
 

@@ -91,7 +91,7 @@ impl DemotionScope {
     }
 
     /// Whether it has every email of the other scope.
-    fn includes(&self, other: &Self) -> bool {
+    pub fn includes(&self, other: &Self) -> bool {
         (self.sender_domain.is_none() || self.sender_domain == other.sender_domain)
             && (self.recipient_domain.is_none() || self.recipient_domain == other.recipient_domain)
     }

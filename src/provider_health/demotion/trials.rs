@@ -1,4 +1,4 @@
-//! Judges the trials of a demoted provider.
+//! Decides whether the trials of a demoted provider have passed.
 
 use super::{Demotion, Input, SentEmail, Trial};
 
@@ -15,7 +15,7 @@ pub(super) fn advance(demotion: &mut Demotion, input: &Input, expects_deliveries
     adopt_trial(demotion, input);
     let Some(trial) = demotion.trial else { return };
     let sent = input.trials.iter().chain(&input.emails).find(|sent| sent.id == trial.id);
-    match judge(trial, sent, input, expects_deliveries) {
+    match result_of(trial, sent, input, expects_deliveries) {
         TrialResult::Open => return,
         TrialResult::Passed => demotion.trials_passed += 1,
         TrialResult::Failed => (demotion.trials_passed, demotion.confirmed_at) = (0, input.now),
@@ -37,7 +37,7 @@ fn adopt_trial(demotion: &mut Demotion, input: &Input) {
     }
 }
 
-fn judge(trial: Trial, sent: Option<&SentEmail>, input: &Input, expects_deliveries: bool) -> TrialResult {
+fn result_of(trial: Trial, sent: Option<&SentEmail>, input: &Input, expects_deliveries: bool) -> TrialResult {
     let slow_after = input.settings.slow_after;
     let Some(sent) = sent else {
         return if input.now < trial.started_at + slow_after { TrialResult::Open } else { TrialResult::Void };

@@ -147,7 +147,7 @@ fn is_continued(ended: &EndedDemotion, providers: &[ProviderView]) -> bool {
     view.into_iter().flat_map(|view| &view.provider.demotions).any(|current| {
         current.reason == ended.demotion.reason
             && current.since <= ended.demotion.since
-            && chain_effects::includes(&current.scope, &ended.demotion.scope)
+            && current.scope.includes(&ended.demotion.scope)
     })
 }
 
