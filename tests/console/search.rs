@@ -39,11 +39,6 @@ async fn the_list_shows_subject_recipient_and_state_and_is_narrowed_by_a_search_
     blocked.assert(200, "Bounced Sent again Welcome");
     blocked.assert(200, "private &lt;i&gt;");
     assert!(!blocked.text().contains("primary: Accepted"), "{}", blocked.text());
-    let api = with_clients(&system).await;
-    let for_monitor = Visitor::signed_in(&api, "monitor").await.get("messages?cause=ip").await;
-    for_monitor.assert(200, "primary: Bounced");
-    assert!(!for_monitor.body.contains("private"), "{}", for_monitor.body);
-    api.finish().await;
     for (query, expected) in [
         ("delivery=bounced&recipient_domain=example.net".to_owned(), vec![&*bounced]),
         ("cause=IP".to_owned(), vec![&*other]),
@@ -60,7 +55,12 @@ async fn the_list_shows_subject_recipient_and_state_and_is_narrowed_by_a_search_
     let quoted = visitor.get("messages?search=%22%3E%3Cb%3E").await;
     assert!(quoted.body.contains(r#"value="&quot;&gt;&lt;b&gt;""#) && !quoted.body.contains("<b>"), "{}", quoted.body);
     visitor.get(&format!("messages?search={}", "a".repeat(5_000))).await.assert(400, "Search: ");
-    system.app.finish().await;
+
+    let api = with_clients(&system).await;
+    let for_monitor = Visitor::signed_in(&api, "monitor").await.get("messages?cause=ip").await;
+    for_monitor.assert(200, "primary: Bounced");
+    assert!(!for_monitor.body.contains("private"), "{}", for_monitor.body);
+    tokio::join!(system.app.finish(), api.finish());
 }
 
 #[tokio::test]
