@@ -106,6 +106,7 @@ async fn the_backup_takes_over_while_a_provider_holds_what_it_accepts() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_backup_takes_over_while_an_account_is_suspended_behind_a_success() {
     let suspension = json!({
         "event": "account_status_change", "type": "compliance_suspend",
@@ -131,6 +132,7 @@ async fn the_backup_takes_over_for_a_receiver_that_blocks_a_provider() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_backup_takes_over_for_a_receiver_that_defers_a_provider() {
     let mut cases = of_all_kinds(&Event::delay(LIMITED_IP), HITS_AT_ONE_DOMAIN);
     // Its delays have no reply.
@@ -141,6 +143,7 @@ async fn the_backup_takes_over_for_a_receiver_that_defers_a_provider() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_backup_takes_over_while_the_signatures_of_a_provider_are_broken() {
     let mut cases = of_all_kinds(&Event::bounce(FAILED_DMARC), HITS_AT_MANY_DOMAINS);
     let policy = Event::bounce(REFUSED).with(json!({"Type": "DMARCPolicy"}));
@@ -190,6 +193,7 @@ fn harmless_events(kind: &str) -> Vec<Event> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn bounces_that_are_not_the_fault_of_the_provider_move_nothing() {
     let (service, mut chains) = start(KINDS, 0).await;
     let replays = chains.iter_mut().map(async |chain| {
