@@ -16,6 +16,7 @@ use tokio::{
 use crate::{
     chain::{Chain, ChainCapacity, ReadyChain},
     config::Reloadable,
+    message::Priority,
     telemetry,
 };
 
@@ -89,9 +90,14 @@ impl ContentMemory {
 }
 
 /// The send slots: how many messages this process sends at once. Clones share them.
+///
+/// Copies in `BULK` lanes may hold three quarters of them. A copy that avoids a provider does not count against that
+/// provider's capacity, so nothing else would stop copies from filling all slots while they wait for a slow backup.
 #[derive(Clone)]
 pub(super) struct SendSlots {
     permits: Arc<Semaphore>,
+    /// Each message that is claimed from a `BULK` lane has one, until its content shows that it avoids no provider.
+    copy_permits: Arc<Semaphore>,
     /// How many slots have a message. Others may be reserved by a claim.
     occupied: Arc<AtomicUsize>,
     freed: Arc<Notify>,
@@ -103,6 +109,7 @@ pub(super) struct UnassignedSlot(OwnedSemaphorePermit);
 /// The send slot of one message. Dropping it wakes the claim loop.
 pub(super) struct SendSlot {
     permit: Option<OwnedSemaphorePermit>,
+    copy_permit: Option<OwnedSemaphorePermit>,
     occupied: Arc<AtomicUsize>,
     freed: Arc<Notify>,
 }
@@ -112,11 +119,17 @@ impl SendSlots {
         let occupied = Arc::<AtomicUsize>::default();
         let sends = occupied.clone();
         telemetry::observe_send_slots(count, move || sends.load(Ordering::Relaxed));
-        Self { permits: Arc::new(Semaphore::new(count)), occupied, freed: Arc::default() }
+        let copy_permits = Arc::new(Semaphore::new(count - count / 4));
+        Self { permits: Arc::new(Semaphore::new(count)), copy_permits, occupied, freed: Arc::default() }
     }
 
     pub(super) fn free(&self) -> usize {
         self.permits.available_permits()
+    }
+
+    /// How many messages may be claimed from `BULK` lanes. Each of them may be a copy.
+    pub(super) fn max_bulk(&self) -> usize {
+        self.copy_permits.available_permits()
     }
 
     /// Reserves `count` slots, or as many as are free.
@@ -126,7 +139,16 @@ impl SendSlots {
 
     pub(super) fn assign(&self, UnassignedSlot(permit): UnassignedSlot) -> SendSlot {
         self.occupied.fetch_add(1, Ordering::Relaxed);
-        SendSlot { permit: Some(permit), occupied: self.occupied.clone(), freed: self.freed.clone() }
+        SendSlot { permit: Some(permit), copy_permit: None, occupied: self.occupied.clone(), freed: self.freed.clone() }
+    }
+
+    /// Assigns a slot to a claimed message whose content is not read yet.
+    pub(super) fn assign_claimed(&self, slot: UnassignedSlot, priority: Priority) -> SendSlot {
+        let mut slot = self.assign(slot);
+        if priority == Priority::Bulk {
+            slot.copy_permit = self.copy_permits.clone().try_acquire_owned().ok();
+        }
+        slot
     }
 
     /// Wakes the claim loop because a provider has capacity again.
@@ -140,8 +162,21 @@ impl SendSlots {
     }
 }
 
+impl SendSlot {
+    /// Stops counting the slot against the limit for copies. Wakes the claim loop if that limit was reached.
+    pub(super) fn release_copy_permit(&mut self) {
+        let Some(permit) = self.copy_permit.take() else { return };
+        let was_full = permit.semaphore().available_permits() == 0;
+        drop(permit);
+        if was_full {
+            self.freed.notify_one();
+        }
+    }
+}
+
 impl Drop for SendSlot {
     fn drop(&mut self) {
+        drop(self.copy_permit.take());
         self.occupied.fetch_sub(1, Ordering::Relaxed);
         drop(self.permit.take());
         self.freed.notify_one();

@@ -215,7 +215,8 @@ impl<'a> ClaimLoop<'a> {
         if slots.is_empty() {
             return Ok(false);
         }
-        let plan = self.lane_index.lock().plan(slots.len(), &capacities.open, self.now());
+        let max_bulk = self.sender.slots.max_bulk();
+        let plan = self.lane_index.lock().plan(slots.len(), max_bulk, &capacities.open, self.now());
         if plan.lanes.is_empty() {
             return Ok(false);
         }
@@ -265,7 +266,7 @@ impl<'a> ClaimLoop<'a> {
         for (message, slot) in claimed.messages.into_iter().zip(slots) {
             let priority = priorities.get(&message.lane).copied().unwrap_or(Priority::Normal);
             let jobs = by_chain.entry(message.chain.clone()).or_default();
-            jobs.push(self.sender.job(message, priority, self.sender.slots.assign(slot)));
+            jobs.push(self.sender.job(message, priority, self.sender.slots.assign_claimed(slot, priority)));
         }
         for jobs in by_chain.into_values() {
             let sender = self.sender.clone();

@@ -20,7 +20,7 @@ const MAX_FURTHER_LANES: usize = 1000;
 impl LaneIndex {
     /// Distributes `messages` among the waiting lanes, up to the capacity of their chains, by stride scheduling: each
     /// priority gets a share by its weight, divided equally among its lanes. The shares also hold over many small
-    /// claims.
+    /// claims. The `BULK` lanes together get at most `max_bulk`.
     ///
     /// Probes of a provider come first, and use the messages with the lowest priority.
     ///
@@ -29,13 +29,17 @@ impl LaneIndex {
     pub(super) fn plan(
         &mut self,
         messages: usize,
+        max_bulk: usize,
         capacities: &BTreeMap<String, ReadyChain>,
         now: OffsetDateTime,
     ) -> ClaimPlan {
         let lanes = self.waiting_lanes(capacities, now);
+        if max_bulk == 0 {
+            self.advance_bulk_lanes(&lanes);
+        }
         let strides = strides(&lanes);
         let by_id: BTreeMap<LaneId, &Lane> = lanes.iter().map(|lane| (lane.id, lane)).collect();
-        let mut builder = PlanBuilder::new(messages, capacities);
+        let mut builder = PlanBuilder::new(messages, max_bulk, capacities);
         for id in self.probe_lanes(&lanes, capacities) {
             builder.add(by_id[&id]);
         }
@@ -50,7 +54,14 @@ impl LaneIndex {
             }
         }
         let further: Vec<LaneId> = queue.into_sorted_vec().into_iter().rev().map(|Reverse((_, id))| id).collect();
-        let is_further = |id: &&LaneId| builder.count_of(**id) == 0 && builder.has_capacity(by_id[*id]);
+        // Further lanes may fill the whole claim.
+        let allows_bulk = builder.planned.max(1) <= max_bulk;
+        let is_further = |id: &&LaneId| {
+            let lane = by_id[*id];
+            builder.count_of(lane.id) == 0
+                && builder.has_capacity(lane)
+                && (allows_bulk || lane.priority != Priority::Bulk)
+        };
         let further = further.iter().filter(is_further).take(MAX_FURTHER_LANES);
         let mut plan = ClaimPlan { messages: builder.planned, ..ClaimPlan::default() };
         for id in builder.order.iter().chain(further) {
@@ -82,6 +93,15 @@ impl LaneIndex {
         let stride = stride.unwrap_or_else(|| strides([&own.lane])[&own.lane.priority]);
         self.lanes.entry(id).and_modify(|own| own.pass = pass + stride);
         true
+    }
+
+    /// Keeps the `BULK` lanes level with the others while they get nothing, so that they cannot catch up on that time.
+    fn advance_bulk_lanes(&mut self, lanes: &[Lane]) {
+        let others = lanes.iter().filter(|lane| lane.priority != Priority::Bulk);
+        let Some(lowest) = others.map(|lane| self.lanes[&lane.id].pass).min() else { return };
+        for lane in lanes.iter().filter(|lane| lane.priority == Priority::Bulk) {
+            self.lanes.entry(lane.id).and_modify(|entry| entry.pass = entry.pass.max(lowest));
+        }
     }
 
     /// The lanes for the probes, one entry for each probe: those of the lowest waiting priority.
@@ -137,6 +157,8 @@ pub(super) struct PlanBuilder<'a> {
     /// The number of messages to distribute.
     messages: usize,
     pub(super) planned: usize,
+    /// How many more the `BULK` lanes may get.
+    bulk_left: usize,
     /// The remaining capacity of each chain.
     left: BTreeMap<&'a str, usize>,
     shares: BTreeMap<LaneId, usize>,
@@ -145,9 +167,9 @@ pub(super) struct PlanBuilder<'a> {
 }
 
 impl<'a> PlanBuilder<'a> {
-    pub(super) fn new(messages: usize, capacities: &'a BTreeMap<String, ReadyChain>) -> Self {
+    pub(super) fn new(messages: usize, max_bulk: usize, capacities: &'a BTreeMap<String, ReadyChain>) -> Self {
         let left = capacities.iter().map(|(chain, capacity)| (chain.as_str(), capacity.free)).collect();
-        Self { messages, planned: 0, left, shares: BTreeMap::new(), order: Vec::new() }
+        Self { messages, planned: 0, bulk_left: max_bulk, left, shares: BTreeMap::new(), order: Vec::new() }
     }
 
     pub(super) fn has_more(&self) -> bool {
@@ -163,11 +185,15 @@ impl<'a> PlanBuilder<'a> {
         self.shares.get(&lane).copied().unwrap_or(0)
     }
 
-    /// Adds a message to a lane. Returns false if all are distributed or the lane's chain has no capacity left.
+    /// Adds a message to a lane. Returns false if all are distributed, or the lane's chain or priority gets no more.
     pub(super) fn add(&mut self, lane: &Lane) -> bool {
         let Some(free) = self.left.get_mut(lane.chain.as_str()).filter(|free| **free > 0) else { return false };
         if self.planned == self.messages {
             return false;
+        }
+        if lane.priority == Priority::Bulk {
+            let Some(bulk_left) = self.bulk_left.checked_sub(1) else { return false };
+            self.bulk_left = bulk_left;
         }
         *free -= 1;
         self.planned += 1;

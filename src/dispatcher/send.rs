@@ -61,7 +61,7 @@ pub(super) struct SendJob {
     renewal: RenewalGuard,
     /// Reserves capacity of the provider until the message is offered to it.
     reservation: Option<Reservation>,
-    _slot: SendSlot,
+    slot: SendSlot,
 }
 
 impl Sender {
@@ -84,7 +84,7 @@ impl Sender {
         reservation: Option<Reservation>,
     ) -> SendJob {
         let renewal = self.leases.hold(claimed.lease, claimed.leased_until);
-        SendJob { claimed, renewal, reservation, _slot: slot }
+        SendJob { claimed, renewal, reservation, slot }
     }
 
     /// Reads the contents in batches, as memory allows, and sends each message in its own task, so that a slow one does
@@ -155,7 +155,10 @@ impl Sender {
 
     /// Offers a message to its chain, without its rejected recipients, and hands the result to the settler.
     async fn offer(&self, job: SendJob, message: Arc<Message>, suppressed: Option<SuppressedRecipients>) {
-        let SendJob { claimed, renewal, reservation, _slot } = job;
+        let SendJob { claimed, renewal, reservation, mut slot } = job;
+        if message.not_through.is_none() {
+            slot.release_copy_permit();
+        }
         let recipients = self.check_recipients(&claimed, &message, suppressed).await;
         // A reload may have removed the chain since the claim.
         let chain = self.chains.get().get(&claimed.chain).cloned();

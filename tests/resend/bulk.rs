@@ -18,6 +18,7 @@ use crate::support::{
     app::TestApp,
     caller::{email_to, emails, until},
     setup::Setup,
+    slow_provider::{Protocol, SlowProvider},
     smtp_client::SmtpClient,
 };
 
@@ -120,6 +121,29 @@ async fn each_recipient_that_was_hit_gets_one_copy_through_another_provider() {
     for request in [again(&first, ADA), again(&first, "new@example.com"), again(&copy, "")] {
         system.received(&resend(app, "", request).await.unwrap().message_id).await;
     }
+    system.app.finish().await;
+}
+
+#[tokio::test]
+async fn a_new_email_is_sent_while_copies_wait_for_a_backup_that_does_not_answer() {
+    let backup = SlowProvider::start(Protocol::Http).await;
+    let url = format!("http://{}/backup", backup.address);
+    let with_backup =
+        |setup: Setup| setup.http("backup", &url).set("events.slow_after", "0s").set("dispatch.concurrency", 16);
+    let system = System::start_with(with_backup).await;
+    let ids = system.app.send_all(emails("hit", 200)).await;
+    system.app.wait_for_all(&ids, Status::SuccessSent).await;
+
+    backup.hold_answers();
+    assert_eq!(resend_all(&system.app, of_the_client()).await, [200, 0, 0, 0, 0, 0]);
+    until("the copies have their send slots", || async { backup.arrivals().len() >= 12 }).await;
+    let id = system.app.send(email_to(ADA)).await;
+    assert_eq!(system.received(&id).await.0, [ADA]);
+    assert_eq!(backup.arrivals().len(), 12, "three quarters of the send slots");
+
+    backup.release_answers();
+    until("all are sent", || async { system.count("pending").await == 0 }).await;
+    assert_eq!((system.relay.inbox().count(), backup.arrivals().len()), (201, 200));
     system.app.finish().await;
 }
 

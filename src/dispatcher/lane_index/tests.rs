@@ -39,7 +39,7 @@ impl TestLanes {
 
     /// Claims up to `messages` at once. Returns how many came from each lane.
     fn claim(&mut self, messages: usize) -> BTreeMap<i32, usize> {
-        let plan = self.lane_index.plan(messages, &chains(1000, 0), self.now);
+        let plan = self.lane_index.plan(messages, usize::MAX, &chains(1000, 0), self.now);
         let (mut lanes, mut taken, mut left) = (Vec::new(), BTreeMap::new(), plan.messages);
         for claimed in &plan.lanes {
             if left == 0 {
@@ -75,7 +75,7 @@ impl TestLanes {
 fn a_provider_is_probed_with_the_lowest_priority() {
     let mut test = TestLanes::new(&[Priority::High, Priority::Normal, Priority::Bulk, Priority::Bulk]);
     let planned = |test: &mut TestLanes, messages, free, probes| -> Vec<(i32, usize)> {
-        let plan = test.lane_index.plan(messages, &chains(free, probes), test.now);
+        let plan = test.lane_index.plan(messages, usize::MAX, &chains(free, probes), test.now);
         plan.lanes.iter().take(plan.messages).map(|claim| (claim.lane.as_i32(), claim.limit)).collect()
     };
     test.accept(1, 10);
@@ -153,12 +153,25 @@ fn capacity_that_a_lane_does_not_use_goes_to_other_lanes() {
 }
 
 #[test]
+fn bulk_lanes_stay_within_their_limit_and_do_not_catch_up_afterwards() {
+    let mut test = TestLanes::new(&[Priority::Normal, Priority::Bulk, Priority::Bulk]);
+    (1..=3).for_each(|lane| test.accept(lane, 1000));
+    test.lane_index.lanes.get_mut(&LaneId::new(1)).unwrap().pass = 1000;
+    for max_bulk in [5, 1, 0] {
+        let plan = test.lane_index.plan(20, max_bulk, &chains(1000, 0), test.now);
+        let bulk: usize = plan.lanes.iter().filter(|claim| claim.lane != LaneId::new(1)).map(|claim| claim.limit).sum();
+        assert_eq!((plan.messages, bulk), (20, max_bulk));
+    }
+    assert_eq!(test.claim(20), BTreeMap::from([(1, 16), (2, 2), (3, 2)]));
+}
+
+#[test]
 fn one_claim_reads_a_thousand_lanes_and_each_gets_its_turn() {
     let mut test = TestLanes::new(&[Priority::Normal; 1000]);
     for lane in 1..=1000 {
         test.accept(lane, 2);
     }
-    assert_eq!(test.lane_index.plan(100, &chains(1000, 0), test.now).lanes.len(), 1000);
+    assert_eq!(test.lane_index.plan(100, usize::MAX, &chains(1000, 0), test.now).lanes.len(), 1000);
     let mut taken: BTreeMap<i32, usize> = BTreeMap::new();
     for _ in 0..10 {
         for (lane, found) in test.claim(100) {
@@ -175,14 +188,14 @@ fn a_claim_never_exceeds_the_capacity_of_a_chain() {
     lane_index.refresh(vec![seen(1, "slow"), seen(2, "slow"), seen(3, "quick"), seen(4, "away")], at(0));
     let capacity = |free| ReadyChain { provider: ProviderName::new("its first"), free, probes: 0, capacity: free };
     let capacities = BTreeMap::from([("slow".to_owned(), capacity(3)), ("quick".to_owned(), capacity(50))]);
-    let plan = lane_index.plan(20, &capacities, at(1));
+    let plan = lane_index.plan(20, usize::MAX, &capacities, at(1));
     assert_eq!(plan.messages, 20);
     let limits: BTreeMap<i32, usize> =
         plan.lanes.iter().map(|claimed| (claimed.lane.as_i32(), claimed.limit)).collect();
     assert_eq!(limits, BTreeMap::from([(1, 2), (2, 1), (3, 17)]));
 
     let full = BTreeMap::from([("slow".to_owned(), capacity(0))]);
-    assert_eq!(lane_index.plan(20, &full, at(1)), ClaimPlan::default());
+    assert_eq!(lane_index.plan(20, usize::MAX, &full, at(1)), ClaimPlan::default());
     assert!(lane_index.is_waiting(&full, at(1)), "it waits for capacity");
 }
 
@@ -191,7 +204,7 @@ fn a_lane_is_read_from_a_second_before_its_position() {
     let mut test = TestLanes::new(&[Priority::Normal]);
     let since = |test: &mut TestLanes| {
         test.lane_index.mark_all();
-        test.lane_index.plan(1, &chains(9, 0), test.now).lanes[0].since
+        test.lane_index.plan(1, usize::MAX, &chains(9, 0), test.now).lanes[0].since
     };
     assert_eq!(since(&mut test), None, "from its beginning while nothing is known");
     test.claim(1);
@@ -215,7 +228,7 @@ fn claims_in_quick_succession_look_back_less_and_a_longer_look_back_follows() {
     let since = |test: &mut TestLanes, now| {
         test.now = now;
         test.accept(1, 1);
-        let since = test.lane_index.plan(1, &chains(9, 0), now).lanes[0].since;
+        let since = test.lane_index.plan(1, usize::MAX, &chains(9, 0), now).lanes[0].since;
         test.claim(9);
         since
     };
@@ -243,7 +256,7 @@ fn a_future_due_time_triggers_a_claim_and_is_then_forgotten() {
     assert!(!test.lane_index.is_waiting(&capacities, at(4)) && test.lane_index.is_waiting(&capacities, at(5)));
     // Not due yet by the database's clock.
     test.now = at(5);
-    let plan = test.lane_index.plan(1, &capacities, test.now);
+    let plan = test.lane_index.plan(1, usize::MAX, &capacities, test.now);
     let lanes = vec![LaneResult { lane: first, found: 0, rest: Remaining::Nothing }];
     test.lane_index.apply_claim(&plan, &ClaimResult { messages: Vec::new(), lanes, at: at(4), was_repeated: false });
     assert!(test.lane_index.is_waiting(&capacities, test.now), "it is claimed from again");
@@ -304,7 +317,7 @@ fn a_paused_lane_is_not_claimed_from_but_its_messages_expire() {
 
 /// The time from which the only lane is read.
 fn since_of(lane_index: &mut LaneIndex, now: OffsetDateTime) -> OffsetDateTime {
-    let plan = lane_index.plan(9, &chains(9, 0), now);
+    let plan = lane_index.plan(9, usize::MAX, &chains(9, 0), now);
     assert_eq!(plan.lanes.len(), 1);
     plan.lanes[0].since.unwrap_or(OffsetDateTime::UNIX_EPOCH)
 }
@@ -323,7 +336,7 @@ fn a_message_committed_long_after_it_was_due_is_found_if_reported() {
     let mut lane_index = LaneIndex::default();
     lane_index.refresh(vec![LaneDue { lane: lane(1, "default", Priority::Normal), earliest: None }], at(0));
     assert!(lane_index.add_due(LaneId::new(1), at(10), at(10)));
-    let plan = lane_index.plan(9, &chains(9, 0), at(10));
+    let plan = lane_index.plan(9, usize::MAX, &chains(9, 0), at(10));
     let found = LaneResult { lane: LaneId::new(1), found: 0, rest: Remaining::Nothing };
     lane_index
         .apply_claim(&plan, &ClaimResult { messages: Vec::new(), lanes: vec![found], at: at(10), was_repeated: false });
