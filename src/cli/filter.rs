@@ -134,11 +134,13 @@ impl FilterArgs {
 
 /// Fails if the service has ignored a condition that its version lacks, and so has listed other messages too.
 pub(super) fn check_applied(request: &ListMessagesRequest, page: &ListMessagesResponse) -> Result<(), CommandError> {
-    if !request.search.is_empty() && !page.search_applied {
-        return Err(CommandError::other("the service has a version without --search"));
+    if (!request.search.is_empty() || request.delivery != 0) && !page.search_applied {
+        return Err(CommandError::other("the service has a version without --search and --delivery"));
     }
     if request.filter.as_ref().is_some_and(has_recipient_filter) && !page.recipient_filter_applied {
-        return Err(CommandError::other("the service is too old for --recipient-domain, --delivery and --cause"));
+        return Err(CommandError::other(
+            "the service is too old for --recipient-domain, --cause or this use of --delivery",
+        ));
     }
     Ok(())
 }

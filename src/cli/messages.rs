@@ -109,8 +109,16 @@ impl List {
 
     fn first_request(&self) -> Result<ListMessagesRequest, CommandError> {
         self.filter.check_client(&self.service)?;
+        let mut filter = self.filter.read()?;
+        // An older service knows the kinds of events only in the request's own field.
+        let name = strip(filter.delivery().as_str_name(), "DELIVERY_FILTER_");
+        let kind = DeliveryEventKind::from_str_name(&format!("{DELIVERY}{name}"));
+        if kind.is_some() {
+            filter.delivery = 0;
+        }
         Ok(ListMessagesRequest {
-            filter: Some(self.filter.read()?),
+            filter: Some(filter),
+            delivery: kind.unwrap_or_default().into(),
             search: self.search.clone().unwrap_or_default(),
             ..Default::default()
         })
@@ -197,4 +205,25 @@ fn one_line(text: &str, width: usize) -> String {
         line.replace_range(end.., "…");
     }
     line
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Command, FromArgMatches as _};
+
+    use super::*;
+    use crate::proto::v1::DeliveryFilter;
+
+    #[test]
+    fn a_kind_of_event_is_sent_in_the_field_that_an_older_service_knows() {
+        for (given, in_request, in_filter) in [
+            ("bounced", DeliveryEventKind::Bounced, DeliveryFilter::Unspecified),
+            ("blocked", DeliveryEventKind::Unspecified, DeliveryFilter::Blocked),
+        ] {
+            let command = List::augment_args(Command::new("list"));
+            let matches = command.try_get_matches_from(["list", "--delivery", given]).unwrap();
+            let request = List::from_arg_matches(&matches).unwrap().first_request().unwrap();
+            assert_eq!((request.delivery(), request.filter.unwrap().delivery()), (in_request, in_filter));
+        }
+    }
 }
