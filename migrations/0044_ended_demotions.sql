@@ -17,10 +17,6 @@ language plpgsql
 set search_path from current
 as $$
 begin
-    delete from ended_demotion
-    where provider = new.provider
-        and ended_at < now() - interval '1 day';
-
     insert into ended_demotion (provider, demotion)
     select new.provider, earlier
     from jsonb_array_elements(old.demotions) as earlier

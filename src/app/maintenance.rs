@@ -155,19 +155,19 @@ impl Maintenance {
         }
     }
 
-    /// Sends blocked emails again. While no client has the setting, it makes one statement after each reload.
+    /// Sends blocked emails again. While no client has the setting, it only removes a queue that no process serves.
     async fn resend_blocked(&self, operator: &Operator) {
         const JOB: &str = "send blocked emails again";
         let period = self.retention.interval.min(RESEND_INTERVAL);
         loop {
             let settings = self.settings.get();
-            if !resending_clients(&settings).is_empty() {
+            if resending_clients(&settings).is_empty() {
+                self.log_failure(JOB, self.event_log.remove_abandoned_blocked()).await;
+                drop(timeout(self.retention.interval, self.settings.replaced(&settings)).await);
+            } else {
                 self.log_failure(JOB, Box::pin(operator.resend_blocked(&settings, period))).await;
-            } else if self.log_failure(JOB, self.event_log.forget_blocked()).await.is_some() {
-                self.settings.replaced(&settings).await;
-                continue;
+                tokio::time::sleep(period).await;
             }
-            tokio::time::sleep(period).await;
         }
     }
 
@@ -219,6 +219,7 @@ impl Maintenance {
             ticks.tick().await;
             self.log_failure("remove old entries of the audit log", audit_log.run_once()).await;
             self.log_failure("remove old requests to test a provider", self.checks.remove_abandoned_requests()).await;
+            self.log_failure("remove old demotions", self.event_log.remove_old_demotions()).await;
             let Some(removed) = self.log_failure("remove old messages", retention.run_once()).await else {
                 continue;
             };

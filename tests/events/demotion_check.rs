@@ -110,6 +110,16 @@ async fn blocks_add_up_over_runs_and_demote_once_for_their_domain() {
     assert_eq!(demotion.since.truncate_to_millisecond(), first.time());
     let state = "select memory::text || demotions::text from demotion_check natural join provider_state";
     assert!(!east.database.scalar::<String>(state).await.contains('@'));
+
+    east.database.store.cluster.change_demotions(&east.name, |demotions| demotions.clear()).await.unwrap();
+    let age = "update ended_demotion set ended_at = ended_at - interval '2 days';
+        update demotion_check set checked_at = checked_at - interval '8 days'";
+    for rows in [1, 0] {
+        east.database.store.events.remove_old_demotions().await.unwrap();
+        assert_eq!(east.database.count("ended_demotion").await, rows);
+        assert_eq!(east.database.count("demotion_check").await, rows);
+        east.database.execute(age).await;
+    }
 }
 
 #[tokio::test]

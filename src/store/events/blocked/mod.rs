@@ -23,6 +23,9 @@ const MAX_WAITING: i64 = 1_000;
 /// How long a copy counts for the limit of its domain.
 const COUNTED_FOR: Duration = Duration::from_mins(10);
 
+/// If a run is overdue by this much, no process has the setting.
+const ABANDONED_AFTER: Duration = Duration::from_mins(10);
+
 /// The clients whose blocked emails are sent again.
 pub(crate) struct ResendingClients<'a> {
     /// Whether they are all but the exceptions, and not only these.
@@ -146,12 +149,22 @@ impl EventLog {
         self.database.general.repeat("resend_blocked", statement).await.map(drop)
     }
 
-    /// Removes the cursor and the queue, so that turning the setting on later sends no copies for earlier bounces. One
-    /// statement.
-    pub(crate) async fn forget_blocked(&self) -> Result<(), StoreError> {
+    /// Removes the cursor and the queue if no process does runs, so that turning the setting on later sends no copies for
+    /// earlier bounces. One statement.
+    pub(crate) async fn remove_abandoned_blocked(&self) -> Result<(), StoreError> {
         let statement = || {
-            sqlx::query!("with emptied as (delete from blocked_recipient) delete from resend_cursor")
-                .execute(&self.database.slow)
+            sqlx::query!(
+                "
+                with emptied as (
+                    delete from blocked_recipient
+                    where not exists (select from resend_cursor where due_at >= now() - $1::interval)
+                )
+                delete from resend_cursor
+                where due_at < now() - $1::interval
+                ",
+                interval(ABANDONED_AFTER)
+            )
+            .execute(&self.database.slow)
         };
         self.database.slow.repeat("resend_blocked", statement).await.map(drop)
     }

@@ -52,6 +52,25 @@ impl EventLog {
         };
         self.database.general.repeat("demotion", statement).await
     }
+
+    /// Removes the demotions that ended over a day ago, and the memory about providers without a decision for a week,
+    /// which is as long as any of it counts. Both name recipient domains. One statement.
+    pub async fn remove_old_demotions(&self) -> Result<(), StoreError> {
+        let statement = || {
+            sqlx::query!(
+                "
+                with ended as (
+                    delete from ended_demotion
+                    where ended_at < now() - interval '1 day'
+                )
+                delete from demotion_check
+                where checked_at < now() - interval '7 days'
+                "
+            )
+            .execute(&self.database.slow)
+        };
+        self.database.slow.repeat("remove", statement).await.map(drop)
+    }
 }
 
 impl DemotionCheck {
