@@ -7,7 +7,10 @@ use postrider::{
     delivery::{Bounce, BounceReason, DeliveryEventKind, EventCause, IncomingEvent, ProviderName},
     message::EmailAddress,
     proto::v1::{self, Mailbox, SendEmailRequest, Status, email_service_client::EmailServiceClient},
-    provider_health::demotion::{Demotion, DemotionReason, DemotionScope},
+    provider_health::{
+        ProviderMode,
+        demotion::{Demotion, DemotionReason, DemotionScope},
+    },
 };
 use serde_json::json;
 use time::OffsetDateTime;
@@ -93,7 +96,24 @@ async fn a_blocked_recipient_gets_one_copy_whose_events_name_the_first_message()
     assert_eq!(streamed[2].delivery.as_ref().unwrap().cause(), v1::EventCause::Ip);
     let text = run(command(app.url(), &format!("status {id}"))).await.well().to_owned();
     assert!(text.contains("BOUNCED (BLOCKED, permanent, cause IP)"), "{text}");
-    for app in [one, other, app] {
+    for app in [one, other] {
+        app.finish().await;
+    }
+
+    // A process without the setting removes the queue only when no other has served it for long.
+    let count_removals = "
+        create table removals ();
+        create function count_removal() returns trigger language plpgsql
+            as 'begin insert into removals default values; return null; end';
+        create trigger count_removal after delete on resend_cursor execute function count_removal()";
+    app.database.execute(count_removals).await;
+    let without = TestApp::start_on(app.database.clone(), &setup.set("policy.resend_blocked", false)).await;
+    until("it has looked at the queue", || async { app.database.count("removals").await > 0 }).await;
+    assert_eq!((app.database.count("resend_cursor").await, app.database.count("blocked_recipient").await), (1, 2));
+    app.database.execute("update resend_cursor set due_at = now() - interval '11 minutes'").await;
+    until("the cursor is removed", || async { app.database.count("resend_cursor").await == 0 }).await;
+    assert_eq!(app.database.count("blocked_recipient").await, 0);
+    for app in [without, app] {
         app.finish().await;
     }
 }
@@ -131,6 +151,15 @@ async fn only_a_recent_bounce_that_another_provider_may_avoid_sends_a_copy() {
     report(&app.database, events).await;
     let statuses = app.wait_for_all(&ids, Status::SuccessSent).await;
     assert_eq!(statuses.iter().map(|status| status.copies.len()).collect::<Vec<_>>(), [1, 0, 0, 0, 0, 0, 0, 0]);
+
+    for mode in [ProviderMode::Off, ProviderMode::Drain] {
+        let id = app.send(email_to("anna@example.net")).await;
+        app.wait_for(&id, Status::SuccessSent).await;
+        until("the copy is sent", || async { app.database.count("pending").await == 0 }).await;
+        cluster.set_provider_mode(&backup, mode).await.unwrap().unwrap();
+        report(&app.database, vec![blocked(&id)]).await;
+        assert!(app.status(&id).await.copies.is_empty(), "{mode:?}");
+    }
     app.finish().await;
 }
 

@@ -13,7 +13,7 @@ use crate::{
     delivery::{DeliveryEventKind, ProviderName, Status, latest_event},
     message::{MessageId, RecipientIndex},
     operator::{Error, Operator},
-    provider_health::ProviderStatus,
+    provider_health::{ProviderMode, ProviderStatus},
     status,
     store::{BlockedMessage, MessageStatus, ResendingClients, StoreError},
 };
@@ -38,7 +38,8 @@ struct Run<'a> {
 /// The clients that have `policy.resend_blocked`.
 pub(crate) fn resending_clients(settings: &Settings) -> ResendingClients<'_> {
     let is_default = settings.policy.resend_blocked;
-    let exceptions = settings.clients.iter().filter(|(_, client)| client.policy.resend_blocked == Some(!is_default));
+    let exceptions =
+        settings.clients.iter().filter(|(_, client)| client.policy.over(&settings.policy).resend_blocked != is_default);
     ResendingClients { is_default, exceptions: exceptions.map(|(name, _)| name.as_str()).collect() }
 }
 
@@ -139,15 +140,17 @@ impl Run<'_> {
         let provider = accepted_by.unwrap_or(&bounce.provider);
         let chain = self.settings.chains.get(&first.chain).ok_or("its chain is not in the settings")?;
         let mut others = chain.providers().filter(|other| *other != provider.as_str());
-        if others.all(|other| self.is_demoted(other, sender_domain, domain)) {
-            return Err("its chain has no other provider that is not demoted");
+        if !others.any(|other| self.is_alternative(other, sender_domain, domain)) {
+            return Err("its chain has no other provider that is on and not demoted");
         }
         Ok(provider.clone())
     }
 
-    fn is_demoted(&self, provider: &str, sender_domain: &str, domain: &str) -> bool {
-        let states = self.providers.iter().filter(|state| state.provider.as_str() == provider);
-        states.flat_map(|state| &state.demotions).any(|demotion| demotion.scope.covers(sender_domain, domain))
+    /// Whether the provider takes new emails, and is not demoted for these domains.
+    fn is_alternative(&self, provider: &str, sender_domain: &str, domain: &str) -> bool {
+        let Some(state) = self.providers.iter().find(|state| state.provider.as_str() == provider) else { return true };
+        let is_demoted = state.demotions.iter().any(|demotion| demotion.scope.covers(sender_domain, domain));
+        state.mode == ProviderMode::On && !is_demoted
     }
 
     fn count_copy(&mut self, message: &BlockedMessage, recipients: &[RecipientIndex]) {
