@@ -3,8 +3,8 @@
 use futures_util::future::join_all;
 use postrider::{
     proto::v1::{
-        DeliveryFilter, Mailbox, MessageFilter, Priority, ResendMessageRequest, ResendMessagesRequest,
-        ResendMessagesResponse, SendEmailRequest, SetLaneModeRequest, Status,
+        DeliveryFilter, ListMessagesRequest, Mailbox, MessageFilter, Priority, ResendMessageRequest,
+        ResendMessagesRequest, ResendMessagesResponse, SendEmailRequest, SetLaneModeRequest, Status,
     },
     sandbox::smtp::{SmtpOptions, SmtpServer},
 };
@@ -242,11 +242,26 @@ async fn copies_wait_in_the_bulk_lane_keep_their_expiry_and_can_be_sent_in_parts
     let continued = ResendMessagesRequest { max_count: 2, page_token: part.next_page_token, ..request.clone() };
     let part = resend_page(app, continued).await.unwrap();
     assert_eq!((part.count, part.already_sent), (2, 0));
-    assert_eq!(resend_all(app, request).await, [105, 5, 0, 0, 0, 0]);
+    assert_eq!(resend_all(app, request.clone()).await, [105, 5, 0, 0, 0, 0]);
+
+    // A canceled copy does not count, unless it was itself sent again.
+    let two = "select array(select id::text from pending order by id limit 2)";
+    let canceled: Vec<String> = app.database.scalar(two).await;
+    for id in &canceled {
+        assert!(!app.cancel(id).await.may_have_been_sent);
+    }
+    let through_backup = ResendMessageRequest { not_through: "relay".into(), ..again(&canceled[0], "") };
+    resend(app, "", through_backup).await.unwrap();
+    let list = ListMessagesRequest { filter: request.filter.clone(), page_size: 200, ..Default::default() };
+    let listed = operator(app).list_messages(with_key(list, "operate")).await.unwrap().into_inner().messages;
+    let without_copy = listed.into_iter().filter(|message| !message.has_copy).map(|message| message.message_id);
+    assert_eq!(without_copy.collect::<Vec<_>>(), [app.status(&canceled[1]).await.copy_of]);
+    assert_eq!(resend_all(app, request.clone()).await, [1, 109, 0, 0, 0, 0]);
+    assert_eq!(resend_all(app, request).await, [0, 110, 0, 0, 0, 0]);
 
     let with_expiry = format!("pending where expire_at = to_timestamp({})", expire_at.unwrap().seconds);
     system.received(&app.send(email_to(ADA)).await).await;
-    assert_eq!((system.count(&with_expiry).await, backup.inbox().count()), (110, 0));
+    assert_eq!((system.count(&with_expiry).await, backup.inbox().count()), (109, 0));
     app.set_lane_mode(SetLaneModeRequest { paused: false, ..lane }).await.unwrap();
     assert_eq!(arrived(&system, &backup).await, hit);
     system.app.finish().await;

@@ -58,21 +58,36 @@ impl CopyLink {
     }
 }
 
-/// The copies of these messages. One statement.
+/// The copies of these messages that count. One statement.
+///
+/// A `CANCELED` copy does not count: no provider may have had it, and nothing can retry it. But it does if it was itself
+/// sent again. `manage/list/summaries.sql` has the same rule.
 pub(super) async fn read<'e>(database: impl PgExecutor<'e>, firsts: &[MessageId]) -> sqlx::Result<CopyLinks> {
     let ids: Vec<Uuid> = firsts.iter().map(|id| id.as_uuid()).collect();
     let rows = sqlx::query!(
         r#"
         select
             link.first_id as "first_id!", link.recipients as "recipients?", link.is_exclusive as "is_exclusive!",
-            (
-                select message_id
-                from idempotency
-                where idempotency.client = link.client
-                    and idempotency.key = link.idempotency_key
-            ) as "copy_id?"
+            stored.message_id as "copy_id?"
         from copy_link as link
+        -- The limits make these lookups by index for each link.
+        left join lateral (
+            select message_id
+            from idempotency
+            where idempotency.client = link.client
+                and idempotency.key = link.idempotency_key
+            limit 1
+        ) as stored on true
+        left join lateral (
+            select event.message_id
+            from event
+            where event.message_id = stored.message_id
+                and event.status = 'CANCELED'
+                and not exists (select from copy_link as further where further.first_id = stored.message_id)
+            limit 1
+        ) as canceled on true
         where link.first_id = any ($1::uuid[])
+            and canceled.message_id is null
         "#,
         &ids
     )
@@ -123,7 +138,7 @@ fn joined(recipients: &[RecipientIndex]) -> String {
 }
 
 impl Outbox {
-    /// The copies of these messages. One statement.
+    /// The copies of these messages that count. One statement.
     pub(crate) async fn copy_links(&self, firsts: &[MessageId]) -> Result<CopyLinks, StoreError> {
         self.database.general.repeat("query", || read(&self.database.general, firsts)).await
     }

@@ -24,7 +24,7 @@ select
     delivery.kind as "kind?", delivery.bounce_reason as "bounce_reason?", delivery.permanent as "permanent?",
     delivery.cause as "cause?", delivery.occurred_at as "occurred_at?", delivery.recipient as "recipient?",
     delivery.provider as "provider?", delivery.code as "code?", delivery.detail as "detail?",
-    -- A link whose copy was not stored, or is gone, has no key.
+    -- A link whose copy was not stored, or is gone, has no key. A canceled copy counts only if it was itself sent again.
     coalesce(
         (
             select (
@@ -32,10 +32,20 @@ select
                 from idempotency
                 where idempotency.client = copy_link.client
                     and idempotency.key = copy_link.idempotency_key
-            ) as is_stored
+                    and (
+                        select true
+                        from event
+                        where event.message_id = idempotency.message_id
+                            and event.status = 'CANCELED'
+                            and not exists (
+                                select from copy_link as further where further.first_id = idempotency.message_id
+                            )
+                        limit 1
+                    ) is null
+            ) as counts
             from copy_link
             where copy_link.first_id = examined.id
-            order by is_stored nulls last
+            order by counts nulls last
             limit 1
         ),
         false
