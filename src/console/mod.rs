@@ -26,13 +26,16 @@ mod request;
 mod revocation;
 mod session;
 
-use std::{collections::HashSet, sync::Arc, time::Duration};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use axum::{extract::Request, response::Response};
 use http::Method;
 use parking_lot::Mutex;
 use time::OffsetDateTime;
-use tokio::{sync::Semaphore, time::timeout};
+use tokio::{
+    sync::Semaphore,
+    time::{Instant, timeout},
+};
 
 use crate::{
     config::{Reloadable, Settings},
@@ -69,8 +72,8 @@ pub struct Console {
     page_permits: Semaphore,
     /// Counting the messages of a filter can hold a connection for seconds, so only one count runs at a time.
     count_permit: Arc<Semaphore>,
-    /// The filters of ended demotions whose emails need no attention, so that the overview does not search again.
-    resolved_demotions: Mutex<HashSet<String>>,
+    /// The filters of ended demotions whose emails need no attention, each with the time of its search.
+    resolved_demotions: Mutex<HashMap<String, Instant>>,
 }
 
 /// What a running process knows about itself without asking the database.

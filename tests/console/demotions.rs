@@ -40,10 +40,16 @@ async fn a_demotion_is_a_problem_with_its_real_start_its_emails_and_where_others
     let system = System::start().await;
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     let (silent, blocked) = (demotion(DemotionReason::Silent, None), demotion(BLOCKED, Some("outlook.example")));
+    let silent_at_domain = demotion(DemotionReason::Silent, Some("outlook.example"));
     let deferred = Demotion { is_deferral: true, ..blocked.clone() };
     let suspended = Demotion { hit: 0, ..demotion(DemotionReason::Cause(EventCause::Account), None) };
     for (demotion, title, filter) in [
         (&silent, "Provider primary accepts emails and reports nothing", "delivery=NONE"),
+        (
+            &silent_at_domain,
+            "Provider primary reports nothing about emails to outlook.example",
+            "delivery=NONE&recipient_domain=outlook.example",
+        ),
         (&suspended, "The account at provider primary is suspended", "delivery=NONE"),
         (&deferred, "to outlook.example are deferred at provider primary", "cause=IP&recipient_domain=outlook.example"),
         (

@@ -32,6 +32,9 @@ const MAX_ENDED: u32 = 5;
 const SEARCH_TIME: Duration = Duration::from_millis(300);
 const SEARCH_PAGE: usize = 200;
 
+/// How long a search that found no such email holds. The copies may be canceled after it.
+const RESOLVED_FOR: Duration = Duration::from_mins(1);
+
 pub(super) async fn find(
     context: &PageContext,
     providers: &[ProviderView],
@@ -46,16 +49,16 @@ pub(super) async fn find(
     problems.sort_by_key(|problem| (problem.severity, problem.since));
     let mut problems = first_few(problems, "more demotion", Some("providers"));
     let ended = context.store().cluster.ended_demotions(MAX_ENDED).await?;
-    let keys: Vec<String> = ended.iter().map(|ended| left_behind(ended).link("")).collect();
-    context.console.resolved_demotions.lock().retain(|key| keys.contains(key));
-    for (ended, key) in ended.iter().zip(keys) {
-        if is_continued(ended, providers) || context.console.resolved_demotions.lock().contains(&key) {
+    context.console.resolved_demotions.lock().retain(|_, searched_at| searched_at.elapsed() < RESOLVED_FOR);
+    for ended in &ended {
+        let key = left_behind(ended).link("");
+        if is_continued(ended, providers) || context.console.resolved_demotions.lock().contains_key(&key) {
             continue;
         }
         if has_open_email(context, ended).await? {
             problems.push(past(context, ended));
         } else {
-            context.console.resolved_demotions.lock().insert(key);
+            context.console.resolved_demotions.lock().insert(key, Instant::now());
         }
     }
     Ok(problems)
@@ -82,7 +85,10 @@ fn current(context: &PageContext, name: &str, demotion: &Demotion, all: &[Provid
 fn title(name: &str, demotion: &Demotion) -> String {
     let emails = emails(demotion);
     match demotion.reason {
-        DemotionReason::Silent => format!("Provider {name} accepts emails and reports nothing"),
+        DemotionReason::Silent if demotion.scope.is_all() => {
+            format!("Provider {name} accepts emails and reports nothing")
+        }
+        DemotionReason::Silent => format!("Provider {name} reports nothing about {}", demotion.scope),
         _ if is_suspension(demotion) => format!("The account at provider {name} is suspended"),
         _ if demotion.is_deferral => format!("{emails} are deferred at provider {name}"),
         DemotionReason::Cause(_) => format!("{emails} bounce at provider {name}"),
