@@ -119,10 +119,10 @@ impl RequestParser {
     fn provider_to_avoid(
         &self,
         copy: &NewMessage,
-        wish: Option<NotThrough>,
+        not_through: Option<NotThrough>,
     ) -> Result<Option<ProviderName>, Violations> {
         let has_other = |provider: &ProviderName| self.routes.can_avoid(&copy.chain, provider, &copy.message.email);
-        match wish {
+        match not_through {
             None => Ok(None),
             Some(NotThrough::IfPossible(provider)) => Ok(Some(provider).filter(|it| has_other(it) == Some(true))),
             Some(NotThrough::Required(provider)) if has_other(&provider) == Some(false) => {

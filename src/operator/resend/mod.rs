@@ -108,8 +108,12 @@ impl Operator {
         self.remove_entries(actor, &first.client, &mut resent).await?;
         let target = audit_target(first.id, request, &resent.plan);
         let new = NewMessage { idempotency: Some(key), ..copy };
-        let copy =
-            NewCopy { new, first: first.id, recipients: resent.plan.stands_for.clone(), kind: resent.plan.kind() };
+        let copy = NewCopy {
+            new,
+            first: first.id,
+            recipients: resent.plan.covered_recipients.clone(),
+            kind: resent.plan.kind(),
+        };
         self.store_copy(actor, target, &first, copy, resent).await
     }
 
@@ -139,7 +143,7 @@ impl Operator {
         };
         let copy = self.check_copy(message, options).await?;
         let links = self.store.outbox.copy_links(&[first.id]).await?;
-        if let Some(link) = links.conflict(first.id, plan.kind(), &plan.stands_for) {
+        if let Some(link) = links.conflict(first.id, plan.kind(), &plan.covered_recipients) {
             return Err(ResendRefusal::AlreadySent(link.copy).into());
         }
         let suppressions = self.suppressions_of(client, &plan.recipients).await?;

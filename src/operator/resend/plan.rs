@@ -11,7 +11,7 @@ use crate::{
 pub(crate) struct ResendPlan {
     pub recipients: Vec<EmailAddress>,
     /// The recipients of the first message that count as sent again by the copy.
-    pub stands_for: Vec<RecipientIndex>,
+    pub covered_recipients: Vec<RecipientIndex>,
     /// Whether the first message does not have the recipient of the copy.
     pub is_to_another_address: bool,
     /// The recipients of the first message that no provider has accepted, or that have bounced.
@@ -43,7 +43,7 @@ impl ResendPlan {
         };
         let indexed = first.recipients.iter().zip((0..).map(RecipientIndex));
         let covered = indexed.filter(|&(address, _)| is_to(address) || replaced == Some(address));
-        let stands_for = covered.map(|(_, index)| index).collect();
+        let covered_recipients = covered.map(|(_, index)| index).collect();
         let is_unknown = first.status == Status::FailedOutcomeUnknown;
         let cancels_first = first.status.is_failed() && !is_unknown && replaces_first;
 
@@ -70,7 +70,7 @@ impl ResendPlan {
         Self {
             is_partly_sent: reached.iter().chain(&missed).any(|each| each.state == RecipientState::Accepted),
             recipients: to.map_or_else(|| first.recipients.clone(), |to| vec![to.clone()]),
-            stands_for,
+            covered_recipients,
             is_to_another_address,
             not_reached: missed.iter().map(|recipient| recipient.address.clone()).collect(),
             cancels_first,

@@ -8,7 +8,7 @@
 //! | a domain | 3 of the last 6 addresses there have an event with a cause | `causes.rs` |
 //! | all | since the last email that has an event, 4 addresses are overdue, 2 of them outside the worst domain | `silence.rs` |
 //! | all | 15 of the last 50 addresses are overdue, 12 of them outside the worst domain | `silence.rs` |
-//! | a domain | those 4 or 15 addresses are at that domain, and it is usually punctual | `silence.rs` |
+//! | a domain | those 4 or 15 addresses are at that domain, and it is usually on time | `silence.rs` |
 //!
 //! An address is overdue if its email has no event after `events.slow_after`. The rules count different addresses, so
 //! they work with little traffic. With much traffic, a few addresses in a row fail by chance every day, so each rule
@@ -22,7 +22,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::{
-    Demotion, DemotionReason, DemotionScope, EVIDENCE_LASTS, EmailFacts, EndedDemotion, Input, Memory, causes, silence,
+    Demotion, DemotionReason, DemotionScope, EVIDENCE_LASTS, EmailFacts, Input, Memory, RememberedEnd, causes, silence,
     trials,
 };
 use crate::delivery::{DeliveryEventKind, EventCause};
@@ -95,7 +95,7 @@ pub fn decide(demotions: Vec<Demotion>, memory: Memory, input: &Input) -> Decisi
     let mut decision = Decision { memory, ..Decision::default() };
     decision.memory.forget_old(input.now);
     decision.memory.note_events(input);
-    decision.memory.note_punctual_domains(input);
+    decision.memory.note_on_time_domains(input);
     for demotion in demotions {
         decision.keep_or_end(demotion, input);
     }
@@ -125,7 +125,7 @@ impl Decision {
         };
         if end != DemotionEnd::Reenabled {
             let (scope, trial_interval) = (demotion.scope.clone(), demotion.trial_interval);
-            self.memory.ended.push(EndedDemotion { scope, ended_at: input.now, trial_interval });
+            self.memory.ended.push(RememberedEnd { scope, ended_at: input.now, trial_interval });
         }
         self.ended.push((demotion, end));
     }
@@ -192,7 +192,7 @@ fn confirm(demotion: &mut Demotion, input: &Input, cutoffs: &Cutoffs) {
 /// Up to when sent emails are no evidence: they are too old, or a demotion for them has ended since.
 pub(super) struct Cutoffs {
     for_all: OffsetDateTime,
-    ended: Vec<EndedDemotion>,
+    ended: Vec<RememberedEnd>,
 }
 
 impl Cutoffs {
@@ -203,7 +203,7 @@ impl Cutoffs {
     }
 
     pub(super) fn is_evidence(&self, email: &EmailFacts) -> bool {
-        let predates = |ended: &EndedDemotion| email.sent_at <= ended.ended_at && email.is_in(&ended.scope);
+        let predates = |ended: &RememberedEnd| email.sent_at <= ended.ended_at && email.is_in(&ended.scope);
         email.sent_at > self.for_all && !self.ended.iter().any(predates)
     }
 }
@@ -267,7 +267,7 @@ impl Memory {
     }
 
     fn trial_interval_for(&self, scope: &DemotionScope, input: &Input) -> Duration {
-        let is_relapse = |ended: &&EndedDemotion| {
+        let is_relapse = |ended: &&RememberedEnd| {
             ended.scope == *scope
                 && ended.ended_at + RELAPSE_WITHIN > input.now
                 && input.reenabled_at.is_none_or(|at| at < ended.ended_at)

@@ -103,7 +103,7 @@ pub struct Memory {
     /// When the first and the last email were sent whose delivery was reported; `None` after a week without one.
     pub deliveries: Option<(OffsetDateTime, OffsetDateTime)>,
     /// The last recipient domains at which an email was reported as delivered within `slow_after`, oldest first.
-    pub punctual_domains: Vec<String>,
+    pub on_time_domains: Vec<String>,
     /// The sender domain of the last event.
     pub last_sender_domain: Option<String>,
     /// When that last changed; `None` after a day without a change.
@@ -111,7 +111,7 @@ pub struct Memory {
     /// The last addresses of each scope in which one of them has an event with a cause.
     pub windows: BTreeMap<DemotionScope, Window>,
     /// The demotions that have ended within a day, oldest first.
-    pub ended: Vec<EndedDemotion>,
+    pub ended: Vec<RememberedEnd>,
 }
 
 /// What was reported about the last addresses of a scope.
@@ -136,7 +136,7 @@ pub struct AddressResult {
 
 /// A demotion that has ended. Emails that were sent before are no evidence for another one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EndedDemotion {
+pub struct RememberedEnd {
     /// The emails that it applied to.
     pub scope: DemotionScope,
     /// When it ended.

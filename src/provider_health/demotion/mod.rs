@@ -18,7 +18,7 @@ use uuid::Uuid;
 use crate::delivery::EventCause;
 pub use decide::{Decision, DemotionEnd, decide};
 pub use input::{
-    AddressResult, DemotionSettings, EVIDENCE_LASTS, EmailFacts, EndedDemotion, Input, MAX_EMAILS, MAX_REPORTS, Memory,
+    AddressResult, DemotionSettings, EVIDENCE_LASTS, EmailFacts, Input, MAX_EMAILS, MAX_REPORTS, Memory, RememberedEnd,
     Report, SentEmail, Window,
 };
 

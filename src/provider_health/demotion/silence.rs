@@ -29,11 +29,11 @@ const AMONG_THE_LAST: Rule = Rule { overdue: 15, elsewhere: 12 };
 
 const LAST_ADDRESSES: usize = 50;
 
-/// The most domains that are remembered as punctual.
-const MAX_PUNCTUAL_DOMAINS: usize = 100;
+/// The most domains that are remembered as delivering on time.
+const MAX_ON_TIME_DOMAINS: usize = 100;
 
 /// While fewer are known, it says nothing that a domain is not among them.
-const MIN_PUNCTUAL_DOMAINS: usize = 10;
+const MIN_ON_TIME_DOMAINS: usize = 10;
 
 /// The last decisions may have seen the start of a silence, and too little of it for a rule.
 const UNNOTICED_FOR: Duration = Duration::from_secs(60);
@@ -58,19 +58,19 @@ pub(super) fn find(memory: &Memory, input: &Input, cutoffs: &Cutoffs) -> Vec<Dem
 }
 
 impl Memory {
-    pub(super) fn note_punctual_domains(&mut self, input: &Input) {
+    pub(super) fn note_on_time_domains(&mut self, input: &Input) {
         for sent in input.emails.iter().rev() {
-            let is_punctual = |at| at <= sent.email.sent_at + input.settings.slow_after;
-            if self.is_newly_sampled(&sent.email) && sent.delivered_at.is_some_and(is_punctual) {
-                self.punctual_domains.retain(|domain| *domain != sent.email.recipient_domain);
-                self.punctual_domains.push(sent.email.recipient_domain.clone());
+            let is_on_time = |at| at <= sent.email.sent_at + input.settings.slow_after;
+            if self.is_newly_sampled(&sent.email) && sent.delivered_at.is_some_and(is_on_time) {
+                self.on_time_domains.retain(|domain| *domain != sent.email.recipient_domain);
+                self.on_time_domains.push(sent.email.recipient_domain.clone());
             }
         }
-        self.punctual_domains.drain(..self.punctual_domains.len().saturating_sub(MAX_PUNCTUAL_DOMAINS));
+        self.on_time_domains.drain(..self.on_time_domains.len().saturating_sub(MAX_ON_TIME_DOMAINS));
     }
 
     fn is_always_slow(&self, domain: &str) -> bool {
-        self.punctual_domains.len() >= MIN_PUNCTUAL_DOMAINS && self.punctual_domains.iter().all(|other| other != domain)
+        self.on_time_domains.len() >= MIN_ON_TIME_DOMAINS && self.on_time_domains.iter().all(|other| other != domain)
     }
 }
 

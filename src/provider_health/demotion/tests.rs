@@ -190,7 +190,7 @@ fn silence_demotes_for_all_emails_only_if_it_is_not_that_of_one_domain() {
         ("15*silent@? 35*ok@a wait", "all emails: SILENT"),
         ("15*silent@? 36*ok@a wait", ""),
         ("11*silent@? 20*silent@a ok@b wait", "emails to a: SILENT"),
-        // A domain that is always slow, and one that was punctual.
+        // A domain that is always slow, and one that was delivering on time.
         ("10*ok@? 30*silent@a wait", ""),
         ("ok@a 10*ok@? 30*silent@a wait", "emails to a: SILENT"),
     ];

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::{
     delivery::EventCause,
-    provider_health::demotion::{AddressResult, DemotionScope, EmailFacts, EndedDemotion, Memory, Window},
+    provider_health::demotion::{AddressResult, DemotionScope, EmailFacts, Memory, RememberedEnd, Window},
     store::cluster::demotions::StoredTime,
 };
 
@@ -18,7 +18,7 @@ pub(super) fn read_memory(json: &Value) -> Memory {
         sampled_until: stored.sampled_until.map(|at| at.0),
         reported_until: stored.reported_until.map(|at| at.0),
         deliveries: stored.deliveries.map(|(first, last)| (first.0, last.0)),
-        punctual_domains: stored.punctual_domains,
+        on_time_domains: stored.on_time_domains,
         last_sender_domain: stored.last_sender_domain,
         sender_changed_at: stored.sender_changed_at.map(|at| at.0),
         windows: stored.windows.into_iter().map(StoredWindow::read).collect(),
@@ -31,7 +31,7 @@ pub(super) fn write_memory(memory: &Memory) -> Value {
         sampled_until: memory.sampled_until.map(StoredTime),
         reported_until: memory.reported_until.map(StoredTime),
         deliveries: memory.deliveries.map(|(first, last)| (StoredTime(first), StoredTime(last))),
-        punctual_domains: memory.punctual_domains.clone(),
+        on_time_domains: memory.on_time_domains.clone(),
         last_sender_domain: memory.last_sender_domain.clone(),
         sender_changed_at: memory.sender_changed_at.map(StoredTime),
         windows: memory.windows.iter().map(|(scope, window)| StoredWindow::of(scope, window)).collect(),
@@ -46,7 +46,7 @@ struct StoredMemory {
     sampled_until: Option<StoredTime>,
     reported_until: Option<StoredTime>,
     deliveries: Option<(StoredTime, StoredTime)>,
-    punctual_domains: Vec<String>,
+    on_time_domains: Vec<String>,
     last_sender_domain: Option<String>,
     sender_changed_at: Option<StoredTime>,
     windows: Vec<StoredWindow>,
@@ -120,7 +120,7 @@ struct StoredEnd {
 }
 
 impl StoredEnd {
-    fn of(ended: &EndedDemotion) -> Self {
+    fn of(ended: &RememberedEnd) -> Self {
         let DemotionScope { recipient_domain, sender_domain } = ended.scope.clone();
         Self {
             recipient_domain,
@@ -130,9 +130,9 @@ impl StoredEnd {
         }
     }
 
-    fn read(self) -> EndedDemotion {
+    fn read(self) -> RememberedEnd {
         let scope = DemotionScope { recipient_domain: self.recipient_domain, sender_domain: self.sender_domain };
-        EndedDemotion { scope, ended_at: self.ended_at.0, trial_interval: self.trial_interval }
+        RememberedEnd { scope, ended_at: self.ended_at.0, trial_interval: self.trial_interval }
     }
 }
 
@@ -159,11 +159,11 @@ mod tests {
             sampled_until: Some(at(3)),
             reported_until: Some(at(4)),
             deliveries: Some((at(5), at(6))),
-            punctual_domains: vec!["fast.example".to_owned()],
+            on_time_domains: vec!["fast.example".to_owned()],
             last_sender_domain: Some("news.example".to_owned()),
             sender_changed_at: Some(at(7)),
             windows: [(scope.clone(), Window { since: at(8), results })].into(),
-            ended: vec![EndedDemotion { scope, ended_at: at(9), trial_interval: Duration::from_millis(1_500) }],
+            ended: vec![RememberedEnd { scope, ended_at: at(9), trial_interval: Duration::from_millis(1_500) }],
         };
         assert_eq!(read_memory(&write_memory(&memory)), memory);
         assert_eq!(read_memory(&serde_json::json!({ "windows": 1 })), Memory::default());

@@ -31,8 +31,8 @@ impl Outbox {
                         and message.id >= $2
                         and message.id <= $3
                 ) as "size_bytes?"
-                from unnest($1::uuid[]) with ordinality as wanted (id, nth)
-                order by wanted.nth
+                from unnest($1::uuid[]) with ordinality as wanted (id, index)
+                order by wanted.index
                 "#,
                 &uuids,
                 least,
