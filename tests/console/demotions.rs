@@ -44,19 +44,19 @@ async fn a_demotion_is_a_problem_with_its_real_start_its_emails_and_where_others
     let deferred = Demotion { is_deferral: true, ..blocked.clone() };
     let suspended = Demotion { hit: 0, ..demotion(DemotionReason::Cause(EventCause::Account), None) };
     for (demotion, title, filter) in [
-        (&silent, "Provider primary accepts emails and reports nothing", "delivery=NONE"),
+        (&silent, "Provider primary accepted emails and reported nothing", "delivery=NONE"),
         (
             &silent_at_domain,
-            "Provider primary reports nothing about emails to outlook.example",
+            "Provider primary reported nothing about emails to outlook.example",
             "delivery=NONE&recipient_domain=outlook.example",
         ),
-        (&suspended, "The account at provider primary is suspended", "delivery=NONE"),
-        (&deferred, "to outlook.example are deferred at provider primary", "cause=IP&recipient_domain=outlook.example"),
+        (&suspended, "The account at provider primary was suspended", "delivery=NONE"),
         (
-            &blocked,
-            "to outlook.example bounce at provider primary",
-            "delivery=BLOCKED&recipient_domain=outlook.example",
+            &deferred,
+            "to outlook.example were deferred at provider primary",
+            "cause=IP&recipient_domain=outlook.example",
         ),
+        (&blocked, "to outlook.example bounced at provider primary", "cause=IP&recipient_domain=outlook.example"),
     ] {
         set_demotions(&system, "primary", std::slice::from_ref(demotion)).await;
         let overview = visitor.get("").await;
@@ -104,6 +104,7 @@ async fn a_problem_outlasts_its_demotion_until_the_emails_are_sent_again() {
     let title = "Emails to outlook.example were not delivered by provider primary";
     let overview = visitor.get("").await;
     overview.assert(200, title);
+    overview.assert(200, "Sensitive and expired emails, and those to suppressed addresses, cannot be sent again.");
     let page = link_to(&overview.body, "resend-all");
     let question = visitor.get(&page).await;
     question.assert(200, "Send 2 emails again?");
@@ -116,7 +117,10 @@ async fn a_problem_outlasts_its_demotion_until_the_emails_are_sent_again() {
     question.assert(200, "Send 1 email again?");
     question.assert(200, "Skipped: 1 already sent again.");
     visitor.post("resend-all", &question.hidden_fields()).await.assert(200, "Sent 1 email again");
-    visitor.post("resend-all", &form).await.assert(200, "Sent 0 emails again");
+    // The form brings the counts of earlier steps.
+    let result = visitor.post("resend-all", &format!("{form}&skipped_already_sent=1&skipped_sensitive=4")).await;
+    result.assert(200, "Sent 0 emails again");
+    result.assert(200, "Skipped: 3 already sent again, 4 sensitive.");
     visitor.get("").await.assert(200, "Nothing needs attention");
     until("the copies have arrived", || async { system.inbox.count() == 3 }).await;
     assert_eq!(system.count("message").await, 5);
@@ -164,7 +168,7 @@ async fn emails_that_bounce_at_one_domain_go_from_the_overview_to_delivered_in_t
     let browser = system.browser(Scripts::Off, "").await;
     browser.use_phone().await;
     check_page(&browser).await;
-    browser.press_near("Emails to outlook.example bounce at provider primary", "Send again…").await;
+    browser.press_near("Emails to outlook.example bounced at provider primary", "Send again…").await;
     check_page(&browser).await;
     browser.press("Send 3 emails again").await;
     check_page(&browser).await;

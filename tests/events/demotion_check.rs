@@ -106,7 +106,7 @@ async fn blocks_add_up_over_runs_and_demote_once_for_their_domain() {
     assert_eq!(changes.into_iter().filter(|has_changed| *has_changed).count(), 1);
     let [demotion] = east.demotions().await.try_into().unwrap();
     assert_eq!(demotion.scope.to_string(), "emails to b.example");
-    assert_eq!(demotion.evidence(), "the last 3 addresses were blocked because of its IP address");
+    assert_eq!(demotion.evidence(), "the last 3 addresses were blocked or deferred because of its IP address");
     assert_eq!(demotion.since.truncate_to_millisecond(), first.time());
     let state = "select memory::text || demotions::text from demotion_check natural join provider_state";
     assert!(!east.database.scalar::<String>(state).await.contains('@'));

@@ -19,7 +19,7 @@ use crate::{
 };
 
 const DEMOTED: &str = "demoted for all emails since 2020-01-01T10:00:00Z: \
-    3 of the last 6 addresses were blocked because of its IP address";
+    3 of the last 6 addresses were blocked or deferred because of its IP address";
 
 /// Demotes a provider for each pair of sender domain and recipient domain. A trial is due.
 fn demote(test: &TestChain, provider: &str, scopes: &[(Option<&str>, Option<&str>)], version: i64) {

@@ -33,8 +33,13 @@ const STEP_TIME: Duration = Duration::from_secs(5);
 /// The value of `count` if the time was too short to count all messages.
 const ALL: &str = "all";
 
-/// The fields of the form that are no conditions of the filter.
-const FORM_FIELDS: [&str; 7] = ["token", "counted_at", "count", "not_through", "page", "sent", "skipped"];
+/// The fields of the form that are no conditions of the filter, besides [`SKIP_FIELDS`].
+const FORM_FIELDS: [&str; 6] = ["token", "counted_at", "count", "not_through", "page", "sent"];
+
+/// Why messages are skipped, and the fields of the form that count them, in the order of [`skip_counts`].
+const SKIP_REASONS: [&str; 5] = ["already sent again", "delivered", "expired", "sensitive", "for other reasons"];
+const SKIP_FIELDS: [&str; 5] =
+    ["skipped_already_sent", "skipped_delivered", "skipped_expired", "skipped_sensitive", "skipped_other"];
 
 /// The messages of a form.
 struct Selection {
@@ -50,7 +55,8 @@ struct Progress {
     /// `None` if the operator has confirmed all that match.
     confirmed: Option<u64>,
     sent: u64,
-    skipped: u64,
+    /// For each of [`SKIP_REASONS`].
+    skipped: [u64; 5],
 }
 
 /// The link to the confirmation, for those who may use it.
@@ -72,7 +78,7 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
 pub async fn send(context: &PageContext) -> Result<Reply, PageError> {
     let form = context.parameters();
     let counted_at = filter::time(form, "counted_at")?.unwrap_or(context.now);
-    let selection = Selection::read(context, form.without(&FORM_FIELDS), counted_at).await?;
+    let selection = Selection::read(context, form.without(&FORM_FIELDS).without(&SKIP_FIELDS), counted_at).await?;
     let mut progress = Progress::read(form)?;
     let request = BulkResendRequest {
         filter: selection.filter.clone(),
@@ -83,7 +89,9 @@ pub async fn send(context: &PageContext) -> Result<Reply, PageError> {
     };
     let step = call_for(context, request, STEP_TIME).await?;
     progress.sent = progress.sent.saturating_add(step.counts.sent);
-    progress.skipped = progress.skipped.saturating_add(step.counts.skipped());
+    for (total, count) in progress.skipped.iter_mut().zip(skip_counts(&step)) {
+        *total = total.saturating_add(count);
+    }
     let page = match step.next {
         Some(next) if progress.remaining() != Some(0) => selection.progress_page(context, &progress, next),
         _ => selection.result_page(&progress, &step),
@@ -113,7 +121,10 @@ impl Progress {
     fn read(form: &Parameters) -> Result<Self, PageError> {
         let confirmed = if form.get("count") == ALL { None } else { Some(number(form, "count")?) };
         let sent = if form.has("sent") { number(form, "sent")? } else { 0 };
-        let skipped = if form.has("skipped") { number(form, "skipped")? } else { 0 };
+        let mut skipped = [0; 5];
+        for (count, field) in skipped.iter_mut().zip(SKIP_FIELDS) {
+            *count = if form.has(field) { number(form, field)? } else { 0 };
+        }
         Ok(Self { confirmed, sent, skipped })
     }
 
@@ -156,7 +167,7 @@ impl Selection {
                     " would be sent again."
                 }
             }
-            (skipped(counted))
+            @if let Some(text) = skipped_text(skip_counts(counted)) { p { (text) } }
             (warnings(counted))
             @if is_empty {
                 div.buttons { a.button href=(back) { "Go back" } }
@@ -170,8 +181,11 @@ impl Selection {
 
     /// The script submits its form.
     fn progress_page(&self, context: &PageContext, progress: &Progress, next: PageCursor) -> Page {
-        let hidden = context.parameters().without(&["token", "page", "sent", "skipped"]).with("page", &next.token());
-        let hidden = hidden.with("sent", &progress.sent.to_string()).with("skipped", &progress.skipped.to_string());
+        let kept = context.parameters().without(&["token", "page", "sent"]).without(&SKIP_FIELDS);
+        let mut hidden = kept.with("page", &next.token()).with("sent", &progress.sent.to_string());
+        for (field, count) in SKIP_FIELDS.into_iter().zip(progress.skipped) {
+            hidden = hidden.with(field, &count.to_string());
+        }
         let buttons = html! {
             div.buttons {
                 button.primary id="continue" { "Continue" }
@@ -204,9 +218,9 @@ impl Selection {
             p.notice.(severity.class()) role="status" {
                 @if progress.sent > 0 { "The copies are on their way. " }
                 @if is_short { "That is fewer than you confirmed. " }
-                @if progress.skipped > 0 { "Skipped: " (format::count(progress.skipped, "message")) "." }
+                (skipped_text(progress.skipped).unwrap_or_default())
             }
-            @if is_short { (warnings(last_step)) }
+            @if is_short || last_step.counts.other > 0 { (warnings(last_step)) }
             div.buttons {
                 a.button.primary href=(since.link("messages")) { "Show the copies and later messages" }
                 a.button href=(self.given.link(PAGE)) { "Count again" }
@@ -216,17 +230,16 @@ impl Selection {
     }
 }
 
-fn skipped(page: &BulkResendPage) -> Markup {
-    let reasons = [
-        (page.counts.already_sent, "already sent again"),
-        (page.counts.delivered, "delivered"),
-        (page.counts.expired, "expired"),
-        (page.counts.sensitive, "sensitive"),
-        (page.counts.other, "for other reasons"),
-    ];
-    let reasons = reasons.into_iter().filter(|(count, _)| *count > 0);
+fn skip_counts(page: &BulkResendPage) -> [u64; 5] {
+    let counts = page.counts;
+    [counts.already_sent, counts.delivered, counts.expired, counts.sensitive, counts.other]
+}
+
+/// "Skipped: 2 delivered, 1 sensitive.", or `None` if no message was skipped.
+fn skipped_text(counts: [u64; 5]) -> Option<String> {
+    let reasons = counts.into_iter().zip(SKIP_REASONS).filter(|(count, _)| *count > 0);
     let reasons: Vec<String> = reasons.map(|(count, reason)| format!("{} {reason}", format::number(count))).collect();
-    html! { @if !reasons.is_empty() { p { "Skipped: " (reasons.join(", ")) "." } } }
+    (!reasons.is_empty()).then(|| format!("Skipped: {}.", reasons.join(", ")))
 }
 
 fn warnings(page: &BulkResendPage) -> Markup {

@@ -147,8 +147,8 @@ impl Demotion {
         Self { hit, of, ..self }
     }
 
-    /// What it began with, in text that is safe to log: "3 of the last 6 addresses were blocked because of its IP
-    /// address".
+    /// What it began with, in text that is safe to log: "3 of the last 6 addresses were blocked or deferred because
+    /// of its IP address".
     pub fn evidence(&self) -> String {
         let Self { hit, of, .. } = *self;
         let addresses =
@@ -162,8 +162,7 @@ impl Demotion {
             DemotionReason::Cause(EventCause::Authentication) => "SPF, DKIM or DMARC",
             DemotionReason::Cause(EventCause::Account) => "the account",
         };
-        let verb = if self.is_deferral { "deferred" } else { "blocked" };
-        format!("{addresses} were {verb} because of {cause}")
+        format!("{addresses} were blocked or deferred because of {cause}")
     }
 
     /// Whether the next email in its scope may be a trial.

@@ -240,8 +240,8 @@ fn hits_that_are_more_than_a_day_apart_do_not_add_up() {
 #[test]
 fn a_demotion_has_its_evidence_and_the_time_of_the_first_hit() {
     for (story, evidence) in [
-        ("ip@a 3*ok@a 2*ip@a", "3 of the last 6 addresses were blocked because of its IP address"),
-        ("30*deferred@a+ok@b", "the last 6 addresses were deferred because of its IP address"),
+        ("ip@a 3*ok@a 2*ip@a", "3 of the last 6 addresses were blocked or deferred because of its IP address"),
+        ("30*deferred@a+ok@b", "the last 6 addresses were blocked or deferred because of its IP address"),
         ("4*silent@? wait", "it reported nothing about the emails to the last 4 addresses"),
     ] {
         let mut world = World::new();

@@ -67,7 +67,7 @@ pub(super) async fn find(
 fn current(context: &PageContext, name: &str, demotion: &Demotion, all: &[ProviderView], lanes: &[Lane]) -> Problem {
     let mut detail = format!("It is demoted for {}: {}.", demotion.scope, demotion.evidence());
     if demotion.reason == DemotionReason::Silent {
-        detail += " It may be holding the emails, or only its webhooks may be down.";
+        detail += " If events are still missing, it may be holding the emails, or only its webhooks may be down.";
     }
     // Deferred emails usually arrive later.
     let mut severity = if demotion.is_deferral && !demotion.scope.is_all() { Severity::Warning } else { Severity::Bad };
@@ -82,16 +82,17 @@ fn current(context: &PageContext, name: &str, demotion: &Demotion, all: &[Provid
     Problem { severity, title: title(name, demotion), detail, since: Some(demotion.since), buttons }
 }
 
+/// In the past tense, since a demotion outlasts its fault until the trials pass.
 fn title(name: &str, demotion: &Demotion) -> String {
     let emails = emails(demotion);
     match demotion.reason {
         DemotionReason::Silent if demotion.scope.is_all() => {
-            format!("Provider {name} accepts emails and reports nothing")
+            format!("Provider {name} accepted emails and reported nothing")
         }
-        DemotionReason::Silent => format!("Provider {name} reports nothing about {}", demotion.scope),
-        _ if is_suspension(demotion) => format!("The account at provider {name} is suspended"),
-        _ if demotion.is_deferral => format!("{emails} are deferred at provider {name}"),
-        DemotionReason::Cause(_) => format!("{emails} bounce at provider {name}"),
+        DemotionReason::Silent => format!("Provider {name} reported nothing about {}", demotion.scope),
+        _ if is_suspension(demotion) => format!("The account at provider {name} was suspended"),
+        _ if demotion.is_deferral => format!("{emails} were deferred at provider {name}"),
+        DemotionReason::Cause(_) => format!("{emails} bounced at provider {name}"),
     }
 }
 
@@ -101,7 +102,8 @@ fn past(context: &PageContext, ended: &EndedDemotion) -> Problem {
         severity: Severity::Warning,
         title: format!("{} were not delivered by provider {provider}", emails(demotion)),
         detail: format!(
-            "It was demoted until {} ago: {}. Some emails of that time were neither reported as delivered nor sent again.",
+            "It was demoted until {} ago: {}. Some emails of that time were neither reported as delivered nor sent \
+             again. Sensitive and expired emails, and those to suppressed addresses, cannot be sent again.",
             format::age(*ended_at, context.now),
             demotion.evidence()
         ),
@@ -131,9 +133,8 @@ fn hit_emails(provider: &str, demotion: &Demotion) -> Parameters {
     let condition = match demotion.reason {
         DemotionReason::Silent => ("delivery", DeliveryFilter::None.as_str()),
         _ if is_suspension(demotion) => ("delivery", DeliveryFilter::None.as_str()),
-        // A deferred email may have bounced since.
-        DemotionReason::Cause(cause) if demotion.is_deferral => ("cause", cause.as_str()),
-        DemotionReason::Cause(_) => ("delivery", DeliveryFilter::Blocked.as_str()),
+        // This matches both bounced and deferred emails.
+        DemotionReason::Cause(cause) => ("cause", cause.as_str()),
     };
     Parameters::of(&[
         ("provider", provider),
