@@ -27,9 +27,9 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// A copy is a separate message of the same client. With an ID: if the first message has failed and the copy takes its
 /// place, the first is canceled. On a terminal, it asks first if only some of the recipients were not reached.
 ///
-/// With filters, a copy goes to the matching recipients that a provider has accepted and has not reported as delivered.
-/// None of them gets a second one, so the command can be interrupted and run again. On a terminal, it counts and asks
-/// first.
+/// With filters, a copy goes to the matching recipients that a provider has accepted and has not last reported as
+/// delivered. None of them gets a second one, so the command can be interrupted and run again. On a terminal, it counts
+/// and asks first.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -46,7 +46,8 @@ pub(super) struct Resend {
     to: Option<String>,
     /// Send through any provider but this one.
     ///
-    /// With filters, the default is the provider that has accepted the first message, if the chain has another.
+    /// With filters, the default is the provider that has accepted the first message, if the chain has another. With
+    /// the ID of a copy, it is the provider that this copy avoids.
     #[arg(long, value_name = "PROVIDER", value_parser = not_blank)]
     not_through: Option<String>,
     /// Take the recipients off the suppression list first.

@@ -46,6 +46,8 @@ pub(crate) enum NotThrough {
     Required(ProviderName),
     /// It applies only if another provider of its chain can carry the copy.
     IfPossible(ProviderName),
+    /// The first message avoids it. That applies unless no other provider of the chain can carry the copy.
+    Inherited(ProviderName),
 }
 
 /// The idempotency key of a copy. Requests for a copy of the same message with the same `key` get the same one, and are
@@ -125,6 +127,7 @@ impl RequestParser {
         match not_through {
             None => Ok(None),
             Some(NotThrough::IfPossible(provider)) => Ok(Some(provider).filter(|it| has_other(it) == Some(true))),
+            Some(NotThrough::Inherited(provider)) => Ok(Some(provider).filter(|it| has_other(it) != Some(false))),
             Some(NotThrough::Required(provider)) if has_other(&provider) == Some(false) => {
                 let cause = format!("names the only provider of chain {} that can carry the email", copy.chain);
                 Err(Violations::one("not_through", cause))

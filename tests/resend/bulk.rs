@@ -3,7 +3,7 @@
 use futures_util::future::join_all;
 use postrider::{
     proto::v1::{
-        DeliveryFilter, ListMessagesRequest, Mailbox, MessageFilter, Priority, ResendMessageRequest,
+        DeliveryFilter, ListMessagesRequest, Mailbox, MessageFilter, Priority, ProviderMode, ResendMessageRequest,
         ResendMessagesRequest, ResendMessagesResponse, SendEmailRequest, SetLaneModeRequest, Status,
     },
     sandbox::smtp::{SmtpOptions, SmtpServer},
@@ -106,8 +106,8 @@ async fn each_recipient_that_was_hit_gets_one_copy_through_another_provider() {
 
     assert_eq!(resend_all(app, at_one_domain).await, [0, 1, 0, 0, 0, 0]);
     assert_eq!(resend_all(app, matching(DeliveryFilter::Bounced, "")).await, [1, 0, 0, 0, 0, 0]);
-    // This filter also matches the two copies, and the recipient that has the email.
-    assert_eq!(resend_all(app, of_the_client()).await, [0, 3, 0, 0, 0, 0]);
+    // This filter also matches the two copies, which are not counted, and the recipient that has the email.
+    assert_eq!(resend_all(app, of_the_client()).await, [0, 1, 0, 0, 0, 0]);
     for (to, dry_run) in [("", true), ("", false), (BOB, false), (OTHER, false)] {
         assert_refused(resend(app, "", ResendMessageRequest { dry_run, ..again(&first, to) }).await, HAS_A_COPY);
     }
@@ -118,9 +118,15 @@ async fn each_recipient_that_was_hit_gets_one_copy_through_another_provider() {
 
     // An operator can still send it to an address without a copy, or send the copy again.
     let copy = app.status(&first).await.copies.remove(0);
-    for request in [again(&first, ADA), again(&first, "new@example.com"), again(&copy, "")] {
+    for request in [again(&first, ADA), again(&first, "new@example.com")] {
         system.received(&resend(app, "", request).await.unwrap().message_id).await;
     }
+    // A copy of a copy avoids the same provider, unless the request names one.
+    let inheriting = resend(app, "", again(&copy, "")).await.unwrap().message_id;
+    app.wait_for(&inheriting, Status::SuccessSent).await;
+    assert!(backup.inbox().all().iter().any(|mail| mail.id() == inheriting.as_str()));
+    let through_relay = ResendMessageRequest { not_through: "backup".into(), ..again(&copy, "") };
+    system.received(&resend(app, "", through_relay).await.unwrap().message_id).await;
     system.app.finish().await;
 }
 
@@ -216,11 +222,23 @@ async fn emails_that_must_not_be_sent_again_are_skipped_and_counted() {
     database.execute(&format!("insert into copy_link values ('default', 'copy:lost', '{silent}')")).await;
 
     let planned = resend_page(app, ResendMessagesRequest { dry_run: true, ..of_the_client() }).await.unwrap();
-    for words in ["may still deliver", "suppression list", "retry it"] {
+    for words in ["may still deliver", "suppression list", "retry it", "copies are left out"] {
         assert!(planned.warnings.concat().contains(words), "{planned:?}");
     }
-    assert_eq!(resend_all(app, of_the_client()).await, [1, 4, 1, 1, 1, 2]);
+    assert_eq!(resend_all(app, of_the_client()).await, [1, 2, 1, 1, 1, 2]);
     assert_eq!(arrived(&system, &backup).await, ["silent@example.org"]);
+
+    // The last report counts. `report` gives all events of a recipient the same fingerprint.
+    database.execute("update delivery_event set fingerprint = 0").await;
+    report(&system, "BOUNCED", "address = 'delivered@example.org'").await;
+    app.set_provider_mode("backup", ProviderMode::Off).await.unwrap();
+    let blocked = ResendMessagesRequest { dry_run: true, ..matching(DeliveryFilter::Blocked, "") };
+    for (not_through, words) in [("backup", "the provider that had the email"), ("", "off or draining")] {
+        let request = ResendMessagesRequest { not_through: not_through.into(), ..blocked.clone() };
+        let planned = resend_page(app, request).await.unwrap();
+        assert_eq!((planned.count, planned.warnings.len()), (1, 1), "{planned:?}");
+        assert!(planned.warnings[0].contains(words), "{planned:?}");
+    }
     system.app.finish().await;
 }
 
@@ -286,6 +304,10 @@ async fn a_chain_of_one_provider_sends_the_copy_itself_unless_that_is_forbidden(
     assert!(skipped.other_skipped == 1 && skipped.warnings[0].contains("the only provider"), "{skipped:?}");
     let single = ResendMessageRequest { not_through: "relay".into(), ..again(&first, "") };
     assert_refused(resend(app, "", single).await, "RESEND_REFUSED: the present settings");
+    let printed = run_as(app, "operate", "resend --delivery none --not-through relay").await;
+    assert!(printed.err.contains("the only provider of chain default"), "{printed:?}");
+    let planned = run_as(app, "operate", "resend --delivery none --dry-run").await;
+    assert!(planned.err.contains("the provider that had the email"), "{planned:?}");
     assert_eq!(system.count("message").await, 1);
 
     assert_eq!(resend_all(app, request).await, [1, 0, 0, 0, 0, 0]);

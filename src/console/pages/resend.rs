@@ -104,7 +104,9 @@ async fn page(context: &PageContext, mut problem: Option<Problem>) -> Result<Pag
     }
     let addresses: Vec<_> = first.recipients.iter().cloned().chain(other_address(given).ok().flatten()).collect();
     let suppressions = operator.suppressions_of(&first.client, &addresses).await?;
-    let provider_choice = provider_choice(context, "Any provider may be used").await?;
+    let default =
+        if first.copy_of.is_some() { "The provider that this copy avoids, if any" } else { "Any provider may be used" };
+    let provider_choice = provider_choice(context, default).await?;
     let form = ResendForm { context, first, selected, subject, suppressions, provider_choice, problem };
     Ok(Page::dialog("Send the email again?", form.render()))
 }

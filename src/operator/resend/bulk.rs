@@ -10,12 +10,14 @@ use super::{
     exclusive::{Candidate, CopyTerms, ResendSkip, SentCopy},
 };
 use crate::{
+    config::Settings,
     delivery::{DeliveryEventKind, ProviderName},
     message::{MessageId, Priority, RecipientIndex},
     operator::{
         Error, Operator, PAGE_LIMIT,
         audit::{counts, target},
     },
+    provider_health::{ProviderMode, ProviderStatus},
     status,
     store::{Actor, AuditAction, Filter, MessageStatus, PageCursor},
 };
@@ -33,6 +35,11 @@ const MAY_ARRIVE_TWICE: &str =
     "the provider may still deliver emails that are delayed or have no event, and they then arrive twice";
 const BOUNCED_WITHOUT_CAUSE: &str =
     "some emails have bounced for a reason that is not the provider's fault, so their copies may bounce too";
+const SAME_PROVIDER: &str = "some copies may go through the provider that had the email and fail in the same way, and a \
+                             recipient gets only one such copy";
+const NO_PROVIDER_ON: &str =
+    "some copies may have to wait, because every provider that they can use is off or draining";
+const COPIES_LEFT_OUT: &str = "messages that are copies are left out; send such a message again by its ID";
 
 /// A request to send the messages that match a filter again.
 #[derive(Clone)]
@@ -62,7 +69,7 @@ pub(crate) struct BulkResendPage {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ResendCounts {
     pub sent: u64,
-    /// They have a copy, or are one.
+    /// They have a copy. The copies themselves are in no count.
     pub already_sent: u64,
     pub delivered: u64,
     pub expired: u64,
@@ -131,6 +138,7 @@ impl Operator {
         let mut firsts = Vec::new();
         for snapshot in self.store.outbox.statuses(ids, None).await? {
             match snapshot.status {
+                Ok(first) if first.copy_of.is_some() => page.warn(COPIES_LEFT_OUT),
                 Ok(first) => firsts.push(first),
                 Err(_) => page.add_skipped(&ResendSkip::Unreadable),
             }
@@ -139,10 +147,17 @@ impl Operator {
             firsts.iter().filter_map(|first| candidate(first, &request.filter)).collect();
         let (not_through, dry_run) = (request.not_through.as_ref(), request.dry_run);
         let terms = CopyTerms { not_through, priority: Some(Priority::Bulk), dry_run };
+        let (settings, providers) = (self.settings(), self.store.cluster.provider_states().await?);
         let results = Box::pin(self.send_copies(&candidates, terms)).await?;
         for (candidate, result) in candidates.iter().zip(results) {
             match result {
-                Ok(SentCopy { recipients, .. }) => page.add_sent(&Candidate { first: candidate.first, recipients }),
+                Ok(copy) => {
+                    let sent = Candidate { first: candidate.first, recipients: copy.recipients.clone() };
+                    page.add_sent(&sent);
+                    if let Some(warning) = provider_warning(&sent, &copy, &settings, &providers) {
+                        page.warn(warning);
+                    }
+                }
                 Err(skip) => page.add_skipped(&skip),
             }
         }
@@ -190,9 +205,10 @@ impl BulkResendPage {
         }
     }
 
-    /// The warning about duplicates is never left out.
+    /// The warnings about duplicates and providers are never left out.
     fn warn(&mut self, warning: &str) {
-        let has_room = self.warnings.len() < MAX_WARNINGS || warning == MAY_ARRIVE_TWICE;
+        let has_room =
+            self.warnings.len() < MAX_WARNINGS || [MAY_ARRIVE_TWICE, SAME_PROVIDER, NO_PROVIDER_ON].contains(&warning);
         if has_room && !self.warnings.iter().any(|known| known == warning) {
             self.warnings.push(warning.to_owned());
         }
@@ -213,6 +229,27 @@ fn candidate<'a>(first: &'a MessageStatus, filter: &Filter) -> Option<Candidate<
     let recipients: Vec<RecipientIndex> =
         indexed.filter(|(address, _)| matching.contains(address)).map(|(_, index)| index).collect();
     (!recipients.is_empty()).then_some(Candidate { first, recipients })
+}
+
+/// Why the providers that a copy can use may not help. A process without the chain cannot tell which those are.
+fn provider_warning(
+    sent: &Candidate<'_>,
+    copy: &SentCopy,
+    settings: &Settings,
+    providers: &[ProviderStatus],
+) -> Option<&'static str> {
+    let chain = settings.chains.get(&copy.chain);
+    let is_allowed = |name: &str| copy.not_through.as_deref() != Some(name);
+    let is_in_chain = |name: &str| chain.is_none_or(|chain| chain.providers().any(|other| other == name));
+    let recipients = sent.wanted();
+    let mut accepted_by = recipients.iter().filter_map(|(_, recipient)| recipient.provider);
+    if accepted_by.any(|provider| is_allowed(provider.as_str()) && is_in_chain(provider.as_str())) {
+        return Some(SAME_PROVIDER);
+    }
+    let is_out =
+        |name: &str| providers.iter().any(|state| state.provider.as_str() == name && state.mode != ProviderMode::On);
+    let must_wait = chain?.providers().all(|name| !is_allowed(name) || is_out(name));
+    must_wait.then_some(NO_PROVIDER_ON)
 }
 
 /// How many of the messages with these sizes make the next group: at least one, and otherwise at most `max`.

@@ -41,6 +41,9 @@ pub(super) struct SentCopy {
     pub id: MessageId,
     /// Those of the first message that get it.
     pub recipients: Vec<RecipientIndex>,
+    pub chain: String,
+    /// The provider that it avoids.
+    pub not_through: Option<String>,
 }
 
 /// Why a message gets no copy.
@@ -155,7 +158,13 @@ impl Operator {
         for (candidate, (first, content)) in chosen.iter().zip(contents) {
             let copy = self.make_copy(candidate, content, terms).await?;
             let recipients = candidate.recipients.clone();
-            results.insert(first, copy.clone().map(|copy| SentCopy { id: copy.message.id, recipients }));
+            let sent = copy.clone().map(|NewMessage { message, chain, .. }| SentCopy {
+                id: message.id,
+                recipients,
+                chain,
+                not_through: message.not_through.clone(),
+            });
+            results.insert(first, sent);
             if let Ok(copy) = copy
                 && !terms.dry_run
             {

@@ -31,7 +31,7 @@ pub(crate) struct ResendRequest {
     pub id: MessageId,
     /// The only recipient of the copy; `None` for all recipients of the first message.
     pub to: Option<EmailAddress>,
-    /// The provider that must not get the copy.
+    /// The provider that must not get the copy. `None` keeps the one that the message avoids, if it is a copy itself.
     pub not_through: Option<ProviderName>,
     /// If empty, each request sends a copy.
     pub idempotency_key: String,
@@ -135,9 +135,10 @@ impl Operator {
             return Err(ResendRefusal::OnItsWay.into());
         }
         let subject = message.email.subject.clone();
+        let inherited = message.not_through.as_deref().map(ProviderName::new).map(NotThrough::Inherited);
         let options = CopyOptions {
             recipients: request.to.clone().map_or(CopyRecipients::All, CopyRecipients::Only),
-            not_through: request.not_through.clone().map(NotThrough::Required),
+            not_through: request.not_through.clone().map(NotThrough::Required).or(inherited),
             priority: message.priority,
             expire_at: None,
         };
