@@ -149,6 +149,11 @@ pub fn stop_limit(settings: &Settings) -> Duration {
 impl App {
     /// Starts all parts that the roles of the process need, or none.
     pub async fn start(settings: &Settings) -> Result<Self, StartError> {
+        // The future holds every part, which is too much for the stacks of its callers.
+        Box::pin(Self::start_parts(settings)).await
+    }
+
+    async fn start_parts(settings: &Settings) -> Result<Self, StartError> {
         let cannot_listen = |error| StartError::Listen(settings.server.listen, error);
         let listener = TcpListener::bind(settings.server.listen).await.map_err(cannot_listen)?;
         let address = listener.local_addr().map_err(cannot_listen)?;

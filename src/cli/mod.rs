@@ -56,7 +56,7 @@ pub async fn run(arguments: Vec<OsString>) -> ExitCode {
             return ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(2));
         }
     };
-    match cli.run().await {
+    match Box::pin(cli.run()).await {
         Ok(exit) => ExitCode::from(exit as u8),
         Err(failure) => {
             output::print_note(&failure.to_string()).ok();
