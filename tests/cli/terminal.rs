@@ -121,8 +121,11 @@ async fn control_characters_in_settings_and_arguments_are_escaped() {
 async fn a_shell_completes_commands_and_options() {
     let script = run(postrider(["completions", "bash"])).await;
     let ask = "\nCOMP_WORDS=(postrider era) COMP_CWORD=1\n_postrider postrider era postrider\necho ${COMPREPLY[*]}\n";
+    // The script is too long for an argument.
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, script.well().to_owned() + ask).unwrap();
     let mut bash = Command::new("bash");
-    bash.args(["--norc", "-c", &(script.well().to_owned() + ask)]);
+    bash.arg("--norc").arg(file.path());
     bash.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     assert_eq!(run(bash).await.well(), "erase\n");
     for shell in ["zsh", "fish"] {
