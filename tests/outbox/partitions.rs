@@ -141,7 +141,7 @@ async fn a_migration_that_waits_for_a_lock_does_not_block_others() {
     db.execute(
         "delete from _sqlx_migrations where version = 11;
         alter table pending drop column waits_again;
-        alter table provider_state drop column put_back_at_version",
+        alter table provider_state drop column put_back_at_version cascade",
     )
     .await;
     // A backup reads the table in a long transaction.
