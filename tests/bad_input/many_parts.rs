@@ -151,7 +151,10 @@ async fn post(http: &reqwest::Client, program: &Program, path: &str, message: &[
     // A successful response has its code in the trailers.
     let code = text("grpc-status").map_or(Code::Ok, |code| Code::from_bytes(code.as_bytes()));
     let words = text("grpc-message").unwrap_or_default();
-    response.bytes().await.expect("the whole answer");
+    // A stream of events has no end.
+    if !path.ends_with("/StreamEvents") {
+        response.bytes().await.expect("the whole answer");
+    }
     (code, words)
 }
 
