@@ -129,7 +129,7 @@ fn whole_seconds(duration: Duration) -> String {
     humantime::format_duration(Duration::from_secs(duration.as_secs().max(1))).to_string()
 }
 
-/// Show the messages by status, the deliveries and bounces of the last 7 days, and demoted providers.
+/// Show the messages by status, the deliveries of 7 days, and demoted providers.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
