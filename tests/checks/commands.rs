@@ -57,7 +57,7 @@ async fn providers_test_prints_each_step_and_fails_if_one_does() {
             (Some("failing"), sees_reply)
         );
     }
-    program.stop().await;
+    program.stop_allowing_errors(&["provider does not work"]).await;
 }
 
 #[tokio::test]

@@ -225,13 +225,21 @@ impl Program {
     }
 
     /// Asks it to stop. It must succeed, and must not have logged any panic, error, secret or address.
-    pub async fn stop(mut self) {
+    pub async fn stop(self) {
+        self.stop_allowing_errors(&[]).await;
+    }
+
+    /// The same, but it may have logged errors with these messages.
+    pub async fn stop_allowing_errors(mut self, messages: &[&str]) {
         let status = terminate(&mut self.process).await;
         self.reading.await.expect("its log was read");
         let log = self.log.borrow().clone();
         assert!(status.success(), "{log}");
-        for word in ["panicked", "\"ERROR\"", DATABASE_PASSWORD, "@"] {
+        for word in ["panicked", DATABASE_PASSWORD, "@"] {
             assert!(!log.contains(word), "{word:?} is in the log: {log}");
+        }
+        for error in log.lines().filter(|line| line.contains("\"ERROR\"")) {
+            assert!(messages.iter().any(|message| error.contains(message)), "an error is in the log: {log}");
         }
     }
 }
