@@ -37,7 +37,7 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
     }
 }
 
-fn is_address(text: &str) -> bool {
+pub(super) fn is_address(text: &str) -> bool {
     text.rsplit_once('@').is_some_and(|(local, domain)| {
         !local.is_empty() && !local.contains([' ', '<', ',']) && !domain.starts_with('*') && is_domain_pattern(domain)
     })

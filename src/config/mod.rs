@@ -9,6 +9,7 @@
 //! structs then hold its content.
 
 mod addresses;
+mod alerts;
 mod chains;
 mod checks;
 mod clients;
@@ -39,6 +40,7 @@ mod webhook_secret;
 use std::{collections::BTreeMap, ffi::OsString, path::Path};
 
 pub use addresses::{is_loopback, is_public};
+pub use alerts::Alerts;
 pub use chains::{Chain, Position, Route};
 pub use checks::Checks;
 pub use clients::{Client, ClientScope, PROXY_KEY_HEADER, is_client_name};
@@ -113,6 +115,8 @@ section! {
         suppression: Suppression => section,
         /// The checks of providers.
         checks: Checks => section,
+        /// Who is told about problems.
+        alerts: Alerts => section,
         /// The databases in which callers send by SQL, by name.
         intake: BTreeMap<String, IntakeSource> => sections(IntakeSource::default),
         /// The providers, by name.
@@ -164,6 +168,7 @@ impl Settings {
         process::check_telemetry(&self.telemetry, problems);
         providers::check(self, problems);
         checks::check(self, problems);
+        alerts::check(self, problems);
         events::check(&self.events, problems);
         chains::check(self, problems);
     }

@@ -43,6 +43,7 @@ reloaded!(
     routes,
     policy,
     checks,
+    alerts,
     events.webhook,
     console.keys,
     telemetry.log_level,
