@@ -26,35 +26,36 @@
 //! | [`message`] | the message with its id, addresses and attachments; parsing; rendering as MIME | |
 //! | [`delivery`] | status, outcome, retry policy, the transition function; pure | message |
 //! | [`telemetry`] | logs, traces, metrics | message, delivery |
+//! | [`problem`] | what needs an operator's attention, as one type: code, severity, subject, next step | delivery, message |
 //! | [`policy`] | validation: what may be sent | message |
 //! | [`eml`] | reads emails of RFC 5322: .eml files and submitted emails, with their repairs and their conversion to fields | policy, message |
 //! | [`provider_health`] | the health of providers, shared between processes, and the division of account limits | delivery |
 //! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | eml, message, delivery |
 //! | [`content_store`] | the object store for the bodies of emails: encryption, uploads, reads, its check | provider, delivery, message |
-//! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | content_store, message, delivery, provider_health |
+//! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | content_store, message, delivery, provider_health, problem |
 //! | [`suppression_csv`] | the suppression list as CSV | provider, delivery, message |
 //! | [`chain`] | failover between providers, circuit breakers, rate and concurrency limits | provider, eml, delivery, message, provider_health |
 //! | [`checks`] | checks providers and sends test emails, regularly and on request; reports the results | store, chain, provider, policy, delivery, message, provider_health |
 //! | [`dispatcher`] | the claim loop, sending, settling, leases, draining | store, chain, provider, policy, delivery, message, provider_health |
 //! | [`webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, provider, delivery, message |
 //! | [`clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
-//! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message |
+//! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message, problem |
 //! | [`status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, delivery, message, provider_health |
 //! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | |
-//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule | net, checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health |
-//! | [`contract`] | conversion between protobuf and domain types; requests as JSON | status, intake, store, policy, delivery, message, provider_health |
+//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule | net, checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health, problem |
+//! | [`contract`] | conversion between protobuf and domain types; requests as JSON | status, intake, store, policy, delivery, message, provider_health, problem |
 //! | [`readiness`] | what the readiness of a process depends on, and its problems in words | |
 //! | [`refusal`] | why a request to send is refused: the reasons and messages that all ways in share | operator, net, intake, clients, policy, message |
-//! | [`api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | refusal, operator, status, contract, readiness, net, intake, clients, provider, suppression_csv, store, policy, delivery, message, provider_health |
+//! | [`api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | refusal, operator, status, contract, readiness, net, intake, clients, provider, suppression_csv, store, policy, delivery, message, provider_health, problem |
 //! | [`submission`] | the SMTP server: sessions, logins, limits, replies | refusal, net, intake, clients, policy, message |
 //! | [`sql_intake`] | accepts emails that callers send by a SQL function in their own databases | contract, intake, store, message |
-//! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | operator, net, status, clients, policy, readiness, store, provider_health, delivery, message |
-//! | [`web`] | the HTTP port for metrics, health checks and the console | net, readiness, console |
+//! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | operator, net, status, clients, policy, readiness, store, provider_health, delivery, message, problem |
+//! | [`web`] | the HTTP port for metrics, health checks and the console | net, readiness, console, problem |
 //! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery |
 //! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net |
-//! | [`app`] | assembles the service; startup and shutdown order | content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver |
+//! | [`app`] | assembles the service; startup and shutdown order | content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver, problem |
 //! | [`bench`] | load tests, baselines with SQL of their own, the table of results | app, sql_intake, sandbox, message, delivery, store, provider, provider_health |
-//! | [`cli`] | the commands and their output | contract, app, sql_intake, web, sandbox, bench, suppression_csv, provider, provider_health, eml, policy, delivery, message |
+//! | [`cli`] | the commands and their output | contract, app, sql_intake, web, sandbox, bench, suppression_csv, provider, provider_health, eml, policy, delivery, message, problem |
 //!
 //! [`bench`]: mod@bench
 
@@ -85,6 +86,7 @@ pub mod message;
 pub mod net;
 pub mod operator;
 pub mod policy;
+pub mod problem;
 pub mod provider;
 pub mod provider_health;
 pub mod readiness;

@@ -1,0 +1,261 @@
+//! What needs an operator's attention, as one type. `operator/problems/` makes the list; the console, the API,
+//! `/problems` and the alerts show it.
+
+use time::OffsetDateTime;
+
+use crate::{delivery::named_enum, message::MessageId};
+
+named_enum! {
+    /// The kind of a problem. Programs rely on these words, so they never change.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum ProblemCode {
+        /// The database cannot be reached, or cannot store emails.
+        DatabaseUnavailable = "DATABASE_UNAVAILABLE",
+        /// The database answers, but a part of the list could not be read from it.
+        ListIncomplete = "LIST_INCOMPLETE",
+        /// There is no partition for today, so no email is accepted.
+        NoPartition = "NO_PARTITION",
+        /// The partitions for the coming days are missing.
+        FewPartitions = "FEW_PARTITIONS",
+        /// The content store fails.
+        ContentStoreFailing = "CONTENT_STORE_FAILING",
+        /// Bodies that are not needed stay in the content store.
+        ContentStoreNotSwept = "CONTENT_STORE_NOT_SWEPT",
+        /// A source of the SQL intake has a problem.
+        SqlIntakeFailing = "SQL_INTAKE_FAILING",
+        /// A certificate of the server expires soon, or has expired.
+        CertificateExpiring = "CERTIFICATE_EXPIRING",
+        /// A process could not reload its settings.
+        ReloadFailed = "RELOAD_FAILED",
+        /// No email is being sent.
+        NothingSent = "NOTHING_SENT",
+        /// A provider accepts emails and does not deliver them, so it comes after the others.
+        ProviderDemoted = "PROVIDER_DEMOTED",
+        /// A demotion has ended, and some of its emails were neither delivered nor sent again.
+        EmailsNotDelivered = "EMAILS_NOT_DELIVERED",
+        /// A provider is unavailable, fails its checks, or refuses some sender domains.
+        ProviderFailing = "PROVIDER_FAILING",
+        /// An operator has turned a provider off, or is draining it.
+        ProviderOff = "PROVIDER_OFF",
+        /// A chain has several providers, and only one of them works.
+        NoSecondProvider = "NO_SECOND_PROVIDER",
+        /// A provider is slow to answer.
+        ProviderSlow = "PROVIDER_SLOW",
+        /// Many attempts fail at a provider that is still used.
+        ManyAttemptsFailed = "MANY_ATTEMPTS_FAILED",
+        /// Many emails of a client bounce at a provider.
+        ManyBounces = "MANY_BOUNCES",
+        /// A client's emails are being refused.
+        EmailsRefused = "EMAILS_REFUSED",
+        /// A client sends unusually many emails to one address.
+        ManyEmailsToOneAddress = "MANY_EMAILS_TO_ONE_ADDRESS",
+        /// An operator has paused a lane.
+        LanePaused = "LANE_PAUSED",
+        /// The messages of a lane wait for long.
+        LaneDelayed = "LANE_DELAYED",
+        /// Messages have failed, and wait for an operator's decision.
+        MessagesFailed = "MESSAGES_FAILED",
+        /// Many recipients are rejected or suppressed.
+        ManyWrongAddresses = "MANY_WRONG_ADDRESSES",
+        /// Many messages have expired before they could be sent.
+        MessagesExpired = "MESSAGES_EXPIRED",
+        /// The endpoints of clients have not accepted some webhooks.
+        WebhooksFailed = "WEBHOOKS_FAILED",
+    }
+}
+
+named_enum! {
+    /// How urgent a problem is. The more urgent one sorts first.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum Severity {
+        /// Email is not being accepted, sent or delivered at present.
+        Critical = "CRITICAL",
+        /// It can wait for working hours.
+        Warning = "WARNING",
+    }
+}
+
+/// What a problem is about. It never has an address.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ProblemSubject {
+    /// The name of a provider.
+    pub provider: Option<String>,
+    /// The name of a chain.
+    pub chain: Option<String>,
+    /// The name of a client.
+    pub client: Option<String>,
+    /// A priority. With the chain and the client, it names a lane.
+    pub priority: Option<String>,
+    /// The domain of recipients.
+    pub recipient_domain: Option<String>,
+    /// The domain of senders.
+    pub sender_domain: Option<String>,
+    /// The status of messages.
+    pub status: Option<String>,
+    /// The outcome of their last attempt.
+    pub outcome: Option<String>,
+    /// The name of anything else, such as a certificate or a source of the SQL intake.
+    pub name: Option<String>,
+}
+
+/// The messages that a problem has hit.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct AffectedMessages {
+    /// The conditions that select them, by the names of the fields of a filter: `("status", "EXPIRED")`.
+    pub filter: Vec<(&'static str, String)>,
+    /// How many there are; 0 if they were not counted.
+    pub count: u64,
+    /// How many of them can be retried.
+    pub retryable: u64,
+}
+
+/// Something that needs attention.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Problem {
+    /// Its kind.
+    pub code: ProblemCode,
+    /// How urgent it is. This can change while it lasts.
+    pub severity: Severity,
+    /// What it is about.
+    pub subject: ProblemSubject,
+    /// When it began, if that is known.
+    pub since: Option<OffsetDateTime>,
+    /// One sentence without a full stop. It is shown without authentication, so it has no address, no subject of an
+    /// email and no reply.
+    pub summary: String,
+    /// Further sentences; may be empty. They may quote an error, and so an address.
+    pub detail: String,
+    /// A provider's reply; may be empty. It may quote an address or content, so the scope `monitor` does not see it.
+    pub reply: String,
+    /// What to do, in sentences, with the command in backticks if there is one.
+    pub next_step: String,
+    /// One of the messages that it is about.
+    pub example: Option<MessageId>,
+    /// All messages that it is about, if a filter selects them.
+    pub messages: Option<AffectedMessages>,
+}
+
+impl ProblemCode {
+    /// Whether a list with this code may lack other problems, so that their absence does not show their end.
+    pub fn hides_others(self) -> bool {
+        matches!(self, Self::DatabaseUnavailable | Self::ListIncomplete)
+    }
+}
+
+impl ProblemSubject {
+    /// A provider as the subject.
+    pub fn provider(name: &str) -> Self {
+        Self { provider: Some(name.to_owned()), ..Self::default() }
+    }
+
+    /// The names and values of the fields that are set, always in the same order.
+    pub fn fields(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        let Self { provider, chain, client, priority, recipient_domain, sender_domain, status, outcome, name } = self;
+        let fields = [
+            ("provider", provider),
+            ("chain", chain),
+            ("client", client),
+            ("priority", priority),
+            ("recipient_domain", recipient_domain),
+            ("sender_domain", sender_domain),
+            ("status", status),
+            ("outcome", outcome),
+            ("name", name),
+        ];
+        fields.into_iter().filter_map(|(field, value)| Some((field, value.as_deref()?)))
+    }
+
+    /// The reverse of [`fields`](Self::fields). It skips unknown names.
+    pub fn from_fields<'a>(fields: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
+        let fields: Vec<_> = fields.into_iter().collect();
+        let get = |wanted: &str| fields.iter().find(|(field, _)| *field == wanted).map(|&(_, value)| value.to_owned());
+        Self {
+            provider: get("provider"),
+            chain: get("chain"),
+            client: get("client"),
+            priority: get("priority"),
+            recipient_domain: get("recipient_domain"),
+            sender_domain: get("sender_domain"),
+            status: get("status"),
+            outcome: get("outcome"),
+            name: get("name"),
+        }
+    }
+}
+
+impl AffectedMessages {
+    /// The messages that match these conditions, not counted. An empty value is no condition.
+    pub fn matching(filter: &[(&'static str, &str)]) -> Self {
+        let filter = filter.iter().filter(|(_, value)| !value.is_empty());
+        Self { filter: filter.map(|&(name, value)| (name, value.to_owned())).collect(), ..Self::default() }
+    }
+}
+
+impl Problem {
+    /// A problem without a subject, a start or details.
+    pub fn new(
+        code: ProblemCode,
+        severity: Severity,
+        summary: impl Into<String>,
+        next_step: impl Into<String>,
+    ) -> Self {
+        Self {
+            code,
+            severity,
+            subject: ProblemSubject::default(),
+            since: None,
+            summary: summary.into(),
+            detail: String::new(),
+            reply: String::new(),
+            next_step: next_step.into(),
+            example: None,
+            messages: None,
+        }
+    }
+
+    /// Its code and subject, such as `PROVIDER_FAILING provider=backup`. The key stays the same while the problem
+    /// lasts, and no two problems of a list have the same.
+    pub fn key(&self) -> String {
+        let fields = self.subject.fields().map(|(name, value)| format!(" {name}={value}"));
+        format!("{}{}", self.code.as_str(), fields.collect::<String>())
+    }
+
+    /// The detail, followed by the reply if there is one.
+    pub fn detail_with_reply(&self) -> String {
+        match self.reply.trim_end_matches('.') {
+            "" => self.detail.clone(),
+            reply => format!("{} Reply: {reply}.", self.detail).trim_start().to_owned(),
+        }
+    }
+}
+
+/// Leaves out the detail and the reply, which may hold an address.
+impl std::fmt::Debug for Problem {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} {}: {}", self.severity.as_str(), self.key(), self.summary)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_key_has_the_code_and_the_subject_and_nothing_that_changes() {
+        let subject = ProblemSubject { client: Some("shop".to_owned()), ..ProblemSubject::provider("relay") };
+        assert_eq!(ProblemSubject::from_fields(subject.fields().chain([("later", "x")])), subject);
+        let problem = Problem { subject, ..Problem::new(ProblemCode::ManyBounces, Severity::Warning, "20", "Look.") };
+        assert_eq!(problem.key(), "MANY_BOUNCES provider=relay client=shop");
+    }
+
+    #[test]
+    fn debug_output_has_no_detail_and_no_reply() {
+        let problem = Problem {
+            detail: "It is about ada@example.com.".to_owned(),
+            reply: "550 ada@example.com.".to_owned(),
+            ..Problem::new(ProblemCode::ProviderFailing, Severity::Critical, "It fails", "Look.")
+        };
+        assert_eq!(format!("{problem:?}"), "CRITICAL PROVIDER_FAILING: It fails");
+        assert_eq!(problem.detail_with_reply(), "It is about ada@example.com. Reply: 550 ada@example.com.");
+    }
+}
