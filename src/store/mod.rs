@@ -29,6 +29,7 @@ pub(crate) use audit::{AuditKey, AuditTarget};
 pub use checks::test_emails::TestEmailAnswer;
 pub use checks::{CheckStore, FailedAttempt, ProviderRecord, RefusedLogins};
 pub(crate) use cluster::Dispatchers;
+pub(crate) use cluster::alert_state::AlertLease;
 pub(crate) use cluster::ended_demotions::EndedDemotion;
 pub use cluster::notifier::{DueWork, Notifier, PeerEvents};
 pub use cluster::pg_notify::PeerListener;

@@ -1,5 +1,6 @@
 //! The processes that share this outbox: heartbeats, membership, and each process's share of the provider limits.
 
+pub(super) mod alert_state;
 pub(super) mod demotions;
 pub(super) mod ended_demotions;
 pub(super) mod notifier;

@@ -1,0 +1,77 @@
+//! The lease of the process that sends notices for all, and the record of what it has told.
+
+use std::time::Duration;
+
+use uuid::Uuid;
+
+use super::{Cluster, LIVES_FOR};
+use crate::store::{StoreError, error::interval};
+
+/// The answer to a process that asks to send the notices.
+pub(crate) enum AlertLease {
+    /// It has the lease.
+    Held {
+        /// What was last saved, as JSON.
+        ledger: String,
+    },
+    /// Another process has it.
+    Taken {
+        /// How many processes are running.
+        processes: u32,
+    },
+}
+
+impl Cluster {
+    /// Takes the lease for this long, unless another process has it. One statement.
+    pub(crate) async fn claim_alerts(&self, holder: Uuid, lease: Duration) -> Result<AlertLease, StoreError> {
+        let statement = || {
+            sqlx::query!(
+                r#"with claimed as (
+                    insert into alert_state as stored (holder, lease_until)
+                    values ($1, now() + $2::interval)
+                    on conflict (singleton) do update
+                    set holder = excluded.holder,
+                        lease_until = excluded.lease_until
+                    where stored.holder = excluded.holder
+                        or stored.lease_until <= now()
+                    returning ledger
+                )
+                select
+                    (select ledger from claimed) as "ledger?",
+                    (select count(*) from dispatcher where seen_at > now() - $3::interval) as "processes!""#,
+                holder,
+                interval(lease),
+                interval(LIVES_FOR)
+            )
+            .fetch_one(&self.database.general)
+        };
+        let row = self.database.general.repeat("alerts", statement).await?;
+        Ok(match row.ledger {
+            Some(ledger) => AlertLease::Held { ledger },
+            None => AlertLease::Taken { processes: u32::try_from(row.processes).unwrap_or(u32::MAX) },
+        })
+    }
+
+    /// Lets the lease end after this time, and saves the ledger if one is given. Returns `false`, and changes nothing,
+    /// if another process has taken the lease. One statement.
+    pub(crate) async fn renew_alerts(
+        &self,
+        holder: Uuid,
+        lease: Duration,
+        ledger: Option<&str>,
+    ) -> Result<bool, StoreError> {
+        let statement = || {
+            sqlx::query!(
+                "update alert_state
+                set lease_until = now() + $2::interval,
+                    ledger = coalesce($3, ledger)
+                where holder = $1",
+                holder,
+                interval(lease),
+                ledger
+            )
+            .execute(&self.database.general)
+        };
+        Ok(self.database.general.repeat("alerts", statement).await?.rows_affected() == 1)
+    }
+}
