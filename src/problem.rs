@@ -1,9 +1,15 @@
 //! What needs an operator's attention, as one type. `operator/problems/` makes the list; the console, the API,
 //! `/problems` and the alerts show it.
 
+use std::{collections::BTreeMap, sync::Arc};
+
+use parking_lot::RwLock;
 use time::OffsetDateTime;
 
 use crate::{delivery::named_enum, message::MessageId};
+
+/// The most problems that one process reports.
+const MAX_OF_PROCESS: usize = 100;
 
 named_enum! {
     /// The kind of a problem. Programs rely on these words, so they never change.
@@ -135,6 +141,48 @@ pub struct Problem {
     pub messages: Option<AffectedMessages>,
 }
 
+/// A part of a process that finds problems which other processes cannot see. They get them by the heartbeat, without
+/// [`Problem::messages`].
+pub trait ProblemSource: Send + Sync {
+    /// Its problems at this time of the database's clock. It is asked every second, and must not wait for anything.
+    fn problems(&self, now: OffsetDateTime) -> Vec<Problem>;
+}
+
+/// All sources of a process. Clones share them.
+#[derive(Clone, Default)]
+pub struct ProblemSources(Arc<RwLock<Vec<Arc<dyn ProblemSource>>>>);
+
+impl ProblemSources {
+    /// Adds a source for the life of the process.
+    pub fn add(&self, source: Arc<dyn ProblemSource>) {
+        self.0.write().push(source);
+    }
+
+    /// The problems of all sources, [merged](merge). Of very many, the least urgent are left out.
+    pub fn current(&self, now: OffsetDateTime) -> Vec<Problem> {
+        let mut problems = merge(self.0.read().iter().flat_map(|source| source.problems(now)));
+        problems.truncate(MAX_OF_PROCESS);
+        problems
+    }
+}
+
+/// Makes one problem of those with the same key: the first of the most urgent ones, with the earliest start of all.
+/// The result is sorted by severity and code.
+pub fn merge(problems: impl IntoIterator<Item = Problem>) -> Vec<Problem> {
+    let mut by_key: BTreeMap<String, Problem> = BTreeMap::new();
+    for mut problem in problems {
+        let key = problem.key();
+        if let Some(earlier) = by_key.remove(&key) {
+            let since = earlier.since.into_iter().chain(problem.since).min();
+            problem = Problem { since, ..if problem.severity < earlier.severity { problem } else { earlier } };
+        }
+        by_key.insert(key, problem);
+    }
+    let mut merged: Vec<Problem> = by_key.into_values().collect();
+    merged.sort_by_key(|problem| (problem.severity, problem.code));
+    merged
+}
+
 impl ProblemCode {
     /// Whether a list with this code may lack other problems, so that their absence does not show their end.
     pub fn hides_others(self) -> bool {
@@ -246,6 +294,25 @@ mod tests {
         assert_eq!(ProblemSubject::from_fields(subject.fields().chain([("later", "x")])), subject);
         let problem = Problem { subject, ..Problem::new(ProblemCode::ManyBounces, Severity::Warning, "20", "Look.") };
         assert_eq!(problem.key(), "MANY_BOUNCES provider=relay client=shop");
+    }
+
+    #[test]
+    fn problems_with_one_key_become_the_most_urgent_one_with_the_earliest_start() {
+        let at = |second| OffsetDateTime::from_unix_timestamp(second).ok();
+        let problem = |provider, severity, summary: &str, since| Problem {
+            subject: ProblemSubject::provider(provider),
+            since,
+            ..Problem::new(ProblemCode::ProviderFailing, severity, summary, "Look.")
+        };
+        let merged = merge([
+            problem("a", Severity::Warning, "other", None),
+            problem("b", Severity::Warning, "first", at(1)),
+            problem("b", Severity::Critical, "second", at(2)),
+            problem("b", Severity::Critical, "third", None),
+        ]);
+        let expected =
+            [problem("b", Severity::Critical, "second", at(1)), problem("a", Severity::Warning, "other", None)];
+        assert_eq!(merged, expected);
     }
 
     #[test]

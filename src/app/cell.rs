@@ -28,6 +28,7 @@ use crate::{
     intake::Intake,
     net::MemoryBudget,
     operator::Operator,
+    problem::ProblemSources,
     provider_health::registry::ProviderRegistry,
     readiness::DatabaseState,
     sql_intake::Readers,
@@ -42,6 +43,8 @@ pub(super) struct Cell<'a> {
     pub(super) store: Store,
     pub(super) registry: ProviderRegistry,
     pub(super) parts: ReloadableParts,
+    /// A part that finds problems which only this process can see is added here.
+    pub(super) problems: ProblemSources,
     /// The API notifies the dispatcher by this.
     notifier: Notifier,
     /// Why nothing can be claimed; `None` while claims succeed.
@@ -101,6 +104,7 @@ impl<'a> Cell<'a> {
             store,
             registry,
             parts,
+            problems: ProblemSources::default(),
             claiming: watch::Sender::new(None),
             chains_ready: watch::Sender::new(true),
             source_warning: watch::Sender::new(None),
@@ -190,6 +194,8 @@ impl<'a> Cell<'a> {
             sends,
             maintains: self.has(Role::Maintain),
             gauges: self.gauges.clone(),
+            problems: self.problems.clone(),
+            reported: Default::default(),
         }
     }
 

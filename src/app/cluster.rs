@@ -4,7 +4,8 @@
 //! Failures are retried, and nothing depends on success: processes also poll the database.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
+    pin::pin,
     sync::{
         Arc,
         atomic::{AtomicI64, AtomicU64, Ordering},
@@ -20,6 +21,7 @@ use crate::{
     chain::ManagedProviders,
     config::Reloadable,
     delivery::ProviderName,
+    problem::{Problem, ProblemSources, Severity},
     provider_health::LimitShare,
     store::{Cluster, Member, Membership, Notifier, Outbox, StoreError},
     telemetry::OutboxGauges,
@@ -148,6 +150,9 @@ const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(12);
 /// The pause after a failed heartbeat.
 const HEARTBEAT_RETRY: Duration = Duration::from_secs(1);
 
+/// How often a process asks its sources of problems. One that begins or ends causes a heartbeat.
+const PROBLEMS_INTERVAL: Duration = Duration::from_secs(1);
+
 /// How often to look for messages whose chain is not in the settings of any process that sends.
 const ORPHAN_INTERVAL: Duration = Duration::from_secs(4 * HEARTBEAT_INTERVAL.as_secs());
 
@@ -182,6 +187,9 @@ pub(super) struct ClusterMember {
     /// Whether this process moves messages whose chain is not in the settings of any process that sends.
     pub(super) maintains: bool,
     pub(super) gauges: OutboxGauges,
+    pub(super) problems: ProblemSources,
+    /// The [`outline`] of the problems in the last heartbeat.
+    pub(super) reported: Mutex<BTreeSet<(String, Severity)>>,
 }
 
 impl ClusterMember {
@@ -221,7 +229,10 @@ impl ClusterMember {
 
     /// Sends a heartbeat, and applies the membership that it returns. Returns whether that succeeded.
     async fn send_heartbeat(&self, member: &Member) -> bool {
-        let Some(membership) = log_and_continue("send a heartbeat", self.cluster.heartbeat(member).await) else {
+        let problems = self.problems.current(self.cluster.clock().now());
+        *self.reported.lock() = outline(&problems);
+        let member = member.clone().with_problems(problems);
+        let Some(membership) = log_and_continue("send a heartbeat", self.cluster.heartbeat(&member).await) else {
             return false;
         };
         self.notifier.set_others(membership.others);
@@ -268,14 +279,16 @@ impl ClusterMember {
         }
     }
 
-    /// Waits until that time, until a process joins or leaves, or until a reload changes this one. Reads changes of
-    /// providers meanwhile.
+    /// Waits until that time, until a process joins or leaves, or until this one is reloaded or has other problems.
+    /// Reads changes of providers meanwhile.
     async fn wait_for_change(&self, member: &Arc<Member>, until: Instant) {
+        let mut problems_changed = pin!(self.problems_changed());
         loop {
             let cannot_listen = self.sends && !self.notifier.is_listening();
             tokio::select! {
                 () = sleep_until(until) => return,
                 _ = self.member.replaced(member) => return,
+                () = &mut problems_changed => return,
                 received = self.notifier.received() => {
                     if let (Some(providers), true) = (&self.providers, received.providers) {
                         log_and_continue("read the state of providers", providers.read().await);
@@ -289,6 +302,16 @@ impl ClusterMember {
                         log_and_continue("read the state of providers", providers.read_if_sending().await);
                     }
                 }
+            }
+        }
+    }
+
+    async fn problems_changed(&self) {
+        loop {
+            sleep(PROBLEMS_INTERVAL).await;
+            let current = outline(&self.problems.current(self.cluster.clock().now()));
+            if current != *self.reported.lock() {
+                return;
             }
         }
     }
@@ -335,6 +358,11 @@ impl ClusterMember {
             pause = (pause * 2).min(LONGEST_PAUSE);
         }
     }
+}
+
+/// The keys and severities of problems. A change of their texts can wait for the next regular heartbeat.
+fn outline(problems: &[Problem]) -> BTreeSet<(String, Severity)> {
+    problems.iter().map(|problem| (problem.key(), problem.severity)).collect()
 }
 
 /// Other processes poll, so they make up for what fails here.

@@ -7,17 +7,20 @@
 --  $8       after how long it is deleted
 --  $9, $10  why and when a reload of its settings has failed; null if none has
 --  $11      the highest version of content that it reads
+--  $12      the problems that only it can see; null if there is none
 with registered as (
     insert into dispatcher (
-        id, started_at, seen_at, version, roles, chains, providers, reload_error, reload_failed_at, content_version
+        id, started_at, seen_at, version, roles, chains, providers, reload_error, reload_failed_at, content_version,
+        problems
     )
-    values ($1, now(), now(), $2, $3::text[], $4, $5::text[], $9, $10, $11)
+    values ($1, now(), now(), $2, $3::text[], $4, $5::text[], $9, $10, $11, $12)
     on conflict (id) do update
     set seen_at = excluded.seen_at,
         chains = excluded.chains,
         providers = excluded.providers,
         reload_error = excluded.reload_error,
-        reload_failed_at = excluded.reload_failed_at
+        reload_failed_at = excluded.reload_failed_at,
+        problems = excluded.problems
 ),
 deleted as (
     delete from dispatcher

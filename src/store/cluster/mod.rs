@@ -5,6 +5,7 @@ pub(super) mod demotions;
 pub(super) mod ended_demotions;
 pub(super) mod notifier;
 pub(super) mod pg_notify;
+mod problems;
 pub(super) mod provider_state;
 
 use std::{collections::BTreeMap, iter::zip, sync::Arc, time::Duration};
@@ -16,6 +17,7 @@ use crate::{
     config::{Role, Roles},
     delivery::ProviderName,
     message::Clock,
+    problem::Problem,
     provider_health::LimitShare,
 };
 
@@ -37,6 +39,7 @@ pub struct Member {
     providers: Vec<String>,
     kinds: Vec<String>,
     reload_failure: Option<ReloadFailure>,
+    problems: Vec<Problem>,
 }
 
 /// Why a process keeps its previous settings.
@@ -75,7 +78,8 @@ impl Member {
     pub fn new(roles: &Roles, chains: impl IntoIterator<Item = String>) -> Self {
         let roles = roles.iter().map(Role::as_str).collect();
         let chains = chains.into_iter().collect();
-        Self { id: Uuid::now_v7(), roles, chains, providers: Vec::new(), kinds: Vec::new(), reload_failure: None }
+        let (providers, kinds, problems) = Default::default();
+        Self { id: Uuid::now_v7(), roles, chains, providers, kinds, reload_failure: None, problems }
     }
 
     /// The same process with other chains.
@@ -96,6 +100,11 @@ impl Member {
     /// Why it keeps its previous settings, if it does.
     pub fn reload_failure(&self) -> Option<&ReloadFailure> {
         self.reload_failure.as_ref()
+    }
+
+    /// The same process with the problems that only it can see.
+    pub fn with_problems(self, problems: Vec<Problem>) -> Self {
+        Self { problems, ..self }
     }
 
     /// Sets the providers that this process sends through, each with its kind.
@@ -134,7 +143,8 @@ impl Cluster {
                 // Postgres refuses a text with NUL, which the name of an unknown setting may have.
                 member.reload_failure().map(|failure| failure.error.replace('\0', "")),
                 member.reload_failure().map(|failure| failure.at),
-                NEWEST_VERSION
+                NEWEST_VERSION,
+                problems::to_json(&member.problems)
             )
             .fetch_one(&self.database.general)
         };

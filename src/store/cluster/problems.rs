@@ -1,0 +1,153 @@
+//! The problems that processes report with their heartbeats, in `dispatcher.problems`.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::{Cluster, LIVES_FOR, demotions::StoredTime};
+use crate::{
+    problem::{Problem, ProblemCode, ProblemSubject, Severity},
+    store::{StoreError, error::interval},
+};
+
+/// Longer texts are cut, so that a heartbeat stays small.
+const MAX_TEXT_CHARS: usize = 1_000;
+
+/// What the running processes have reported.
+pub(crate) struct ProcessReports {
+    /// The problems of the oldest process come first. Several processes may report the same.
+    pub problems: Vec<Problem>,
+    /// Whether processes are running, and none has the role `maintain`.
+    pub lack_maintainer: bool,
+}
+
+impl Cluster {
+    /// What the running processes have reported. Problems that only a newer version knows are left out. One statement.
+    pub(crate) async fn process_reports(&self) -> Result<ProcessReports, StoreError> {
+        let statement = || {
+            sqlx::query!(
+                r#"
+                select problems, 'maintain' = any (roles) as "maintains!"
+                from dispatcher
+                where seen_at > now() - $1::interval
+                order by id
+                "#,
+                interval(LIVES_FOR)
+            )
+            .fetch_all(&self.database.general)
+        };
+        let rows = self.database.general.repeat("dispatchers", statement).await?;
+        Ok(ProcessReports {
+            problems: rows.iter().filter_map(|row| row.problems.as_ref()).flat_map(from_json).collect(),
+            lack_maintainer: !rows.is_empty() && !rows.iter().any(|row| row.maintains),
+        })
+    }
+}
+
+/// The value of the column.
+pub(super) fn to_json(problems: &[Problem]) -> Option<Value> {
+    let stored: Vec<StoredProblem> = problems.iter().map(StoredProblem::of).collect();
+    (!stored.is_empty()).then(|| serde_json::to_value(stored).expect("texts and numbers can be written as JSON"))
+}
+
+fn from_json(column: &Value) -> Vec<Problem> {
+    let stored = column.as_array().into_iter().flatten();
+    stored.filter_map(|stored| StoredProblem::deserialize(stored).ok()?.read()).collect()
+}
+
+/// The names of the fields are part of the stored data.
+#[derive(Serialize, Deserialize)]
+struct StoredProblem {
+    code: String,
+    severity: String,
+    subject: BTreeMap<String, String>,
+    since: Option<StoredTime>,
+    summary: String,
+    detail: String,
+    reply: String,
+    next_step: String,
+    example: Option<String>,
+}
+
+impl StoredProblem {
+    fn of(problem: &Problem) -> Self {
+        Self {
+            code: problem.code.as_str().to_owned(),
+            severity: problem.severity.as_str().to_owned(),
+            subject: problem.subject.fields().map(|(name, value)| (name.to_owned(), storable(value))).collect(),
+            since: problem.since.map(StoredTime),
+            summary: storable(&problem.summary),
+            detail: storable(&problem.detail),
+            reply: storable(&problem.reply),
+            next_step: storable(&problem.next_step),
+            example: problem.example.map(|id| id.to_string()),
+        }
+    }
+
+    fn read(self) -> Option<Problem> {
+        let code = ProblemCode::parse(&self.code)?;
+        let severity = Severity::parse(&self.severity).unwrap_or(Severity::Warning);
+        let fields = self.subject.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        Some(Problem {
+            subject: ProblemSubject::from_fields(fields),
+            since: self.since.map(|since| since.0),
+            detail: self.detail,
+            reply: self.reply,
+            example: self.example.and_then(|id| id.parse().ok()),
+            ..Problem::new(code, severity, self.summary, self.next_step)
+        })
+    }
+}
+
+/// Postgres refuses JSON with NUL, and with it the whole heartbeat.
+fn storable(text: &str) -> String {
+    text.chars().filter(|character| *character != '\0').take(MAX_TEXT_CHARS).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use time::macros::datetime;
+
+    use super::*;
+    use crate::message::MessageId;
+
+    fn problem() -> Problem {
+        let since = datetime!(2026-12-01 12:00 UTC);
+        Problem {
+            subject: ProblemSubject { client: Some("shop".to_owned()), ..ProblemSubject::default() },
+            since: Some(since),
+            detail: "The detail.".to_owned(),
+            reply: "The reply.".to_owned(),
+            example: Some(MessageId::new_at(since)),
+            ..Problem::new(ProblemCode::EmailsRefused, Severity::Critical, "The summary", "The next step.")
+        }
+    }
+
+    #[test]
+    fn a_problem_is_read_as_it_was_written() {
+        let problems = [problem()];
+        assert_eq!(from_json(&to_json(&problems).unwrap()), problems);
+        assert_eq!(to_json(&[]), None);
+    }
+
+    #[test]
+    fn what_only_a_newer_version_knows_hides_no_other_problem() {
+        let known = to_json(&[problem()]).unwrap()[0].clone();
+        let with = |field: &str| {
+            let mut changed = known.clone();
+            changed[field] = json!("LATER");
+            changed
+        };
+        let read = from_json(&json!([with("code"), 7, with("severity"), with("later")]));
+        let severities: Vec<Severity> = read.iter().map(|problem| problem.severity).collect();
+        assert_eq!(severities, [Severity::Warning, Severity::Critical]);
+    }
+
+    #[test]
+    fn a_text_is_stored_without_nul_and_cut() {
+        let long = Problem { detail: "\0é".repeat(2 * MAX_TEXT_CHARS), ..problem() };
+        assert_eq!(from_json(&to_json(&[long]).unwrap())[0].detail, "é".repeat(MAX_TEXT_CHARS));
+    }
+}
