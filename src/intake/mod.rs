@@ -142,7 +142,7 @@ impl Intake {
             with_source: Arc::new(settings.intake.values().map(|source| ClientId::new(&source.client)).collect()),
             queue: CommitQueue::new(outbox.clone(), settings.server.waiting_bytes, express, notifier.clone()),
             notifier,
-            refusals: RefusalLog::default(),
+            refusals: RefusalLog::default().with_statistics(outbox.statistics().clone()),
             longest_wait: settings.retry.longest_wait.try_into().unwrap_or(time::Duration::MAX),
             outbox,
         }

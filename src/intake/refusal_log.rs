@@ -8,7 +8,7 @@ use std::{collections::HashMap, net::IpAddr, sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use tokio::time::sleep;
 
-use crate::{message::ClientId, telemetry};
+use crate::{message::ClientId, store::StatisticsStore, telemetry};
 
 /// After a log line, further refusals with the same client, protocol and reason are collected for this long.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
@@ -29,6 +29,7 @@ const OTHER_CLIENTS: &str = "(other)";
 #[derive(Clone, Default)]
 pub struct RefusalLog {
     series: Arc<Mutex<HashMap<SeriesKey, Series>>>,
+    statistics: Option<StatisticsStore>,
 }
 
 /// The way by which an email came in.
@@ -61,6 +62,11 @@ struct Line {
 }
 
 impl RefusalLog {
+    /// Also counts the refusals for the overview.
+    pub(super) fn with_statistics(self, statistics: StatisticsStore) -> Self {
+        Self { statistics: Some(statistics), ..self }
+    }
+
     /// Records that an email was refused. `client` is `None` if the caller is not authenticated, `from` is the caller's
     /// IP address, and `detail` is the message for the caller. Needs a Tokio runtime.
     pub fn record(
@@ -73,6 +79,9 @@ impl RefusalLog {
     ) {
         let client = client.cloned().unwrap_or_else(|| ClientId::new(UNKNOWN_CLIENT));
         let line = Line { detail: mask_addresses(detail), from, count: 1 };
+        if let Some(statistics) = &self.statistics {
+            statistics.count_refusal(&client, reason);
+        }
         let (key, first) = self.add((client, protocol, reason), line);
         telemetry::count_refusal(key.0.as_str(), protocol.as_str(), reason);
         if let Some(line) = first {

@@ -50,8 +50,8 @@ pub use intake_position::IntakePositions;
 pub use outbox::*;
 pub use sessions::SessionStore;
 pub use statistics::{
-    AttemptCounts, DeliveryCounts, DeliveryStatistics, ProviderTotals, Statistics, StatisticsStore, StatisticsWriter,
-    UnfinishedCounts,
+    AttemptCounts, ClientActivity, ClientCounts, ClientStatistics, DeliveryCounts, DeliveryStatistics, ProviderTotals,
+    Statistics, StatisticsStore, StatisticsWriter, UnfinishedCounts,
 };
 pub(crate) use suppressions::read_suppressed;
 pub use suppressions::{SuppressionCursor, SuppressionFilter, SuppressionList};

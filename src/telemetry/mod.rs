@@ -60,8 +60,8 @@ pub use metrics::{
     SourceGauges, count_intake_refusal, count_unsigned_requests, observe_intake_refusals, observe_sources,
 };
 pub use metrics::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
+pub use metrics::{count_accepted, count_bounce, count_duplicate, count_refusal};
 pub use metrics::{count_content_missed, note_content_request, observe_content_store};
-pub use metrics::{count_duplicate, count_refusal};
 pub use metrics::{count_reload, note_provider_added, note_provider_removed, observe_reloads, start_circuit_changes};
 pub use metrics::{count_submission_reply, observe_submission_sessions};
 pub use metrics::{count_suppressed_message, count_suppressed_recipient, observe_suppression};

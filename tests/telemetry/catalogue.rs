@@ -122,6 +122,8 @@ async fn metrics_match_what_happened() {
     }
     let send = [("rpc_method", "postrider.v1.EmailService/SendEmail"), ("rpc_response_status_code", "OK")];
     assert_eq!(value("rpc_server_call_duration_seconds_count", &send), 5.0);
+    assert_eq!(value("postrider_intake_accepted_total", &[("client", "default")]), 4.0);
+    assert_eq!(value("postrider_delivery_bounces_total", &[("client", "default")]), 1.0);
     assert_eq!(value("postrider_intake_duplicates_total", &[("client", "default")]), 1.0);
     let refused = [("db_operation_name", "accept"), ("error_type", "23514")];
     assert_eq!(value("db_client_operation_duration_seconds_count", &refused), 1.0);

@@ -17,7 +17,7 @@ use crate::{
     delivery::{
         DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, ProviderName, SuppressionReason, Verdict, one_line,
     },
-    message::{EmailAddress, MessageId, address_key},
+    message::{ClientId, EmailAddress, MessageId, address_key},
     store::{
         ERASED_ADDRESS, StoreError,
         checks::test_emails::note_test_events,
@@ -108,7 +108,12 @@ impl EventLog {
         let stored = columns.insert(&mut begun, &suppressions).await?;
         note_suspensions(&mut begun, events).await?;
         begun.commit().await?;
-        for StoredCount { provider, kind, bounce_reason, count, of_messages } in stored {
+        for StoredCount { provider, kind, bounce_reason, count, of_messages, bounced_messages } in stored {
+            for id in bounced_messages.into_iter().flatten() {
+                if let (Some(message), Ok(id)) = (messages.get(&id), MessageId::from_uuid(id)) {
+                    self.statistics.count_bounce(&ClientId::new(&message.client), id.time());
+                }
+            }
             if let Some(kind) = DeliveryEventKind::parse(&kind) {
                 self.statistics.count_events(ProviderName::new(&provider), kind, of_messages.unsigned_abs());
             }
@@ -281,6 +286,7 @@ struct StoredCount {
     bounce_reason: Option<String>,
     count: i64,
     of_messages: i64,
+    bounced_messages: Option<Vec<Uuid>>,
 }
 
 impl<'a> EventColumns<'a> {

@@ -1,5 +1,5 @@
 -- Stores delivery events, and suppresses the addresses that they call for. Returns how many of each sort were stored,
--- and how many of these are about a stored message.
+-- how many of these are about a stored message, and the message of each bounce.
 --
 -- A repeated event changes nothing: an operator may have removed its address from the list meanwhile.
 --
@@ -58,6 +58,8 @@ suppressed as (
     where excluded.reason = 'COMPLAINT'
         and (suppression.reason = 'BOUNCE' or suppression.import_id is not null)
 )
-select provider, kind::text as "kind!", bounce_reason::text, count(*) as "count!", count(client) as "of_messages!"
+select
+    provider, kind::text as "kind!", bounce_reason::text, count(*) as "count!", count(client) as "of_messages!",
+    array_agg(message_id) filter (where kind = 'BOUNCED') as bounced_messages
 from stored
 group by provider, kind, bounce_reason

@@ -142,8 +142,15 @@ impl Outbox {
                 insert_many(&database, rows, terms).await?
             }
         };
-        self.statistics.count_accepted(stored.values().filter(|row| row.is_inserted).count());
+        self.count_accepted(rows, &stored);
         Ok(stored)
+    }
+
+    /// Counts the rows that a statement has inserted.
+    pub(super) fn count_accepted(&self, rows: &[NewRow<'_>], stored: &StoredMessages) {
+        let messages = rows.iter().map(|row| &*row.new.message);
+        let inserted = messages.filter(|message| stored.get(&message.id.as_uuid()).is_some_and(|row| row.is_inserted));
+        self.statistics.count_accepted(&inserted.collect::<Vec<_>>());
     }
 }
 

@@ -64,7 +64,7 @@ impl Outbox {
             .map(|index| NewRow { new: messages[index], content: &contents[index], lane: lanes[index], claim: None })
             .collect();
         let (stored, conflicts) = self.database.general.repeat("accept", || self.commit_copies(copies, &rows)).await?;
-        self.statistics.count_accepted(stored.values().filter(|row| row.is_inserted).count());
+        self.count_accepted(&rows, &stored);
 
         let mut results = Vec::new();
         for row in &rows {

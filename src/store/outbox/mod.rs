@@ -83,6 +83,11 @@ impl Outbox {
         }
     }
 
+    /// The counts for the overview.
+    pub(crate) fn statistics(&self) -> &StatisticsStore {
+        &self.statistics
+    }
+
     /// Keeps messages from being given up because of an outage: one that was never tried is still claimed after its
     /// time has passed, as soon as its chain takes messages, and may then wait for `longest_wait` once more.
     pub fn with_longest_wait(self, longest_wait: Duration) -> Self {

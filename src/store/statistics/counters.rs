@@ -4,10 +4,15 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 
-use super::{AttemptCounts, DeliveryCounts, KEPT_MINUTES, StatisticsStore, minute_of, traffic::Traffic};
+use super::{
+    AttemptCounts, ClientCounts, DeliveryCounts, KEPT_MINUTES, StatisticsStore,
+    clients::{ClientKey, CountedClients},
+    minute_of,
+    traffic::Traffic,
+};
 use crate::{
     delivery::{Attempt, DeliveryEventKind, OutcomeClass, ProviderName},
-    message::MessageId,
+    message::{Message, MessageId},
 };
 
 /// Counts by minute since 1970.
@@ -17,6 +22,7 @@ pub(super) type Minutes = BTreeMap<i64, MinuteCounts>;
 pub(super) struct MinuteCounts {
     pub(super) accepted: u64,
     pub(super) providers: BTreeMap<ProviderName, ProviderCounts>,
+    pub(super) clients: BTreeMap<ClientKey, ClientCounts>,
 }
 
 #[derive(Default)]
@@ -26,17 +32,20 @@ pub(super) struct ProviderCounts {
     pub(super) traffic: Traffic,
 }
 
-/// Has an entry for each minute in which something happened, up to as many as the tables keep.
 #[derive(Default)]
-pub(in crate::store) struct Counters(Mutex<Minutes>);
+pub(in crate::store) struct Counters {
+    /// Has an entry for each minute in which something happened, up to as many as the tables keep.
+    minutes: Mutex<Minutes>,
+    pub(super) clients: Mutex<CountedClients>,
+}
 
 impl Counters {
     pub(super) fn take(&self) -> Minutes {
-        std::mem::take(&mut self.0.lock())
+        std::mem::take(&mut self.minutes.lock())
     }
 
-    fn update(&self, minute: i64, change: impl FnOnce(&mut MinuteCounts)) {
-        let mut minutes = self.0.lock();
+    pub(super) fn update(&self, minute: i64, change: impl FnOnce(&mut MinuteCounts)) {
+        let mut minutes = self.minutes.lock();
         change(minutes.entry(minute).or_default());
         if minutes.len() > KEPT_MINUTES as usize {
             minutes.pop_first();
@@ -71,8 +80,9 @@ impl StatisticsStore {
         });
     }
 
-    pub(in crate::store) fn count_accepted(&self, messages: usize) {
-        self.counters.update(minute_of(self.database.clock.now()), |minute| minute.accepted += messages as u64);
+    pub(in crate::store) fn count_accepted(&self, messages: &[&Message]) {
+        self.counters.update(minute_of(self.database.clock.now()), |minute| minute.accepted += messages.len() as u64);
+        self.count_accepted_by_client(messages.iter().copied());
     }
 
     /// Makes the writer count the unfinished messages again, if any have changed their status. Call it after the

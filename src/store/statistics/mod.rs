@@ -1,8 +1,9 @@
-//! What all processes accepted and sent in the last 24 hours, and what providers reported in the last 7 days
-//! (`deliveries.rs`). Each process counts in memory (`counters.rs`), and adds its counts to the tables every few seconds
-//! (`writer.rs`).
+//! What all processes accepted and sent in the last 24 hours, also by client (`clients.rs`), and what providers reported
+//! in the last 7 days (`deliveries.rs`). Each process counts in memory (`counters.rs`), and adds its counts to the tables
+//! every few seconds (`writer.rs`).
 
 mod attempts;
+mod clients;
 mod counters;
 mod deliveries;
 mod traffic;
@@ -14,6 +15,7 @@ use time::OffsetDateTime;
 
 use super::{Database, StoreError};
 pub use attempts::AttemptCounts;
+pub use clients::{ClientActivity, ClientCounts, ClientStatistics};
 use counters::Counters;
 pub(super) use deliveries::first_day_of_week;
 pub use deliveries::{DeliveryCounts, DeliveryStatistics};
@@ -70,6 +72,9 @@ pub struct ProviderTotals {
 }
 
 impl Statistics {
+    /// The longest period that can be read.
+    pub const MAX_HOURS: u32 = 24;
+
     /// The totals of a provider; zero if it is unknown.
     pub fn of_provider(&self, name: &str) -> ProviderTotals {
         let mut all = AttemptCounts::default();
@@ -94,10 +99,8 @@ impl StatisticsStore {
     /// The statistics of the last 1 to 24 hours. Two statements.
     pub async fn read(&self, hours: u32) -> Result<Statistics, StoreError> {
         let now = self.database.clock.now();
-        let minutes = i64::from(hours.clamp(1, 24)) * 60;
-        let step = STEPS.into_iter().find(|step| minutes <= step * MAX_INTERVALS).unwrap_or(LONGEST_STEP);
-        let last = minute_of(now) / step * step;
-        let first = last - minutes;
+        let period = Period::new(hours, now);
+        let Period { first, last, step } = period;
         let statement = || {
             sqlx::query_file!("src/store/statistics/intervals.sql", first, last, step).fetch_all(&self.database.general)
         };
@@ -107,8 +110,8 @@ impl StatisticsStore {
             Some(UnfinishedCounts { waiting, retrying, failed })
         });
         Ok(Statistics {
-            start: OffsetDateTime::UNIX_EPOCH + time::Duration::minutes(first),
-            step: Duration::from_secs(unsigned(step) * 60),
+            start: period.start(),
+            step: period.step_duration(),
             now,
             accepted: rows.iter().map(|row| unsigned(row.accepted)).collect(),
             unfinished: unfinished.collect(),
@@ -151,6 +154,35 @@ impl StatisticsStore {
             }
         }
         Ok(providers)
+    }
+}
+
+/// The intervals of the last 1 to 24 hours: the first minutes of the first and the current one, and their length.
+#[derive(Clone, Copy)]
+struct Period {
+    first: i64,
+    last: i64,
+    step: i64,
+}
+
+impl Period {
+    fn new(hours: u32, now: OffsetDateTime) -> Self {
+        let minutes = i64::from(hours.clamp(1, Statistics::MAX_HOURS)) * 60;
+        let step = STEPS.into_iter().find(|step| minutes <= step * MAX_INTERVALS).unwrap_or(LONGEST_STEP);
+        let last = minute_of(now) / step * step;
+        Self { first: last - minutes, last, step }
+    }
+
+    fn start(self) -> OffsetDateTime {
+        OffsetDateTime::UNIX_EPOCH + time::Duration::minutes(self.first)
+    }
+
+    fn step_duration(self) -> Duration {
+        Duration::from_mins(unsigned(self.step))
+    }
+
+    fn intervals(self) -> usize {
+        ((self.last - self.first) / self.step) as usize + 1
     }
 }
 

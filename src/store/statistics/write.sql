@@ -10,6 +10,7 @@
 --  $12       how many minutes are kept in the other tables
 --  $13, $14  rows of provider_traffic as JSON, and how many failed messages a row keeps
 --  $15, $16  rows of statistics_delivery as JSON, and how many minutes it keeps
+--  $17, $18  rows of statistics_client as JSON, and the lengths of their intervals
 with clock as (
     select floor(extract(epoch from now()) / 60)::bigint as minute
 ),
@@ -83,6 +84,33 @@ deliveries as (
         delivered = known.delivered + excluded.delivered,
         bounced = known.bounced + excluded.bounced,
         complained = known.complained + excluded.complained
+),
+clients as (
+    insert into statistics_client as known (step, minute, client, reason, accepted, bounced, refused)
+    select step, minute, client, reason, accepted, bounced, refused
+    from jsonb_populate_recordset(null::statistics_client, $17)
+    where exists (select from new_batch)
+        and minute > (select minute from clock) - step * $11::bigint
+    order by step, minute, client, reason
+    on conflict (step, minute, client, reason) do update
+    set accepted = known.accepted + excluded.accepted,
+        bounced = known.bounced + excluded.bounced,
+        refused = known.refused + excluded.refused
+),
+-- For each length of interval, so that the index finds the old rows among those of many clients.
+old_clients as (
+    delete from statistics_client
+    where ctid = any (array(
+        select expired.ctid
+        from unnest($18::bigint[]) as lengths (step)
+        cross join lateral (
+            select ctid
+            from statistics_client
+            where step = lengths.step
+                and minute < (select minute from clock) - lengths.step * $11
+            for update skip locked
+        ) as expired
+    ))
 ),
 -- The newest of the old hours stays: it shows that the whole period was counted.
 old_deliveries as (

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use uuid::Uuid;
 
 use super::{
-    AttemptCounts, DeliveryCounts, KEPT_INTERVALS, KEPT_MINUTES, STEPS, StatisticsStore, counters::Minutes, deliveries,
-    traffic::Traffic,
+    AttemptCounts, DeliveryCounts, KEPT_INTERVALS, KEPT_MINUTES, STEPS, StatisticsStore, clients, counters::Minutes,
+    deliveries, traffic::Traffic,
 };
 use crate::store::{StoreError, checks::FAILED_ATTEMPTS};
 
@@ -41,6 +41,7 @@ impl StatisticsWriter {
         let (minutes, accepted): (Vec<i64>, Vec<i64>) = accepted.filter(|(_, messages)| *messages > 0).unzip();
         let attempts = ProviderColumns::of(&self.unconfirmed);
         let (traffic, reported) = (traffic_rows(&self.unconfirmed), delivery_rows(&self.unconfirmed));
+        let clients = clients::rows(&self.unconfirmed);
         let statement = || {
             sqlx::query_file!(
                 "src/store/statistics/write.sql",
@@ -59,7 +60,9 @@ impl StatisticsWriter {
                 &traffic,
                 FAILED_ATTEMPTS as i32,
                 &reported,
-                deliveries::KEPT_MINUTES
+                deliveries::KEPT_MINUTES,
+                &clients,
+                &STEPS[..]
             )
             .execute(&self.statistics.database.general)
         };

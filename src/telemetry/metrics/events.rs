@@ -16,6 +16,13 @@ pub fn count_delivery_events(provider: String, kind: String, bounce_reason: Opti
     EVENTS.add(count, &attributes);
 }
 
+/// Counts a bounce of a client's message.
+pub fn count_bounce(client: &str) {
+    static BOUNCES: LazyLock<Counter<u64>> =
+        LazyLock::new(|| counter("postrider.delivery.bounces", "Bounces of stored messages.", "{event}"));
+    BOUNCES.add(1, &[KeyValue::new("client", client.to_owned())]);
+}
+
 static REQUESTS: LazyLock<Counter<u64>> = LazyLock::new(|| {
     counter("postrider.delivery.event_requests", "Requests with delivery events, by provider and result.", "{request}")
 });

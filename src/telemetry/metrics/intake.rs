@@ -1,10 +1,17 @@
-//! Metrics of emails that did not become a message, whichever way they came in.
+//! Metrics of the emails of each client, whichever way they came in.
 
 use std::sync::LazyLock;
 
 use opentelemetry::{KeyValue, metrics::Counter};
 
 use super::counter;
+
+/// Counts emails that were stored as messages.
+pub fn count_accepted(client: &str, count: u64) {
+    static ACCEPTED: LazyLock<Counter<u64>> =
+        LazyLock::new(|| counter("postrider.intake.accepted", "Emails that were stored as messages.", "{email}"));
+    ACCEPTED.add(count, &[KeyValue::new("client", client.to_owned())]);
+}
 
 /// Counts an email that was refused.
 pub fn count_refusal(client: &str, protocol: &'static str, reason: &'static str) {

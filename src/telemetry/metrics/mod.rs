@@ -43,8 +43,8 @@ pub use delivery::{
     count_lease_lost, count_sent, count_settle, note_attempt, observe_providers, observe_send_slots,
     start_circuit_changes,
 };
-pub use events::{count_delivery_events, count_event_requests};
-pub use intake::{count_duplicate, count_refusal};
+pub use events::{count_bounce, count_delivery_events, count_event_requests};
+pub use intake::{count_accepted, count_duplicate, count_refusal};
 pub use outbox::{Connections, OutboxGauges, Unreported, note_statement, observe_connections, observe_database};
 pub use settings::{count_reload, note_provider_added, note_provider_removed, observe_reloads};
 pub use sources::{

@@ -1,0 +1,227 @@
+//! The emails of each client in the last 24 hours: accepted, bounced and refused.
+
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, HashSet},
+    time::Duration,
+};
+
+use serde_json::{Value, json};
+use time::OffsetDateTime;
+
+use super::{Period, STEPS, StatisticsStore, counters::Minutes, minute_of, unsigned};
+use crate::{
+    message::{ClientId, Message},
+    store::{StoreError, day::Day},
+    telemetry,
+};
+
+/// How many clients a process tells apart in a day. Without clients in the settings, callers choose their own names.
+const MAX_CLIENTS: usize = 500;
+
+/// Stands for the further ones. No client can have this name.
+const OTHER_CLIENTS: &str = "(other)";
+
+/// A client, and the reason of its refusals. The reason is empty for the other counts.
+pub(super) type ClientKey = (ClientId, &'static str);
+
+/// The emails of one client.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ClientCounts {
+    /// Messages that were stored, without duplicates.
+    pub accepted: u64,
+    /// Events of the kind `BOUNCED` about those messages, whenever they have arrived.
+    pub bounced: u64,
+    /// Emails that Postrider has refused.
+    pub refused: u64,
+}
+
+/// What one client has sent in a period.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClientActivity {
+    /// Its name; `(unknown)` for callers without a valid key, and `(other)` for clients beyond the limit.
+    pub client: String,
+    /// The counts of the whole period.
+    pub total: ClientCounts,
+    /// The counts of each interval. The last one is not over.
+    pub intervals: Vec<ClientCounts>,
+    /// The reasons of its refusals with their counts, the most frequent first.
+    pub refusals: Vec<(String, u64)>,
+}
+
+/// What all clients have sent in a period.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClientStatistics {
+    /// When the first interval began.
+    pub start: OffsetDateTime,
+    /// The length of an interval.
+    pub step: Duration,
+    /// When the counts were read.
+    pub now: OffsetDateTime,
+    /// The clients with any count, first the one with the most accepted and refused emails.
+    pub clients: Vec<ClientActivity>,
+}
+
+/// The clients that have counts of their own today.
+#[derive(Default)]
+pub(super) struct CountedClients {
+    day: Option<Day>,
+    clients: HashSet<ClientId>,
+}
+
+impl ClientCounts {
+    fn add(&mut self, other: Self) {
+        self.accepted += other.accepted;
+        self.bounced += other.bounced;
+        self.refused += other.refused;
+    }
+}
+
+impl ClientActivity {
+    /// Whether it is one client, and so a filter finds its messages.
+    pub fn is_one_client(&self) -> bool {
+        !self.client.starts_with('(')
+    }
+}
+
+impl CountedClients {
+    /// The name under which a client is counted.
+    fn name_of(&mut self, client: &ClientId, today: Day) -> ClientId {
+        if self.day.replace(today) != Some(today) {
+            self.clients.clear();
+        }
+        if self.clients.len() < MAX_CLIENTS {
+            self.clients.insert(client.clone());
+        } else if !self.clients.contains(client) {
+            return ClientId::new(OTHER_CLIENTS);
+        }
+        client.clone()
+    }
+}
+
+impl StatisticsStore {
+    /// The emails of each client in the last 1 to 24 hours. One statement.
+    pub async fn clients(&self, hours: u32) -> Result<ClientStatistics, StoreError> {
+        let now = self.database.clock.now();
+        let period = Period::new(hours, now);
+        let statement = || {
+            sqlx::query!(
+                r#"
+                select
+                    client,
+                    reason,
+                    array_agg((minute - $2) / step) as "indexes!",
+                    array_agg(accepted) as "accepted!",
+                    array_agg(bounced) as "bounced!",
+                    array_agg(refused) as "refused!"
+                from statistics_client
+                where step = $1
+                    and minute between $2 and $3
+                group by client, reason
+                "#,
+                period.step,
+                period.first,
+                period.last
+            )
+            .fetch_all(&self.database.general)
+        };
+        let mut clients: BTreeMap<String, ClientActivity> = BTreeMap::new();
+        for row in self.database.general.repeat("statistics", statement).await? {
+            let activity = clients.entry(row.client.clone()).or_insert_with(|| ClientActivity {
+                client: row.client,
+                total: ClientCounts::default(),
+                intervals: vec![ClientCounts::default(); period.intervals()],
+                refusals: Vec::new(),
+            });
+            for (position, &index) in row.indexes.iter().enumerate() {
+                let [accepted, bounced, refused] =
+                    [&row.accepted, &row.bounced, &row.refused].map(|counts| unsigned(counts[position]));
+                let counts = ClientCounts { accepted, bounced, refused };
+                activity.intervals[index as usize].add(counts);
+                activity.total.add(counts);
+            }
+            if !row.reason.is_empty() {
+                activity.refusals.push((row.reason, unsigned(row.refused.iter().sum())));
+            }
+        }
+        let mut clients: Vec<ClientActivity> = clients.into_values().collect();
+        clients.sort_by_key(|activity| Reverse(activity.total.accepted + activity.total.refused));
+        for activity in &mut clients {
+            activity.refusals.sort_by_key(|(reason, count)| (Reverse(*count), reason.clone()));
+        }
+        Ok(ClientStatistics { start: period.start(), step: period.step_duration(), now, clients })
+    }
+
+    /// Counts an email that Postrider has refused. No statement.
+    pub fn count_refusal(&self, client: &ClientId, reason: &'static str) {
+        let minute = minute_of(self.database.clock.now());
+        self.add_to_client(client, reason, minute, ClientCounts { refused: 1, ..ClientCounts::default() });
+    }
+
+    /// Counts the messages of one commit for their clients.
+    pub(super) fn count_accepted_by_client<'a>(&self, messages: impl Iterator<Item = &'a Message>) {
+        let mut groups: BTreeMap<(&ClientId, i64), u64> = BTreeMap::new();
+        for message in messages {
+            *groups.entry((&message.client, minute_of(message.accepted_at))).or_default() += 1;
+        }
+        for ((client, minute), accepted) in groups {
+            telemetry::count_accepted(client.as_str(), accepted);
+            self.add_to_client(client, "", minute, ClientCounts { accepted, ..ClientCounts::default() });
+        }
+    }
+
+    /// Counts a bounce in the minute in which its message was accepted, so that a list of that period has the message.
+    pub(in crate::store) fn count_bounce(&self, client: &ClientId, accepted_at: OffsetDateTime) {
+        telemetry::count_bounce(client.as_str());
+        self.add_to_client(client, "", minute_of(accepted_at), ClientCounts { bounced: 1, ..ClientCounts::default() });
+    }
+
+    fn add_to_client(&self, client: &ClientId, reason: &'static str, minute: i64, counts: ClientCounts) {
+        let now = self.database.clock.now();
+        let client = self.counters.clients.lock().name_of(client, Day::of(now));
+        // A request by SQL has the time of its own database, which may be ahead.
+        let minute = minute.min(minute_of(now));
+        self.counters.update(minute, |all| all.clients.entry((client, reason)).or_default().add(counts));
+    }
+}
+
+/// The rows of `statistics_client`, as `write.sql` reads them.
+pub(super) fn rows(minutes: &Minutes) -> Value {
+    let mut rows: BTreeMap<(i64, i64, &ClientKey), ClientCounts> = BTreeMap::new();
+    for (minute, all) in minutes {
+        for (key, counts) in &all.clients {
+            for step in STEPS {
+                rows.entry((step, minute / step * step, key)).or_default().add(*counts);
+            }
+        }
+    }
+    rows.into_iter().map(|((step, minute, key), counts)| row(step, minute, key, counts)).collect()
+}
+
+fn row(step: i64, minute: i64, (client, reason): &ClientKey, counts: ClientCounts) -> Value {
+    json!({
+        "step": step,
+        "minute": minute,
+        "client": client.as_str(),
+        "reason": reason,
+        "accepted": counts.accepted,
+        "bounced": counts.bounced,
+        "refused": counts.refused,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn clients_beyond_the_limit_share_one_name_until_the_next_day() {
+        let (mut counted, today) = (CountedClients::default(), Day::of(OffsetDateTime::UNIX_EPOCH));
+        let mut name_of = |name: &str, day| counted.name_of(&ClientId::new(name), day).to_string();
+        for name in (0..MAX_CLIENTS).map(|index| index.to_string()) {
+            assert_eq!(name_of(&name, today), name);
+        }
+        assert_eq!([name_of("late", today), name_of("0", today)], [OTHER_CLIENTS, "0"]);
+        assert_eq!(name_of("late", today.plus(1)), "late");
+    }
+}
