@@ -66,7 +66,7 @@ impl Fleet {
     pub async fn start(access: Access, protocol: Protocol) -> Self {
         let provider = SlowProvider::start(protocol).await;
         let setup = match protocol {
-            Protocol::Http => Setup::new().http("provider", "http://127.0.0.1/"),
+            Protocol::Http => Setup::new().http("provider", &format!("http://{}/", provider.address)),
             Protocol::Smtp => Setup::new().smtp("provider", provider.address),
         };
         // Short leases, so that messages of a killed process are soon reclaimed.
@@ -200,7 +200,8 @@ impl StoppedMember {
     }
 }
 
-/// The name by which the provider knows a process.
+/// The name by which the provider knows a process. It must not be in a setting that identifies the account, such as the
+/// URL: a message under HOLD fails if a process with another account takes it over.
 fn name(index: usize, life: usize) -> String {
     format!("process-{index}-{life}.example")
 }
@@ -208,7 +209,7 @@ fn name(index: usize, life: usize) -> String {
 async fn start(test_bed: &TestBed, index: usize, life: usize) -> Process {
     let (setup, name) = (test_bed.setup.clone(), name(index, life));
     let setup = match test_bed.protocol {
-        Protocol::Http => setup.set("providers.provider.url", format!("http://{}/{name}", test_bed.provider.address)),
+        Protocol::Http => setup.set("providers.provider.token", name),
         Protocol::Smtp => setup.set("providers.provider.hello_name", name),
     };
     Process::start_at(&test_bed.database_urls[index], &setup).await

@@ -4,10 +4,7 @@
 
 use std::{collections::BTreeSet, future::pending, net::SocketAddr, ops::RangeInclusive, time::Duration};
 
-use axum::{
-    Json, Router,
-    http::{HeaderMap, Uri},
-};
+use axum::{Json, Router, http::HeaderMap};
 use serde_json::json;
 use tokio::{
     net::TcpListener,
@@ -35,7 +32,7 @@ pub enum Protocol {
 pub struct Arrival {
     /// The message's id.
     pub message: String,
-    /// Who sent it: the path of the URL that was called, or the name in EHLO.
+    /// Who sent it: the bearer token, if there is one, or the name in EHLO.
     pub by: String,
     /// Whether it has sent the answer.
     pub is_answered: bool,
@@ -136,9 +133,10 @@ impl Recorder {
 }
 
 async fn serve_http(listener: TcpListener, recorder: Recorder) {
-    let take = async move |uri: Uri, headers: HeaderMap| {
+    let take = async move |headers: HeaderMap| {
         let message = headers["idempotency-key"].to_str().expect("a key of letters").to_owned();
-        recorder.take(message, uri.path().trim_start_matches('/').to_owned()).await;
+        let token = headers.get("authorization").and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
+        recorder.take(message, token.unwrap_or_default().to_owned()).await;
         Json(json!({ "id": "mail" }))
     };
     axum::serve(listener, passing_checks(Router::new().fallback(take))).await.expect("it serves");
