@@ -120,16 +120,18 @@ impl Demo {
     }
 
     async fn run_script(&self, system: &LocalSystem, start: Instant) -> Result<DemoReport, CommandError> {
-        let client = EmailServiceClient::connect(format!("http://{}", system.app.address())).await;
-        let client = client.map_err(|error| CommandError::Unavailable(error.to_string()))?;
-        let mut script = Script { system, client, start, report: DemoReport::default() };
+        let endpoint = Channel::from_shared(format!("http://{}", system.app.address())).map_err(CommandError::other)?;
+        let channel = endpoint.connect().await.map_err(|error| CommandError::Unavailable(error.to_string()))?;
+        let (client, operator) = (EmailServiceClient::new(channel.clone()), OperatorServiceClient::new(channel));
+        let mut script = Script { system, client, operator, start, report: DemoReport::default() };
         self.outage(&mut script).await?;
+        script.send_until_primary_has_delivered().await?;
         script.block().await?;
         script.stall().await?;
         let mut report = script.report;
         report.unsent = count_unsent(script.client, &report).await?;
         report.read_inbox(&system.inbox, start);
-        report.warning = wait_for_warning(system).await?;
+        report.warning = wait_for_warning(script.operator).await?;
         Ok(report)
     }
 
@@ -151,7 +153,7 @@ impl Demo {
 
     /// The change at the first provider before the email `index`.
     fn fault_at(&self, index: u32) -> Option<(Fault, &'static str)> {
-        let part = |teindexs: u32| self.emails * teindexs / 10;
+        let part = |tenths: u32| self.emails * tenths / 10;
         match index {
             n if n == part(3) => {
                 Some((Fault::Status { code: 503, retry_after: None }, "primary breaks: it answers 503 to everything"))
@@ -167,11 +169,32 @@ impl Demo {
 struct Script<'a> {
     system: &'a LocalSystem,
     client: EmailServiceClient<Channel>,
+    operator: OperatorServiceClient<Channel>,
     start: Instant,
     report: DemoReport,
 }
 
 impl Script<'_> {
+    /// Silence counts only against a provider that has reported a delivery. On a busy machine, the first provider may
+    /// have failed before it got its first email.
+    async fn send_until_primary_has_delivered(&mut self) -> Result<(), CommandError> {
+        let request = v1::ListMessagesRequest {
+            filter: Some(v1::MessageFilter { provider: PRIMARY.to_owned(), ..v1::MessageFilter::default() }),
+            delivery: v1::DeliveryEventKind::Delivered.into(),
+            page_size: 1,
+            ..v1::ListMessagesRequest::default()
+        };
+        let deadline = Instant::now() + LONGEST;
+        while self.operator.list_messages(request.clone()).await?.into_inner().messages.is_empty() {
+            if Instant::now() > deadline {
+                self.give_up("gave up waiting for primary to report a delivery");
+                break;
+            }
+            self.send_next(USUAL_DOMAINS).await?;
+        }
+        Ok(())
+    }
+
     /// One domain blocks the first provider. The emails that bounce are sent again by `policy.resend_blocked`.
     async fn block(&mut self) -> Result<(), CommandError> {
         // On a busy machine, events can be so late that the provider is demoted already.
@@ -299,9 +322,9 @@ async fn count_unsent(mut client: EmailServiceClient<Channel>, report: &DemoRepo
 }
 
 /// What the check of the third provider has found; `None` if it has found nothing in time.
-async fn wait_for_warning(system: &LocalSystem) -> Result<Option<v1::ProviderProblem>, CommandError> {
-    let client = OperatorServiceClient::connect(format!("http://{}", system.app.address())).await;
-    let mut client = client.map_err(|error| CommandError::Unavailable(error.to_string()))?;
+async fn wait_for_warning(
+    mut client: OperatorServiceClient<Channel>,
+) -> Result<Option<v1::ProviderProblem>, CommandError> {
     let deadline = Instant::now() + LONGEST;
     loop {
         let providers = client.list_providers(v1::ListProvidersRequest {}).await?.into_inner().providers;
