@@ -32,6 +32,9 @@ const HEADS: [&str; 12] = [
 /// The beginning of the names of `DeliveryEventKind`.
 const DELIVERY: &str = "DELIVERY_EVENT_KIND_";
 
+/// What a search compares.
+const SEARCHED_FIELDS: &str = "subjects, recipients' addresses and names, tags, document types, keys and IDs";
+
 /// The most characters of a subject in the table.
 const SUBJECT_WIDTH: usize = 60;
 
@@ -46,11 +49,11 @@ const REPLY_WIDTH: usize = 120;
 Examples:
   postrider list --status failed
   postrider list --search ada@example.org
-  postrider list --search 'invoice 4711' --since 2026-12-24
+  postrider list --search 'Ada invoice 4711' --since 2026-12-24
   postrider list --delivery bounced --since 1h
   postrider list --delivery blocked --recipient-domain outlook.com")]
 pub(super) struct List {
-    /// A part of an address, words of a subject, a key or an ID.
+    /// Words of the subject or of a recipient's address or name; or a key or an ID.
     ///
     /// Letter case does not matter. Messages with that whole address, key or ID come first.
     #[arg(long, value_name = "TEXT", value_parser = not_blank)]
@@ -90,11 +93,18 @@ impl List {
             // The heads wait for the first rows, which decide the widths.
             let is_closed =
                 (is_last || !page.messages.is_empty()) && self.print(&mut table, &page.messages)?.is_break();
+            let has_found_nothing = left == self.limit;
+            if is_last && has_found_nothing {
+                self.note_empty_search(page.searched_since)?;
+            }
             if is_last || is_closed {
                 return Ok(ExitStatus::Done);
             }
             shows_progress = left > 0 && page.searched_back_to.is_some();
             if shows_progress && self.search.is_some() && began.elapsed() > self.search_time {
+                if has_found_nothing {
+                    self.note_empty_search(None)?;
+                }
                 let back_to = time(page.searched_back_to);
                 let advice = "older partial matches need a longer --search-time, or --before";
                 return output::print_note(&format!("searched back to {back_to}: {advice}")).map(|()| ExitStatus::Done);
@@ -105,6 +115,16 @@ impl List {
         }
         output::print_note(&format!("there may be more: --limit {} is reached", self.limit))?;
         Ok(ExitStatus::Done)
+    }
+
+    /// Says what a search without a result has looked for, and where.
+    fn note_empty_search(&self, since: Option<prost_types::Timestamp>) -> Result<(), CommandError> {
+        let Some(text) = &self.search else { return Ok(()) };
+        output::print_note(&format!("found nothing for \"{text}\" in {SEARCHED_FIELDS}"))?;
+        if since.is_some() {
+            output::print_note(&format!("searched the stored messages back to {}", time(since)))?;
+        }
+        Ok(())
     }
 
     fn first_request(&self) -> Result<ListMessagesRequest, CommandError> {

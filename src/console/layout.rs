@@ -233,7 +233,7 @@ fn search_box(session: &Session, page: &Page) -> Markup {
         @if is_offered {
             form.search action="messages" role="search" {
                 input name="search" type="search" value=(page.search) aria-label="Search messages"
-                    placeholder="Address, subject or ID" autocapitalize="none" spellcheck="false";
+                    placeholder="Name, address, subject or ID" autocapitalize="none" spellcheck="false";
                 button { "Search" }
             }
         }

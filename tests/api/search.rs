@@ -164,6 +164,38 @@ async fn one_text_finds_addresses_subjects_keys_and_ids_with_and_without_indexes
 }
 
 #[tokio::test]
+async fn words_match_subjects_addresses_and_names_and_the_last_page_says_how_far_back() {
+    let service = service().await;
+    assert_eq!(page(&service, search("Ada")).await.searched_since, None);
+    let mut named = email(&[], "Your invoice 4711");
+    let content = named.email.as_mut().unwrap();
+    content.from = Some(mailbox("billing@example.com", "Accounts"));
+    content.to = vec![mailbox("countess@example.org", "Ada Lovelace")];
+    // The last name is beyond the bytes that are read first.
+    content.cc = (0..20).map(|index| mailbox(&format!("c{index}@example.org"), "Charles Babbage")).collect();
+    content.bcc = vec![mailbox("m@example.org", "Mary Somerville")];
+    let named = &*send(&service, named).await;
+    let plain = &*send(&service, email(&["ada@example.net"], "Invoice #4711")).await;
+    let cases: &[(&str, &[&str])] = &[
+        ("Ada invoice 4711", &[plain, named]),
+        ("invoice #4711", &[plain, named]),
+        ("Ada Lovelace", &[named]),
+        ("Babbage, 4711", &[named]),
+        ("somerville", &[named]),
+        ("4711 (ada@example.net)", &[plain]),
+        ("Ada invoice 4712", &[]),
+        ("Accounts", &[]),
+    ];
+    assert_finds(&service, cases).await;
+
+    let accepted = page(&service, search(named)).await.messages[0].accepted_at.unwrap();
+    let since = page(&service, search("nobody")).await.searched_since.unwrap();
+    assert_eq!(since.seconds, accepted.seconds - accepted.seconds % 86_400);
+    let filter = Some(MessageFilter { accepted_after: Some(accepted), ..Default::default() });
+    assert_eq!(page(&service, ListMessagesRequest { filter, ..search("nobody") }).await.searched_since, Some(accepted));
+}
+
+#[tokio::test]
 async fn exact_matches_come_first_and_pages_have_no_gaps_or_repeats() {
     let service = service().await;
     let mut sent = Vec::new();
@@ -279,17 +311,19 @@ async fn erasure_and_the_removal_of_content_take_the_subject_from_lists_and_sear
     let service = service().await;
     let mut sent = Vec::new();
     for address in ["ada@x.example", "bob@x.example"] {
-        sent.push(send(&service, email(&[address], "Your diagnosis")).await);
+        let mut request = email(&[], "Your diagnosis");
+        request.email.as_mut().unwrap().to = vec![mailbox(address, "Patient")];
+        sent.push(send(&service, request).await);
         round(&service, "primary", OutcomeClass::Accepted, None).await;
     }
     let (ada, bob) = (sent[0].as_str(), sent[1].as_str());
-    assert_finds(&service, &[("diagnosis", &[bob, ada])]).await;
+    assert_finds(&service, &[("diagnosis", &[bob, ada]), ("patient", &[bob, ada])]).await;
 
     let erase = EraseMessagesRequest { address: "ada@x.example".into(), ..Default::default() };
     operator(&service).await.erase_messages(erase).await.unwrap();
-    assert_finds(&service, &[("diagnosis", &[bob]), ("ada@x.example", &[]), (ada, &[ada])]).await;
+    assert_finds(&service, &[("diagnosis", &[bob]), ("patient", &[bob]), ("ada@x.example", &[]), (ada, &[ada])]).await;
     ContentPurge::new(service.database.outbox.clone(), 10).drop_sent().await.unwrap();
-    assert_finds(&service, &[("diagnosis", &[]), ("bob@x.example", &[bob])]).await;
+    assert_finds(&service, &[("diagnosis", &[]), ("patient", &[]), ("bob@x.example", &[bob])]).await;
     let listed = page(&service, ListMessagesRequest::default()).await.messages;
     assert_eq!(listed.iter().map(|message| message.subject.as_str()).collect::<Vec<_>>(), ["", ""]);
     assert!(service.database.places_of("diagnosis").await.is_empty());

@@ -73,7 +73,13 @@ async fn list_searches_and_shows_recipient_subject_and_delivery() {
     );
     program.database().execute(&bounce).await;
 
-    let output = program.run(["list", "--search", "INVOICE"]).await;
+    let output = program.run(["list", "--json", "--search", "Anna invoice #8"]).await;
+    assert_eq!(output.well(), "");
+    for text in ["found nothing for \"Anna invoice #8\" in subjects, ", "stored messages back to 20"] {
+        assert!(output.err.contains(text), "{output:?}");
+    }
+    let output = program.run(["list", "--search", "Anna INVOICE #7"]).await;
+    assert_eq!(output.err, "");
     let shown = lines(output.well());
     assert_eq!((shown.len(), shown[1][0]), (2, sent.as_str()));
     let detail = "BOUNCED (BLOCKED, temporary, cause IP) 550 IP listed";

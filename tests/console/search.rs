@@ -44,6 +44,7 @@ async fn the_list_shows_subject_recipient_and_state_and_is_narrowed_by_a_search_
         ("cause=IP".to_owned(), vec![&*other]),
         ("delivery=none&search=invoice".to_owned(), vec![]),
         ("search=INVOICE".to_owned(), vec![&*bounced, &*delivered]),
+        ("search=Ada+invoice+%237".to_owned(), vec![&*delivered]),
         ("search=ull@exam".to_owned(), vec![&*other, &*bounced]),
         (format!("search={}", short(&other)), vec![&*other]),
         ("delivery=bounced".to_owned(), vec![&*other, &*bounced]),
@@ -54,6 +55,10 @@ async fn the_list_shows_subject_recipient_and_state_and_is_narrowed_by_a_search_
     }
     let quoted = visitor.get("messages?search=%22%3E%3Cb%3E").await;
     assert!(quoted.body.contains(r#"value="&quot;&gt;&lt;b&gt;""#) && !quoted.body.contains("<b>"), "{}", quoted.body);
+    let empty = visitor.get("messages?search=Ada+Byron").await;
+    for text in ["No message matches “Ada Byron”.", "addresses and names", "IDs, back to 20", "kept for 7 days"] {
+        empty.assert(200, text);
+    }
     visitor.get(&format!("messages?search={}", "a".repeat(5_000))).await.assert(400, "Search: ");
 
     let api = with_clients(&system).await;

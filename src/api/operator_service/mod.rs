@@ -61,6 +61,7 @@ impl OperatorService for OperatorApi {
             messages: page.messages.into_iter().map(messages::summary).collect(),
             next_page_token: page.next.map(|next| messages::write_token(&request, next)).unwrap_or_default(),
             searched_back_to: page.searched_back_to.map(to_proto::timestamp),
+            searched_since: page.searched_since.map(to_proto::timestamp),
             search_applied: query.search.is_some() || request.delivery != 0,
             recipient_filter_applied: request.filter.as_ref().is_some_and(from_proto::has_recipient_filter),
         })

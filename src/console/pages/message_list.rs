@@ -13,7 +13,7 @@ use super::{
 use crate::{
     console::{error::PageError, format, forms, parameters::link, request::PageContext, session::Access},
     delivery::{DeliveryEventKind, OutcomeClass, Status},
-    store::{ListQuery, PageCursor, Summary},
+    store::{ListQuery, PageCursor, SearchText, Summary},
 };
 
 /// How long a page looks for more messages that match. The call that is running then has the rest of 2 s.
@@ -23,19 +23,28 @@ const SEARCH_TIME: Duration = Duration::from_millis(1_200);
 pub struct MessageList {
     messages: Vec<Summary>,
     next: Option<PageCursor>,
+    search: Option<SearchText>,
     searched_back_to: Option<OffsetDateTime>,
+    searched_since: Option<OffsetDateTime>,
 }
 
 impl MessageList {
     /// Finds the messages of the page that the parameter `page` names.
     pub async fn find(context: &PageContext, query: &ListQuery) -> Result<Self, PageError> {
         let (began, mut has_exact_matches) = (Instant::now(), false);
-        let mut list = Self { messages: Vec::new(), next: cursor(context)?, searched_back_to: None };
+        let mut list = Self {
+            messages: Vec::new(),
+            next: cursor(context)?,
+            search: query.search.clone(),
+            searched_back_to: None,
+            searched_since: None,
+        };
         loop {
             let wanted = PAGE_SIZE - list.messages.len();
             let part = context.operator().list_messages(query, list.next, Some(wanted)).await?;
             list.messages.extend(part.messages);
             (list.next, list.searched_back_to) = (part.next, part.searched_back_to);
+            list.searched_since = part.searched_since;
             has_exact_matches |= part.has_exact_matches;
             // Exact matches are shown as soon as all of them are found. The search for others can be continued.
             let is_answered = has_exact_matches && list.searched_back_to.is_some();
@@ -70,6 +79,8 @@ impl MessageList {
         html! {
             @if !self.messages.is_empty() {
                 (self.table(context, rows))
+            } @else if let Some(search) = &self.search {
+                (self.empty_search(context, search))
             } @else if next.is_none() {
                 p { @if given.has("page") { "No further message matches." } @else { "No message matches." } }
             }
@@ -89,6 +100,22 @@ impl MessageList {
         }
     }
 
+    /// Says what a search without a result has looked for, where, and how far back.
+    fn empty_search(&self, context: &PageContext, search: &SearchText) -> Markup {
+        let kept_for = format::duration(context.settings.retention.finished);
+        html! {
+            p {
+                @if context.parameters().has("page") { "No further message" } @else { "No message" }
+                " matches “" (search.as_str()) "”" @if self.has_next_page() { " so far" } "."
+            }
+            p {
+                "Searched subjects, recipients' addresses and names, tags, document types, keys and IDs"
+                @if let Some(since) = self.searched_since { ", back to " (format::time(since)) }
+                ". Senders and bodies are not searched. Finished messages are kept for " (kept_for) "."
+            }
+        }
+    }
+
     fn table(&self, context: &PageContext, rows: Rows) -> Markup {
         html! {
             table.messages {
@@ -98,7 +125,7 @@ impl MessageList {
                     @if context.may(Access::Inspect) { th { "Subject" } th { "To" } } @else { th { "Message" } }
                     th { "Client" } th { "Accepted" } th { "Last answer" }
                 } }
-                tbody { @for message in &self.messages { (row(context, message, rows)) } }
+                tbody { @for message in &self.messages { (row(context, message, rows, self.search.as_ref())) } }
             }
         }
     }
@@ -127,7 +154,7 @@ fn is_unfinished(message: &Summary) -> bool {
     message.status.is_some_and(|status| !status.is_finished())
 }
 
-fn row(context: &PageContext, message: &Summary, rows: Rows) -> Markup {
+fn row(context: &PageContext, message: &Summary, rows: Rows, search: Option<&SearchText>) -> Markup {
     let id = message.id.to_string();
     let due_later = message.due_at.filter(|due| *due > context.now && message.status != Some(Status::InProcess));
     html! {
@@ -145,7 +172,7 @@ fn row(context: &PageContext, message: &Summary, rows: Rows) -> Markup {
             }
             @if context.may(Access::Inspect) {
                 td data-label="Subject" { (subject(&id, message.subject.as_deref())) }
-                td data-label="To" { (recipients(context, message)) }
+                td data-label="To" { (recipients(context, message, search)) }
             } @else {
                 td data-label="Message" { (format::message_link(&id)) }
             }
@@ -174,14 +201,15 @@ fn subject(id: &str, subject: Option<&str>) -> Markup {
 }
 
 /// The recipient that was searched for, else the one whose state is shown, else the first that the list is for.
-fn recipients(context: &PageContext, message: &Summary) -> Markup {
+fn recipients(context: &PageContext, message: &Summary, search: Option<&SearchText>) -> Markup {
     let recipients = &message.recipients;
     let containing = |name: &str| {
         let wanted = context.parameters().all(name).next()?.to_lowercase();
         recipients.iter().find(|each| each.to_lowercase().contains(&wanted))
     };
     let reported = message.delivery.as_ref().and_then(|event| recipients.get(event.find_recipient(recipients)?));
-    let searched = ["address", "recipient", "search"].into_iter().find_map(containing);
+    let searched =
+        ["address", "recipient"].into_iter().find_map(containing).or_else(|| search?.find_address(recipients));
     let shown = searched.or(reported).or_else(|| containing("recipient_domain")).or(recipients.first());
     html! {
         @if let Some(shown) = shown {

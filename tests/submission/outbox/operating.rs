@@ -29,7 +29,7 @@ async fn show(system: &System, arguments: &[&str]) -> String {
 #[tokio::test]
 async fn a_submitted_email_is_found_by_its_subject_its_recipients_and_its_derived_key() {
     let system = System::start(|setup| setup).await;
-    let head = "From: billing@shop.example\r\nTo: ada@example.org\r\nMessage-ID: <1@shop.example>\r\n\
+    let head = "From: billing@shop.example\r\nTo: Lovelace <anna@example.com>\r\nMessage-ID: <1@shop.example>\r\n\
                 Date: Thu, 24 Dec 2020 18:00:00 +0000\r\n";
     let mime = format!("{head}Subject: =?UTF-8?Q?Gr=C3=BC=C3=9Fe?= from the shop\r\n\r\nHello\r\n");
     let id = system.submit(&mime, Status::SuccessSent).await.message_id;
@@ -40,6 +40,7 @@ async fn a_submitted_email_is_found_by_its_subject_its_recipients_and_its_derive
     let (titled, empty) = ((id, Some("Grüße from the shop".to_owned())), (untitled, Some(String::new())));
     for (search, expected) in [
         ("SHOP GRÜSSE", vec![titled.clone()]),
+        ("Lovelace: Grüße", vec![titled.clone()]),
         (&key.to_uppercase(), vec![titled.clone()]),
         (ENVELOPE[ENVELOPE.len() - 1], vec![empty, titled]),
         ("Hello", vec![]),

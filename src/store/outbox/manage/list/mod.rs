@@ -66,6 +66,9 @@ pub struct Page {
     pub next: Option<PageCursor>,
     /// All newer matches are on this page or an earlier one. `None` at the end, and while exact matches are listed.
     pub searched_back_to: Option<OffsetDateTime>,
+    /// At the end of a search, how far back it went: to the start of the oldest day that has messages in the filter's
+    /// statuses, or to the filter's own start. `None` if there is no such day.
+    pub searched_since: Option<OffsetDateTime>,
     /// Whether it begins with exact matches of a search.
     pub has_exact_matches: bool,
 }
@@ -131,7 +134,9 @@ impl Outbox {
                 }
             }
         }
-        Ok(page.finish(None))
+        let oldest = days.last().filter(|_| query.search.is_some()).map(|day| day.start());
+        let searched_since = oldest.map(|oldest| query.filter.accepted_after.map_or(oldest, |after| after.max(oldest)));
+        Ok(Page { searched_since, ..page.finish(None) })
     }
 
     /// Adds the matches of one day to the page. Breaks with where to continue if the page ends.
@@ -246,7 +251,13 @@ impl PageBuilder {
 
     fn finish(self, next: Option<PageCursor>) -> Page {
         let Self { messages, has_exact_matches, .. } = self;
-        Page { messages, next, searched_back_to: next.and_then(PageCursor::time), has_exact_matches }
+        Page {
+            messages,
+            next,
+            searched_back_to: next.and_then(PageCursor::time),
+            searched_since: None,
+            has_exact_matches,
+        }
     }
 
     /// Whether the page may not examine any more messages.

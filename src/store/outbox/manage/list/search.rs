@@ -26,6 +26,8 @@ pub struct SearchText {
     bare: String,
     folded: String,
     folded_bare: String,
+    /// Folded, and never empty.
+    words: Vec<String>,
     /// The number in the last digits of a message ID, and the mask of those digits.
     id_end: Option<(u128, u128)>,
 }
@@ -46,11 +48,16 @@ impl SearchText {
         if folded.trim().is_empty() {
             return Err("is empty".to_owned());
         }
-        // An address that was copied from a sentence or a list.
-        let text = if text.contains('@') { text.trim_end_matches(['.', ',', ';']) } else { text };
+        let text = if text.contains('@') { trim_address(text) } else { text };
         let inner = text.strip_suffix('>').and_then(|rest| rest.rsplit_once('<')).map(|(_, inner)| inner.trim());
         let bare = inner.or_else(|| text.strip_prefix("mailto:")).filter(|bare| !bare.is_empty()).unwrap_or(text);
-        Ok(Self { whole: whole.into(), bare: bare.into(), folded, folded_bare: fold(bare), id_end: id_end(whole) })
+        let (words, folded_bare) = (words(&folded), fold(bare));
+        Ok(Self { whole: whole.into(), bare: bare.into(), folded, folded_bare, words, id_end: id_end(whole) })
+    }
+
+    /// The text as it was written.
+    pub fn as_str(&self) -> &str {
+        &self.whole
     }
 
     /// The address, if the text is a whole one, with or without a name.
@@ -77,21 +84,52 @@ impl SearchText {
         }
     }
 
+    /// Of these addresses, the first that contains the whole text, else the first that contains one of its words.
+    pub fn find_address<'a>(&self, addresses: &'a [String]) -> Option<&'a String> {
+        let containing = |part: &String| addresses.iter().find(|address| fold_address(address).contains(part.as_str()));
+        containing(&self.folded_bare).or_else(|| self.words.iter().find_map(containing))
+    }
+
     /// Whether the message is a partial match. It may be an exact one too.
     pub(super) fn matches(&self, message: &MessageTexts) -> bool {
-        let has_words = |subject: String| self.folded.split_whitespace().all(|word| subject.contains(word));
-        message.recipients.iter().any(|recipient| self.is_part_of(recipient))
-            || message.subject.as_deref().map(fold).is_some_and(has_words)
-            || message.labels.iter().any(|label| fold(label.trim()) == self.folded)
+        let addresses: Vec<String> = message.recipients.iter().map(|address| fold_address(address)).collect();
+        let phrases: Vec<String> = message.subject.iter().chain(&message.names).map(|text| fold(text)).collect();
+        let has_word = |word: &String| addresses.iter().chain(&phrases).any(|text| text.contains(word.as_str()));
+        self.words.iter().all(has_word)
+            || addresses.iter().any(|address| address.contains(&self.folded_bare))
+            || message.labels.iter().any(|label| self.is_label(&fold(label.trim())))
             || self.id_end.is_some_and(|(end, mask)| message.id.as_u128() & mask == end)
     }
 
-    fn is_part_of(&self, address: &str) -> bool {
-        let in_unicode = |(local, domain): (&str, &str)| {
-            domain.contains("xn--")
-                && fold(&format!("{local}@{}", idna::domain_to_unicode(domain).0)).contains(&self.folded_bare)
-        };
-        fold(address).contains(&self.folded_bare) || address.rsplit_once('@').is_some_and(in_unicode)
+    /// Whether the text is this folded label, with or without punctuation around it.
+    fn is_label(&self, label: &str) -> bool {
+        label == self.folded || matches!(self.words.as_slice(), [word] if word == label)
+    }
+}
+
+/// The words of a text without the punctuation around them. "@" stays, since it says where in an address a word is. A
+/// text that has nothing but punctuation is searched for as it is.
+fn words(text: &str) -> Vec<String> {
+    let is_punctuation = |c: char| !c.is_alphanumeric() && c != '@';
+    let trimmed = text.split_whitespace().map(|word| word.trim_matches(is_punctuation));
+    let words: Vec<String> = trimmed.filter(|word| word.contains(char::is_alphanumeric)).map(str::to_owned).collect();
+    if words.is_empty() { text.split_whitespace().map(str::to_owned).collect() } else { words }
+}
+
+/// Removes the punctuation around an address that was copied from a sentence or a list.
+fn trim_address(text: &str) -> &str {
+    let text = text.trim_start_matches('(').trim_end_matches(['.', ',', ';', ':', '!', '?', ')']);
+    // An address can begin with an apostrophe, but cannot end with one.
+    text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')).unwrap_or(text)
+}
+
+/// A folded address. One with an international domain has both forms, separated by a character that no search has.
+fn fold_address(address: &str) -> String {
+    match address.rsplit_once('@') {
+        Some((local, domain)) if domain.contains("xn--") => {
+            fold(&format!("{address}\0{local}@{}", idna::domain_to_unicode(domain).0))
+        }
+        _ => fold(address),
     }
 }
 
@@ -112,4 +150,63 @@ fn id_end(text: &str) -> Option<(u128, u128)> {
         return None;
     }
     Some((u128::from_str_radix(&digits, 16).ok()?, u128::MAX >> (128 - 4 * digits.len())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn search(text: &str) -> SearchText {
+        SearchText::read(text).unwrap()
+    }
+
+    #[test]
+    fn each_word_may_match_the_subject_an_address_or_a_name() {
+        let message = MessageTexts {
+            id: uuid::Uuid::nil(),
+            recipients: vec!["countess@example.org".into(), "jo@xn--bcher-kva.example".into()],
+            names: vec!["Ada Lovelace".into(), "Zoë O'Neill".into()],
+            labels: vec!["order-77".into(), "#rush".into()],
+            subject: Some("Your invoice 4711 (100%)".into()),
+        };
+        for (text, is_found) in [
+            ("Ada invoice 4711", true),
+            ("Lovelace, Ada", true),
+            ("invoice #4711", true),
+            ("„Ada“ – invoice: 4711?", true),
+            ("ZOË o'neill", true),
+            ("4711 (countess@example.org)", true),
+            ("invoice @bücher.example", true),
+            ("Somebody <countess@example.org>", true),
+            ("(order-77)", true),
+            ("#rush", true),
+            ("%", true),
+            ("Ada invoice 4712", false),
+            ("Ada Byron", false),
+            ("47-11", false),
+            ("LovelaceZoë", false),
+            ("examplejo", false),
+            ("count@", false),
+            ("#", false),
+            ("- -", false),
+        ] {
+            assert_eq!(search(text).matches(&message), is_found, "{text}");
+        }
+    }
+
+    #[test]
+    fn an_address_is_recognized_within_the_punctuation_of_a_sentence() {
+        for text in ["ada@example.org?", "(ada@example.org).", "'ada@example.org'", "(Ada <ada@example.org>)"] {
+            assert_eq!(search(text).address().unwrap().as_str(), "ada@example.org", "{text}");
+        }
+        assert_eq!(search("'t.hart@example.org").address().unwrap().as_str(), "'t.hart@example.org");
+    }
+
+    #[test]
+    fn the_address_that_was_searched_for_is_found_among_several() {
+        let addresses = ["bob@example.org".to_owned(), "ada@example.org".to_owned()];
+        for (text, expected) in [("Bob <ADA@example.org>", Some(1)), ("invoice, Ada", Some(1)), ("invoice", None)] {
+            assert_eq!(search(text).find_address(&addresses), expected.map(|index| &addresses[index]), "{text}");
+        }
+    }
 }

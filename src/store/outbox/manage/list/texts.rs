@@ -1,4 +1,6 @@
-//! Reads the subjects of messages from the beginning of their content, and the other texts that a search compares.
+//! Reads the texts that a search compares. The subject and the recipients' names are at the beginning of the content.
+
+use std::ops::RangeInclusive;
 
 use prost::encoding::{WireType, decode_key, decode_varint};
 use uuid::Uuid;
@@ -12,10 +14,18 @@ const FIRST_HEAD: i32 = 384;
 const SUBJECT: u32 = 6;
 const HEAD_LENGTH: u32 = 14;
 
+/// The fields `to`, `cc` and `bcc` of `stored::Content`.
+const RECIPIENTS: RangeInclusive<u32> = 2..=4;
+
+/// The field `name` of `stored::Mailbox`.
+const NAME: u32 = 2;
+
 /// No `Debug`: it has addresses and a subject.
 pub(super) struct MessageTexts {
     pub id: Uuid,
     pub recipients: Vec<String>,
+    /// The display names of those recipients that have one.
+    pub names: Vec<String>,
     /// Its tags, document type, idempotency key and correlation ID.
     pub labels: Vec<String>,
     /// `None` if the content is gone.
@@ -53,11 +63,18 @@ pub(super) async fn read(begun: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec
         ids.clear();
         for row in rows {
             let is_whole = i32::try_from(row.head.len()).is_ok_and(|read| read < length);
-            match subject_in(&row.head) {
+            let mut names = Vec::new();
+            match read_head(&row.head, &mut names) {
                 None if !is_whole => ids.push(row.id),
                 subject => {
                     let subject = (!row.head.is_empty()).then(|| subject.unwrap_or_default());
-                    texts.push(MessageTexts { id: row.id, recipients: row.recipients, labels: row.labels, subject });
+                    texts.push(MessageTexts {
+                        id: row.id,
+                        recipients: row.recipients,
+                        names,
+                        labels: row.labels,
+                        subject,
+                    });
                 }
             }
         }
@@ -66,19 +83,40 @@ pub(super) async fn read(begun: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec
     Ok(texts)
 }
 
-/// The subject in the beginning of encoded content; `None` if that is too short to tell. An empty subject is not
-/// encoded, so a later field means that there is none.
-fn subject_in(mut head: &[u8]) -> Option<String> {
+/// Adds the recipients' names in the beginning of encoded content to `names`, and returns the subject; `None` if the
+/// beginning is too short to tell. An empty subject is not encoded, so a later field means that there is none.
+fn read_head(mut head: &[u8], names: &mut Vec<String>) -> Option<String> {
     loop {
         let (field, wire_type) = decode_key(&mut head).ok()?;
         if wire_type != WireType::LengthDelimited || (field > SUBJECT && field != HEAD_LENGTH) {
             return Some(String::new());
         }
-        let length = usize::try_from(decode_varint(&mut head).ok()?).ok()?;
-        let (value, rest) = head.split_at_checked(length)?;
+        let value = take_value(&mut head)?;
         if field == SUBJECT {
             return Some(String::from_utf8_lossy(value).into_owned());
         }
-        head = rest;
+        if RECIPIENTS.contains(&field) {
+            names.extend(name_in(value));
+        }
     }
+}
+
+/// The display name in an encoded mailbox, whose fields are all texts.
+fn name_in(mut mailbox: &[u8]) -> Option<String> {
+    while !mailbox.is_empty() {
+        let (field, _) = decode_key(&mut mailbox).ok()?;
+        let value = take_value(&mut mailbox)?;
+        if field == NAME {
+            return Some(String::from_utf8_lossy(value).into_owned());
+        }
+    }
+    None
+}
+
+/// Takes a length and that many bytes from the beginning.
+fn take_value<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
+    let length = usize::try_from(decode_varint(bytes).ok()?).ok()?;
+    let (value, rest) = bytes.split_at_checked(length)?;
+    *bytes = rest;
+    Some(value)
 }
