@@ -147,7 +147,7 @@ Let the first provider fail, send again, and let it recover:
   curl -X POST {inbox}faults/{PRIMARY}/none
 
 With the fault stall or blocked:*@example.org, it accepts emails and does not deliver them. Send to four different
-addresses, and it is demoted within seconds.
+addresses, and it is demoted within seconds. A stall counts only if it has delivered an email before.
 
 "#,
         submission = system.app.submission_addresses().plain.map(|smtp| smtp.to_string()).unwrap_or_default(),
