@@ -31,24 +31,24 @@
 //! | [`eml`] | reads emails of RFC 5322: .eml files and submitted emails, with their repairs and their conversion to fields | policy, message |
 //! | [`provider_health`] | the health of providers, shared between processes, and the division of account limits | delivery |
 //! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | eml, message, delivery |
-//! | [`content_store`] | the object store for the bodies of emails: encryption, uploads, reads, its check | provider, delivery, message |
+//! | [`content_store`] | the object store for the bodies of emails: encryption, uploads, reads, its check | provider, delivery, message, problem |
 //! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | content_store, message, delivery, provider_health, problem |
 //! | [`suppression_csv`] | the suppression list as CSV | provider, delivery, message |
 //! | [`chain`] | failover between providers, circuit breakers, rate and concurrency limits | provider, eml, delivery, message, provider_health |
 //! | [`checks`] | checks providers and sends test emails, regularly and on request; reports the results | store, chain, provider, policy, delivery, message, provider_health |
-//! | [`dispatcher`] | the claim loop, sending, settling, leases, draining | store, chain, provider, policy, delivery, message, provider_health |
+//! | [`dispatcher`] | the claim loop, sending, settling, leases, draining | store, chain, provider, policy, delivery, message, provider_health, problem |
 //! | [`webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, provider, delivery, message |
 //! | [`clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
 //! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message, problem |
 //! | [`status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, delivery, message, provider_health |
-//! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | |
+//! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | problem |
 //! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule | net, checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health, problem |
 //! | [`contract`] | conversion between protobuf and domain types; requests as JSON | status, intake, store, policy, delivery, message, provider_health, problem |
 //! | [`readiness`] | what the readiness of a process depends on, and its problems in words | |
 //! | [`refusal`] | why a request to send is refused: the reasons and messages that all ways in share | operator, net, intake, clients, policy, message |
 //! | [`api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | refusal, operator, status, contract, readiness, net, intake, clients, provider, suppression_csv, store, policy, delivery, message, provider_health, problem |
 //! | [`submission`] | the SMTP server: sessions, logins, limits, replies | refusal, net, intake, clients, policy, message |
-//! | [`sql_intake`] | accepts emails that callers send by a SQL function in their own databases | contract, intake, store, message |
+//! | [`sql_intake`] | accepts emails that callers send by a SQL function in their own databases | contract, intake, store, message, problem |
 //! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | operator, net, status, clients, policy, readiness, store, provider_health, delivery, message, problem |
 //! | [`web`] | the HTTP port for metrics, health checks and the console | net, readiness, console, problem |
 //! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery |

@@ -33,6 +33,8 @@ named_enum! {
         CertificateExpiring = "CERTIFICATE_EXPIRING",
         /// A process could not reload its settings.
         ReloadFailed = "RELOAD_FAILED",
+        /// Many calls that send emails fail, although the database works.
+        CallsFailing = "CALLS_FAILING",
         /// No email is being sent.
         NothingSent = "NOTHING_SENT",
         /// A provider accepts emails and does not deliver them, so it comes after the others.

@@ -29,6 +29,7 @@ use crate::{
     clients::ClientDirectory,
     config::{self, Reloadable},
     net::AnswerMemory,
+    problem::ProblemSources,
     proto,
     proto::v1::{email_service_server::EmailServiceServer, operator_service_server::OperatorServiceServer},
 };
@@ -52,6 +53,7 @@ pub struct Api {
     /// `None` in a process without the API.
     email: Option<EmailApi>,
     readiness: GrpcHealth,
+    problems: ProblemSources,
 }
 
 impl Api {
@@ -59,12 +61,21 @@ impl Api {
     pub fn new(context: ApiContext) -> Self {
         let watchers = StatusPoller::new(context.store.outbox.clone(), context.max_watchers);
         let event_streams = EventStreams::new(context.store.events.clone(), context.max_watchers);
-        Self { email: Some(EmailApi { context, watchers, event_streams }), readiness: GrpcHealth::new(true) }
+        Self {
+            email: Some(EmailApi { context, watchers, event_streams }),
+            readiness: GrpcHealth::new(true),
+            problems: ProblemSources::default(),
+        }
     }
 
     /// Creates a server that only answers health checks, for a process without the API.
     pub fn of_health() -> Self {
-        Self { email: None, readiness: GrpcHealth::new(false) }
+        Self { email: None, readiness: GrpcHealth::new(false), problems: ProblemSources::default() }
+    }
+
+    /// Makes the server report a certificate that expires.
+    pub fn with_problem_sources(self, problems: ProblemSources) -> Self {
+        Self { problems, ..self }
     }
 
     /// Sets the answers of `grpc.health.v1`.
@@ -84,18 +95,24 @@ impl Api {
         clients: Reloadable<ClientDirectory>,
         shutdown: impl Future<Output = ()>,
     ) -> Result<(), ServeError> {
-        let Self { email, readiness } = self;
+        let Self { email, readiness, problems } = self;
         let server = &settings.server;
         let stopping = CancellationToken::new();
-        let listener = Listener::new(listener, server, stopping.clone())?;
+        let listener = Listener::new(listener, server, &problems, stopping.clone())?;
         let memory = email.as_ref().map(|email| email.context.memory.clone());
         let translator = Arc::new(Translator::new(clients.clone(), server.max_request_bytes, memory));
         let refusals = email.as_ref().map(|email| email.context.intake.refusals().clone()).unwrap_or_default();
+        let calls = email.as_ref().map(|email| email.context.intake.calls().clone()).unwrap_or_default();
         let service = ServiceBuilder::new()
             // Outermost, where an answer has the form in which it is sent.
             .map_response(hold_memory)
             // Outside the following layers, so that it sees their refusals.
-            .layer_fn(|inner| RecordRefusals { inner, clients: clients.clone(), log: refusals.clone() })
+            .layer_fn(|inner| RecordRefusals {
+                inner,
+                clients: clients.clone(),
+                log: refusals.clone(),
+                calls: calls.clone(),
+            })
             // Outside the remaining layers, so that they see only gRPC.
             .layer_fn(|inner| Connect { inner, translator: translator.clone() })
             // Outside the checks, so that spans include refused calls and passed deadlines.

@@ -13,6 +13,7 @@ use super::{
     cluster::{ClusterMember, ProviderSync},
     faults::Faults,
     maintenance::Maintenance,
+    problem_sources::{Sweeps, UnexplainedCalls},
     providers,
     readiness::{self, DatabaseMonitor, ReadinessInputs},
     reloadable::ReloadableParts,
@@ -24,7 +25,7 @@ use crate::{
     config::{Role, Settings},
     content_store::ContentStore,
     delivery::RetryPolicy,
-    dispatcher::{Dispatcher, ExpressPath, ExpressReceiver, Trials},
+    dispatcher::{Dispatcher, ExpressPath, ExpressReceiver, Trials, UnreadContent},
     intake::Intake,
     net::MemoryBudget,
     operator::Operator,
@@ -147,8 +148,10 @@ impl<'a> Cell<'a> {
             longest_wait: self.settings.retry.longest_wait,
             suppresses_refusals: self.settings.suppression.refusals.unwrap_or(self.settings.events.listen.is_some()),
             notifier: self.notifier.clone(),
+            unread: UnreadContent::default(),
             fault: self.claiming.clone(),
         };
+        self.problems.add(Arc::new(dispatcher.unread.clone()));
         (Some(express), while_it_runs(dispatcher.run(receiver, stop.clone()), watching).boxed())
     }
 
@@ -176,6 +179,7 @@ impl<'a> Cell<'a> {
         telemetry::observe_content_store(move || observed.as_ref().map(|store| store.is_up()));
         let (Some(store), is_ready) = (store, self.content_store_ready.clone()) else { return async {}.boxed() };
         store.check_and_report(&is_ready).await;
+        self.problems.add(store.clone());
         async move { store.watch(is_ready).await }.boxed()
     }
 
@@ -200,6 +204,8 @@ impl<'a> Cell<'a> {
     }
 
     pub(super) fn maintenance(&self) -> Maintenance {
+        let sweeps = Arc::new(Sweeps::new(self.store.outbox.clone()));
+        self.problems.add(sweeps.clone());
         Maintenance {
             outbox: self.store.outbox.clone(),
             event_log: self.store.events.clone(),
@@ -214,6 +220,7 @@ impl<'a> Cell<'a> {
             partitions: watch::Sender::new(PartitionStatus { is_enough: true, ahead: u32::MAX }),
             partition_missing: Arc::default(),
             faults: Faults::default(),
+            sweeps,
         }
     }
 
@@ -252,6 +259,13 @@ impl<'a> Cell<'a> {
         (self.has(Role::Api) || self.has(Role::Maintain)).then(intake)
     }
 
+    /// Reports it if many calls to this intake fail.
+    pub(super) fn watch_calls(&self, intake: Option<&Intake>, readiness: &ReadinessInputs) {
+        let Some(calls) = intake.map(|intake| intake.calls().clone()) else { return };
+        let content_store = self.store.outbox.content_store().cloned();
+        self.problems.add(Arc::new(UnexplainedCalls { calls, readiness: readiness.clone(), content_store }));
+    }
+
     /// Reads the sources of the SQL intake until `stop`, if this process has the API.
     pub(super) fn sql_intake(
         &self,
@@ -262,7 +276,9 @@ impl<'a> Cell<'a> {
             return Ok(stop.clone().cancelled_owned().boxed());
         };
         let positions = &self.store.intake_positions;
-        Ok(Readers::new(self.settings, intake, positions, self.source_warning.clone(), stop.clone())?.run().boxed())
+        let readers = Readers::new(self.settings, intake, positions, self.source_warning.clone(), stop.clone())?;
+        self.problems.add(readers.problem_source());
+        Ok(readers.run().boxed())
     }
 
     /// What the gRPC services and the console need.

@@ -6,13 +6,14 @@
 
 use std::{sync::Arc, time::Duration};
 
+use futures_util::TryFutureExt as _;
 use time::OffsetDateTime;
 use tokio::{
     sync::{Notify, watch},
     time::timeout,
 };
 
-use super::faults::Faults;
+use super::{faults::Faults, problem_sources::Sweeps};
 use crate::{
     config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings},
     operator::{Operator, resending_clients},
@@ -65,6 +66,7 @@ pub(super) struct Maintenance {
     pub(super) partition_missing: Arc<Notify>,
     /// The failures that have been logged.
     pub(super) faults: Faults,
+    pub(super) sweeps: Arc<Sweeps>,
 }
 
 impl Maintenance {
@@ -220,7 +222,8 @@ impl Maintenance {
             self.log_failure("remove old entries of the audit log", audit_log.run_once()).await;
             self.log_failure("remove old requests to test a provider", self.checks.remove_abandoned_requests()).await;
             self.log_failure("remove old demotions", self.event_log.remove_old_demotions()).await;
-            let Some(removed) = self.log_failure("remove old messages", retention.run_once()).await else {
+            let remove = retention.run_once().inspect_err(|error| self.sweeps.note_failed(error));
+            let Some(removed) = self.log_failure("remove old messages", remove).await else {
                 continue;
             };
             self.gauges.set_days_postponed(removed.days_postponed);
@@ -235,9 +238,19 @@ impl Maintenance {
                 tracing::info!(messages = removed.finished, "messages past their retention were removed");
             }
             self.log_failure("remove old delivery events", events.run_once()).await;
-            if let Some(objects @ 1..) = self.log_failure("sweep the content store", retention.sweep()).await {
-                tracing::info!(objects, "objects that no message needs were deleted from the content store");
-            }
+            self.sweep(&mut retention).await;
+        }
+    }
+
+    async fn sweep(&self, retention: &mut RetentionJob) {
+        let sweep = retention.sweep().inspect_err(|error| self.sweeps.note_failed(error));
+        let Some(objects) = self.log_failure("sweep the content store", sweep).await else { return };
+        match retention.copy_warning() {
+            Some(warning) => self.sweeps.note_missed(warning.to_owned()),
+            None => self.sweeps.note_swept(),
+        }
+        if objects > 0 {
+            tracing::info!(objects, "objects that no message needs were deleted from the content store");
         }
     }
 

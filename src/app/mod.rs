@@ -11,6 +11,7 @@ mod connections;
 mod event_listener;
 mod faults;
 mod maintenance;
+mod problem_sources;
 mod providers;
 mod readiness;
 mod reloadable;
@@ -179,6 +180,7 @@ impl App {
         let mut inputs = cell.readiness(&monitor, &maintenance);
         readiness::observe_database(inputs.clone());
         let intake = cell.intake(express);
+        cell.watch_calls(intake.as_ref(), &inputs);
         let sql_intake = cell.sql_intake(intake.as_ref(), &stop)?;
         let context = intake.clone().map(|intake| cell.api_context(intake));
         let maintenance = maintenance.run(context.as_ref().map(|context| context.operator.clone())).boxed();
@@ -189,7 +191,7 @@ impl App {
             lifecycle.set_console(Console::new(&cell.parts.settings, context.operator));
         }
         let submission = serve_submission(ports, context.as_ref(), &cell, stop.clone())?;
-        let api = context.map_or_else(Api::of_health, Api::new);
+        let api = context.map_or_else(Api::of_health, Api::new).with_problem_sources(cell.problems.clone());
         lifecycle.set_running(inputs.current());
         let readiness = readiness::report(inputs, api.readiness(), lifecycle.clone());
         let watching = async { tokio::join!(monitor.run(), readiness, watching_content, revocations) };

@@ -32,16 +32,23 @@ const KEEPS_VERSIONS: &str = "the bucket has versions, so deleting frees no spac
 /// What one check leaves to the next.
 #[derive(Default)]
 pub(super) struct CheckState {
-    has_failed: AtomicBool,
+    /// The first step that has failed.
+    failed_step: Mutex<Option<CheckStep>>,
     has_warned_of_versions: AtomicBool,
     /// The object that was not deleted. The next check overwrites it, so that failing checks do not fill the bucket.
     left_behind: Mutex<Option<Path>>,
 }
 
+impl CheckState {
+    pub(super) fn failed_step(&self) -> Option<CheckStep> {
+        self.failed_step.lock().clone()
+    }
+}
+
 impl ContentStore {
     /// Whether the last check has passed, and nothing is suspended.
     pub fn is_up(&self) -> bool {
-        !self.checks.has_failed.load(Relaxed) && !self.health.is_suspended()
+        self.checks.failed_step.lock().is_none() && !self.health.is_suspended()
     }
 
     /// Lists the folder. If content is written to the store, also writes, reads and deletes a small object. Suspends
@@ -61,7 +68,7 @@ impl ContentStore {
             let failure = if unanswered.is_some() { unanswered } else { self.check_writing(&mut steps).await.err() };
             self.health.set_write_suspension(failure);
         }
-        self.checks.has_failed.store(steps.iter().any(|step| step.result == StepResult::Failed), Relaxed);
+        *self.checks.failed_step.lock() = steps.iter().find(|step| step.result == StepResult::Failed).cloned();
         steps
     }
 

@@ -119,8 +119,13 @@ impl Health {
         }
     }
 
+    /// Why uploads or reads are suspended.
+    pub(super) fn suspension(&self) -> Option<RequestError> {
+        self.check_writes().and_then(|()| self.reads.lock().check()).err()
+    }
+
     pub(super) fn is_suspended(&self) -> bool {
-        self.check_writes().is_err() || self.reads.lock().suspension.is_some()
+        self.suspension().is_some()
     }
 
     pub(super) fn needs_check(&self) -> bool {

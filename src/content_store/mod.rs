@@ -5,12 +5,14 @@
 //! `PREFIX/OUTBOX/YYYYMMDD/UUID`, with the day of the ids of its messages.
 //!
 //! `bucket.rs` makes the requests, `uploads.rs` collects parts into objects, `health.rs` suspends requests while they
-//! fail, `check.rs` checks the store, and `marks.rs` shows which databases use the folder.
+//! fail, `check.rs` checks the store, `problems.rs` reports failures, and `marks.rs` shows which databases use the
+//! folder.
 
 mod bucket;
 mod check;
 mod health;
 mod marks;
+mod problems;
 mod uploads;
 
 use std::{
@@ -37,6 +39,7 @@ use bucket::Bucket;
 use check::CheckState;
 use health::Health;
 pub(crate) use marks::Mark;
+use problems::Failures;
 use uploads::UploadQueue;
 
 const DAY_FOLDER: &[BorrowedFormatItem<'_>] = format_description!("[year][month][day]");
@@ -54,6 +57,7 @@ pub struct ContentStore {
     uploads: UploadQueue,
     health: Health,
     checks: CheckState,
+    failures: Failures,
 }
 
 /// Why a request to the store has failed. The text has no secret.
@@ -139,6 +143,7 @@ impl ContentStore {
             uploads: UploadQueue::new(settings.concurrency),
             health: Health::default(),
             checks: CheckState::default(),
+            failures: Failures::default(),
             settings: settings.clone(),
         }))
     }
@@ -162,6 +167,7 @@ impl ContentStore {
     pub(crate) fn note_not_uploaded(&self, error: RequestError) -> Result<(), RequestError> {
         let is_refused = self.settings.when_unavailable == WhenUnavailable::Refuse;
         telemetry::count_content_missed(if is_refused { "refused" } else { "kept_in_database" });
+        self.failures.note_upload(&error, self.clock.now());
         if is_refused { Err(error) } else { Ok(()) }
     }
 

@@ -17,6 +17,7 @@ mod send;
 mod settler;
 mod suppression;
 mod trials;
+mod unread_content;
 
 use std::{sync::Arc, time::Duration};
 
@@ -43,6 +44,7 @@ use self::{
 pub use self::{
     express::{Delivery, ExpressPath, ExpressReceiver, ExpressSlot},
     trials::Trials,
+    unread_content::UnreadContent,
 };
 
 /// The minimum time allowed for writing the last outcomes, even if the drain limit is shorter.
@@ -72,6 +74,8 @@ pub struct Dispatcher {
     pub suppresses_refusals: bool,
     /// Notifies the dispatcher of accepted messages, so that it need not poll for them.
     pub notifier: Notifier,
+    /// Where messages whose bodies cannot be read are noted.
+    pub unread: UnreadContent,
     /// The error that prevents claiming, while there is one.
     pub fault: watch::Sender<Option<StoreError>>,
 }
@@ -99,6 +103,7 @@ impl Dispatcher {
             suppressions: self.suppressions.clone(),
             statistics: self.statistics.clone(),
             trials: Arc::new(self.trials.clone()),
+            unread: self.unread.clone(),
             chains: self.chains.clone(),
             policies: self.policies.clone(),
             retry: self.retry.clone(),

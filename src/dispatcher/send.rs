@@ -15,6 +15,7 @@ use super::{
     leases::{Leases, RenewalGuard},
     settler::{SendTiming, SettlerHandle},
     trials::Trials,
+    unread_content::UnreadContent,
 };
 use crate::{
     chain::{Chain, Chains, Offer, Reservation},
@@ -34,6 +35,7 @@ pub(super) struct Sender {
     pub(super) suppressions: SuppressionList,
     pub(super) statistics: StatisticsStore,
     pub(super) trials: Arc<Trials>,
+    pub(super) unread: UnreadContent,
     pub(super) chains: Reloadable<Chains>,
     pub(super) policies: Reloadable<Policies>,
     pub(super) retry: RetryPolicy,
@@ -314,6 +316,9 @@ impl Sender {
                 return self.fail(claimed, Status::FailedNotRetryable, open).await;
             }
         };
+        if matches!(error, StoreError::ContentMissing(_) | StoreError::ContentStoreUnavailable(_)) {
+            self.unread.note(message_id, postponement, error.to_string(), self.outbox.clock().now());
+        }
         self.settler.postpone(claimed.lease, claimed.lane, postponement).await;
     }
 

@@ -7,6 +7,7 @@
 //! client itself, and records each refusal in [`Intake::refusals`]. `copy.rs` accepts stored messages again.
 
 mod assigned;
+mod call_results;
 mod commit_queue;
 mod copy;
 mod fingerprint;
@@ -34,6 +35,7 @@ use crate::{
     telemetry,
 };
 pub use assigned::RefusalCode;
+pub use call_results::{CallResults, OpenCall};
 use commit_queue::IdOrigin;
 pub use commit_queue::{CommitQueue, Receipt};
 pub(crate) use copy::{CopyOptions, CopyRecipients, NotThrough, copy_key};
@@ -58,6 +60,7 @@ pub struct Intake {
     queue: CommitQueue,
     notifier: Notifier,
     refusals: RefusalLog,
+    calls: CallResults,
     longest_wait: time::Duration,
 }
 
@@ -143,6 +146,7 @@ impl Intake {
             queue: CommitQueue::new(outbox.clone(), settings.server.waiting_bytes, express, notifier.clone()),
             notifier,
             refusals: RefusalLog::default().with_statistics(outbox.statistics().clone()),
+            calls: CallResults::default(),
             longest_wait: settings.retry.longest_wait.try_into().unwrap_or(time::Duration::MAX),
             outbox,
         }
@@ -182,6 +186,11 @@ impl Intake {
     /// The emails that this process has refused.
     pub fn refusals(&self) -> &RefusalLog {
         &self.refusals
+    }
+
+    /// How the calls to this process have ended. Each server counts its own.
+    pub fn calls(&self) -> &CallResults {
+        &self.calls
     }
 
     /// Fails if a reload has removed the client since it was authenticated. It must not get the general policy instead.

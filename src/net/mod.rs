@@ -2,6 +2,7 @@
 //! closing of unauthenticated connections, the memory of requests and answers, HTTP/1.1, and the wire format of SMTP.
 
 mod answer;
+mod certificate_expiry;
 mod http;
 mod listener;
 mod memory;

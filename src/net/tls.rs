@@ -12,6 +12,7 @@ use rustls::{
     sign::SingleCertAndKey,
 };
 use sha2::{Digest as _, Sha256};
+use time::OffsetDateTime;
 use tokio::{
     io::{AsyncRead, AsyncWrite},
     sync::watch,
@@ -21,7 +22,11 @@ use tokio::{
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
 use webpki::EndEntityCert;
 
-use crate::config::{CertificateError, ServerTls, read_authorities, read_identity};
+use super::certificate_expiry::Expiry;
+use crate::{
+    config::{CertificateError, ServerTls, read_authorities, read_identity},
+    problem::{Problem, ProblemSource},
+};
 
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::api::connections::tls";
@@ -34,7 +39,13 @@ pub(crate) struct Tls {
     protocols: Protocols,
     /// The hash of the files when they were first read.
     first: Contents,
-    present: watch::Sender<Arc<ServerConfig>>,
+    present: watch::Sender<Loaded>,
+}
+
+/// What was read from the files.
+struct Loaded {
+    config: Arc<ServerConfig>,
+    expiry: Option<Expiry>,
 }
 
 /// The protocols that are offered by ALPN, the preferred one first.
@@ -49,7 +60,7 @@ impl Tls {
         // Hashed before they are read, so that a change in between is detected later.
         let first = hash_files(settings);
         let Some(present) = configure(settings, protocols)? else { return Ok(None) };
-        Ok(Some(Self { settings: settings.clone(), protocols, first, present: watch::Sender::new(Arc::new(present)) }))
+        Ok(Some(Self { settings: settings.clone(), protocols, first, present: watch::Sender::new(present) }))
     }
 
     /// Does the TLS handshake. Also returns the names in the client's certificate, or `None` if it has presented none.
@@ -57,7 +68,7 @@ impl Tls {
         &self,
         stream: S,
     ) -> io::Result<(TlsStream<S>, Option<Vec<String>>)> {
-        let present = self.present.borrow().clone();
+        let present = self.present.borrow().config.clone();
         let stream = TlsAcceptor::from(present).accept(stream).await?;
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let names = certificate.map(|certificate| match EndEntityCert::try_from(certificate) {
@@ -88,7 +99,7 @@ impl Tls {
     fn renew(&self) {
         match configure(&self.settings, self.protocols) {
             Ok(Some(new)) => {
-                self.present.send_replace(Arc::new(new));
+                self.present.send_replace(new);
                 tracing::info!(target: LOG_TARGET, "the changed certificates were loaded; new connections use them");
             }
             Ok(None) => {}
@@ -103,6 +114,13 @@ impl Tls {
     }
 }
 
+/// It goes by the certificates in use: a renewed file that cannot be loaded does not end the problem.
+impl ProblemSource for Tls {
+    fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
+        self.present.borrow().expiry.and_then(|expiry| expiry.problem(now)).into_iter().collect()
+    }
+}
+
 fn hash_files(settings: &ServerTls) -> Contents {
     let ServerTls { certificate_file, key_file, client_ca_file, .. } = settings;
     let mut all = Sha256::new();
@@ -112,7 +130,7 @@ fn hash_files(settings: &ServerTls) -> Contents {
     Some(all.finalize().into())
 }
 
-fn configure(settings: &ServerTls, protocols: Protocols) -> Result<Option<ServerConfig>, CertificateError> {
+fn configure(settings: &ServerTls, protocols: Protocols) -> Result<Option<Loaded>, CertificateError> {
     let Some((certificate, key)) = settings.identity() else { return Ok(None) };
     let provider = Arc::new(ring::default_provider());
     let builder = ServerConfig::builder_with_provider(provider.clone())
@@ -127,11 +145,13 @@ fn configure(settings: &ServerTls, protocols: Protocols) -> Result<Option<Server
             builder.with_client_cert_verifier(verifier.build().map_err(|_| CertificateError::NoCertificate)?)
         }
     };
-    let mut config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(read_identity(certificate, key)?)));
+    let identity = read_identity(certificate, key)?;
+    let expiry = Expiry::of(&identity.cert);
+    let mut config = builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(identity)));
     config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
     // A resumed session presents no certificate, so one that has expired since would be accepted. Connections are few
     // and long, so resumption would save little.
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
-    Ok(Some(config))
+    Ok(Some(Loaded { config: Arc::new(config), expiry }))
 }

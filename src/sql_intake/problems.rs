@@ -1,12 +1,14 @@
-//! What can be wrong with a source, and how log, metrics and health checks report it.
+//! What can be wrong with a source, and how log, metrics, health checks and the list of problems report it.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::Mutex;
+use time::OffsetDateTime;
 use tokio::sync::watch;
 
 use crate::{
     intake,
+    problem::{self, ProblemCode, ProblemSource, ProblemSubject, Severity},
     store::StoreError,
     telemetry::{self, SourceGauges},
 };
@@ -81,13 +83,47 @@ impl Reason {
         }
     }
 
+    /// It is critical if requests wait or are missing.
+    fn severity(self) -> Severity {
+        if matches!(self, Self::SlotBehind | Self::SlotUnused) { Severity::Warning } else { Severity::Critical }
+    }
+
+    /// The entry of a source in the list of problems.
+    fn listed(self, source: &str) -> problem::Problem {
+        let resume = format!("Run `postrider intake resume {source}`, which says since when requests may be missing.");
+        let install = format!("Run `postrider intake install {source}`.");
+        let (fault, next_step) = match self {
+            Self::SlotLost => ("has lost its replication slot", resume.as_str()),
+            Self::SlotAdvanced => ("has a replication slot that others have replaced or advanced", resume.as_str()),
+            Self::SlotStuck => ("has a log that Postgres cannot decode", resume.as_str()),
+            Self::SlotTaken => ("has a replication slot that another program reads", "Stop that program."),
+            Self::SlotMissing => ("has no replication slot", resume.as_str()),
+            Self::NotInstalled => ("is not installed for its reader", install.as_str()),
+            Self::Unreadable => ("cannot be read, so its emails wait", "Check its server, its URL and the grants."),
+            Self::NotAccepted => ("has emails that the outbox does not take", "Check the database of Postrider."),
+            Self::SlotBehind => {
+                ("retains too much write-ahead log", "Watch its disk, and look for a long transaction.")
+            }
+            Self::SlotUnused => ("has an unused replication slot, which fills its disk", "Drop the slot."),
+            Self::Backlog => (
+                "has emails that have waited too long",
+                "Look for a session that locks rows of its table, or add a process with the role api.",
+            ),
+        };
+        let summary = format!("Source {source} of the SQL intake {fault}");
+        problem::Problem {
+            subject: ProblemSubject { name: Some(source.to_owned()), ..ProblemSubject::default() },
+            ..problem::Problem::new(ProblemCode::SqlIntakeFailing, self.severity(), summary, next_step)
+        }
+    }
+
     pub fn with(self, detail: impl ToString) -> Problem {
         Problem { reason: self, detail: detail.to_string() }
     }
 }
 
 /// A problem of a source. The detail holds no part of a request.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Problem {
     pub reason: Reason,
     pub detail: String,
@@ -132,7 +168,9 @@ pub(super) struct SourceHealth {
 
 #[derive(Default)]
 struct Reported {
-    reasons: BTreeMap<Reporter, Vec<Reason>>,
+    problems: BTreeMap<Reporter, Vec<Problem>>,
+    /// Since when the list has had a problem of this source.
+    listed_since: Option<OffsetDateTime>,
     oldest_seconds: u64,
     retained_bytes: u64,
 }
@@ -153,8 +191,8 @@ impl SourceHealth {
         for Problem { reason, detail } in problems.iter().filter(|problem| !reported.has(problem.reason)) {
             tracing::error!(source, reason = reason.as_str(), detail, "SQL intake: {}", reason.describe());
         }
-        let before = reported.reasons.insert(reporter, problems.iter().map(|problem| problem.reason).collect());
-        for reason in before.into_iter().flatten().filter(|reason| !reported.has(*reason)) {
+        let before = reported.problems.insert(reporter, problems.to_vec());
+        for Problem { reason, .. } in before.into_iter().flatten().filter(|problem| !reported.has(problem.reason)) {
             tracing::info!(source, reason = reason.as_str(), "SQL intake: a problem has ended");
         }
         let worst = sources.values().flat_map(Reported::reasons).min().map(Reason::describe);
@@ -168,9 +206,24 @@ impl SourceHealth {
     }
 }
 
+impl ProblemSource for SourceHealth {
+    fn problems(&self, now: OffsetDateTime) -> Vec<problem::Problem> {
+        self.sources.lock().iter_mut().filter_map(|(source, reported)| reported.listed(source, now)).collect()
+    }
+}
+
 impl Reported {
+    /// The most serious problem. The others usually follow from it.
+    fn listed(&mut self, source: &str, now: OffsetDateTime) -> Option<problem::Problem> {
+        let worst = self.problems.values().flatten().min_by_key(|problem| (problem.reason.severity(), problem.reason));
+        self.listed_since = worst.map(|_| self.listed_since.unwrap_or(now));
+        let Problem { reason, detail } = worst?;
+        let detail = format!("{}: {detail}.", reason.as_str());
+        Some(problem::Problem { detail, since: self.listed_since, ..reason.listed(source) })
+    }
+
     fn reasons(&self) -> impl Iterator<Item = Reason> {
-        self.reasons.values().flatten().copied()
+        self.problems.values().flatten().map(|problem| problem.reason)
     }
 
     fn has(&self, reason: Reason) -> bool {
@@ -183,6 +236,40 @@ impl Reported {
             problems: Reason::ALL.map(|reason| (reason.as_str(), self.has(reason))).to_vec(),
             oldest_seconds: self.oldest_seconds,
             retained_bytes: self.retained_bytes,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_source_is_listed_with_its_most_serious_problem_until_the_last_one_ends() {
+        let health = SourceHealth { sources: Arc::default(), warning: watch::Sender::new(None) };
+        let at = |second| OffsetDateTime::from_unix_timestamp(second).unwrap();
+        let listed = |second| {
+            let problems = health.problems(at(second)).into_iter();
+            problems.map(|problem| (problem.severity, problem.detail, problem.since)).collect::<Vec<_>>()
+        };
+        health.report("other", Reporter::Monitor, &[]);
+        health.report("shop", Reporter::Monitor, &[Reason::SlotBehind.with("9 bytes")]);
+        assert_eq!(listed(1), [(Severity::Warning, "SLOT_BEHIND: 9 bytes.".to_owned(), Some(at(1)))]);
+        health.report("shop", Reporter::Table, &[Reason::Backlog.with("old")]);
+        assert_eq!(listed(2), [(Severity::Critical, "BACKLOG: old.".to_owned(), Some(at(1)))]);
+        assert_eq!(health.problems(at(2))[0].key(), "SQL_INTAKE_FAILING name=shop");
+        health.report("shop", Reporter::Table, &[]);
+        health.report("shop", Reporter::Monitor, &[]);
+        assert_eq!(listed(3), []);
+    }
+
+    #[test]
+    fn a_reason_is_critical_if_a_critical_alerting_rule_names_it() {
+        let rules = include_str!("../../deploy/prometheus/alerts.yml").split("- alert: ");
+        let critical: Vec<&str> = rules.filter(|rule| rule.contains("severity: critical")).collect();
+        for reason in Reason::ALL {
+            let names_it = |rule: &&str| rule.contains("postrider_source_problem") && rule.contains(reason.as_str());
+            assert_eq!(reason.severity() == Severity::Critical, critical.iter().any(names_it), "{reason:?}");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Starts and stops the readers and the monitors of all sources.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use tokio::{sync::watch, task::JoinSet};
 use tokio_util::sync::CancellationToken;
@@ -12,6 +12,7 @@ use crate::{
     config::{IntakeReader, Settings},
     intake::Intake,
     message::ClientId,
+    problem::ProblemSource,
     store::IntakePositions,
     telemetry,
 };
@@ -22,6 +23,7 @@ const STOP_LIMIT: Duration = Duration::from_secs(2);
 /// The readers of all sources in the settings.
 pub struct Readers {
     sources: Vec<ReaderContext>,
+    health: SourceHealth,
     stop: CancellationToken,
 }
 
@@ -45,7 +47,12 @@ impl Readers {
             sources.push(ReaderContext { source, acceptor, positions, stop, health });
             telemetry::count_unsigned_requests(name, 0);
         }
-        Ok(Self { sources, stop })
+        Ok(Self { sources, health, stop })
+    }
+
+    /// Reports the most serious problem of each source.
+    pub fn problem_source(&self) -> Arc<dyn ProblemSource> {
+        Arc::new(self.health.clone())
     }
 
     /// Reads until the stop, or until a reader panics.

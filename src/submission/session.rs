@@ -194,6 +194,9 @@ impl Session {
             tracing::debug!(%from, code = refused.code(), reason = refused.reason, "an SMTP client was refused");
         }
         telemetry::count_submission_reply(refused.code(), refused.reason, 1);
+        if refused.is_servers_error() || refused.reason == reason::OVERLOADED {
+            self.server.intake.calls().count_failed();
+        }
         if self.refuses_an_email(refused) {
             self.has_refusal = true;
             let client = self.identity.client(&self.server.clients.get());
@@ -372,6 +375,7 @@ impl Session {
         record_answer(&span, &answer);
         let id = answer?;
         reply::count_accepted();
+        self.server.intake.calls().count_answered();
         self.stream.reply(format_args!("250 2.0.0 Ok: queued as {id}"));
         Ok(())
     }

@@ -23,6 +23,7 @@ use self::{
 use crate::{
     config::{self, CertificateError},
     net::{Accepted, Connections, Protocol, Tls},
+    problem::ProblemSources,
 };
 
 /// The names of the protocols in ALPN.
@@ -42,20 +43,24 @@ struct ApiPort<S> {
 
 /// Sets up and serves each accepted connection.
 struct Handshake {
-    tls: Option<Tls>,
+    tls: Option<Arc<Tls>>,
     settings: config::Server,
     stopping: CancellationToken,
 }
 
 impl Listener {
-    /// Accepts connections until `stopping` is cancelled.
+    /// Accepts connections until `stopping` is cancelled. Its certificate is added to `problems`; SMTP serves the same.
     pub(super) fn new(
         socket: TcpListener,
         settings: &config::Server,
+        problems: &ProblemSources,
         stopping: CancellationToken,
     ) -> Result<Self, CertificateError> {
-        let handshake =
-            Handshake { tls: Tls::new(&settings.tls, &[HTTP2, HTTP1])?, settings: settings.clone(), stopping };
+        let tls = Tls::new(&settings.tls, &[HTTP2, HTTP1])?.map(Arc::new);
+        if let Some(tls) = &tls {
+            problems.add(tls.clone());
+        }
+        let handshake = Handshake { tls, settings: settings.clone(), stopping };
         Ok(Self { socket, handshake: Arc::new(handshake) })
     }
 

@@ -14,11 +14,12 @@ use http::{Extensions, Request, Response};
 use tonic::{Code, Status};
 use tower::Service;
 
+use super::span::is_servers_error;
 use crate::{
     api::{connections::connection::Peer, context::client_id, errors},
     clients::{ClientDirectory, Credential},
     config::Reloadable,
-    intake::{Protocol, RefusalLog},
+    intake::{CallResults, Protocol, RefusalLog},
     message::ClientId,
 };
 
@@ -30,6 +31,8 @@ pub(in crate::api) struct RecordRefusals<S> {
     pub(in crate::api) inner: S,
     pub(in crate::api) clients: Reloadable<ClientDirectory>,
     pub(in crate::api) log: RefusalLog,
+    /// Counts all these calls, also those that succeed or are canceled.
+    pub(in crate::api) calls: CallResults,
 }
 
 /// Says that a call only asks for a check, so its error is no lost email.
@@ -69,10 +72,14 @@ where
         let from = caller_ip(request.extensions());
         let validate_only = ValidateOnly::default();
         request.extensions_mut().insert(validate_only.clone());
-        let answer = self.inner.call(request);
+        let (call, answer) = (self.calls.begin(), self.inner.call(request));
         Either::Right(Box::pin(async move {
             let response = answer.await?;
-            if let Some((protocol, status)) = error_of(&response)
+            let error = error_of(&response);
+            if error.as_ref().is_none_or(|(_, status)| !is_servers_error(status)) {
+                call.set_answered();
+            }
+            if let Some((protocol, status)) = error
                 && !validate_only.0.load(Relaxed)
             {
                 log.record(client.as_ref(), from, protocol, errors::reason_of(&status), status.message());

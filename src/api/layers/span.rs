@@ -79,7 +79,7 @@ fn record_status<C>(span: &Span, timer: CallTimer, response: &Response<C>) {
 /// Whether a call counts as a server error. OpenTelemetry's semantic conventions for gRPC count only faults of the
 /// server. They leave out RESOURCE_EXHAUSTED, since often a client has reached its own limit; if the server is
 /// overloaded, it is counted here.
-fn is_servers_error(status: &Status) -> bool {
+pub(super) fn is_servers_error(status: &Status) -> bool {
     match status.code() {
         Code::Unknown
         | Code::DeadlineExceeded

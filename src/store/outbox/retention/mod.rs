@@ -37,7 +37,7 @@ pub struct RetentionJob {
     /// What was logged, so that it is logged once.
     postponed: BTreeSet<Day>,
     held_up: BTreeSet<Day>,
-    has_warned_of_copy: bool,
+    copy_warning: Option<&'static str>,
     oldest: Option<Day>,
     /// The time that the last run went by.
     ran_at: Option<OffsetDateTime>,
@@ -76,8 +76,8 @@ impl Outbox {
 impl RetentionJob {
     /// A job with these settings.
     pub fn new(outbox: Outbox, settings: config::Retention) -> Self {
-        let (ended, swept, postponed, held_up, has_warned_of_copy, oldest) = Default::default();
-        Self { outbox, settings, ended, swept, postponed, held_up, has_warned_of_copy, oldest, ran_at: None }
+        let (ended, swept, postponed, held_up, copy_warning, oldest) = Default::default();
+        Self { outbox, settings, ended, swept, postponed, held_up, copy_warning, oldest, ran_at: None }
     }
 
     /// Removes what is past retention by the database's time. Days that others use are left to the next run.

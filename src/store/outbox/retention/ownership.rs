@@ -50,12 +50,17 @@ impl RetentionJob {
             );
             return Ok(false);
         }
-        self.has_warned_of_copy = false;
+        self.copy_warning = None;
         Ok(folder.was_unowned || folder.has_waited)
     }
 
-    fn warn_of_copy(&mut self, warning: &str) {
-        if !std::mem::replace(&mut self.has_warned_of_copy, true) {
+    /// Why the last sweep has deleted nothing, if this database is a copy or has one.
+    pub fn copy_warning(&self) -> Option<&'static str> {
+        self.copy_warning
+    }
+
+    fn warn_of_copy(&mut self, warning: &'static str) {
+        if self.copy_warning.replace(warning).is_none() {
             tracing::warn!(target: LOG_TARGET, "{warning}");
         }
     }

@@ -1,0 +1,66 @@
+//! Reports a store that fails its check, or whose requests fail.
+
+use parking_lot::Mutex;
+use time::{Duration, OffsetDateTime};
+
+use super::{ContentStore, RequestError};
+use crate::{
+    config::WhenUnavailable,
+    problem::{Problem, ProblemCode, ProblemSource, Severity},
+};
+
+/// How long a failed upload counts. A store may pass its checks while large uploads fail.
+const UPLOAD_COUNTS_FOR: Duration = Duration::MINUTE;
+
+const NEXT_STEP: &str =
+    "Run `postrider check-config --connect` on the machine of a process, and repair what it reports.";
+
+/// What has failed lately.
+#[derive(Default)]
+pub(super) struct Failures {
+    /// When an upload last failed, and why.
+    upload: Mutex<Option<(OffsetDateTime, RequestError)>>,
+    /// When the present problem was first seen.
+    since: Mutex<Option<OffsetDateTime>>,
+}
+
+impl Failures {
+    pub(super) fn note_upload(&self, error: &RequestError, now: OffsetDateTime) {
+        *self.upload.lock() = Some((now, error.clone()));
+    }
+
+    fn recent_upload(&self, now: OffsetDateTime) -> Option<RequestError> {
+        self.upload.lock().clone().filter(|(at, _)| now - *at < UPLOAD_COUNTS_FOR).map(|(_, error)| error)
+    }
+}
+
+impl ContentStore {
+    /// Whether emails whose bodies belong in the store are refused at present.
+    pub(crate) fn refuses_emails(&self) -> bool {
+        self.settings.when_unavailable == WhenUnavailable::Refuse && self.check_uploads().is_err()
+    }
+
+    fn failure(&self, now: OffsetDateTime) -> Option<String> {
+        if let Some(step) = self.checks.failed_step() {
+            return Some(format!("Its check failed at {}: {}.", step.name, step.detail));
+        }
+        let error = self.health.suspension().or_else(|| self.failures.recent_upload(now))?;
+        Some(format!("A request failed: {error}."))
+    }
+}
+
+impl ProblemSource for ContentStore {
+    fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
+        let Some(detail) = self.failure(now) else {
+            *self.failures.since.lock() = None;
+            return Vec::new();
+        };
+        let (severity, summary) = if self.refuses_emails() {
+            (Severity::Critical, "The content store fails, so emails are refused")
+        } else {
+            (Severity::Warning, "The content store fails")
+        };
+        let since = Some(*self.failures.since.lock().get_or_insert(now));
+        vec![Problem { detail, since, ..Problem::new(ProblemCode::ContentStoreFailing, severity, summary, NEXT_STEP) }]
+    }
+}

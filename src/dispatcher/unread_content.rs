@@ -1,0 +1,126 @@
+//! Reports messages that are postponed because their bodies cannot be read from the content store.
+
+use std::{collections::HashMap, sync::Arc, time::Duration};
+
+use parking_lot::Mutex;
+use time::OffsetDateTime;
+
+use super::content_wait::Postponement;
+use crate::{
+    message::MessageId,
+    problem::{Problem, ProblemCode, ProblemSource, Severity},
+    store::ContentFault,
+};
+
+/// How long after its next try a message counts as waiting. A read that fails again may take that long.
+const GRACE: Duration = Duration::from_secs(30);
+
+/// With this many waiting messages, the problem is critical even if other objects can be read.
+const MANY_MESSAGES: usize = 10;
+
+const NEXT_STEP: &str = "Run `postrider check-config --connect`. If the store works, give every process the same \
+                         `content_store` settings, or restore the object.";
+
+/// The messages that this process has postponed lately. Clones share them.
+#[derive(Clone, Default)]
+pub struct UnreadContent(Arc<Mutex<Option<Waiting>>>);
+
+struct Waiting {
+    since: OffsetDateTime,
+    /// Until when each message counts. There are at most [`MANY_MESSAGES`]: those that count longest.
+    messages: HashMap<MessageId, OffsetDateTime>,
+    /// The last message, with its error.
+    last: (MessageId, String),
+    /// Whether that message was not read because all reads are suspended.
+    is_suspended: bool,
+}
+
+impl UnreadContent {
+    pub(super) fn note(&self, id: MessageId, postponement: Postponement, error: String, now: OffsetDateTime) {
+        let is_suspended = postponement.fault == ContentFault::StoreUnavailable;
+        // While reads are suspended, a probe tries one of the messages every second.
+        let next_try = if is_suspended { now } else { now + postponement.delay };
+        let mut waiting = self.0.lock();
+        let (since, mut messages) = waiting.take().map_or((now, HashMap::new()), |old| (old.since, old.messages));
+        messages.insert(id, next_try + GRACE);
+        if messages.len() > MANY_MESSAGES
+            && let Some((&first_to_end, _)) = messages.iter().min_by_key(|(_, until)| **until)
+        {
+            messages.remove(&first_to_end);
+        }
+        *waiting = Some(Waiting { since, messages, last: (id, error), is_suspended });
+    }
+}
+
+impl ProblemSource for UnreadContent {
+    fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
+        let mut waiting = self.0.lock();
+        if let Some(waiting) = waiting.as_mut() {
+            waiting.messages.retain(|_, until| *until > now);
+        }
+        waiting.take_if(|waiting| waiting.messages.is_empty());
+        waiting.iter().map(Waiting::problem).collect()
+    }
+}
+
+impl Waiting {
+    /// It has the key of the store's own problem, so that one cause makes one entry.
+    fn problem(&self) -> Problem {
+        let is_critical = self.is_suspended || self.messages.len() >= MANY_MESSAGES;
+        let severity = if is_critical { Severity::Critical } else { Severity::Warning };
+        let summary = "Emails wait because their bodies cannot be read from the content store";
+        let (id, error) = &self.last;
+        Problem {
+            since: Some(self.since),
+            detail: format!("The last error: {error}."),
+            example: Some(*id),
+            ..Problem::new(ProblemCode::ContentStoreFailing, severity, summary, NEXT_STEP)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use time::macros::datetime;
+
+    use super::*;
+
+    const MINUTE: Duration = Duration::from_secs(60);
+    const MISSING: Postponement = Postponement { fault: ContentFault::Missing, delay: MINUTE };
+
+    fn at(second: u64) -> OffsetDateTime {
+        datetime!(2026-12-01 12:00 UTC) + Duration::from_secs(second)
+    }
+
+    fn severity(unread: &UnreadContent, second: u64) -> Option<Severity> {
+        unread.problems(at(second)).first().map(|problem| problem.severity)
+    }
+
+    #[test]
+    fn one_missing_body_is_a_warning_for_as_long_as_it_is_tried() {
+        let (unread, id) = (UnreadContent::default(), MessageId::new_at(at(0)));
+        for minute in 0..20 {
+            unread.note(id, MISSING, "missing".to_owned(), at(minute * 60));
+            let problems = unread.problems(at(minute * 60 + 61));
+            assert_eq!((problems[0].severity, problems[0].since), (Severity::Warning, Some(at(0))));
+        }
+        assert_eq!(severity(&unread, 21 * 60), None);
+    }
+
+    #[test]
+    fn many_missing_bodies_are_critical_and_take_bounded_memory() {
+        let unread = UnreadContent::default();
+        for second in 0..50 {
+            unread.note(MessageId::new_at(at(second)), MISSING, "missing".to_owned(), at(second));
+        }
+        assert_eq!(unread.0.lock().as_ref().unwrap().messages.len(), MANY_MESSAGES);
+        assert_eq!(severity(&unread, 120), Some(Severity::Critical));
+    }
+
+    #[test]
+    fn suspended_reads_are_critical_until_the_probes_stop_failing() {
+        let unread = UnreadContent::default();
+        unread.note(MessageId::new_at(at(0)), Postponement::after_read(None, MINUTE), "down".to_owned(), at(0));
+        assert_eq!([29, 30].map(|second| severity(&unread, second)), [Some(Severity::Critical), None]);
+    }
+}

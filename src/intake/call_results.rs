@@ -1,0 +1,191 @@
+//! Counts the calls that send emails, and reports it if many of them fail by a fault of this process.
+//!
+//! Callers retry these calls, so a few failures, or a short burst of them, are no problem.
+
+use std::{
+    collections::VecDeque,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+};
+
+use parking_lot::Mutex;
+use time::{Duration, OffsetDateTime};
+
+use crate::problem::{Problem, ProblemCode, ProblemSource, Severity};
+
+/// It is a problem if in this time …
+const WINDOW: Duration = Duration::minutes(2);
+/// … more than this percentage of the calls have failed, …
+const FAILURE_PERCENT: u64 = 5;
+/// … they are at least this many, …
+const MIN_FAILURES: u64 = 3;
+/// … and the first and the last of them are at least this far apart.
+const MIN_SPAN: Duration = Duration::seconds(30);
+
+const NEXT_STEP: &str = "Look for `an email was refused` in the log. Usually the database is slow, or callers send \
+                         faster than it can store.";
+
+/// The results of the calls to one process, by gRPC, HTTP and SMTP. Clones share them.
+#[derive(Clone, Default)]
+pub struct CallResults(Arc<Counts>);
+
+/// A call that counts as failed unless it is answered: most callers cancel at their deadline.
+pub struct OpenCall {
+    results: CallResults,
+    is_answered: bool,
+}
+
+#[derive(Default)]
+struct Counts {
+    /// The calls since the last sample.
+    answered: AtomicU64,
+    failed: AtomicU64,
+    window: Mutex<Window>,
+}
+
+#[derive(Default)]
+struct Window {
+    /// At most one for each second, the oldest first.
+    samples: VecDeque<Sample>,
+    /// When the present problem began.
+    since: Option<OffsetDateTime>,
+}
+
+struct Sample {
+    at: OffsetDateTime,
+    answered: u64,
+    failed: u64,
+}
+
+impl CallResults {
+    /// Counts a call that was accepted, or refused by a fault of its caller.
+    pub fn count_answered(&self) {
+        self.0.answered.fetch_add(1, Relaxed);
+    }
+
+    /// Counts a call that has failed by a fault of the server.
+    pub fn count_failed(&self) {
+        self.0.failed.fetch_add(1, Relaxed);
+    }
+
+    /// Counts a call when the result is dropped.
+    pub fn begin(&self) -> OpenCall {
+        OpenCall { results: self.clone(), is_answered: false }
+    }
+
+    /// Forgets the calls so far, because another problem explains their failures.
+    pub fn clear(&self) {
+        self.0.answered.store(0, Relaxed);
+        self.0.failed.store(0, Relaxed);
+        *self.0.window.lock() = Window::default();
+    }
+}
+
+impl OpenCall {
+    /// Counts it as [answered](CallResults::count_answered).
+    pub fn set_answered(mut self) {
+        self.is_answered = true;
+    }
+}
+
+impl Drop for OpenCall {
+    fn drop(&mut self) {
+        if self.is_answered { self.results.count_answered() } else { self.results.count_failed() }
+    }
+}
+
+impl ProblemSource for CallResults {
+    fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
+        let Counts { answered, failed, window } = &*self.0;
+        let mut window = window.lock();
+        window.add(Sample { at: now, answered: answered.swap(0, Relaxed), failed: failed.swap(0, Relaxed) });
+        let problem = window.problem();
+        window.since = problem.as_ref().and_then(|problem| problem.since);
+        problem.into_iter().collect()
+    }
+}
+
+impl Window {
+    fn add(&mut self, sample: Sample) {
+        self.samples.retain(|old| sample.at - old.at < WINDOW);
+        if let Some(last) = self.samples.back_mut().filter(|last| sample.at - last.at < Duration::SECOND) {
+            last.answered += sample.answered;
+            last.failed += sample.failed;
+        } else {
+            self.samples.push_back(sample);
+        }
+    }
+
+    fn problem(&self) -> Option<Problem> {
+        let first = self.samples.iter().find(|sample| sample.failed > 0)?.at;
+        let last = self.samples.iter().rfind(|sample| sample.failed > 0)?.at;
+        let failed: u64 = self.samples.iter().map(|sample| sample.failed).sum();
+        let all = failed + self.samples.iter().map(|sample| sample.answered).sum::<u64>();
+        if failed < MIN_FAILURES || failed * 100 <= all * FAILURE_PERCENT || last - first < MIN_SPAN {
+            return None;
+        }
+        let (summary, minutes) = ("Many calls that send emails fail, and have to be retried", WINDOW.whole_minutes());
+        Some(Problem {
+            since: self.since.or(Some(first)),
+            detail: format!("{failed} of {all} calls to one process failed or timed out in {minutes} minutes."),
+            ..Problem::new(ProblemCode::CallsFailing, Severity::Critical, summary, NEXT_STEP)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use time::macros::datetime;
+
+    use super::*;
+
+    fn at(second: i64) -> OffsetDateTime {
+        datetime!(2026-12-01 12:00 UTC) + Duration::seconds(second)
+    }
+
+    /// How many calls are answered in a second, and how many fail.
+    type Traffic = fn(i64) -> (u64, u64);
+
+    /// The first and the last second of ten minutes in which there is a problem.
+    fn problem_seconds(traffic: Traffic) -> Option<(i64, i64)> {
+        let (results, mut seconds) = (CallResults::default(), Vec::new());
+        for second in 0..600 {
+            let (answered, failed) = traffic(second);
+            (0..answered).for_each(|_| results.begin().set_answered());
+            (0..failed).for_each(|_| drop(results.begin()));
+            if let Some(problem) = results.problems(at(second)).first() {
+                assert_eq!(problem.since, Some(at(0)));
+                seconds.push(second);
+            }
+        }
+        seconds.first().copied().zip(seconds.last().copied())
+    }
+
+    #[test]
+    fn calls_must_fail_often_and_for_a_while() {
+        let cases: [(&str, Traffic, _); 6] = [
+            ("one in twenty", |_| (19, 1), None),
+            ("one in ten", |_| (9, 1), Some((30, 599))),
+            ("a short burst", |second| (1, if second < 20 { 100 } else { 0 }), None),
+            ("two on a quiet day", |second| (0, u64::from(second == 0 || second == 60)), None),
+            ("all of a few", |second| (0, u64::from(second % 20 == 0)), Some((40, 599))),
+            ("all for a minute", |second| if second < 60 { (0, 5) } else { (5, 0) }, Some((30, 148))),
+        ];
+        for (name, traffic, expected) in cases {
+            assert_eq!(problem_seconds(traffic), expected, "{name}");
+        }
+    }
+
+    #[test]
+    fn failures_that_were_cleared_do_not_count() {
+        let results = CallResults::default();
+        for second in [0, 20, 40] {
+            results.count_failed();
+            assert_eq!(results.problems(at(second)).len(), usize::from(second == 40));
+        }
+        results.clear();
+        assert_eq!(results.problems(at(41)), []);
+    }
+}
