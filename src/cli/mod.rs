@@ -16,6 +16,7 @@ mod input_files;
 mod messages;
 mod operator;
 mod output;
+mod overview_clients;
 mod proto;
 mod providers;
 mod resend;

@@ -9,6 +9,7 @@ use super::{
     CommandError, ExitStatus,
     connection::{ConnectionOptions, OperatorClient},
     output::{Format, cell, table},
+    overview_clients::{clients_json, clients_text},
     providers::{demotion_json, demotions_table, time_to_second},
     send::PriorityWord,
     status::{or_null, strip, time, word},
@@ -129,13 +130,16 @@ fn whole_seconds(duration: Duration) -> String {
     humantime::format_duration(Duration::from_secs(duration.as_secs().max(1))).to_string()
 }
 
-/// Show the messages by status, the deliveries of 7 days, and demoted providers.
+/// Show the messages by status, the emails of each client, and the deliveries.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
   postrider overview
-  postrider overview --output json")]
+  postrider overview --hours 1 --output json")]
 pub(super) struct Overview {
+    /// Count the emails of each client for this many hours, from 1 to 24.
+    #[arg(long, default_value_t = 24, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=24))]
+    hours: u32,
     #[command(flatten)]
     format: Format,
     #[command(flatten)]
@@ -145,7 +149,8 @@ pub(super) struct Overview {
 impl Overview {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect_as_operator().await?;
-        let overview = client.get_overview(self.service.request(GetOverviewRequest {})).await?.into_inner();
+        let request = GetOverviewRequest { hours: self.hours };
+        let overview = client.get_overview(self.service.request(request)).await?.into_inner();
         self.format.print(&overview_json(&overview), &overview_text(&overview))?;
         Ok(ExitStatus::Done)
     }
@@ -166,7 +171,13 @@ fn overview_json(overview: &GetOverviewResponse) -> Value {
     let (counts, oldest): (Map<String, Value>, Map<String, Value>) = (counts.collect(), oldest.collect());
     let deliveries = overview.deliveries.as_ref().map(deliveries_json);
     let demotions: Value = overview.demotions.iter().map(demotion_json).collect();
-    json!({ "messages": counts, "oldest_due_seconds": oldest, "deliveries": deliveries, "demotions": demotions })
+    json!({
+        "messages": counts,
+        "oldest_due_seconds": oldest,
+        "deliveries": deliveries,
+        "emails": overview.clients.as_ref().map(clients_json),
+        "demotions": demotions,
+    })
 }
 
 fn kind(count: &DeliveryCount) -> &'static str {
@@ -215,6 +226,8 @@ fn overview_text(overview: &GetOverviewResponse) -> String {
     let oldest = overview.oldest_due.iter().map(|one| [oldest_priority(one).to_owned(), due(one)]);
     let mut parts = vec![table(["STATUS", "MESSAGES"], counts), table(["PRIORITY", "OLDEST DUE FOR"], oldest)];
     parts.extend(overview.deliveries.as_ref().map(deliveries_text));
+    let events_are_set_up = overview.deliveries.as_ref().is_some_and(|deliveries| deliveries.events_are_set_up);
+    parts.extend(overview.clients.as_ref().map(|clients| clients_text(clients, events_are_set_up)));
     parts.extend(demotions_table(overview.demotions.iter()));
     parts.join("\n")
 }

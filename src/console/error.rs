@@ -87,7 +87,8 @@ fn database_page(process: ProcessState) -> Page {
     let body = html! {
         @if is_known {
             p.notice.bad {
-                "Since " (format::time(process.database_since)) " UTC, this process cannot accept or send email."
+                "Since " (format::time(process.database_since)) " " (format::zone())
+                ", this process cannot accept or send email."
             }
         }
         p { "Messages that were accepted before are sent when the database works again." }

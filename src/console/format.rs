@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use maud::{Markup, html};
-use time::{OffsetDateTime, format_description::well_known::Rfc3339, macros::format_description};
+use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc3339, macros::format_description};
 
 use super::parameters::link;
 use crate::delivery::{DeliveryEventKind, Status};
@@ -120,12 +120,18 @@ pub(super) fn age(time: OffsetDateTime, now: OffsetDateTime) -> String {
     duration(Duration::from_secs((now - time).whole_seconds().unsigned_abs().max(1)))
 }
 
-/// Date and time, to the second.
+/// Date and time, to the second. The script shows it in the browser's zone.
 pub(super) fn time(time: OffsetDateTime) -> Markup {
     html! { time datetime=[time.truncate_to_millisecond().format(&Rfc3339).ok()] { (time_text(time)) } }
 }
 
+/// The name of the zone that the page shows times in.
+pub(super) fn zone() -> Markup {
+    html! { span data-zone { "UTC" } }
+}
+
 fn time_text(time: OffsetDateTime) -> String {
+    let time = time.checked_to_offset(UtcOffset::UTC).unwrap_or(time);
     time.format(format_description!("[year]-[month]-[day] [hour]:[minute]:[second]")).unwrap_or_default()
 }
 
@@ -138,6 +144,17 @@ pub(super) fn plain_times(text: &str) -> String {
             .map_or_else(|_| part.to_owned(), |time| part.replace(word, &time_text(time)))
     };
     text.split_inclusive(separators).map(rewrite).collect()
+}
+
+/// A text of the API, with its RFC 3339 times shown like all others.
+pub(super) fn with_times(text: &str) -> Markup {
+    let separators = [' ', ',', ';'];
+    html! {
+        @for part in text.split_inclusive(separators) {
+            @let word = part.trim_end_matches(separators).trim_end_matches('.');
+            @if let Ok(at) = OffsetDateTime::parse(word, &Rfc3339) { (time(at)) (&part[word.len()..]) } @else { (part) }
+        }
+    }
 }
 
 /// Date and time, and how far that is from now.
@@ -177,8 +194,10 @@ mod tests {
 
     #[test]
     fn times_in_a_text_are_rewritten() {
-        let text = plain_times("open until 2026-12-01T12:00:01Z; round 2 at 2026-12-01T13:00:00Z.");
-        assert_eq!(text, "open until 2026-12-01 12:00:01; round 2 at 2026-12-01 13:00:00.");
+        let text = with_times("<open> until 2026-12-01T12:00:01Z; round 2 at 2026-12-01T14:00:00+01:00.");
+        let first = r#"<time datetime="2026-12-01T12:00:01Z">2026-12-01 12:00:01</time>"#;
+        let second = r#"<time datetime="2026-12-01T14:00:00+01:00">2026-12-01 13:00:00</time>"#;
+        assert_eq!(text.into_string(), format!("&lt;open&gt; until {first}; round 2 at {second}."));
     }
 
     #[test]

@@ -69,7 +69,10 @@ pub(super) fn asset(path: &str) -> Option<Response> {
         "/console/style.css" => {
             ("text/css; charset=utf-8", concat!(include_str!("assets/style.css"), include_str!("assets/charts.css")))
         }
-        "/console/script.js" => ("text/javascript; charset=utf-8", include_str!("assets/script.js")),
+        "/console/script.js" => (
+            "text/javascript; charset=utf-8",
+            concat!(include_str!("assets/times.js"), include_str!("assets/script.js")),
+        ),
         "/console/icon.svg" => ("image/svg+xml", include_str!("assets/icon.svg")),
         _ => return None,
     };

@@ -24,7 +24,7 @@ use crate::{net::AnswerMemory, telemetry::version};
 
 /// The links of the navigation: text, who sees it, and the pages that belong to it. It leads to the first one.
 const NAVIGATION: [(&str, Access, &[&str]); 6] = [
-    ("Overview", Access::Monitor, &["", "webhooks", "retry-webhooks"]),
+    ("Overview", Access::Monitor, &["", "clients", "webhooks", "retry-webhooks"]),
     (
         "Messages",
         Access::Monitor,
@@ -215,7 +215,7 @@ impl Layout {
     fn footer(&self, page: &Page) -> Markup {
         html! {
             footer.heading {
-                span { "As of " span #updated data-live { (format::time(self.now)) } ". All times are UTC." }
+                span { "As of " span #updated data-live { (format::time(self.now)) } ". Times are in " (format::zone()) "." }
                 span { "Postrider " (version::text()) }
                 @if page.is_live {
                     label data-needs-script hidden { input #live type="checkbox" checked; " Update every 5 seconds" }

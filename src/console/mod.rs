@@ -167,6 +167,7 @@ async fn show(context: &PageContext) -> Result<Reply, PageError> {
     match context.input.page.as_str() {
         "" => pages::overview::show(context).await,
         "providers" => pages::providers::show(context).await,
+        "clients" => pages::clients::show(context).await,
         "messages" => pages::messages::show(context).await,
         "message" => pages::message::show(context).await,
         "lanes" => pages::lanes::show(context).await,

@@ -34,6 +34,18 @@ async fn an_overview_has_counts_by_status_and_the_age_of_the_oldest_due_message(
 }
 
 #[tokio::test]
+async fn the_period_of_the_clients_is_at_most_a_day() {
+    let service = service().await;
+    let mut operator = OperatorServiceClient::new(service.channel().await);
+    for (hours, minutes) in [(0, 20), (1, 1), (2, 5), (24, 20)] {
+        let overview = operator.get_overview(GetOverviewRequest { hours }).await.expect("answered").into_inner();
+        assert_eq!(overview.clients.unwrap().interval.unwrap().seconds, minutes * 60, "{hours}");
+    }
+    let status = operator.get_overview(GetOverviewRequest { hours: 25 }).await.expect_err("it is not kept");
+    assert!(status.code() == tonic::Code::InvalidArgument && status.message().contains("hours: is more than 24"));
+}
+
+#[tokio::test]
 async fn without_a_database_there_is_no_overview() {
     let service = service_without_database().await;
     let mut operator = OperatorServiceClient::new(service.channel().await);

@@ -95,9 +95,13 @@ async fn every_page_fits_a_phone_and_is_legible_in_light_and_dark_mode() {
             check_page(&browser).await;
         }
     }
-    for (page, text) in
-        [("./", "Accepted: 2 in total"), ("messages?accepted_after=x", "is not a time"), ("message", "is missing")]
-    {
+    for (page, text) in [
+        ("./", "Accepted: 2 in total"),
+        ("clients", "default: 1 in total"),
+        ("clients?client=default", "Accepted: 1 in total"),
+        ("messages?accepted_after=x", "is not a time"),
+        ("message", "is missing"),
+    ] {
         browser.open(page).await;
         browser.sees(text).await;
         check_page(&browser).await;

@@ -138,6 +138,8 @@ async fn pages_need_a_session_and_allow_nothing_inline() {
         "messages",
         "address?address=a@example.net",
         "providers",
+        "clients",
+        "clients?client=shop",
         "lanes",
         "webhooks",
         "suppressions",
@@ -169,9 +171,10 @@ async fn bad_input_is_named_and_changes_nothing() {
     let visitor = Visitor::signed_in(&system.app, KEY).await;
     for (page, error) in [
         ("?hours=2", "hours: is not one of 1, 6, 24"),
+        ("clients?hours=48", "hours: is not one of 1, 6, 24"),
         ("messages?status=sent", "Status: is not one of FAILED, QUEUED, NOT_YET_SENT"),
         ("messages?recipient=ada", "Recipient: has no"),
-        ("messages?accepted_after=today", "Accepted from (UTC): is not a time"),
+        ("messages?accepted_after=today", "Accepted from: is not a time"),
         ("messages?client=a&client=b", "Client: is given more than once"),
         ("messages?%3Cb%3E=1", "&lt;b&gt;: is not a filter"),
         ("messages?delivery=lost", "Delivery: is not one of DELIVERED"),

@@ -26,25 +26,29 @@ async fn figures_and_charts_change_without_a_reload_and_keep_the_focus() {
     system.sent(email_to("second@example.net")).await;
     browser.sees("2 messages of client shop rejected").await;
     browser.sees_in("a:focus", "2 Sent").await;
-    let shows_charts = async || {
-        for legend in
-            ["Accepted: 4 in total Sent: 2 in total", "backup: 1 in total primary: 1 in total", "Failed: 2 now"]
-        {
+    let shows_charts = async |legends: &[&str], charts: &str| {
+        for legend in legends {
             browser.sees_in(".legend", legend).await;
         }
         let all_are_drawn =
             "const isDrawn = (path) => path.getAttribute('d') && getComputedStyle(path).stroke !== 'none';
-            return visible('svg.plot').filter((plot) => all('g[class] > path', plot).some(isDrawn)).length === 6";
-        browser.wait(all_are_drawn, &[]).await;
+            return visible('svg.plot').filter((plot) => all('g[class] > path', plot).some(isDrawn)).length == arguments[0]";
+        browser.wait(all_are_drawn, &[charts]).await;
     };
-    shows_charts().await;
+    let of_overview =
+        ["Accepted: 4 in total Sent: 2 in total", "default: 2 in total shop: 2 in total", "Failed: 2 now"];
+    shows_charts(&of_overview, "3").await;
     assert!(browser.is_on_marked_page().await);
     browser.wait("return document.title === '(1) Overview · Postrider'", &[]).await;
 
-    for period in ["6 hours", "24 hours", "1 hour"] {
-        browser.press(period).await;
-        assert_eq!(browser.texts("[aria-label=Period] [aria-current]").await, [period]);
-        shows_charts().await;
+    let of_providers = ["backup: 1 in total primary: 1 in total"];
+    for (page, legends, charts) in [("Overview", &of_overview[..], "3"), ("Providers", &of_providers[..], "4")] {
+        browser.press(page).await;
+        for period in ["6 hours", "24 hours", "1 hour"] {
+            browser.press(period).await;
+            assert_eq!(browser.texts("[aria-label=Period] [aria-current]").await, [period]);
+            shows_charts(legends, charts).await;
+        }
     }
     system.finish(browser).await;
 }

@@ -6,6 +6,7 @@ mod accessibility;
 mod address;
 mod bulk;
 mod checks;
+mod clients;
 mod database;
 mod demotions;
 mod guards;
@@ -19,6 +20,7 @@ mod problems;
 mod proxy;
 mod search;
 mod task;
+mod time_zones;
 pub mod visitor;
 mod webhooks;
 

@@ -84,6 +84,10 @@ async fn events_are_counted_once_and_shown_with_their_rates() {
     assert!(printed(&app, "overview").await.contains("BOUNCED 2 20.00% of 10"));
     assert!(printed_json(&app, "providers").await[0]["last_event_at"].is_string());
 
+    let client = printed_json(&app, "overview").await["emails"]["clients"][0].take();
+    assert_eq!([&client["client"], &client["accepted"], &client["bounced"]], [&json!("default"), &json!(9), &json!(2)]);
+    assert!(printed(&app, "overview --hours 1").await.contains("MOST IN 1 MIN REFUSED FOR default 9 2 0 "));
+
     let overview = visitor.get("").await;
     overview.assert(200, "7 Delivered 70.0% of 10 recipients 2 Bounced 20.0% of 10 recipients 1 Complained 10.0%");
     overview.assert(200, "Bounced: 2 in total Complained: 1 in total");

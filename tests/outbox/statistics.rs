@@ -26,11 +26,17 @@ async fn accept_and_count_attempt(store: &Store) {
 
 async fn accepted_and_attempts(db: &Database, hours: u32) -> (u64, u64) {
     let statistics = db.store.statistics.read(hours).await.unwrap();
-    (statistics.accepted.iter().sum(), statistics.of_provider("primary").attempts)
+    let accepted = statistics.accepted.iter().sum();
+    assert_eq!(accepted_by_clients(db, hours).await, accepted);
+    (accepted, statistics.of_provider("primary").attempts)
+}
+
+async fn accepted_by_clients(db: &Database, hours: u32) -> u64 {
+    db.store.statistics.clients(hours).await.unwrap().clients.iter().map(|client| client.total.accepted).sum()
 }
 
 async fn let_hours_pass(db: &Database, hours: u32) {
-    for table in ["accepted", "provider", "status", "writer"] {
+    for table in ["accepted", "client", "provider", "status", "writer"] {
         db.execute(&format!("update statistics_{table} set minute = minute - 60 * {hours}")).await;
     }
 }
@@ -56,6 +62,7 @@ async fn counts_and_histograms_of_processes_are_added_up() {
         let statistics = other.statistics.read(hours).await.unwrap();
         assert_eq!((statistics.accepted.len(), statistics.step.as_secs()), (intervals, minutes * 60));
         assert_eq!(statistics.accepted.iter().sum::<u64>(), 7);
+        assert_eq!(accepted_by_clients(&db, hours).await, 7);
         let ProviderTotals { attempts, failures, median, p95 } = statistics.of_provider("primary");
         assert_eq!((attempts, failures, median.unwrap().as_millis(), p95.unwrap().as_millis()), (3, 1, 12, 2124));
         assert_eq!(statistics.of_provider("unknown"), ProviderTotals::default());
@@ -169,7 +176,7 @@ async fn old_rows_are_removed_except_the_last_count_of_the_backlog() {
         write(&db.store).await;
         let_hours_pass(&db, hours).await;
     }
-    for (table, rows) in [("accepted", 2), ("provider", 4), ("status", 3), ("writer", 2)] {
+    for (table, rows) in [("accepted", 2), ("client", 4), ("provider", 4), ("status", 3), ("writer", 2)] {
         assert_eq!(db.count(&format!("statistics_{table}")).await, rows, "{table}");
     }
     assert_eq!(accepted_and_attempts(&db, 24).await, (2, 2));

@@ -60,7 +60,8 @@ async fn a_demotion_moves_emails_and_is_shown_until_an_operator_ends_it() {
 
     let shown = service.list_providers().await.into_iter().find(|provider| provider.name == "primary").unwrap();
     assert_eq!((shown.condition(), shown.demotions[0].cause()), (ProviderCondition::Failing, pb::EventCause::Account));
-    let overview = OperatorServiceClient::new(service.channel()).get_overview(GetOverviewRequest {}).await.unwrap();
+    let overview =
+        OperatorServiceClient::new(service.channel()).get_overview(GetOverviewRequest::default()).await.unwrap();
     assert_eq!(overview.into_inner().demotions, shown.demotions);
 
     assert_eq!(service.set_provider_mode("primary", ProviderMode::On).await.unwrap().demotions, []);

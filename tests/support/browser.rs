@@ -30,7 +30,13 @@ impl Browser {
         // The window of a kiosk is 800 pixels wide, which gets the narrow layout.
         let screen = json!({ "width": 1280, "height": 900, "deviceScaleFactor": 1, "mobile": false });
         browser.devtools("Emulation.setDeviceMetricsOverride", screen).await;
+        browser.use_zone("UTC").await;
         browser
+    }
+
+    /// Takes the name of a time zone, such as `Europe/Berlin`.
+    pub async fn use_zone(&self, zone: &str) {
+        self.devtools("Emulation.setTimezoneOverride", json!({ "timezoneId": zone })).await;
     }
 
     pub async fn use_phone(&self) {

@@ -243,14 +243,17 @@ impl OperatorService for OperatorApi {
             .counted(pb::ExportSuppressionsResponse { csv: csv.into(), next_page_token: next.unwrap_or_default() })
     }
 
-    async fn get_overview(&self, _: Request<pb::GetOverviewRequest>) -> Reply<pb::GetOverviewResponse> {
+    async fn get_overview(&self, request: Request<pb::GetOverviewRequest>) -> Reply<pb::GetOverviewResponse> {
+        let hours = overview::read_hours(request.into_inner().hours)?;
         let (counts, oldest_due) =
             tokio::try_join!(self.context.store.outbox.counts(), self.context.store.outbox.oldest_due())?;
         let deliveries = Some(overview::deliveries(&self.operator().deliveries().await?));
         let states = self.context.store.cluster.provider_states().await?;
         let demotions =
             states.iter().flat_map(|state| providers::demotions(state.provider.as_str(), &state.demotions)).collect();
-        Ok(Response::new(pb::GetOverviewResponse { deliveries, demotions, ..to_proto::overview(&counts, &oldest_due) }))
+        let clients = Some(overview::clients(&self.context.store.statistics.clients(hours).await?));
+        let overview = to_proto::overview(&counts, &oldest_due);
+        Ok(Response::new(pb::GetOverviewResponse { deliveries, demotions, clients, ..overview }))
     }
 
     async fn list_providers(&self, request: Request<pb::ListProvidersRequest>) -> Reply<pb::ListProvidersResponse> {

@@ -1,10 +1,22 @@
-//! Converts the deliveries of the overview to protobuf.
+//! Converts the deliveries and the clients of the overview to protobuf.
+
+use tonic::Status;
 
 use crate::{
+    api::errors,
     contract::to_proto,
     operator::{Deliveries, DeliveryFigure},
     proto::v1 as pb,
+    store::{ClientActivity, ClientCounts, ClientStatistics, Statistics},
 };
+
+pub(super) fn read_hours(hours: u32) -> Result<u32, Status> {
+    match hours {
+        0 => Ok(Statistics::MAX_HOURS),
+        1..=Statistics::MAX_HOURS => Ok(hours),
+        _ => Err(errors::invalid_field("hours", format!("is more than {}", Statistics::MAX_HOURS))),
+    }
+}
 
 pub(super) fn deliveries(deliveries: &Deliveries) -> pb::DeliveryOverview {
     let count = |figure: DeliveryFigure| pb::DeliveryCount {
@@ -17,4 +29,26 @@ pub(super) fn deliveries(deliveries: &Deliveries) -> pb::DeliveryOverview {
         counts: deliveries.figures.map(count).into(),
         events_are_set_up: deliveries.events_are_set_up,
     }
+}
+
+pub(super) fn clients(statistics: &ClientStatistics) -> pb::ClientOverview {
+    pb::ClientOverview {
+        since: Some(to_proto::timestamp(statistics.start)),
+        interval: statistics.step.try_into().ok(),
+        clients: statistics.clients.iter().map(client).collect(),
+    }
+}
+
+fn client(activity: &ClientActivity) -> pb::ClientEmails {
+    let refusals = activity.refusals.iter().cloned().map(|(reason, count)| pb::RefusalCount { reason, count });
+    pb::ClientEmails {
+        client: activity.client.clone(),
+        total: Some(email_counts(activity.total)),
+        intervals: activity.intervals.iter().copied().map(email_counts).collect(),
+        refusals: refusals.collect(),
+    }
+}
+
+fn email_counts(ClientCounts { accepted, bounced, refused }: ClientCounts) -> pb::EmailCounts {
+    pb::EmailCounts { accepted, bounced, refused }
 }

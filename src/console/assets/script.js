@@ -1,5 +1,5 @@
 // Keeps the figures of a page current, and adds a few conveniences. Everything else works without it.
-"use strict";
+// It is served after times.js, as one file.
 
 const INTERVAL_MS = 5000;
 const TIMEOUT_MS = 30000;
@@ -17,7 +17,7 @@ function update(shown, fresh) {
 }
 
 function warn(reason) {
-  const text = `${reason}. This page shows the state of ${document.getElementById("updated").textContent} UTC.`;
+  const text = `${reason}. This page shows the state of ${document.getElementById("updated").textContent}.`;
   if (outdated.textContent !== text) outdated.textContent = text;
   outdated.hidden = false;
   document.title = `${reason} · Postrider`;
@@ -31,6 +31,7 @@ async function refresh() {
   if (answer.redirected) return location.reload();
   const page = new DOMParser().parseFromString(await answer.text(), "text/html");
   if (!answer.ok) return warn(page.querySelector("main h1")?.textContent ?? "Postrider does not answer");
+  showLocalTimes(page);
   const focused = document.activeElement;
   for (const part of document.querySelectorAll("[data-live]")) update(part, page.getElementById(part.id));
   const sameLink = [...document.links].find((link) => link.href === focused.href);

@@ -53,7 +53,7 @@ impl ValueAxis {
     }
 }
 
-/// The horizontal axis, with a point for each interval.
+/// The horizontal axis, with a point for each interval. `assets/times.js` writes its labels again in the browser's zone.
 #[derive(Clone, Copy)]
 pub(super) struct TimeAxis {
     pub(super) start: OffsetDateTime,
@@ -86,10 +86,15 @@ impl TimeAxis {
 
     /// The intervals that begin at a round time, with their labels.
     pub(super) fn ticks(self) -> impl Iterator<Item = (usize, String)> {
-        let least = (self.time(self.last) - self.start).whole_minutes() / i64::from(MAX_GAPS);
-        let minutes = [15, 30, 60, 120, 180, 360].into_iter().find(|minutes| *minutes >= least).unwrap_or(24 * 60);
+        let minutes = self.tick_minutes();
         let round = (0..=self.last).filter(move |nth| self.time(*nth).unix_timestamp() % (minutes * 60) == 0);
         round.map(move |nth| (nth, if self.has_days() { self.weekday(nth) } else { self.label(nth) }))
+    }
+
+    /// The distance between two ticks.
+    pub(super) fn tick_minutes(self) -> i64 {
+        let least = (self.time(self.last) - self.start).whole_minutes() / i64::from(MAX_GAPS);
+        [15, 30, 60, 120, 180, 360].into_iter().find(|minutes| *minutes >= least).unwrap_or(24 * 60)
     }
 
     pub(super) fn rate_unit(self) -> RateUnit {
@@ -98,7 +103,7 @@ impl TimeAxis {
         RateUnit { per_interval: self.step.as_secs_f64() / seconds, caption, symbol }
     }
 
-    fn has_days(self) -> bool {
+    pub(super) fn has_days(self) -> bool {
         self.time(self.last) - self.start > time::Duration::DAY
     }
 

@@ -45,7 +45,8 @@ pub(super) struct Series<'a> {
     pub(super) summary: String,
 }
 
-pub(super) fn provider_class(nth: usize) -> String {
+/// The style of a line among those of providers or clients.
+pub(super) fn line_class(nth: usize) -> String {
     format!("color-{} dash-{}", nth % COLORS, nth % DASHES)
 }
 
@@ -78,7 +79,9 @@ impl Chart<'_> {
             Quantity::Latency => ValueAxis::logarithmic(values),
         };
         html! {
-            svg.plot role="img" aria-label=(self.description()) {
+            svg.plot role="img" aria-label=(self.description())
+                data-start=(self.time.start.unix_timestamp() * 1000) data-step=(self.time.step.as_millis())
+                data-last=(self.time.last) data-tick=(self.time.tick_minutes()) data-days[self.time.has_days()] {
                 (grid(self.time, axis))
                 svg viewBox={ "0 0 " (self.time.last) " " (HEIGHT) } preserveAspectRatio="none" {
                     @for (series, points) in self.series.iter().zip(&lines) {
@@ -175,9 +178,9 @@ fn grid(time: TimeAxis, axis: ValueAxis) -> Markup {
                 line x2="100%" y1=(y) y2=(y) {}
                 text x="-.5em" y=(y) dy=".35em" { (label) }
             }
-            text x="-1.9em" y="100%" dy="1.6em" { "UTC" }
         }
-        g text-anchor="middle" {
+        g.time-axis text-anchor="middle" {
+            text text-anchor="end" x="-1.9em" y="100%" dy="1.6em" { "UTC" }
             @for (nth, label) in time.ticks() {
                 @let x = percent(nth as f64 / time.last as f64);
                 line x1=(x) x2=(x) y2="100%" {}

@@ -1,4 +1,4 @@
-//! The charts of the overview, drawn as SVG. Their styles are in `assets/charts.css`.
+//! The charts, drawn as SVG. Their styles are in `assets/charts.css`.
 
 mod axis;
 mod chart;
@@ -10,15 +10,49 @@ use std::time::Duration;
 use maud::{Markup, html};
 
 use crate::console::format::{decimal, milliseconds};
-use crate::store::{AttemptCounts, DeliveryCounts, DeliveryStatistics, ProviderTotals, Statistics, UnfinishedCounts};
+use crate::store::{
+    AttemptCounts, ClientActivity, ClientCounts, ClientStatistics, DeliveryCounts, DeliveryStatistics, ProviderTotals,
+    Statistics, UnfinishedCounts,
+};
 use axis::TimeAxis;
-use chart::{Chart, Quantity, Series, provider_class};
+use chart::{Chart, Quantity, Series, line_class};
 
 const NO_ATTEMPTS: &str = "No provider was called in this period.";
 
-/// Draws the charts of the last hours.
-pub(super) fn render(statistics: &Statistics) -> Markup {
-    html! { div.charts { @for chart in charts(statistics) { (chart.render()) } } }
+/// Draws the emails and the backlog of the last hours.
+pub(super) fn render_activity(statistics: &Statistics) -> Markup {
+    html! { @for chart in activity_charts(statistics) { (chart.render()) } }
+}
+
+/// Draws the attempts of each provider in the last hours.
+pub(super) fn render_providers(statistics: &Statistics) -> Markup {
+    html! { @for chart in provider_charts(statistics) { (chart.render()) } }
+}
+
+/// Draws the accepted emails of these clients. Colors follow the names, so that they stay when the ranks change.
+pub(super) fn render_clients(statistics: &ClientStatistics, clients: &[ClientActivity]) -> Markup {
+    let mut senders: Vec<&ClientActivity> = clients.iter().filter(|activity| activity.total.accepted > 0).collect();
+    senders.sort_by(|left, right| left.client.cmp(&right.client));
+    let series = senders.into_iter().enumerate().map(|(index, activity)| {
+        counted(&activity.client, &line_class(index), activity.intervals.iter().map(|counts| counts.accepted))
+    });
+    let (time, if_empty) = (client_time_axis(statistics), "No email was accepted in this period.");
+    Chart { title: "Accepted by client", quantity: Quantity::Rate, if_empty, time, series: series.collect() }.render()
+}
+
+/// Draws the emails of one client. Bounces and refusals would not be visible on the scale of accepted emails.
+pub(super) fn render_client(statistics: &ClientStatistics, activity: &ClientActivity, has_bounces: bool) -> Markup {
+    let series = |name: &'static str, class: &str, count: fn(&ClientCounts) -> u64| {
+        counted(name, class, activity.intervals.iter().map(count))
+    };
+    let accepted = vec![series("Accepted", "color-0", |counts| counts.accepted)];
+    let mut failed = vec![series("Refused", "series-retrying dash-1", |counts| counts.refused)];
+    failed.extend(has_bounces.then(|| series("Bounced", "series-failed", |counts| counts.bounced)));
+    let time = client_time_axis(statistics);
+    let charts = [("Accepted", accepted), (if has_bounces { "Refused and bounced" } else { "Refused" }, failed)].map(
+        |(title, series)| Chart { title, quantity: Quantity::Rate, if_empty: "None in this period.", time, series },
+    );
+    html! { @for chart in charts { (chart.render()) } }
 }
 
 /// Draws the charts of the last 7 days. Bounces would not be visible on the scale of deliveries.
@@ -44,7 +78,16 @@ pub(super) fn render_deliveries(statistics: &DeliveryStatistics) -> Markup {
     html! { div.charts { @for chart in charts { (chart.render()) } } }
 }
 
-fn charts(statistics: &Statistics) -> [Chart<'_>; 6] {
+fn activity_charts(statistics: &Statistics) -> [Chart<'_>; 2] {
+    let time = time_axis(statistics);
+    [
+        ("Emails accepted and sent", Quantity::Rate, throughput(statistics), "No emails in this period."),
+        ("Messages by status", Quantity::Level, statuses(statistics), "No backlog and no failed messages."),
+    ]
+    .map(|(title, quantity, series, if_empty)| Chart { title, quantity, if_empty, time, series })
+}
+
+fn provider_charts(statistics: &Statistics) -> [Chart<'_>; 4] {
     let time = time_axis(statistics);
     let providers = providers(statistics);
     let sent = providers.iter().map(|one| one.counts(|counts| counts.sent)).collect();
@@ -52,8 +95,6 @@ fn charts(statistics: &Statistics) -> [Chart<'_>; 6] {
     let median = providers.iter().map(|one| one.latency(50, one.totals.median)).collect();
     let p95 = providers.iter().map(|one| one.latency(95, one.totals.p95)).collect();
     [
-        ("Emails accepted and sent", Quantity::Rate, throughput(statistics), "No emails in this period."),
-        ("Messages by status", Quantity::Level, statuses(statistics), "No backlog and no failed messages."),
         ("Sent by provider", Quantity::Rate, sent, "Nothing was sent in this period."),
         ("Failed attempts by provider", Quantity::Rate, failures, "No attempt failed in this period."),
         ("Latency, median", Quantity::Latency, median, NO_ATTEMPTS),
@@ -64,6 +105,11 @@ fn charts(statistics: &Statistics) -> [Chart<'_>; 6] {
 
 fn time_axis(statistics: &Statistics) -> TimeAxis {
     TimeAxis::new(statistics.start, statistics.step, statistics.accepted.len().saturating_sub(1), statistics.now)
+}
+
+fn client_time_axis(statistics: &ClientStatistics) -> TimeAxis {
+    let intervals = statistics.clients.first().map_or(0, |activity| activity.intervals.len());
+    TimeAxis::new(statistics.start, statistics.step, intervals.saturating_sub(1), statistics.now)
 }
 
 fn throughput(statistics: &Statistics) -> Vec<Series<'_>> {
@@ -104,7 +150,7 @@ struct ProviderLines<'a> {
 fn providers(statistics: &Statistics) -> Vec<ProviderLines<'_>> {
     let all = statistics.providers.iter().enumerate().map(|(nth, (name, intervals))| ProviderLines {
         name,
-        class: provider_class(nth),
+        class: line_class(nth),
         intervals,
         totals: statistics.of_provider(name),
     });

@@ -18,7 +18,9 @@ fn empty(hours: u64, step_minutes: u64) -> Statistics {
 }
 
 fn drawn(statistics: &Statistics) -> [String; 6] {
-    charts(statistics).map(|chart| chart.render().into_string())
+    let ([emails, statuses], [sent, failures, median, p95]) =
+        (activity_charts(statistics), provider_charts(statistics));
+    [emails, statuses, sent, failures, median, p95].map(|chart| chart.render().into_string())
 }
 
 fn labels(axis: ValueAxis) -> String {
@@ -99,13 +101,13 @@ fn the_first_email_is_visible_in_the_color_of_its_provider() {
 
 #[test]
 fn a_chart_without_data_has_a_sentence_and_no_axes() {
-    let markup = render(&empty(1, 1)).into_string();
+    let markup = drawn(&empty(1, 1)).concat();
     assert_eq!((markup.matches("no-data").count(), markup.matches("<svg").count()), (6, 0));
 }
 
 #[test]
 fn providers_have_different_styles_that_the_stylesheet_defines() {
-    let classes: std::collections::BTreeSet<String> = (0..42).map(provider_class).collect();
+    let classes: std::collections::BTreeSet<String> = (0..42).map(line_class).collect();
     assert_eq!(classes.len(), 42);
     for class in classes.iter().flat_map(|both| both.split(' ')).filter(|class| *class != "dash-0") {
         assert_has(include_str!("../assets/charts.css"), &format!(".{class} {{"));

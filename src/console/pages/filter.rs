@@ -33,8 +33,8 @@ const FIELDS: [(&str, &str, Access); 14] = [
     ("correlation_id", "Correlation ID", Access::Monitor),
     ("tag", "Tag", Access::Inspect),
     ("document_type", "Document type", Access::Monitor),
-    ("accepted_after", "Accepted from (UTC)", Access::Monitor),
-    ("accepted_before", "Accepted before (UTC)", Access::Monitor),
+    ("accepted_after", "Accepted from", Access::Monitor),
+    ("accepted_before", "Accepted before", Access::Monitor),
 ];
 
 /// The field that leads to a message, for those who have no search box.
@@ -165,10 +165,7 @@ pub fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
         "cause" => fields.select(name, label, &EventCause::ALL.map(EventCause::as_str)),
         "status" => fields.select(name, label, &status_words()),
         "last_outcome" => fields.select(name, label, &OutcomeClass::ALL.map(OutcomeClass::as_str)),
-        "accepted_after" | "accepted_before" => match time(fields.values, name) {
-            Ok(time) => fields.input("datetime-local", name, label, &time.map(write_time).unwrap_or_default()),
-            Err(_) => fields.text(name, label),
-        },
+        "accepted_after" | "accepted_before" => time_field(fields, name, label),
         _ => fields.text(name, label),
     };
     let kept = || fields.values.pairs().filter(|(name, _)| ["search", "lane"].contains(name));
@@ -186,6 +183,15 @@ pub fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
                 div.buttons { button.primary { "Filter" } a.button href=(cleared) { "Clear" } }
             }
         }
+    }
+}
+
+/// The script changes a valid field and its label to the browser's zone.
+fn time_field(fields: &Fields<'_>, name: &str, label: &str) -> Markup {
+    let label = format!("{label} (UTC)");
+    match time(fields.values, name) {
+        Ok(time) => fields.input("datetime-local", name, &label, &time.map(write_time).unwrap_or_default()),
+        Err(_) => fields.text(name, &label),
     }
 }
 

@@ -99,7 +99,7 @@ fn summary(context: &PageContext, message: &MessageStatus, recipients: &[Recipie
     html! {
         p #summary .notice.(severity.class()) {
             (format::state(Some(message.status), delivery)) " "
-            (format::plain_times(context.hide_if_address(&sentence)))
+            (format::with_times(context.hide_if_address(&sentence)))
         }
     }
 }

@@ -1,26 +1,27 @@
-//! The overview: first what needs attention, then the last 7 days, the messages by status and the charts.
+//! The overview: first what needs attention, then the last 7 days, the messages by status, and the activity with the
+//! emails of each client.
 
 use maud::{Markup, html};
 
-use super::{deliveries, lanes, problems, providers};
+use super::{clients::ClientsView, deliveries, lanes, period, problems, providers};
 use crate::{
     console::{
         charts,
         error::PageError,
         format::{self, Severity},
         layout::{Page, Reply},
-        parameters::link,
+        parameters::{Parameters, link},
         request::PageContext,
     },
     delivery::Status,
     store::Backlog,
 };
 
-/// The periods of the charts, in hours. The first is the default.
-const PERIODS: [(&str, u32); 3] = [("1", 1), ("6", 6), ("24", 24)];
+/// The statuses that have a tile even without messages.
+const ALWAYS_SHOWN: [Status; 2] = [Status::NotYetSent, Status::SuccessSent];
 
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
-    let (_, hours) = context.parameters().choice("hours", &PERIODS, |(word, _)| word)?.unwrap_or(PERIODS[0]);
+    let hours = period::hours(context)?;
     let backlog = context.operator().backlog.get().await?;
     let last_hour = context.store().statistics.read(1).await?;
     let providers = providers::list(context).await?;
@@ -28,6 +29,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let statistics = if hours == 1 { last_hour } else { context.store().statistics.read(hours).await? };
     let counts = context.outbox().counts().await?;
     let week = context.operator().deliveries().await?;
+    let clients = ClientsView::read(context, hours, week.events_are_set_up).await?;
     let body = html! {
         h1 { "Overview" }
         section #problems .stack data-live {
@@ -35,18 +37,8 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
         }
         section #deliveries .stack data-live { (deliveries::section(&week, &backlog)) }
         section #statuses .stack data-live { (statuses(context, &counts, &backlog)) }
-        div #activity .heading {
-            h2 { "Activity" }
-            nav aria-label="Period" {
-                @for (word, each) in PERIODS {
-                    a href={ (link("", &[("hours", word)])) "#activity" }
-                        aria-current=[(each == hours).then_some("true")] {
-                        (format::count(each.into(), "hour"))
-                    }
-                }
-            }
-        }
-        div #charts data-live { (charts::render(&statistics)) }
+        (period::heading(context, html! { h2 { "Activity" } }, hours, &Parameters::default()))
+        div #charts .charts data-live { (clients.busiest()) (charts::render_activity(&statistics)) }
     };
     let title = if problems.is_empty() { "Overview".to_owned() } else { format!("({}) Overview", problems.len()) };
     Ok(Page::live(&title, body).into())
@@ -70,7 +62,7 @@ fn statuses(context: &PageContext, counts: &[(Status, u64)], backlog: &Backlog) 
             }
         }
         div.tiles {
-            @for &(status, count) in counts {
+            @for &(status, count) in counts.iter().filter(|(status, count)| *count > 0 || ALWAYS_SHOWN.contains(status)) {
                 @let severity = if count == 0 || is_ordinary(status) { Severity::Neutral } else { Severity::of(status) };
                 a.card.(severity.class()) href=(link("messages", &[("status", status.as_str())])) {
                     strong { (format::number(count)) } " " (format::label(status.as_str()))

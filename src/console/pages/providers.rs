@@ -1,15 +1,16 @@
-//! The providers: their state and limits, and turning them on and off.
+//! The providers: their state, limits and charts, and turning them on and off.
 
 use maud::{Markup, html};
 use time::OffsetDateTime;
 
 use super::{
     chain_effects::{self, ChainEffect, Traffic},
-    provider_checks,
+    period, provider_checks,
 };
 use crate::{
     config::{self, WhenBusy},
     console::{
+        charts,
         error::PageError,
         format::{self, Severity, dl_item},
         forms,
@@ -125,12 +126,14 @@ pub async fn list(context: &PageContext) -> Result<Vec<ProviderView>, PageError>
 }
 
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+    let hours = period::hours(context)?;
     let (providers, statistics) = (list(context).await?, context.store().statistics.read(1).await?);
     let mut cards = Vec::new();
     for view in &providers {
         let (name, checks) = (&view.provider.name, &context.store().checks);
         cards.push(card(context, view, &statistics.of_provider(name), &checks.failed_attempts(name).await?));
     }
+    let statistics = if hours == 1 { statistics } else { context.store().statistics.read(hours).await? };
     let chains = context.operator().chains(providers.iter().map(|view| &view.provider));
     let body = html! {
         h1 { "Providers" }
@@ -152,6 +155,8 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
                 }
             }
         }
+        (period::heading(context, html! { h2 { "Activity" } }, hours, &Parameters::default()))
+        div #charts .charts data-live { (charts::render_providers(&statistics)) }
     };
     Ok(Page::live("Providers", body).into())
 }
@@ -169,7 +174,7 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, fai
             }
             @if !provider.reason.is_empty() {
                 p.notice.(view.state.severity().class()) {
-                    (format::capitalized(&format::plain_times(context.hide_if_address(&provider.reason)))) "."
+                    (format::with_times(&format::capitalized(context.hide_if_address(&provider.reason)))) "."
                 }
             }
             @if let Some(problem) = view.problem() {

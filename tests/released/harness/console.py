@@ -98,7 +98,8 @@ def visit(browser: Browser, dates: DateShift, path: str, values: list[str]) -> J
     if path.startswith("/messages?"):
         answer["lists"] = sorted(set(re.findall(r'href="message\?id=([0-9a-f-]{36})"', page.text)))
     if path.startswith("/?hours="):
-        answer["figures"] = page.figures()
+        providers = browser.open(path.replace("/", "/providers", 1))
+        answer["figures"] = page.figures() | providers.figures()
     return answer
 
 

@@ -1,0 +1,154 @@
+//! The emails of each client: a card for the overview, the page of all clients, and that of one.
+
+use maud::{Markup, html};
+use time::OffsetDateTime;
+
+use super::{filter, period};
+use crate::{
+    console::{
+        charts,
+        error::PageError,
+        format,
+        layout::{Page, Reply},
+        parameters::{Parameters, link},
+        request::PageContext,
+    },
+    delivery::DeliveryEventKind,
+    store::{ClientActivity, ClientStatistics},
+};
+
+/// How many clients the overview and the chart show.
+const BUSIEST: usize = 5;
+
+/// The counts of a period, ready to be shown.
+pub struct ClientsView {
+    statistics: ClientStatistics,
+    hours: u32,
+    /// Without delivery events, bounces are unknown and not zero.
+    has_bounces: bool,
+}
+
+/// Shows all clients, or the one in the parameter `client`.
+pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+    let (hours, name) = (period::hours(context)?, context.parameters().get("client"));
+    let events_are_set_up = context.operator().deliveries().await?.events_are_set_up;
+    let view = ClientsView::read(context, hours, events_are_set_up).await?;
+    let (title, content) = match name {
+        "" => ("Clients".to_owned(), view.all()),
+        name => (format!("Client {name}"), view.one(name)),
+    };
+    let body = html! {
+        (period::heading(context, html! { h1 { (title) } }, hours, &Parameters::of(&[("client", name)])))
+        div #clients .stack data-live { (content) }
+    };
+    Ok(Page::live(&title, body).into())
+}
+
+impl ClientsView {
+    pub async fn read(context: &PageContext, hours: u32, events_are_set_up: bool) -> Result<Self, PageError> {
+        let statistics = context.store().statistics.clients(hours).await?;
+        Ok(Self { statistics, hours, has_bounces: events_are_set_up })
+    }
+
+    /// The chart and the table of the busiest clients; nothing if there are none.
+    pub fn busiest(&self) -> Markup {
+        let (all, busiest) = (&self.statistics.clients, self.busiest_clients());
+        html! {
+            @if !all.is_empty() {
+                (charts::render_clients(&self.statistics, busiest))
+                section.card aria-label="Clients" {
+                    (self.table(busiest))
+                    @if all.len() > busiest.len() {
+                        p { a href=(self.page_link("")) { "All " (format::count(all.len() as u64, "client")) } }
+                    }
+                }
+            }
+        }
+    }
+
+    fn busiest_clients(&self) -> &[ClientActivity] {
+        &self.statistics.clients[..self.statistics.clients.len().min(BUSIEST)]
+    }
+
+    fn all(&self) -> Markup {
+        html! {
+            @if self.statistics.clients.is_empty() {
+                p.notice.neutral { "No emails in this period." }
+            } @else {
+                div.charts { (charts::render_clients(&self.statistics, self.busiest_clients())) }
+                section.card { (self.table(&self.statistics.clients)) }
+            }
+        }
+    }
+
+    fn one(&self, name: &str) -> Markup {
+        let found = self.statistics.clients.iter().find(|activity| activity.client == name);
+        html! {
+            @if let Some(activity) = found {
+                section.card { (self.table(std::slice::from_ref(activity))) }
+                div.charts { (charts::render_client(&self.statistics, activity, self.has_bounces)) }
+                @if !activity.refusals.is_empty() { (refusals(activity)) }
+            } @else {
+                p.notice.neutral { "No emails of this client in this period." }
+            }
+            p { a href=(self.page_link("")) { "All clients" } }
+        }
+    }
+
+    fn table(&self, clients: &[ClientActivity]) -> Markup {
+        html! {
+            table.clients {
+                thead {
+                    tr {
+                        th { "Client" } th.number { "Accepted" }
+                        @if self.has_bounces { th.number { "Bounced" } }
+                        th.number { "Refused" }
+                    }
+                }
+                tbody { @for activity in clients { (self.row(activity)) } }
+            }
+        }
+    }
+
+    fn row(&self, activity: &ClientActivity) -> Markup {
+        let page = self.page_link(&activity.client);
+        let messages = message_filter(activity, self.statistics.start);
+        let bounced = messages.clone().with("delivery", DeliveryEventKind::Bounced.as_str());
+        html! {
+            tr {
+                td { a href=(page) { (activity.client) } }
+                (figure(activity.total.accepted, &messages.link("messages")))
+                @if self.has_bounces { (figure(activity.total.bounced, &bounced.link("messages"))) }
+                (figure(activity.total.refused, &format!("{page}#refusals")))
+            }
+        }
+    }
+
+    /// The page of that client, or of all if the name is empty.
+    fn page_link(&self, client: &str) -> String {
+        link("clients", &[("client", client), ("hours", &self.hours.to_string())])
+    }
+}
+
+/// No filter names the clients that are counted together, so their list has all messages of the period.
+fn message_filter(activity: &ClientActivity, start: OffsetDateTime) -> Parameters {
+    let client = if activity.is_one_client() { activity.client.as_str() } else { "" };
+    Parameters::of(&[("client", client), ("accepted_after", &filter::write_time(start))])
+}
+
+fn figure(count: u64, url: &str) -> Markup {
+    html! { td.number { @if count == 0 { span.muted { "0" } } @else { a href=(url) { (format::number(count)) } } } }
+}
+
+fn refusals(activity: &ClientActivity) -> Markup {
+    html! {
+        section #refusals .card {
+            h2 { "Why emails were refused" }
+            dl { @for (reason, count) in &activity.refusals { dt { code { (reason) } } dd { (format::number(*count)) } } }
+            p.muted {
+                "The caller got an error, and these emails were not sent. The log has the causes and the IP addresses \
+                 under “an email was refused”."
+            }
+        }
+    }
+}
