@@ -51,6 +51,8 @@ pub(crate) enum Refusal {
         counted(u64::from(.0.calls_per_second), "call", "calls")
     )]
     RateLimited(RateLimited),
+    #[error("{0}; try again in {minutes}", minutes = whole_minutes(.0.retry_after))]
+    RecipientLimited(intake::RecipientLimited),
     #[error(
         "this client has used up its quota of {} a day; it is reset at midnight UTC",
         counted(*.messages_per_day, "message", "messages")
@@ -80,7 +82,7 @@ impl Refusal {
             Self::CredentialsUnknown => reason::CREDENTIALS_UNKNOWN,
             Self::ScopeMissing(_) => reason::SCOPE_MISSING,
             Self::KeyReused(_) => reason::IDEMPOTENCY_KEY_REUSED,
-            Self::RateLimited(_) => reason::RATE_LIMITED,
+            Self::RateLimited(_) | Self::RecipientLimited(_) => reason::RATE_LIMITED,
             Self::QuotaUsedUp { .. } => reason::QUOTA_USED_UP,
             Self::QueueFull { .. } | Self::MemoryFull => reason::OVERLOADED,
             Self::DeadlinePassed => reason::DEADLINE_PASSED,
@@ -100,6 +102,7 @@ impl From<intake::Error> for Refusal {
             intake::Error::QuotaUsedUp { messages_per_day, retry_after } => {
                 Self::QuotaUsedUp { messages_per_day, retry_after }
             }
+            intake::Error::RecipientLimited(limited) => Self::RecipientLimited(limited),
             intake::Error::Overloaded { retry_after } => Self::QueueFull { retry_after },
             intake::Error::Outbox(error) => match operator::Error::from(error) {
                 operator::Error::DatabaseUnavailable => Self::DatabaseUnavailable,
@@ -121,4 +124,9 @@ impl From<MemoryFull> for Refusal {
     fn from(_: MemoryFull) -> Self {
         Self::MemoryFull
     }
+}
+
+/// Rounded up. SMTP has no other place than the message for the time to retry.
+fn whole_minutes(duration: Duration) -> String {
+    counted(duration.as_secs().div_ceil(60).max(1), "minute", "minutes")
 }

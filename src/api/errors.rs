@@ -130,6 +130,10 @@ impl From<Refusal> for Status {
             Refusal::RateLimited(RateLimited { calls_per_second, retry_after }) => {
                 over_quota(RATE_LIMITED, message, ("calls_per_second", calls_per_second.to_string()), retry_after)
             }
+            Refusal::RecipientLimited(limited) => {
+                let limit = ("emails_per_recipient_per_hour", limited.emails_per_hour.to_string());
+                over_quota(RATE_LIMITED, message, limit, limited.retry_after)
+            }
             Refusal::QuotaUsedUp { messages_per_day, retry_after } => {
                 over_quota(QUOTA_USED_UP, message, ("messages_per_day", messages_per_day.to_string()), retry_after)
             }

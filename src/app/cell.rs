@@ -248,13 +248,15 @@ impl<'a> Cell<'a> {
     /// Accepts emails, or only copies if the process maintains and has no API. A process with neither role has none.
     pub(super) fn intake(&self, express: Option<ExpressPath>) -> Option<Intake> {
         let intake = || {
-            Intake::new(
+            let intake = Intake::new(
                 self.settings,
                 self.store.outbox.clone(),
                 self.parts.rules.clone(),
                 express,
                 self.notifier.clone(),
-            )
+            );
+            self.problems.add(Arc::new(intake.clone()));
+            intake
         };
         (self.has(Role::Api) || self.has(Role::Maintain)).then(intake)
     }

@@ -10,6 +10,7 @@ use super::{
 const RECIPIENTS: RangeInclusive<usize> = 1..=10_000;
 const MESSAGE_BYTES: RangeInclusive<usize> = 1024..=GIB;
 const ATTACHMENTS: RangeInclusive<usize> = 0..=1000;
+const EMAILS_PER_HOUR: RangeInclusive<u32> = 0..=1_000_000;
 
 section! {
     /// What may be sent.
@@ -31,6 +32,8 @@ section! {
         attachment_types: Vec<String> = ATTACHMENT_TYPES.map(str::to_owned).to_vec() => any,
         /// Media types that are allowed besides those of `attachment_types`.
         extra_attachment_types: Vec<String> => any,
+        /// The most emails of one client to one address in an hour, for each process. 0 is no limit.
+        emails_per_recipient_per_hour: u32 = 0 => within(EMAILS_PER_HOUR),
         /// Whether an email that bounces through the fault of its provider is sent again through another.
         resend_blocked: bool = false => any,
     }
@@ -88,6 +91,8 @@ section! {
         attachment_types: Option<Vec<String>> => optional,
         /// Replaces [`Policy::extra_attachment_types`].
         extra_attachment_types: Option<Vec<String>> => optional,
+        /// Replaces [`Policy::emails_per_recipient_per_hour`].
+        emails_per_recipient_per_hour: Option<u32> => optional_within(EMAILS_PER_HOUR),
         /// Replaces [`Policy::resend_blocked`].
         resend_blocked: Option<bool> => optional,
     }
@@ -108,6 +113,9 @@ impl ClientPolicy {
             document_types: list(&self.document_types, &all.document_types),
             attachment_types: list(&self.attachment_types, &all.attachment_types),
             extra_attachment_types: list(&self.extra_attachment_types, extra),
+            emails_per_recipient_per_hour: self
+                .emails_per_recipient_per_hour
+                .unwrap_or(all.emails_per_recipient_per_hour),
             resend_blocked: self.resend_blocked.unwrap_or(all.resend_blocked),
         }
     }

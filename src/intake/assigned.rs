@@ -29,11 +29,19 @@ impl RefusalCode {
     const SCOPE_MISSING: Self = Self("SCOPE_MISSING");
     /// The client's quota is used up. A retry sends the message.
     pub const QUOTA_USED_UP: Self = Self("QUOTA_USED_UP");
+    /// The client has reached its limit for one address. A retry sends the message.
+    pub const RATE_LIMITED: Self = Self("RATE_LIMITED");
     const NOT_STORED: Self = Self("INTERNAL_ERROR");
 
     /// All codes.
-    pub const ALL: [Self; 5] =
-        [Self::INVALID, Self::KEY_REUSED, Self::SCOPE_MISSING, Self::QUOTA_USED_UP, Self::NOT_STORED];
+    pub const ALL: [Self; 6] = [
+        Self::INVALID,
+        Self::KEY_REUSED,
+        Self::SCOPE_MISSING,
+        Self::QUOTA_USED_UP,
+        Self::RATE_LIMITED,
+        Self::NOT_STORED,
+    ];
 
     /// The code in the history, which is the reason that `SendEmail` would answer.
     pub fn as_str(self) -> &'static str {
@@ -47,6 +55,7 @@ impl RefusalCode {
             Error::KeyReused(_) => Some(Self::KEY_REUSED),
             Error::ScopeMissing(_) => Some(Self::SCOPE_MISSING),
             Error::QuotaUsedUp { .. } => Some(Self::QUOTA_USED_UP),
+            Error::RecipientLimited(_) => Some(Self::RATE_LIMITED),
             Error::Outbox(error) if error.is_refusal() => Some(Self::NOT_STORED),
             Error::Overloaded { .. } | Error::Outbox(_) | Error::Panicked => None,
         }

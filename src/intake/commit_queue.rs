@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot};
 use tokio_util::task::TaskTracker;
 
-use super::Error;
+use super::{Error, recipient_counts::Reservation};
 use crate::{
     dispatcher::ExpressPath,
     message::MessageId,
@@ -99,6 +99,8 @@ pub(super) struct PendingCommit {
     pub(super) new: NewMessage,
     pub(super) content: RowContent,
     pub(super) reserved: ReservedBytes,
+    /// It stays with the message, so that one which is stored counts even if its caller has gone.
+    pub(super) recipients: Option<Reservation>,
     pub(super) answer: oneshot::Sender<Result<Receipt, StoreError>>,
 }
 
@@ -125,11 +127,16 @@ impl CommitQueue {
     /// waits for the answer any more, or 20 seconds have passed: then it may be stored or not. If the future is dropped
     /// before the flush of the message began, nothing is stored; later it may be.
     pub async fn accept(&self, new: NewMessage) -> Result<Receipt, Error> {
-        self.commit(new, IdOrigin::Generated).await
+        self.commit(new, IdOrigin::Generated, None).await
     }
 
     /// Like [`accept`](Self::accept). A message whose assigned id is stored already is a duplicate of itself.
-    pub(super) async fn commit(&self, new: NewMessage, origin: IdOrigin) -> Result<Receipt, Error> {
+    pub(super) async fn commit(
+        &self,
+        new: NewMessage,
+        origin: IdOrigin,
+        recipients: Option<Reservation>,
+    ) -> Result<Receipt, Error> {
         let plain = encode_content(&new.message);
         let reserved = self.shared.reserve(plain.bytes.len())?;
         let content = match self.shared.outbox.pack(new.message.id, plain).await {
@@ -137,7 +144,7 @@ impl CommitQueue {
             Err(error) => return Ok(self.find_earlier(&new).await?.ok_or(error)?),
         };
         let (answer, answered) = oneshot::channel();
-        self.shared.admit(PendingCommit { origin, new, content, reserved, answer })?;
+        self.shared.admit(PendingCommit { origin, new, content, reserved, recipients, answer })?;
         match answered.await {
             Ok(answer) => Ok(answer?),
             Err(_) => Err(StoreError::Unavailable("the process is stopping".into()).into()),

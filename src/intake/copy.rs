@@ -1,5 +1,5 @@
 //! Accepts a copy of a stored message: a separate message of the same client, under that client's present policy,
-//! routes and quota.
+//! routes and quota. The limit of emails to one address does not apply.
 //!
 //! A copy keeps correlation ID and the policy for unknown outcomes, and is routed by the priority of the first message.
 //! It is due immediately, and respects the suppression list.

@@ -184,9 +184,12 @@ impl Shared {
     /// dispatchers are notified.
     async fn answer(&self, member: GroupMember, suppressed: Option<SuppressedRecipients>, began: time::OffsetDateTime) {
         let GroupMember { entry, lane, claim, .. } = member;
-        let PendingCommit { new, answer, content, reserved, .. } = entry;
+        let PendingCommit { new, answer, content, reserved, recipients, .. } = entry;
         // Before the caller can send the next one.
         drop(reserved);
+        if let Some(recipients) = recipients {
+            recipients.confirm(new.message.id);
+        }
         let receipt = Receipt { id: new.message.id, accepted: Accepted::New };
         // The caller may have gone.
         drop(answer.send(Ok(receipt)));

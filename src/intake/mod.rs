@@ -1,5 +1,5 @@
 //! Accepts emails, whichever way they came in: checks each one, chooses its chain, counts it against the client's
-//! quota, and commits it.
+//! quota and its limit for one address, and commits it.
 //!
 //! A repeated request gets the answer of the first one, even if it would be refused today.
 //!
@@ -14,7 +14,9 @@ mod fingerprint;
 mod group_commit;
 mod mime;
 mod quotas;
+mod recipient_counts;
 mod refusal_log;
+mod refused_clients;
 mod routes;
 mod rules;
 
@@ -31,6 +33,7 @@ use crate::{
     dispatcher::ExpressPath,
     message::{ClientId, Email, Message, MessageId, TraceContext, counted},
     policy::{EmailRequest, Policy, Violations, request::is_idempotency_key},
+    problem::{Problem, ProblemSource},
     store::{Accepted, IdempotencyKey, NewMessage, Notifier, Outbox, StoreError},
     telemetry,
 };
@@ -41,6 +44,8 @@ pub use commit_queue::{CommitQueue, Receipt};
 pub(crate) use copy::{CopyOptions, CopyRecipients, NotThrough, copy_key};
 use fingerprint::{fingerprint, redacted};
 pub(crate) use mime::DERIVED_KEY_PREFIX;
+use recipient_counts::RecipientCounts;
+pub use recipient_counts::RecipientLimited;
 pub use refusal_log::{Protocol, RefusalLog};
 use routes::Routes;
 pub use rules::IntakeRules;
@@ -60,6 +65,7 @@ pub struct Intake {
     queue: CommitQueue,
     notifier: Notifier,
     refusals: RefusalLog,
+    recipient_counts: RecipientCounts,
     calls: CallResults,
     longest_wait: time::Duration,
 }
@@ -111,6 +117,9 @@ pub enum Error {
         /// When it is reset.
         retry_after: Duration,
     },
+    /// The client has sent as many emails to a recipient as it may in an hour.
+    #[error(transparent)]
+    RecipientLimited(RecipientLimited),
     /// Messages arrive faster than the database can store them.
     #[error("too many messages wait to be stored")]
     Overloaded {
@@ -147,6 +156,7 @@ impl Intake {
             notifier,
             refusals: RefusalLog::default().with_statistics(outbox.statistics().clone()),
             calls: CallResults::default(),
+            recipient_counts: RecipientCounts::new(),
             longest_wait: settings.retry.longest_wait.try_into().unwrap_or(time::Duration::MAX),
             outbox,
         }
@@ -237,20 +247,12 @@ impl Intake {
     async fn accept(&self, message: NewMessage, origin: IdOrigin, span: &Span) -> Answer {
         span.record("postrider.correlation_id", message.message.correlation_id.as_str());
         let client = message.message.client.clone();
-        let quotas = self.rules.get().quotas.clone();
-        let receipt = match quotas.count(&client, &self.outbox).await {
-            // Repeated requests do not count against the quota.
-            Err(refusal) => self.queue.find_earlier(&message).await?.ok_or(refusal)?,
-            Ok(()) => {
-                let receipt = self.queue.commit(message, origin).await;
-                if !matches!(receipt, Ok(Receipt { accepted: Accepted::New, .. })) {
-                    quotas.refund(&client, &self.outbox).await;
-                }
-                receipt?
-            }
-        };
+        let receipt = self.commit_within_limits(message, origin).await?;
         let (id, answer) = match receipt.accepted {
-            Accepted::New => (receipt.id, Ok(Submitted::New(receipt.id))),
+            Accepted::New => {
+                self.refusals.record_accepted(&client);
+                (receipt.id, Ok(Submitted::New(receipt.id)))
+            }
             Accepted::Duplicate { id, status } => {
                 // A request by SQL that is read again finds its own message.
                 if id != receipt.id {
@@ -262,6 +264,34 @@ impl Intake {
         };
         span.record("messaging.message.id", tracing::field::display(id));
         answer
+    }
+
+    /// Only a message that is stored counts against the limits. A duplicate is answered even beyond them.
+    async fn commit_within_limits(&self, new: NewMessage, origin: IdOrigin) -> Result<Receipt, Error> {
+        let client = new.message.client.clone();
+        let (quotas, limit) = {
+            let rules = self.rules.get();
+            (rules.quotas.clone(), rules.policies.of(&client).emails_per_recipient_per_hour())
+        };
+        let recipients = match self.recipient_counts.reserve(&client, &new.message.email, limit).await {
+            Ok(recipients) => recipients,
+            Err(refusal) => {
+                let earlier = self.queue.find_earlier(&new).await?;
+                if earlier.is_none() {
+                    self.recipient_counts.record_refusal(&client, &new.message.email, refusal);
+                }
+                return earlier.ok_or(Error::RecipientLimited(refusal));
+            }
+        };
+        if let Err(refusal) = quotas.count(&client, &self.outbox).await {
+            drop(recipients);
+            return self.queue.find_earlier(&new).await?.ok_or(refusal);
+        }
+        let receipt = self.queue.commit(new, origin, Some(recipients)).await;
+        if !matches!(receipt, Ok(Receipt { accepted: Accepted::New, .. })) {
+            quotas.refund(&client, &self.outbox).await;
+        }
+        receipt
     }
 
     /// Answers requests that are not to be stored, or that repeat a stored one. Returns those whose idempotency key is
@@ -305,6 +335,13 @@ impl Intake {
             });
         }
         again
+    }
+}
+
+impl ProblemSource for Intake {
+    fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
+        let linger = self.rules.get().problems_linger;
+        [self.refusals.problems(now, linger), self.recipient_counts.problems(now, linger)].concat()
     }
 }
 

@@ -6,9 +6,11 @@
 use std::{collections::HashMap, net::IpAddr, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
+use time::OffsetDateTime;
 use tokio::time::sleep;
 
-use crate::{message::ClientId, store::StatisticsStore, telemetry};
+use super::refused_clients::{RefusedClients, RefusedEmail};
+use crate::{message::ClientId, problem::Problem, store::StatisticsStore, telemetry};
 
 /// After a log line, further refusals with the same client, protocol and reason are collected for this long.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
@@ -29,6 +31,7 @@ const OTHER_CLIENTS: &str = "(other)";
 #[derive(Clone, Default)]
 pub struct RefusalLog {
     series: Arc<Mutex<HashMap<SeriesKey, Series>>>,
+    clients: Arc<Mutex<RefusedClients>>,
     statistics: Option<StatisticsStore>,
 }
 
@@ -77,8 +80,10 @@ impl RefusalLog {
         reason: &'static str,
         detail: &str,
     ) {
+        let detail = mask_addresses(detail);
+        self.clients.lock().add_refused(&RefusedEmail { client, from, protocol, reason, detail: &detail });
         let client = client.cloned().unwrap_or_else(|| ClientId::new(UNKNOWN_CLIENT));
-        let line = Line { detail: mask_addresses(detail), from, count: 1 };
+        let line = Line { detail, from, count: 1 };
         if let Some(statistics) = &self.statistics {
             statistics.count_refusal(&client, reason);
         }
@@ -88,6 +93,16 @@ impl RefusalLog {
             line.write(&key);
             tokio::spawn(self.clone().write_after_each_interval(key));
         }
+    }
+
+    /// Records that an email was stored, which shows that not all emails of its client are refused.
+    pub(super) fn record_accepted(&self, client: &ClientId) {
+        self.clients.lock().add_accepted(client);
+    }
+
+    /// The clients whose emails are being refused.
+    pub(super) fn problems(&self, now: OffsetDateTime, linger: Duration) -> Vec<Problem> {
+        self.clients.lock().problems(now, linger)
     }
 
     /// Logs the refusals that wait for the end of their interval, when the process stops.

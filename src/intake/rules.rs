@@ -1,6 +1,6 @@
 //! What the settings say about accepting emails. A reload replaces all of it at once.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use super::{quotas::Quotas, routes::Routes};
 use crate::{
@@ -10,12 +10,17 @@ use crate::{
     policy::Policies,
 };
 
+/// How long it may take until a problem has reached the process that sends notices, which then looks at it.
+const NOTICE_DELAY: Duration = Duration::from_secs(10);
+
 /// The policies, routes and quotas of the settings.
 pub struct IntakeRules {
     /// What each client may send.
     pub policies: Policies,
     pub(super) routes: Routes,
     pub(super) quotas: Quotas,
+    /// How long a problem lasts after its last email: longer than `alerts.after`, so that a short burst is told.
+    pub(super) problems_linger: Duration,
     /// The clients of the settings, each with whether it has the scope `ignore_suppression`.
     clients: BTreeMap<String, bool>,
 }
@@ -28,6 +33,7 @@ impl IntakeRules {
             policies: Policies::new(settings),
             routes: Routes::new(&settings.routes, chains),
             quotas: Quotas::new(&settings.clients),
+            problems_linger: settings.alerts.after * 3 / 2 + NOTICE_DELAY,
             clients: clients
                 .map(|(name, client)| (name.clone(), client.scopes.contains(&ClientScope::IgnoreSuppression)))
                 .collect(),

@@ -76,6 +76,7 @@ pub struct Policy {
     max_recipients: usize,
     max_message_bytes: usize,
     max_attachments: usize,
+    emails_per_recipient_per_hour: u32,
     senders: DomainPatterns,
     recipients: RecipientAllowlist,
     document_types: HashSet<String>,
@@ -107,6 +108,7 @@ impl Policy {
             max_recipients: settings.max_recipients,
             max_message_bytes: settings.max_message_bytes,
             max_attachments: settings.max_attachments,
+            emails_per_recipient_per_hour: settings.emails_per_recipient_per_hour,
             senders: DomainPatterns::new(&settings.sender_domains),
             recipients: RecipientAllowlist::new(&settings.recipients),
             document_types: settings.document_types.iter().cloned().collect(),
@@ -117,6 +119,11 @@ impl Policy {
     /// The most bytes of bodies and attachments together, before encoding.
     pub fn max_message_bytes(&self) -> usize {
         self.max_message_bytes
+    }
+
+    /// The most emails of one client to one address in an hour; 0 if there is no limit.
+    pub fn emails_per_recipient_per_hour(&self) -> u32 {
+        self.emails_per_recipient_per_hour
     }
 
     /// The most entries in each list of an email.

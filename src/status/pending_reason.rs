@@ -47,8 +47,11 @@ fn rejection_text(message: &MessageStatus) -> String {
     if !message.skipped.is_empty() {
         return format!("no provider of chain {} can carry it: {}", message.chain, skips_text(message));
     }
-    if is_over_quota(message) {
+    if is_refused_as(message, RefusalCode::QUOTA_USED_UP) {
         return "its client's quota was used up; a retry sends it".to_owned();
+    }
+    if is_refused_as(message, RefusalCode::RATE_LIMITED) {
+        return "its client had reached the limit of emails to one address; a retry sends it".to_owned();
     }
     let recipients = recipients(message);
     let are_suppressed = !recipients.is_empty() && recipients.iter().all(Recipient::is_suppressed);
@@ -68,11 +71,9 @@ fn rejection_text(message: &MessageStatus) -> String {
     }
 }
 
-/// Whether it is a request by SQL that was refused for the quota, and has not been retried.
-fn is_over_quota(message: &MessageStatus) -> bool {
-    message.events.last().is_some_and(|event| {
-        event.provider.is_none() && event.code.as_deref() == Some(RefusalCode::QUOTA_USED_UP.as_str())
-    })
+/// Whether it is a request by SQL that was refused with this code, and has not been retried.
+fn is_refused_as(message: &MessageStatus, code: RefusalCode) -> bool {
+    message.events.last().is_some_and(|event| event.provider.is_none() && event.code.as_deref() == Some(code.as_str()))
 }
 
 /// Names first what keeps the message from being claimed, then its due time, if that is still to come.

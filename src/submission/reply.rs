@@ -97,7 +97,7 @@ impl From<Refusal> for ErrorReply {
             | Refusal::ContentStoreUnavailable
             | Refusal::DeadlinePassed
             | Refusal::Internal(_) => "451 4.3.0",
-            Refusal::RateLimited(_) | Refusal::QuotaUsedUp { .. } => "451 4.7.1",
+            Refusal::RateLimited(_) | Refusal::RecipientLimited(_) | Refusal::QuotaUsedUp { .. } => "451 4.7.1",
             Refusal::QueueFull { .. } | Refusal::MemoryFull => "452 4.3.1",
             Refusal::CredentialsUnknown | Refusal::ScopeMissing(_) => "535 5.7.8",
             Refusal::TooLarge { .. } => "552 5.3.4",

@@ -137,3 +137,77 @@ async fn a_canceled_call_does_not_use_up_the_quota() {
     drop(lock);
     client.send_email(billing(request())).await.expect("nothing of its quota is used up");
 }
+
+fn to(address: &str, key: &str) -> SendEmailRequest {
+    let mut request = keyed(key);
+    let email = request.email.as_mut().expect("an email");
+    (email.to, email.cc, email.bcc) = (vec![mailbox(address, "")], Vec::new(), Vec::new());
+    request
+}
+
+#[tokio::test]
+async fn only_stored_emails_count_against_the_limit_for_one_address() {
+    const ADA: &str = "ada@example.org";
+    let service = service_with(|settings| {
+        settings.policy.emails_per_recipient_per_hour = 3;
+        know(settings, |_| {});
+        settings.clients.get_mut("orders").expect("it is known").policy.emails_per_recipient_per_hour = Some(0);
+    })
+    .await;
+    let mut client = client(&service).await;
+    for key in ["one", "two"] {
+        client.send_email(billing(to(ADA, key))).await.expect("it is within the limit");
+    }
+    let checked = SendEmailRequest { validate_only: true, ..to(ADA, "checked") };
+    let mut reused = to(ADA, "two");
+    reused.email.as_mut().expect("an email").subject = "Another".into();
+    let requests = vec![to(ADA, "one"), reused, checked, to("Ada@Example.org", "three"), to(ADA, "four")];
+    let batch = client.send_email_batch(billing(SendEmailBatchRequest { requests })).await.expect("answered");
+    let reason = |result: SendEmailBatchResult| match result.result {
+        Some(Item::Error(error)) => error.reason,
+        _ => String::new(),
+    };
+    let mut reasons: Vec<String> = batch.into_inner().results.into_iter().map(reason).collect();
+    // Either of the last two may get the place that the first two have not used.
+    reasons[3..].sort();
+    assert_eq!(reasons, ["", "IDEMPOTENCY_KEY_REUSED", "", "", "RATE_LIMITED"]);
+
+    let status = client.send_email(billing(to(ADA, "five"))).await.expect_err("the limit is reached");
+    let details = refused(&status, Code::ResourceExhausted, "RATE_LIMITED");
+    assert_eq!(details.error_info().expect("ErrorInfo").metadata["emails_per_recipient_per_hour"], "3");
+    let wait = details.retry_info().expect("RetryInfo").retry_delay.expect("a time");
+    assert!((1..=3600).contains(&wait.as_secs()) && !status.message().contains('@'), "{status:?}");
+    let duplicate = client.send_email(billing(to(ADA, "one"))).await.expect("a duplicate is still answered");
+    assert!(duplicate.into_inner().deduplicated);
+    client.send_email(billing(to("bob@example.org", "five"))).await.expect("another address has its own count");
+    for _ in 0..4 {
+        client.send_email(orders(to(ADA, ""))).await.expect("this client has no limit");
+    }
+    assert_eq!(service.database.count("message").await, 8);
+}
+
+#[tokio::test]
+async fn concurrent_calls_do_not_exceed_the_limit_for_one_address() {
+    let service = service(|billing| billing.policy.emails_per_recipient_per_hour = Some(5)).await;
+    let client = client(&service).await;
+    let calls = (0..40).map(|_| async { client.clone().send_email(billing(to("ada@example.org", ""))).await });
+    let answers = futures_util::future::join_all(calls).await;
+    assert_eq!(answers.iter().filter(|answer| answer.is_ok()).count(), 5);
+    assert_eq!(service.database.count("message").await, 5);
+}
+
+#[tokio::test]
+async fn an_email_that_is_stored_after_its_caller_has_gone_counts_for_its_address() {
+    let service = service(|billing| billing.policy.emails_per_recipient_per_hour = Some(1)).await;
+    let mut client = client(&service).await;
+    let lock = service.hold_commits().await;
+    tokio::select! {
+        answer = client.send_email(billing(to("ada@example.org", ""))) => panic!("it cannot commit: {answer:?}"),
+        () = service.commit_held() => {}
+    }
+    // The server sees the cancellation before this call.
+    client.get_status(orders(GetStatusRequest::default())).await.expect_err("no id");
+    drop(lock);
+    let next = client.send_email(billing(to("ada@example.org", ""))).await;
+    assert_eq!(service.database.count("message").await, 1, "{next:?}");
+}

@@ -121,6 +121,20 @@ async fn a_quota_keeps_its_reservation_and_a_changed_one_applies_at_once() {
 }
 
 #[tokio::test]
+async fn a_reload_stops_a_loop_that_is_under_way() {
+    let setup = with_client(without_sending(), "shop", &["key"], USUAL);
+    let server = Server::start(&setup).await;
+    let mut email = email_to("ada@example.net");
+    email.idempotency_key.clear();
+    server.send_with("key", email.clone()).await.unwrap();
+    server.reload(&setup.clone().set("clients.shop.policy.emails_per_recipient_per_hour", 1)).await;
+    assert_eq!(reason(&server.send_with("key", email.clone()).await.unwrap_err()), "RATE_LIMITED");
+    server.reload(&setup).await;
+    server.send_with("key", email).await.unwrap();
+    server.finish().await;
+}
+
+#[tokio::test]
 async fn rates_and_policies_are_reloaded() {
     let setup = with_client(without_sending(), "shop", &["key"], USUAL);
     let server = Server::start(&setup).await;

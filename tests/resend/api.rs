@@ -56,6 +56,18 @@ async fn a_copy_is_a_separate_message_with_the_same_content_and_both_name_each_o
 }
 
 #[tokio::test]
+async fn copies_are_not_limited_for_one_address() {
+    let system = System::start().await;
+    let first = system.sent(email_to(ADA)).await;
+    let app = system.with_clients(|setup| setup.set("policy.emails_per_recipient_per_hour", 1)).await;
+    for _ in 0..2 {
+        let copy = resend(&app, "operate", again(&first, "")).await.unwrap().message_id;
+        system.app.wait_for(&copy, Status::SuccessSent).await;
+    }
+    tokio::join!(system.app.finish(), app.finish());
+}
+
+#[tokio::test]
 async fn a_copy_for_one_address_names_nobody_else_and_only_operate_may_choose_another() {
     let system = System::start().await;
     let (first, app) = (system.sent(to_three()).await, system.with_clients(|setup| setup).await);

@@ -117,6 +117,23 @@ async fn a_request_over_the_quota_keeps_its_key_and_is_sent_by_a_retry() {
 }
 
 #[tokio::test]
+async fn a_request_over_the_limit_for_one_address_fails_and_is_sent_by_a_retry() {
+    let database = Arc::new(Database::new().await);
+    let mut settings = Settings::default();
+    settings.policy.emails_per_recipient_per_hour = 1;
+    let ids = accept_with(&database, &settings, &[called_now(email("")), called_now(email(""))]).await;
+
+    let (app, inbox, _gateway) = sender(&database).await;
+    let refused = app.status(&ids[1]).await;
+    assert_eq!(refused.events[0].code, "RATE_LIMITED");
+    assert!(refused.waiting_for.contains("limit of emails to one address"), "{refused:?}");
+    app.retry(&ids[1]).await;
+    app.wait_for_all(&ids, Status::SuccessSent).await;
+    app.finish().await;
+    assert_eq!(inbox.count(), 2);
+}
+
+#[tokio::test]
 async fn a_sensitive_request_over_the_quota_loses_its_body_when_it_is_canceled() {
     let database = Database::new().await;
     let settings = with_client(Client { messages_per_day: Some(0), ..Client::default() });

@@ -50,6 +50,10 @@ pub(super) fn of_intake(error: intake::Error, client: &ClientId) -> Error {
         intake::Error::QuotaUsedUp { messages_per_day, retry_after } => {
             ResendRefusal::QuotaUsedUp { client, messages_per_day, retry_after }
         }
+        // Copies are not counted, so the intake does not refuse one for this.
+        intake::Error::RecipientLimited(limited) => {
+            ResendRefusal::Policy(client, Violations::one("email", limited.to_string()))
+        }
         intake::Error::Overloaded { retry_after } => ResendRefusal::Overloaded { retry_after },
         intake::Error::Outbox(error) => return error.into(),
         intake::Error::Panicked => return Error::panicked(),

@@ -110,6 +110,20 @@ async fn the_rate_and_the_quota_of_a_client_give_451() {
 }
 
 #[tokio::test]
+async fn the_limit_for_one_address_gives_451_and_spares_an_archive() {
+    let app = TestApp::start(&accepting().set("policy.emails_per_recipient_per_hour", 1)).await;
+    let mut client = SmtpClient::connect(app.submission_address()).await;
+    client.send(FROM, &["ada@example.org", "archive@example.com"], EMAIL).await;
+    let reply = client.try_send(FROM, TO, EMAIL).await;
+    let limited = "451 4.7.1 RATE_LIMITED: this client may send 1 email an hour to one address, and recipient 1 of this \
+                   email has reached that; try again in ";
+    assert!(reply.starts_with(limited), "{reply}");
+    client.send(FROM, &["bob@example.org", "archive@example.com"], EMAIL.replace("ada@", "bob@")).await;
+    assert_eq!(app.database.count("message").await, 2);
+    app.finish().await;
+}
+
+#[tokio::test]
 async fn a_database_that_is_away_gives_451_and_the_session_goes_on() {
     let postgres = own_server().await;
     let setup = accepting().set("database.acquire_timeout", "2s").set("server.call_timeout", "2m");

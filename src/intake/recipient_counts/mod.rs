@@ -1,0 +1,272 @@
+//! Counts the emails of each client to each address, for `policy.emails_per_recipient_per_hour` and to find loops.
+//!
+//! Each process counts for itself, and keeps only keyed hashes of addresses. Bcc counts only in an email without To
+//! and Cc, since a fixed Bcc to an archive gets every email of its client.
+
+mod table;
+#[cfg(test)]
+mod tests;
+
+use std::{
+    collections::BTreeMap,
+    hash::{BuildHasher as _, RandomState},
+    sync::Arc,
+    time::Duration,
+};
+
+use parking_lot::Mutex;
+use time::OffsetDateTime;
+use tokio::{sync::Notify, time::Instant};
+
+use self::table::Table;
+use crate::{
+    message::{ClientId, Email, MessageId, counted},
+    problem::{Problem, ProblemCode, ProblemSubject, Severity},
+};
+
+/// So many refusals for one address within its hour are a problem.
+const MANY_REFUSALS: u32 = 3;
+
+/// The most clients whose loops are reported. Without clients in the settings, callers choose their own names.
+const MAX_LOOPS: usize = 20;
+
+/// A client has sent as many emails to an address as it may in an hour.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "this client may send {} an hour to one address, and recipient {} of this email has reached that",
+    counted(u64::from(*.emails_per_hour), "email", "emails"),
+    .index + 1
+)]
+pub struct RecipientLimited {
+    /// The limit.
+    pub emails_per_hour: u32,
+    /// The position of the address among To, Cc and Bcc, from 0.
+    pub index: usize,
+    /// When its hour ends.
+    pub retry_after: Duration,
+}
+
+/// The counts of a process. Clones share them.
+#[derive(Clone)]
+pub(super) struct RecipientCounts(Arc<Shared>);
+
+struct Shared {
+    hasher: RandomState,
+    created_at: Instant,
+    state: Mutex<State>,
+    /// Notified when a reservation under a limit ends.
+    released: Notify,
+}
+
+struct State {
+    table: Table,
+    loops: BTreeMap<ClientId, Loop>,
+}
+
+/// A client that sends unusually many emails to an address, or to several.
+struct Loop {
+    began_at: Instant,
+    /// `began_at` by the database's clock. It is computed once, so that it stays the same.
+    since: Option<OffsetDateTime>,
+    seen_at: Instant,
+    example: Option<MessageId>,
+    is_limited: bool,
+}
+
+/// An email on its way into the outbox. It counts only if it is [confirmed](Self::confirm).
+pub(super) struct Reservation {
+    counts: RecipientCounts,
+    client: ClientId,
+    /// The distinct hashes of its addresses, each with its position in the email.
+    keys: Vec<(u64, usize)>,
+    /// 0 if there is none.
+    limit: u32,
+    /// Whether the entries have it in `reserved`.
+    is_held: bool,
+}
+
+/// Whether the limit admits an email.
+enum Admission {
+    Admitted,
+    /// It depends on emails whose commit has not ended. They may be duplicates, or fail.
+    Undecided,
+    Refused(RecipientLimited),
+}
+
+impl RecipientCounts {
+    pub(super) fn new() -> Self {
+        let state = Mutex::new(State { table: Table::new(), loops: BTreeMap::new() });
+        Self(Arc::new(Shared {
+            hasher: RandomState::new(),
+            created_at: Instant::now(),
+            state,
+            released: Notify::new(),
+        }))
+    }
+
+    /// Admits an email under the client's limit, which is 0 if there is none. It may wait for the commits of other
+    /// emails to the same address.
+    pub(super) async fn reserve(
+        &self,
+        client: &ClientId,
+        email: &Email,
+        limit: u32,
+    ) -> Result<Reservation, RecipientLimited> {
+        let keys = self.keys(client, email);
+        let is_held = limit > 0;
+        if is_held {
+            self.hold(&keys, limit).await?;
+        }
+        Ok(Reservation { counts: self.clone(), client: client.clone(), keys, limit, is_held })
+    }
+
+    /// Records that the caller gets this refusal, since the email is no duplicate.
+    pub(super) fn record_refusal(&self, client: &ClientId, email: &Email, refusal: RecipientLimited) {
+        let Some((_, mailbox)) = email.recipients().nth(refusal.index) else { return };
+        let key = self.key(client, &mailbox.address.key());
+        let mut state = self.0.state.lock();
+        let Some(entry) = state.table.find(key) else { return };
+        if entry.add_refused() >= MANY_REFUSALS {
+            let example = entry.last_message;
+            if let Some(found) = state.note_loop(client, example) {
+                found.is_limited = true;
+            }
+        }
+    }
+
+    /// One problem for each client with a loop. It ends `linger` after the last email of the loop.
+    pub(super) fn problems(&self, now: OffsetDateTime, linger: Duration) -> Vec<Problem> {
+        let mut state = self.0.state.lock();
+        state.loops.retain(|_, found| found.seen_at.elapsed() < linger);
+        state.loops.iter_mut().map(|(client, found)| found.problem(client, now)).collect()
+    }
+
+    fn keys(&self, client: &ClientId, email: &Email) -> Vec<(u64, usize)> {
+        let visible = email.to.len() + email.cc.len();
+        let mailboxes = email.recipients().take(if visible > 0 { visible } else { usize::MAX });
+        let hashes = mailboxes.map(|(_, mailbox)| self.key(client, &mailbox.address.key()));
+        let mut keys: Vec<(u64, usize)> = hashes.zip(0..).collect();
+        keys.sort_unstable();
+        keys.dedup_by_key(|(key, _)| *key);
+        keys
+    }
+
+    fn key(&self, client: &ClientId, address_key: &str) -> u64 {
+        self.0.hasher.hash_one((client, address_key))
+    }
+
+    async fn hold(&self, keys: &[(u64, usize)], limit: u32) -> Result<(), RecipientLimited> {
+        loop {
+            // Created first, so that no release is missed.
+            let released = self.0.released.notified();
+            match self.try_hold(keys, limit) {
+                Admission::Admitted => return Ok(()),
+                Admission::Undecided => released.await,
+                Admission::Refused(refusal) => return Err(refusal),
+            }
+        }
+    }
+
+    /// Reserves for all addresses, or for none. A refusal names the address that is limited for longest.
+    fn try_hold(&self, keys: &[(u64, usize)], limit: u32) -> Admission {
+        let mut state = self.0.state.lock();
+        let now_ms = self.now_ms();
+        let (mut longest, mut is_undecided) = (None, false);
+        for &(key, index) in keys {
+            let Some(entry) = state.table.find(key) else { continue };
+            let accepted = entry.accepted(now_ms);
+            if accepted >= limit {
+                longest = longest.max(Some((entry.until_hour_ends(now_ms), index)));
+            }
+            is_undecided |= accepted.saturating_add(entry.reserved) >= limit;
+        }
+        if let Some((retry_after, index)) = longest {
+            return Admission::Refused(RecipientLimited { emails_per_hour: limit, index, retry_after });
+        }
+        if is_undecided {
+            return Admission::Undecided;
+        }
+        for &(key, _) in keys {
+            state.table.find_or_add(key, now_ms).reserved += 1;
+        }
+        Admission::Admitted
+    }
+
+    fn now_ms(&self) -> u64 {
+        u64::try_from(self.0.created_at.elapsed().as_millis()).unwrap_or(u64::MAX)
+    }
+}
+
+impl Reservation {
+    /// Counts the email, which was stored as this message.
+    pub(super) fn confirm(mut self, id: MessageId) {
+        let counts = self.counts.clone();
+        let mut state = counts.0.state.lock();
+        let now_ms = counts.now_ms();
+        let mut is_unusual = false;
+        for &(key, _) in &self.keys {
+            is_unusual |= state.table.find_or_add(key, now_ms).add_accepted(id, self.limit, now_ms);
+        }
+        if is_unusual {
+            state.note_loop(&self.client, Some(id));
+        }
+        self.release(&mut state.table);
+    }
+
+    fn release(&mut self, table: &mut Table) {
+        if !std::mem::take(&mut self.is_held) {
+            return;
+        }
+        for &(key, _) in &self.keys {
+            if let Some(entry) = table.find(key) {
+                entry.reserved = entry.reserved.saturating_sub(1);
+            }
+        }
+        self.counts.0.released.notify_waiters();
+    }
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        if self.is_held {
+            let counts = self.counts.clone();
+            self.release(&mut counts.0.state.lock().table);
+        }
+    }
+}
+
+impl State {
+    fn note_loop(&mut self, client: &ClientId, example: Option<MessageId>) -> Option<&mut Loop> {
+        if self.loops.len() >= MAX_LOOPS && !self.loops.contains_key(client) {
+            return None;
+        }
+        let now = Instant::now();
+        let first = Loop { began_at: now, since: None, seen_at: now, example, is_limited: false };
+        let found = self.loops.entry(client.clone()).or_insert(first);
+        (found.seen_at, found.example) = (now, example);
+        Some(found)
+    }
+}
+
+impl Loop {
+    fn problem(&mut self, client: &ClientId, now: OffsetDateTime) -> Problem {
+        let (summary, remedy) = if self.is_limited {
+            (
+                format!("Client {client} has reached its limit of emails to one address, and further ones are refused"),
+                "Correct the application, or raise `policy.emails_per_recipient_per_hour`.",
+            )
+        } else {
+            (
+                format!("Client {client} sends unusually many emails to one address"),
+                "If it is a loop, stop it with `policy.emails_per_recipient_per_hour`, and cancel the emails that wait.",
+            )
+        };
+        let look = self.example.map(|id| format!("`postrider status {id}` shows the address. ")).unwrap_or_default();
+        Problem {
+            subject: ProblemSubject { client: Some(client.to_string()), ..ProblemSubject::default() },
+            since: Some(*self.since.get_or_insert(now - self.began_at.elapsed())),
+            example: self.example,
+            ..Problem::new(ProblemCode::ManyEmailsToOneAddress, Severity::Warning, summary, look + remedy)
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! The counts of recipients in bounded memory, by a hash of client and address.
+
+use std::time::Duration;
+
+use crate::message::MessageId;
+
+/// A hash chooses one of the groups, and an entry is evicted only from a full one. So a lookup takes constant time, and
+/// the table has at most 131,072 entries in 8 MB.
+const GROUPS: usize = 16_384;
+const GROUP_ENTRIES: usize = 8;
+
+const HOUR_MS: u64 = 60 * 60 * 1000;
+
+/// How many emails an hour to one address are ordinary, unless the client's limit is higher.
+const ORDINARY_PER_HOUR: u32 = 1_200;
+
+/// A client may be this far ahead of the ordinary rate, which is 200 emails.
+const BURST_MS: u64 = 10 * 60 * 1000;
+
+pub(super) struct Table {
+    groups: Vec<Vec<Entry>>,
+}
+
+/// The emails of one client to one address. Times are milliseconds since the table was created.
+#[derive(Default)]
+pub(super) struct Entry {
+    key: u64,
+    /// The hour begins with the first email after the previous one has ended.
+    hour_ends_ms: u64,
+    /// When the emails would all have come at the ordinary rate: the level of a leaky bucket.
+    drained_ms: u64,
+    accepted: u32,
+    refused: u32,
+    /// Emails that were admitted under a limit, and whose commit has not ended.
+    pub(super) reserved: u32,
+    pub(super) last_message: Option<MessageId>,
+}
+
+impl Table {
+    pub(super) fn new() -> Self {
+        Self { groups: std::iter::repeat_with(Vec::new).take(GROUPS).collect() }
+    }
+
+    pub(super) fn find(&mut self, key: u64) -> Option<&mut Entry> {
+        self.group(key).iter_mut().find(|entry| entry.key == key)
+    }
+
+    /// In a full group, a further entry replaces the one with the fewest emails. So many distinct addresses replace
+    /// each other, and not that of a loop.
+    pub(super) fn find_or_add(&mut self, key: u64, now_ms: u64) -> &mut Entry {
+        let group = self.group(key);
+        if let Some(index) = group.iter().position(|entry| entry.key == key) {
+            return &mut group[index];
+        }
+        if group.len() == GROUP_ENTRIES {
+            // Of equal ones, this is the oldest.
+            let lightest = (0..GROUP_ENTRIES).min_by_key(|&index| group[index].weight(now_ms));
+            group.remove(lightest.unwrap_or(0));
+        }
+        let index = group.len();
+        group.push(Entry { key, ..Entry::default() });
+        &mut group[index]
+    }
+
+    fn group(&mut self, key: u64) -> &mut Vec<Entry> {
+        &mut self.groups[(key % GROUPS as u64) as usize]
+    }
+}
+
+impl Entry {
+    /// The emails that were accepted in the current hour.
+    pub(super) fn accepted(&self, now_ms: u64) -> u32 {
+        if now_ms < self.hour_ends_ms { self.accepted } else { 0 }
+    }
+
+    pub(super) fn until_hour_ends(&self, now_ms: u64) -> Duration {
+        Duration::from_millis(self.hour_ends_ms.saturating_sub(now_ms))
+    }
+
+    /// Returns whether the address gets unusually many emails. `limit` is the client's, or 0.
+    pub(super) fn add_accepted(&mut self, id: MessageId, limit: u32, now_ms: u64) -> bool {
+        if now_ms >= self.hour_ends_ms {
+            (self.hour_ends_ms, self.accepted, self.refused) = (now_ms + HOUR_MS, 0, 0);
+        }
+        self.accepted = self.accepted.saturating_add(1);
+        self.last_message = Some(id);
+        let interval_ms = HOUR_MS / u64::from(limit.max(ORDINARY_PER_HOUR));
+        let level_ms = (self.level_ms(now_ms) + interval_ms).min(BURST_MS);
+        self.drained_ms = now_ms + level_ms;
+        level_ms == BURST_MS
+    }
+
+    /// Returns how many emails were refused in the current hour.
+    pub(super) fn add_refused(&mut self) -> u32 {
+        self.refused = self.refused.saturating_add(1);
+        self.refused
+    }
+
+    fn level_ms(&self, now_ms: u64) -> u64 {
+        self.drained_ms.saturating_sub(now_ms)
+    }
+
+    /// The level is included, since a loop has few emails in an hour that has just begun.
+    fn weight(&self, now_ms: u64) -> (bool, u64) {
+        let in_hour = if now_ms < self.hour_ends_ms { self.accepted.saturating_add(self.refused) } else { 0 };
+        let ahead = self.level_ms(now_ms) * u64::from(ORDINARY_PER_HOUR) / HOUR_MS;
+        (self.reserved > 0, u64::from(in_hour) + ahead)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use time::OffsetDateTime;
+
+    use super::*;
+
+    #[test]
+    fn only_hundreds_of_emails_in_minutes_are_unusual() {
+        let id = MessageId::new_at(OffsetDateTime::UNIX_EPOCH);
+        // The time between emails, the limit, and which of 5,000 emails is the first unusual one.
+        let cases = [
+            (0, 0, Some(200)),
+            (1_000, 0, Some(300)),
+            (3_000, 0, None),
+            (60_000, 0, None),
+            (0, 500, Some(200)),
+            (1_000, 3_600, None),
+            (0, 3_600, Some(600)),
+        ];
+        for (interval_ms, limit, expected) in cases {
+            let mut entry = Entry::default();
+            let first = (1..=5_000_u64).find(|&count| entry.add_accepted(id, limit, count * interval_ms));
+            assert_eq!(first, expected, "every {interval_ms} ms with the limit {limit}");
+        }
+    }
+
+    #[test]
+    fn many_distinct_addresses_fill_bounded_memory_and_do_not_evict_a_loop() {
+        let (mut table, id) = (Table::new(), MessageId::new_at(OffsetDateTime::UNIX_EPOCH));
+        let looping = u64::MAX;
+        for _ in 0..3 {
+            table.find_or_add(looping, 0).add_accepted(id, 0, 0);
+        }
+        let later_ms = HOUR_MS / 2;
+        for key in 0..(2 * GROUPS * GROUP_ENTRIES) as u64 {
+            table.find_or_add(key, later_ms).add_accepted(id, 0, later_ms);
+        }
+        assert_eq!(table.find(looping).unwrap().accepted(later_ms), 3);
+        assert!(table.find(0).is_none());
+        let bytes = |group: &Vec<Entry>| size_of::<Vec<Entry>>() + group.capacity() * size_of::<Entry>();
+        assert!(table.groups.iter().map(bytes).sum::<usize>() <= 8_000_000);
+    }
+}

@@ -1,0 +1,115 @@
+use futures_util::FutureExt as _;
+use tokio::time::advance;
+
+use super::*;
+use crate::message::{EmailAddress, Mailbox};
+
+const MINUTE: Duration = Duration::from_secs(60);
+const LINGER: Duration = Duration::from_secs(600);
+
+/// An email to `"TO; CC; BCC"`, each a list of local parts.
+fn email(recipients: &str) -> Email {
+    let mailbox =
+        |local: &str| Mailbox { name: None, address: EmailAddress::parse(&format!("{local}@example.org")).unwrap() };
+    let mut lists = recipients.split(';').map(|list| list.split_whitespace().map(mailbox).collect::<Vec<_>>());
+    let mut email = Email::new(mailbox("shop"), lists.next().unwrap());
+    email.cc = lists.next().unwrap_or_default();
+    email.bcc = lists.next().unwrap_or_default();
+    email
+}
+
+fn any_id() -> MessageId {
+    MessageId::new_at(OffsetDateTime::now_utc())
+}
+
+fn send(counts: &RecipientCounts, client: &str, recipients: &str, limit: u32) -> Result<MessageId, RecipientLimited> {
+    let (client, email, id) = (ClientId::new(client), email(recipients), any_id());
+    let reserved = counts.reserve(&client, &email, limit).now_or_never().unwrap();
+    reserved.inspect_err(|refusal| counts.record_refusal(&client, &email, *refusal))?.confirm(id);
+    Ok(id)
+}
+
+fn problems(counts: &RecipientCounts) -> Vec<Problem> {
+    counts.problems(OffsetDateTime::now_utc(), LINGER)
+}
+
+#[test]
+fn the_limit_is_for_one_client_and_one_address() {
+    let counts = RecipientCounts::new();
+    // In this order, with the limit 2: the position of the recipient that causes a refusal.
+    let cases = [
+        ("shop", "ada ADA; ada; archive", None),
+        ("shop", "bob; Ada; archive", None),
+        ("shop", "ada", Some(0)),
+        ("shop", "bob; ada", Some(1)),
+        ("shop", "bob;; archive", None),
+        ("shop", "cleo;; archive", None),
+        ("shop", ";; cleo ada", Some(1)),
+        ("cron", "ada", None),
+    ];
+    for (client, recipients, expected) in cases {
+        let refused = send(&counts, client, recipients, 2).err().map(|refusal| refusal.index);
+        assert_eq!(refused, expected, "{client} to {recipients}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_refusal_says_when_the_hour_ends_and_does_not_extend_it() {
+    let counts = RecipientCounts::new();
+    // Emails from before the limit was set count too.
+    send(&counts, "shop", "ada", 0).unwrap();
+    advance(20 * MINUTE).await;
+    send(&counts, "shop", "bob", 1).unwrap();
+    assert_eq!(send(&counts, "shop", "ada", 1).unwrap_err().retry_after, 40 * MINUTE);
+    assert_eq!(send(&counts, "shop", "ada bob", 1).unwrap_err().retry_after, 60 * MINUTE);
+    advance(40 * MINUTE).await;
+    send(&counts, "shop", "ada", 1).unwrap();
+    assert_eq!(send(&counts, "shop", "ada", 1).unwrap_err().retry_after, 60 * MINUTE);
+}
+
+#[test]
+fn the_last_place_goes_to_an_email_that_is_stored() {
+    let (counts, shop, email) = (RecipientCounts::new(), ClientId::new("shop"), email("ada"));
+    let [first, mut second, mut third] = [(); 3].map(|()| Box::pin(counts.reserve(&shop, &email, 1)));
+    let duplicate = first.now_or_never().unwrap().unwrap();
+    assert!(second.as_mut().now_or_never().is_none() && third.as_mut().now_or_never().is_none());
+    drop(duplicate);
+    let stored = second.now_or_never().unwrap().unwrap();
+    assert!(third.as_mut().now_or_never().is_none());
+    stored.confirm(any_id());
+    assert!(third.now_or_never().unwrap().is_err());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_loop_is_a_problem_that_leads_to_a_message_and_ends_by_itself() {
+    let counts = RecipientCounts::new();
+    for index in 0..500 {
+        send(&counts, "shop", &format!("customer{index};; archive"), 0).unwrap();
+    }
+    assert!(problems(&counts).is_empty());
+
+    let ids: Vec<MessageId> = (0..200).map(|_| send(&counts, "shop", "lovelace;; archive", 0).unwrap()).collect();
+    let [problem] = problems(&counts).try_into().unwrap();
+    assert_eq!(problem.key(), "MANY_EMAILS_TO_ONE_ADDRESS client=shop");
+    assert_eq!(problem.example, ids.last().copied());
+    assert!(![&problem.summary, &problem.detail, &problem.next_step].iter().any(|text| text.contains("lovelace")));
+
+    advance(LINGER - MINUTE).await;
+    send(&counts, "shop", "lovelace", 0).unwrap();
+    assert_eq!(problems(&counts), [problem]);
+    advance(MINUTE).await;
+    assert!(problems(&counts).is_empty());
+}
+
+#[test]
+fn a_loop_that_the_limit_stops_is_a_problem_too() {
+    let counts = RecipientCounts::new();
+    let id = send(&counts, "shop", "ada", 1).unwrap();
+    for _ in 0..MANY_REFUSALS {
+        assert!(problems(&counts).is_empty());
+        send(&counts, "shop", "ada", 1).unwrap_err();
+    }
+    let [problem] = problems(&counts).try_into().unwrap();
+    assert!(problem.summary.contains("has reached its limit"), "{problem:?}");
+    assert_eq!(problem.example, Some(id));
+}

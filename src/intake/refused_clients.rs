@@ -1,0 +1,320 @@
+//! Finds the clients whose emails are being refused: all of them, at any rate, or a large share.
+//!
+//! A mistyped address among accepted emails is no problem, and neither is a scanner on the SMTP port.
+
+use std::{collections::BTreeMap, net::IpAddr, time::Duration};
+
+use time::OffsetDateTime;
+use tokio::time::Instant;
+
+use super::Protocol;
+use crate::{
+    message::ClientId,
+    problem::{Problem, ProblemCode, ProblemSubject, Severity},
+};
+
+/// So many refusals in a row are a problem, until an email is accepted.
+const STREAK: u32 = 3;
+
+/// The longest time between the refusals of a streak. It covers an application that sends one email a day.
+const MAX_GAP: Duration = Duration::from_secs(25 * 60 * 60);
+
+/// A streak is over when so many of its average gaps have passed without a refusal.
+const QUIET_GAPS: u32 = 3;
+
+/// A batch has its refusals recorded after its accepted emails. Refusals this soon after one do not extend a streak.
+const SAME_CALL: Duration = Duration::from_secs(1);
+
+/// So many refusals are a problem even after an accepted email: in a row, or as one in `SHARE` emails of a window.
+const MANY: u32 = 10;
+const SHARE: u32 = 10;
+const WINDOW: Duration = Duration::from_secs(10 * 60);
+
+/// Without clients in the settings, callers choose their own names.
+const MAX_CLIENTS: usize = 1_000;
+const MAX_PROBLEMS: usize = 20;
+
+const MAX_DETAIL_CHARS: usize = 300;
+
+/// The recent results of each client. `None` stands for all callers that are not authenticated.
+#[derive(Default)]
+pub(super) struct RefusedClients(BTreeMap<Option<ClientId>, Results>);
+
+/// One refusal. Its detail has no address.
+pub(super) struct RefusedEmail<'a> {
+    pub(super) client: Option<&'a ClientId>,
+    pub(super) from: Option<IpAddr>,
+    pub(super) protocol: Protocol,
+    pub(super) reason: &'static str,
+    pub(super) detail: &'a str,
+}
+
+#[derive(Default)]
+struct Results {
+    window: Option<Window>,
+    accepted_at: Option<Instant>,
+    streak: Option<Streak>,
+    /// When there last were many refusals.
+    many_at: Option<Instant>,
+    last: Option<LastRefusal>,
+    /// The start of the problem, while there is one.
+    since: Option<OffsetDateTime>,
+}
+
+struct Window {
+    began_at: Instant,
+    accepted: u32,
+    refused: u32,
+}
+
+/// The refusals since the last accepted email.
+#[derive(Clone, Copy)]
+struct Streak {
+    first_at: Instant,
+    last_at: Instant,
+    count: u32,
+}
+
+struct LastRefusal {
+    from: Option<IpAddr>,
+    protocol: Protocol,
+    reason: &'static str,
+    detail: String,
+}
+
+impl RefusedClients {
+    pub(super) fn add_accepted(&mut self, client: &ClientId) {
+        let Some(results) = self.results(Some(client)) else { return };
+        let now = Instant::now();
+        let window = results.window(now);
+        window.accepted = window.accepted.saturating_add(1);
+        (results.accepted_at, results.streak) = (Some(now), None);
+    }
+
+    pub(super) fn add_refused(&mut self, refused: &RefusedEmail<'_>) {
+        if refused.passes_with_a_retry() || refused.may_be_a_scanner() {
+            return;
+        }
+        if let Some(results) = self.results(refused.client) {
+            results.add_refused(refused, Instant::now());
+        }
+    }
+
+    /// One problem for each such client. It lasts for `linger` after many refusals.
+    pub(super) fn problems(&mut self, now: OffsetDateTime, linger: Duration) -> Vec<Problem> {
+        self.0.retain(|_, results| results.is_needed(linger));
+        let problems = self.0.iter_mut().filter_map(|(client, results)| results.problem(client.as_ref(), now, linger));
+        let mut problems: Vec<Problem> = problems.collect();
+        problems.truncate(MAX_PROBLEMS);
+        problems
+    }
+
+    fn results(&mut self, client: Option<&ClientId>) -> Option<&mut Results> {
+        let key = client.cloned();
+        let has_room = self.0.len() < MAX_CLIENTS || self.0.contains_key(&key);
+        has_room.then(|| self.0.entry(key).or_default())
+    }
+}
+
+impl RefusedEmail<'_> {
+    /// The limit for one address and the faults of the server have problems of their own.
+    fn passes_with_a_retry(&self) -> bool {
+        matches!(self.reason, "RATE_LIMITED" | "OVERLOADED" | "STOPPING" | "DEADLINE_PASSED")
+            || self.reason.ends_with("_UNAVAILABLE")
+    }
+
+    /// Strangers try logins and relaying on any SMTP port that they can reach. They do not call `SendEmail`.
+    fn may_be_a_scanner(&self) -> bool {
+        self.client.is_none() && self.protocol == Protocol::Smtp && !self.from.is_some_and(is_private)
+    }
+}
+
+impl Results {
+    fn window(&mut self, now: Instant) -> &mut Window {
+        self.window.take_if(|window| now - window.began_at >= WINDOW);
+        self.window.get_or_insert(Window { began_at: now, accepted: 0, refused: 0 })
+    }
+
+    fn add_refused(&mut self, refused: &RefusedEmail<'_>, now: Instant) {
+        if self.accepted_at.is_none_or(|at| now - at >= SAME_CALL) {
+            self.streak.take_if(|streak| now - streak.last_at > MAX_GAP);
+            let streak = self.streak.get_or_insert(Streak { first_at: now, last_at: now, count: 0 });
+            (streak.last_at, streak.count) = (now, streak.count.saturating_add(1));
+        }
+        let window = self.window(now);
+        window.refused = window.refused.saturating_add(1);
+        let is_large_share = window.refused >= MANY && window.refused >= window.accepted / (SHARE - 1);
+        if is_large_share || self.streak.is_some_and(|streak| streak.count >= MANY) {
+            self.many_at = Some(now);
+        }
+        let RefusedEmail { from, protocol, reason, detail, .. } = *refused;
+        let detail = detail.chars().take(MAX_DETAIL_CHARS).collect();
+        self.last = Some(LastRefusal { from, protocol, reason, detail });
+    }
+
+    fn had_many(&self, linger: Duration) -> bool {
+        self.many_at.is_some_and(|at| at.elapsed() < linger)
+    }
+
+    fn is_needed(&self, linger: Duration) -> bool {
+        self.had_many(linger)
+            || self.window.as_ref().is_some_and(|window| window.began_at.elapsed() < WINDOW)
+            || self.streak.is_some_and(|streak| streak.last_at.elapsed() <= MAX_GAP)
+    }
+
+    fn problem(&mut self, client: Option<&ClientId>, now: OffsetDateTime, linger: Duration) -> Option<Problem> {
+        if !self.had_many(linger) && !self.streak.is_some_and(|streak| streak.is_problem(linger)) {
+            self.since = None;
+            return None;
+        }
+        let LastRefusal { from, protocol, reason, detail } = self.last.as_ref()?;
+        let (summary, next_step) = match client {
+            Some(client) => (
+                format!("Emails of client {client} are being refused, the last one as {reason}"),
+                "Correct the application or the client's settings, and have the emails sent again. The log has each \
+                 cause under \"an email was refused\".",
+            ),
+            None => (
+                format!("Emails of a caller without a valid key are being refused, the last one as {reason}"),
+                "Find the application by its IP address, give it a key from `postrider key`, and have the emails sent \
+                 again.",
+            ),
+        };
+        let from = from.map(|from| format!(" from {from}")).unwrap_or_default();
+        Some(Problem {
+            subject: ProblemSubject { client: client.map(ClientId::to_string), ..ProblemSubject::default() },
+            since: Some(*self.since.get_or_insert(now)),
+            detail: format!("It came by {}{from}: {detail}.", protocol.as_str()),
+            ..Problem::new(ProblemCode::EmailsRefused, Severity::Warning, summary, next_step)
+        })
+    }
+}
+
+impl Streak {
+    /// The problem of an application that seldom sends does not end between its emails.
+    fn is_problem(self, linger: Duration) -> bool {
+        if self.count < STREAK {
+            return false;
+        }
+        let average_gap = (self.last_at - self.first_at) / (self.count - 1);
+        self.last_at.elapsed() < (average_gap * QUIET_GAPS).min(MAX_GAP).max(linger)
+    }
+}
+
+/// Whether the address cannot come from the internet.
+fn is_private(address: IpAddr) -> bool {
+    match address.to_canonical() {
+        IpAddr::V4(address) => {
+            // RFC 6598, which clusters and VPNs use.
+            let is_shared = matches!(address.octets(), [100, 64..=127, ..]);
+            address.is_private() || address.is_loopback() || address.is_link_local() || is_shared
+        }
+        IpAddr::V6(address) => address.is_loopback() || address.is_unique_local() || address.is_unicast_link_local(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::advance;
+
+    use super::*;
+
+    const LINGER: Duration = Duration::from_secs(600);
+
+    fn invalid(client: Option<&ClientId>) -> RefusedEmail<'_> {
+        RefusedEmail { client, from: None, protocol: Protocol::Grpc, reason: "INVALID_REQUEST", detail: "to: is empty" }
+    }
+
+    fn problems(clients: &mut RefusedClients) -> Vec<Problem> {
+        clients.problems(OffsetDateTime::UNIX_EPOCH, LINGER)
+    }
+
+    /// Each step is a number and a letter: accepted emails, refused emails, or seconds that pass.
+    async fn is_problem_after(steps: &str) -> bool {
+        let (mut clients, shop) = (RefusedClients::default(), ClientId::new("shop"));
+        for step in steps.split_whitespace() {
+            let (count, kind) = step.split_at(step.len() - 1);
+            let count: u64 = count.parse().unwrap();
+            match kind {
+                "a" => (0..count).for_each(|_| clients.add_accepted(&shop)),
+                "r" => (0..count).for_each(|_| clients.add_refused(&invalid(Some(&shop)))),
+                _ => advance(Duration::from_secs(count)).await,
+            }
+            problems(&mut clients);
+        }
+        !problems(&mut clients).is_empty()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn typos_are_no_problem_and_a_failing_application_is_one() {
+        let cases = [
+            ("a typo", "1r", false),
+            ("typos among accepted emails", "1r 5s 1a 5s 1r 5s 1a 5s 2r", false),
+            ("a typo that is retried, then corrected", "3r 30s 1a", false),
+            ("typos in a large batch", "980a 20r", false),
+            ("typos that are days apart", "1r 100000s 1r 100000s 1r", false),
+            ("all are refused", "1a 5s 3r", true),
+            ("all were refused, and no more come", "3r 601s", false),
+            ("one an hour", "1r 3600s 1r 3600s 1r 3600s", true),
+            ("one an hour, then corrected", "1r 3600s 1r 3600s 1r 3600s 1a", false),
+            ("one an hour, then no more", "1r 3600s 1r 3600s 1r 11000s", false),
+            ("one a day", "1r 86400s 1r 86400s 1r 86400s", true),
+            ("one kind of email is refused", "40a 5r 40a 5r 1a", true),
+            ("a burst of a busy client", "5000a 5s 10r 20s 100a 500s", true),
+            ("a burst that is over", "5000a 5s 10r 20s 100a 600s", false),
+        ];
+        for (name, steps, expected) in cases {
+            assert_eq!(is_problem_after(steps).await, expected, "{name}");
+        }
+    }
+
+    #[test]
+    fn a_wrong_key_is_a_problem_and_scanners_and_passing_reasons_are_not() {
+        let shop = ClientId::new("shop");
+        let cases = [
+            (None, "203.0.113.7", Protocol::Http, "CREDENTIALS_UNKNOWN", true),
+            (None, "10.0.0.7", Protocol::Smtp, "CREDENTIALS_UNKNOWN", true),
+            (None, "::ffff:192.168.0.7", Protocol::Smtp, "CREDENTIALS_MISSING", true),
+            (None, "203.0.113.7", Protocol::Smtp, "CREDENTIALS_UNKNOWN", false),
+            (None, "2001:db8::7", Protocol::Smtp, "CREDENTIALS_MISSING", false),
+            (Some(&shop), "203.0.113.7", Protocol::Smtp, "QUOTA_USED_UP", true),
+            (Some(&shop), "10.0.0.7", Protocol::Grpc, "RATE_LIMITED", false),
+            (Some(&shop), "10.0.0.7", Protocol::Grpc, "DATABASE_UNAVAILABLE", false),
+        ];
+        for (client, from, protocol, reason, expected) in cases {
+            let mut clients = RefusedClients::default();
+            let refused = RefusedEmail { from: from.parse().ok(), protocol, reason, ..invalid(client) };
+            (0..20).for_each(|_| clients.add_refused(&refused));
+            assert_eq!(problems(&mut clients).len(), usize::from(expected), "{from} {reason}");
+        }
+    }
+
+    #[test]
+    fn the_problem_has_the_last_reason_and_keeps_its_start() {
+        let (mut clients, shop) = (RefusedClients::default(), ClientId::new("shop"));
+        (0..3).for_each(|_| clients.add_refused(&invalid(Some(&shop))));
+        let first = problems(&mut clients).remove(0);
+        let from = "10.0.0.7".parse().ok();
+        clients.add_refused(&RefusedEmail {
+            from,
+            reason: "SCOPE_MISSING",
+            detail: "no scope",
+            ..invalid(Some(&shop))
+        });
+        let later = clients.problems(OffsetDateTime::now_utc(), LINGER).remove(0);
+        assert_eq!((later.key(), later.since), (first.key(), first.since));
+        assert_eq!(later.summary, "Emails of client shop are being refused, the last one as SCOPE_MISSING");
+        assert_eq!(later.detail, "It came by grpc from 10.0.0.7: no scope.");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn names_that_callers_choose_take_bounded_memory() {
+        let mut clients = RefusedClients::default();
+        for index in 0..MAX_CLIENTS + 10 {
+            (0..3).for_each(|_| clients.add_refused(&invalid(Some(&ClientId::new(&index.to_string())))));
+        }
+        assert_eq!((problems(&mut clients).len(), clients.0.len()), (MAX_PROBLEMS, MAX_CLIENTS));
+        advance(MAX_GAP * 2).await;
+        assert_eq!((problems(&mut clients).len(), clients.0.len()), (0, 0));
+    }
+}
