@@ -38,11 +38,12 @@
 //! | [`checks`] | checks providers and sends test emails, regularly and on request; reports the results | store, chain, provider, policy, delivery, message, provider_health |
 //! | [`dispatcher`] | the claim loop, sending, settling, leases, draining | store, chain, provider, policy, delivery, message, provider_health, problem |
 //! | [`webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, provider, delivery, message |
+//! | [`notice`] | sends notices about problems by email and to a webhook | checks, webhooks, problem, chain, store, provider, provider_health, delivery, message |
 //! | [`clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
 //! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message, problem |
 //! | [`status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, delivery, message, provider_health |
 //! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | problem |
-//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule | net, checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health, problem |
+//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule | notice, net, checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health, problem |
 //! | [`contract`] | conversion between protobuf and domain types; requests as JSON | status, intake, store, policy, delivery, message, provider_health, problem |
 //! | [`readiness`] | what the readiness of a process depends on, and its problems in words | |
 //! | [`refusal`] | why a request to send is refused: the reasons and messages that all ways in share | operator, net, intake, clients, policy, message |
@@ -53,7 +54,7 @@
 //! | [`web`] | the HTTP port for metrics, health checks and the console | net, readiness, console, problem |
 //! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery |
 //! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net |
-//! | [`app`] | assembles the service; startup and shutdown order | content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver, problem |
+//! | [`app`] | assembles the service; startup and shutdown order | notice, content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver, problem |
 //! | [`bench`] | load tests, baselines with SQL of their own, the table of results | app, sql_intake, sandbox, message, delivery, store, provider, provider_health |
 //! | [`cli`] | the commands and their output | contract, app, sql_intake, web, sandbox, bench, suppression_csv, provider, provider_health, eml, policy, delivery, message, problem |
 //!
@@ -84,6 +85,7 @@ pub mod event_receiver;
 pub mod intake;
 pub mod message;
 pub mod net;
+pub mod notice;
 pub mod operator;
 pub mod policy;
 pub mod problem;

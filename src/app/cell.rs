@@ -28,6 +28,7 @@ use crate::{
     dispatcher::{Dispatcher, ExpressPath, ExpressReceiver, Trials, UnreadContent},
     intake::Intake,
     net::MemoryBudget,
+    notice::NoticeSender,
     operator::Operator,
     problem::ProblemSources,
     provider_health::registry::ProviderRegistry,
@@ -172,6 +173,11 @@ impl<'a> Cell<'a> {
         self.has(Role::Dispatch).then(checker)
     }
 
+    pub(super) fn notice_sender(&self) -> NoticeSender {
+        let (settings, providers) = (self.parts.settings.clone(), self.parts.providers.clone());
+        NoticeSender::new(settings, providers, self.registry.clone(), self.store.clone(), self.notifier.clone())
+    }
+
     /// Checks the content store, if there is one. Returns the part that repeats the check.
     pub(super) async fn watch_content_store(&self) -> BoxFuture<'static, ()> {
         let store = self.store.outbox.content_store().cloned();
@@ -299,7 +305,7 @@ impl<'a> Cell<'a> {
             notifier,
             memory.clone(),
         );
-        let operator = operator.with_checker(self.checker());
+        let operator = operator.with_checker(self.checker()).with_notice_sender(self.notice_sender());
         ApiContext { store, intake, statuses, operator, max_watchers: settings.server.max_watchers, memory }
     }
 }

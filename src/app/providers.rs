@@ -54,6 +54,7 @@ pub(super) async fn read_modes(providers: &mut [ConfiguredProvider], in_use: &Ma
 /// role exist only where its service runs, so their absence is a warning. Opens no connection.
 pub fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>) {
     let (mut errors, mut warnings) = (Vec::new(), Vec::from_iter(super::connections::test_email_warning(settings)));
+    warnings.extend(crate::notice::email_warning(settings));
     for (name, provider) in &settings.providers {
         let Err(error) = provider::registry::build(name, provider) else { continue };
         match &provider.kind {

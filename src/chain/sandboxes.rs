@@ -8,7 +8,7 @@ use std::sync::Arc;
 use time::OffsetDateTime;
 
 use super::{Chain, ManagedProviders, managed_provider::ManagedProvider};
-use crate::provider::Provider;
+use crate::{delivery::ProviderName, provider::Provider};
 
 /// What the latest conclusive check has shown.
 #[derive(Clone, Copy)]
@@ -18,6 +18,11 @@ pub(super) struct SandboxFinding {
 }
 
 impl ManagedProviders {
+    /// Whether this process knows that the provider accepts emails and discards them.
+    pub fn delivers_nothing(&self, provider: &ProviderName) -> bool {
+        self.get(provider).is_some_and(|provider| provider.delivers_nothing())
+    }
+
     /// Notes whether a check of any process found the account to be a sandbox, unless a later finding is known.
     pub fn note_sandbox(&self, adapter: &Arc<dyn Provider>, is_sandbox: bool, at: OffsetDateTime) {
         let Some(provider) = self.with_adapter(adapter) else { return };
@@ -60,7 +65,6 @@ mod tests {
             test_support::{MockProvider, TestChain, first_ready, offer, settings, summary},
         },
         config::{self, ApiProvider, ApiService, ProviderKind},
-        delivery::ProviderName,
         provider_health::ProviderMode,
     };
 

@@ -5,8 +5,10 @@
 //! the rules for what counts as working.
 
 mod due;
+mod notices;
 mod refused_logins;
 mod report;
+mod requests;
 mod schedule;
 mod steps;
 
@@ -23,6 +25,8 @@ use crate::{
     provider_health::registry::ProviderRegistry,
     store::{Store, StoreError, TestEmailAnswer},
 };
+pub use notices::{NOTICE_STEP, notice_message, send_notice};
+pub use requests::ask_another_process;
 use steps::TestEmailResult;
 pub use steps::{test_message, test_unrecorded};
 

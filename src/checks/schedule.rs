@@ -235,10 +235,10 @@ impl Schedule {
     }
 
     async fn answer_requests(&mut self, provider: &ProviderName) -> Result<(), StoreError> {
-        for (id, email) in self.checker.store.checks.claim_requests(provider).await? {
+        for (id, request) in self.checker.store.checks.claim_requests(provider).await? {
             let (checker, provider) = (self.checker.clone(), provider.clone());
             self.running.spawn(async move {
-                if let Some(steps) = checker.test(provider.as_str(), email.as_ref()).await
+                if let Some(steps) = checker.carry_out(&provider, &request).await
                     && let Err(error) = checker.store.checks.answer_request(id, steps).await
                 {
                     tracing::debug!(provider = provider.as_str(), %error, "the result of a test was not passed on");

@@ -64,8 +64,13 @@ pub fn test_message(
         text: format!("Postrider sent this email to test the provider {provider}. No action is needed.\n"),
         ..Draft::default()
     };
-    let sender_domains = all_sender_domains(settings);
-    let policy = Policy::new(&config::Policy { sender_domains, document_types: Vec::new(), ..settings.policy.clone() });
+    own_message(settings, draft, now)
+}
+
+/// An email of Postrider itself. Of the policy, only the rules about addresses apply.
+pub(super) fn own_message(settings: &Settings, draft: Draft, now: OffsetDateTime) -> Result<Message, Violations> {
+    let (sender_domains, recipients) = (all_sender_domains(settings), settings.policy.recipients.clone());
+    let policy = Policy::new(&config::Policy { sender_domains, recipients, ..config::Policy::default() });
     let email = policy.admit(draft).map_err(|found| {
         let mut violations = Violations::default();
         for violation in found.listed() {

@@ -24,6 +24,8 @@ section! {
         to: Vec<String> => any,
         /// Where notices are posted as JSON. It may be a private address. Secret.
         webhook_url: Option<SecretString> => secret,
+        /// Where operators open the console. Notices link to it, and name the installation by its host.
+        console_url: Option<String> => optional,
         /// How long a warning lasts before it is told. A critical problem is told after a fifth of this.
         after: Duration = 5 * MINUTE => within(SECOND..=DAY),
     }
@@ -43,7 +45,7 @@ impl fmt::Debug for Alerts {
 }
 
 pub(super) fn check(settings: &Settings, problems: &mut Problems) {
-    let Alerts { from, to, webhook_url, .. } = &settings.alerts;
+    let Alerts { from, to, webhook_url, console_url, .. } = &settings.alerts;
     match from {
         Some(_) if to.is_empty() => problems.add_missing("alerts.to", "alerts.from"),
         Some(from) => problems.require(is_address(from), &["alerts.from"], from, "expected an email address"),
@@ -53,6 +55,10 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
     problems.require_each("alerts.to", to, is_address, "expected an email address");
     if to.len() > MAX_RECIPIENTS {
         problems.add("alerts.to", None, &format!("expected at most {MAX_RECIPIENTS} addresses"));
+    }
+    // Every notice shows the URL, so it must not have a password.
+    if console_url.as_ref().is_some_and(|url| !is_http_url(url) || url.contains('@')) {
+        problems.add("alerts.console_url", None, "expected an http:// or https:// URL without a user");
     }
     // The URL is a secret, so the message does not quote it.
     if webhook_url.as_ref().is_some_and(|url| !is_http_url(url.expose_secret())) {
@@ -89,7 +95,7 @@ mod tests {
     #[test]
     fn a_mistake_names_its_setting() {
         let many = ["a@example.com"; MAX_RECIPIENTS + 1].join(",");
-        let cases: [(&[(&str, &str)], &str); 8] = [
+        let cases: [(&[(&str, &str)], &str); 10] = [
             (&[("FROM", "a@example.com")], "alerts.to"),
             (&[("TO", "a@example.com")], "alerts.from"),
             (&[("FROM", "nobody"), ("TO", "a@example.com")], "alerts.from"),
@@ -97,6 +103,8 @@ mod tests {
             (&[("FROM", "a@example.com"), ("TO", &many)], "at most 20"),
             (&[("WEBHOOK_URL", "ftp://chat.example.com/hook")], "alerts.webhook_url"),
             (&[("WEBHOOK_URL", "https:///hook")], "alerts.webhook_url"),
+            (&[("CONSOLE_URL", "mail.example.com")], "alerts.console_url"),
+            (&[("CONSOLE_URL", "https://ada:pw@mail.example.com")], "alerts.console_url"),
             (&[("AFTER", "0s")], "alerts.after"),
         ];
         for (variables, expected) in cases {

@@ -59,6 +59,27 @@ pub struct TestAddresses {
     pub to: String,
 }
 
+/// The email of a notice about problems.
+#[derive(Clone)]
+pub struct NoticeEmail {
+    /// The sender.
+    pub from: String,
+    /// The recipients.
+    pub to: Vec<String>,
+    /// The subject.
+    pub subject: String,
+    /// The body, as plain text.
+    pub text: String,
+}
+
+/// What a process asks of one that sends through a provider.
+pub enum ProviderRequest {
+    /// A check, and a test email if there are addresses.
+    Test(Option<TestAddresses>),
+    /// To send a notice.
+    Notice(NoticeEmail),
+}
+
 named_enum! {
     /// How a step of a check ended.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -44,7 +44,7 @@ mod transition;
 
 pub use crate::config::Growth;
 pub use cause::HealthCause;
-pub use check::{Check, CheckStep, StepResult, TestAddresses};
+pub use check::{Check, CheckStep, NoticeEmail, ProviderRequest, StepResult, TestAddresses};
 pub use events::{
     Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, RecordedEvent,
     SuppressionReason, latest_event,

@@ -8,6 +8,7 @@
 //!    `audit/mod.rs` says how it is recorded. Text that needs validation is read in `input.rs`.
 //! 2. Call it from `api/operator_service/`, from a page in `console/pages/`, or from both.
 
+mod alert_tests;
 mod audit;
 mod bulk_actions;
 mod deliveries;
@@ -29,6 +30,7 @@ use crate::{
     config::{Reloadable, Settings},
     intake::Intake,
     net::MemoryBudget,
+    notice::NoticeSender,
     provider::ProviderLists,
     status::StatusLookup,
     store::{BacklogCache, Notifier, Store},
@@ -67,6 +69,7 @@ pub struct Operator {
     settings: Reloadable<Settings>,
     /// Set if this process sends.
     checker: Option<Checker>,
+    notice_sender: Option<NoticeSender>,
     /// The longest time that a retried message may wait (`retry.longest_wait`).
     longest_wait: Duration,
 }
@@ -101,6 +104,7 @@ impl Operator {
             longest_wait: settings.get().retry.longest_wait,
             settings: settings.clone(),
             checker: None,
+            notice_sender: None,
         }
     }
 

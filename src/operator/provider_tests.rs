@@ -1,23 +1,14 @@
 //! Tests providers for an operator. A provider that this process does not send through is tested by one that does.
 
-use std::time::Duration;
-
 use futures_util::future::try_join_all;
-use tokio::time::{Instant, sleep};
 
 use super::{Error, Operator, audit::target, input};
 use crate::{
-    checks::test_message,
-    delivery::{CheckStep, StepResult, TestAddresses},
+    checks::{ask_another_process, test_message},
+    delivery::{CheckStep, ProviderRequest, StepResult, TestAddresses},
     policy::Violations,
     store::{Actor, AuditAction, AuditTarget},
 };
-
-/// How long another process has to notice a request, and then 20 s for the test. It is below the limits of a call and
-/// of a page.
-const ANSWER_LIMIT: Duration = Duration::from_secs(24);
-
-const ANSWER_POLL: Duration = Duration::from_millis(200);
 
 /// The test of one provider.
 pub(crate) struct ProviderTest {
@@ -88,17 +79,10 @@ impl Operator {
         {
             return Ok(ProviderTest { provider, steps });
         }
-        let checks = &self.store.checks;
-        let (id, deadline) = (checks.request_test(&provider, email).await?, Instant::now() + ANSWER_LIMIT);
-        self.notifier.provider_test_requested();
-        let mut answer = Ok(None);
-        while matches!(answer, Ok(None)) && Instant::now() < deadline {
-            sleep(ANSWER_POLL).await;
-            answer = checks.request_answer(id).await;
-        }
-        checks.remove_request(id).await?;
+        let request = ProviderRequest::Test(email.cloned());
+        let answer = ask_another_process(&self.store.checks, &self.notifier, &provider, &request).await?;
         let detail = "no process that sends through it has answered in time; its state may show the result later";
-        let steps = answer?.unwrap_or_else(|| vec![CheckStep::new("request", StepResult::Failed, detail)]);
+        let steps = answer.unwrap_or_else(|| vec![CheckStep::new("request", StepResult::Failed, detail)]);
         Ok(ProviderTest { provider, steps })
     }
 }

@@ -3,7 +3,7 @@
 use std::{net::SocketAddr, time::Duration};
 
 use reqwest::{
-    Url,
+    StatusCode, Url,
     dns::{Addrs, Name, Resolve, Resolving},
     header::CONTENT_TYPE,
 };
@@ -20,6 +20,9 @@ use crate::{
 
 /// A longer Retry-After counts as this, so that one wrong answer cannot stop a webhook for days.
 const LONGEST_RETRY_AFTER: Duration = Duration::from_hours(1);
+
+/// The time limit of [`post_json`].
+const POST_LIMIT: Duration = Duration::from_secs(15);
 
 const NOT_PUBLIC: &str = "the host has no public address, and allow_private_addresses is not set";
 
@@ -94,10 +97,8 @@ impl Endpoint {
         if status.is_success() {
             return Ok(());
         }
-        let note = if status.is_redirection() { " (redirects are not followed)" } else { "" };
-        let error = format!("HTTP {}{note}", status.as_u16());
         Err(Failure {
-            error,
+            error: describe(status),
             retry_after: retry_after.min(LONGEST_RETRY_AFTER),
             kind: FailureKind::of(status.as_u16()),
         })
@@ -115,6 +116,25 @@ impl Endpoint {
             .header("webhook-signature", signatures.join(" "))
             .body(body)
     }
+}
+
+/// Posts JSON once, unsigned, to an operator's URL, which may be a private address. The error does not contain the URL.
+pub async fn post_json(url: &str, body: String) -> Result<(), String> {
+    let http = http_client_builder(None).map_err(|error| error.to_string())?;
+    let http = http.build().map_err(|error| error.to_string())?;
+    let request = http.post(url).header(CONTENT_TYPE, "application/json").body(body);
+    let failure = match timeout_at(Instant::now() + POST_LIMIT, request.send()).await {
+        Ok(Ok(response)) if response.status().is_success() => return Ok(()),
+        Ok(Ok(response)) => return Err(describe(response.status())),
+        Ok(Err(error)) => RequestFailure::read(&error.without_url()),
+        Err(_) => RequestFailure::Timeout,
+    };
+    Err(Failure::from(failure).error)
+}
+
+fn describe(status: StatusCode) -> String {
+    let note = if status.is_redirection() { " (redirects are not followed)" } else { "" };
+    format!("HTTP {}{note}", status.as_u16())
 }
 
 impl From<RequestFailure> for Failure {

@@ -22,6 +22,7 @@ use crate::{
     telemetry::{self, WebhookGauges},
 };
 use endpoint::Endpoint;
+pub use endpoint::post_json;
 use worker::Worker;
 
 /// How often the poller looks for events and due retries.

@@ -275,6 +275,16 @@ impl OperatorService for OperatorApi {
         Ok(Response::new(pb::TestProviderResponse { tests: tests.into_iter().map(providers::test).collect() }))
     }
 
+    async fn test_alerts(&self, request: Request<pb::TestAlertsRequest>) -> Reply<pb::TestAlertsResponse> {
+        let (actor, _) = of_actor(request);
+        let tests = self.operator().test_alerts(&actor).await?.into_iter().map(|test| pb::ChannelTest {
+            channel: test.channel.as_str().to_owned(),
+            failed: test.has_failed,
+            detail: test.detail,
+        });
+        Ok(Response::new(pb::TestAlertsResponse { tests: tests.collect() }))
+    }
+
     async fn set_provider_mode(
         &self,
         request: Request<pb::SetProviderModeRequest>,

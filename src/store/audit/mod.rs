@@ -57,6 +57,8 @@ named_enum! {
         SetProviderMode = "SET_PROVIDER_MODE",
         /// Checked providers, or sent test emails through them.
         TestProvider = "TEST_PROVIDER",
+        /// Sent a test notice.
+        TestAlerts = "TEST_ALERTS",
         /// Paused or resumed a lane.
         SetLaneMode = "SET_LANE_MODE",
         /// Suppressed an address.

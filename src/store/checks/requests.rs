@@ -1,4 +1,4 @@
-//! Passes a test of a provider from a process that does not send through it to one that does.
+//! Passes a test or a notice from a process that does not send through a provider to one that does.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::CheckStore;
 use crate::{
-    delivery::{CheckStep, ProviderName, StepResult, TestAddresses},
+    delivery::{CheckStep, NoticeEmail, ProviderName, ProviderRequest, StepResult, TestAddresses},
     store::{
         StoreError,
         error::{interval, unreadable},
@@ -24,26 +24,39 @@ struct StoredStep {
     detail: String,
 }
 
+#[derive(Deserialize, Serialize)]
+struct StoredNotice {
+    from: String,
+    to: Vec<String>,
+    subject: String,
+    text: String,
+}
+
 impl CheckStore {
-    /// Asks for a test, and returns the ID of the request. One statement.
-    pub async fn request_test(&self, provider: &str, email: Option<&TestAddresses>) -> Result<Uuid, StoreError> {
+    /// Adds a request, and returns its ID. One statement.
+    pub async fn add_request(&self, provider: &str, request: &ProviderRequest) -> Result<Uuid, StoreError> {
         let id = Uuid::now_v7();
+        let (email, notice) = match request {
+            ProviderRequest::Test(email) => (email.as_ref(), None),
+            ProviderRequest::Notice(notice) => {
+                let NoticeEmail { from, to, subject, text } = notice.clone();
+                (None, Some(serde_json::to_value(StoredNotice { from, to, subject, text }).map_err(unreadable)?))
+            }
+        };
         let statement = sqlx::query!(
-            "insert into provider_test_request (id, provider, sender, recipient) values ($1, $2, $3, $4)",
+            "insert into provider_test_request (id, provider, sender, recipient, notice) values ($1, $2, $3, $4, $5)",
             id,
             provider,
             email.map(|email| email.from.as_str()),
-            email.map(|email| email.to.as_str())
+            email.map(|email| email.to.as_str()),
+            notice
         );
         statement.execute(&self.database.general).await?;
         Ok(id)
     }
 
     /// Takes the requests for a provider that no other process has taken. One statement.
-    pub async fn claim_requests(
-        &self,
-        provider: &ProviderName,
-    ) -> Result<Vec<(Uuid, Option<TestAddresses>)>, StoreError> {
+    pub async fn claim_requests(&self, provider: &ProviderName) -> Result<Vec<(Uuid, ProviderRequest)>, StoreError> {
         let statement = sqlx::query!(
             r#"
             update provider_test_request
@@ -51,15 +64,24 @@ impl CheckStore {
             where provider = $1
                 and requested_at > now() - $2::interval
                 and not is_claimed
-            returning id, sender, recipient
+            returning id, sender, recipient, notice
             "#,
             provider.as_str(),
             interval(ABANDONED_AFTER)
         );
-        let rows = statement.fetch_all(&self.database.general).await?.into_iter();
-        Ok(rows
-            .map(|row| (row.id, row.sender.zip(row.recipient).map(|(from, to)| TestAddresses { from, to })))
-            .collect())
+        let mut requests = Vec::new();
+        for row in statement.fetch_all(&self.database.general).await? {
+            let request = match row.notice.and_then(|notice| serde_json::from_value(notice).ok()) {
+                Some(StoredNotice { from, to, subject, text }) => {
+                    ProviderRequest::Notice(NoticeEmail { from, to, subject, text })
+                }
+                None => {
+                    ProviderRequest::Test(row.sender.zip(row.recipient).map(|(from, to)| TestAddresses { from, to }))
+                }
+            };
+            requests.push((row.id, request));
+        }
+        Ok(requests)
     }
 
     /// Answers a request. One statement.

@@ -1,0 +1,74 @@
+//! Sends the email of a notice through one provider. Like a test email it goes to the adapter itself, but nothing is
+//! recorded: neither its refusal nor its events count for the provider.
+
+use std::{panic::AssertUnwindSafe, sync::Arc};
+
+use futures_util::FutureExt as _;
+use time::OffsetDateTime;
+use tokio::time::Instant;
+
+use super::steps::{LIMIT, own_message};
+use crate::{
+    config::Settings,
+    delivery::{CheckStep, NoticeEmail, OutcomeClass, StepResult},
+    message::{Message, RecipientIndex, mime::MimeCache},
+    policy::{Draft, DraftHeader, DraftMailbox, Violations},
+    provider::{ConversionCache, OtherRecipients, Provider, Submission},
+};
+
+/// The name of each step that [`send_notice`] returns.
+pub const NOTICE_STEP: &str = "notice";
+
+/// The message for a notice. Fails where [`test_message`](super::test_message) does.
+pub fn notice_message(settings: &Settings, email: &NoticeEmail, now: OffsetDateTime) -> Result<Message, Violations> {
+    let mailbox = |address: &String| DraftMailbox { address: address.clone(), name: String::new() };
+    let draft = Draft {
+        from: Some(mailbox(&email.from)),
+        to: email.to.iter().map(mailbox).collect(),
+        subject: email.subject.clone(),
+        text: email.text.clone(),
+        // It prevents automatic replies (RFC 3834, section 5).
+        headers: vec![DraftHeader { name: "Auto-Submitted".to_owned(), value: "auto-generated".to_owned() }],
+        ..Draft::default()
+    };
+    own_message(settings, draft, now)
+}
+
+/// Returns a step for each recipient, in their order; or one failed step if the provider gave no verdicts.
+///
+/// The suppression list does not apply: it may be out of reach, and one bounce must not silence all later notices.
+pub async fn send_notice(
+    adapter: &dyn Provider,
+    settings: &Settings,
+    email: &NoticeEmail,
+    now: OffsetDateTime,
+) -> Vec<CheckStep> {
+    let failed = |detail: String| CheckStep::new(NOTICE_STEP, StepResult::Failed, detail);
+    let message = match notice_message(settings, email, now) {
+        Ok(message) => message,
+        Err(violations) => return vec![failed(violations.summary())],
+    };
+    let recipients: Vec<RecipientIndex> = (0..=u16::MAX).take(message.email.to.len()).map(RecipientIndex).collect();
+    if let Some(missing) = adapter.capabilities().missing(&message.email, &recipients, OtherRecipients::Refused) {
+        return vec![failed(missing.to_string())];
+    }
+    let submission = Submission {
+        message: Arc::new(message),
+        conversion: ConversionCache::default(),
+        mime: MimeCache::default(),
+        recipients: recipients.clone(),
+        deadline: Instant::now() + LIMIT,
+        traceparent: String::new(),
+    };
+    let Ok(outcome) = AssertUnwindSafe(async { adapter.send(submission).await }).catch_unwind().await else {
+        return vec![failed("the adapter panicked".to_owned())];
+    };
+    let step = |recipient: &RecipientIndex| match outcome.verdicts.iter().find(|(index, _)| index == recipient) {
+        Some((_, verdict)) if verdict.class == OutcomeClass::Accepted => {
+            CheckStep::new(NOTICE_STEP, StepResult::Passed, "accepted")
+        }
+        Some((_, verdict)) => failed(format!("{} {}", verdict.code, verdict.detail).trim().to_owned()),
+        None => failed("no answer".to_owned()),
+    };
+    recipients.iter().map(step).collect()
+}

@@ -1,0 +1,48 @@
+//! Passes a test or a notice to a process that sends through the provider, and carries out those of other processes.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use super::{Checker, send_notice};
+use crate::{
+    delivery::{CheckStep, ProviderName, ProviderRequest},
+    store::{CheckStore, Notifier, StoreError},
+};
+
+/// How long another process has to see a request, and then 20 s for the work. It is below the limits of a call and of a
+/// page.
+const ANSWER_LIMIT: Duration = Duration::from_secs(24);
+
+const ANSWER_POLL: Duration = Duration::from_millis(200);
+
+/// Returns the steps that the other process took, or `None` if none has answered in time.
+pub async fn ask_another_process(
+    checks: &CheckStore,
+    notifier: &Notifier,
+    provider: &str,
+    request: &ProviderRequest,
+) -> Result<Option<Vec<CheckStep>>, StoreError> {
+    let (id, deadline) = (checks.add_request(provider, request).await?, Instant::now() + ANSWER_LIMIT);
+    notifier.provider_test_requested();
+    let mut answer = Ok(None);
+    while matches!(answer, Ok(None)) && Instant::now() < deadline {
+        sleep(ANSWER_POLL).await;
+        answer = checks.request_answer(id).await;
+    }
+    checks.remove_request(id).await?;
+    answer
+}
+
+impl Checker {
+    /// `None` if this process does not have the provider.
+    pub(super) async fn carry_out(&self, provider: &ProviderName, request: &ProviderRequest) -> Option<Vec<CheckStep>> {
+        match request {
+            ProviderRequest::Test(email) => self.test(provider.as_str(), email.as_ref()).await,
+            ProviderRequest::Notice(email) => {
+                let adapter = self.providers.adapters().into_iter().find(|adapter| adapter.name() == provider)?;
+                Some(send_notice(&*adapter, &self.settings(), email, self.store.database.clock().now()).await)
+            }
+        }
+    }
+}

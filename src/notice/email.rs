@@ -1,0 +1,299 @@
+//! Sends a notice by email: through one provider after the other, the healthiest first, until each recipient is
+//! accepted. After an unknown outcome the next provider is asked too, since a duplicate is better than silence.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use time::OffsetDateTime;
+use tokio::time::timeout;
+
+use super::{Notice, NoticeSender, wording};
+use crate::{
+    checks::{NOTICE_STEP, ask_another_process, notice_message, send_notice},
+    config::{self, DEFAULT_CHAIN, Role, Settings},
+    delivery::{CheckStep, NoticeEmail, ProviderName, ProviderRequest, StepResult},
+    message::EmailAddress,
+    provider::Provider,
+    provider_health::{Condition, ProviderMode, registry::ProviderState},
+    store::{ProviderRecord, StoreError},
+};
+
+/// How long a notice waits for what the database knows about providers.
+const DATABASE_WAIT: Duration = Duration::from_secs(3);
+
+/// What became of an email.
+pub(super) struct SentEmail {
+    recipients: usize,
+    /// The recipients that no provider has accepted.
+    open: Vec<String>,
+    /// Each provider that was asked, with what it said.
+    attempts: Vec<(String, String)>,
+}
+
+/// How likely a provider is to deliver, the best first. One that fails says so, and the next is asked. So it comes
+/// before one that accepts emails and may lose them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    Healthy,
+    Failing,
+    Draining,
+    Demoted,
+    /// It discards all emails, so it is used only by a test system that has no other.
+    Sandbox,
+}
+
+struct Candidate {
+    name: String,
+    rank: Rank,
+    is_off: bool,
+    /// This process's own adapter.
+    adapter: Option<Arc<dyn Provider>>,
+    /// Whether a running process sends through it.
+    is_in_use: bool,
+}
+
+/// What the database knows about providers; empty if it is down.
+#[derive(Default)]
+struct SharedState {
+    states: BTreeMap<String, ProviderState>,
+    records: BTreeMap<String, ProviderRecord>,
+    in_use: Vec<String>,
+}
+
+/// Why notices cannot be sent by email, if the policy does not allow their addresses.
+pub fn email_warning(settings: &Settings) -> Option<String> {
+    let email = email_of(&Notice::test(), settings)?;
+    let violations = notice_message(settings, &email, OffsetDateTime::now_utc()).err()?;
+    Some(format!("alerts: no notice can be sent by email: {}", violations.summary()))
+}
+
+impl NoticeSender {
+    /// Fails if no provider was asked.
+    pub(super) async fn send_email(&self, notice: &Notice) -> Result<SentEmail, String> {
+        let settings = self.settings.get();
+        let mut email = email_of(notice, &settings).ok_or("alerts.from is not set")?;
+        let message = notice_message(&settings, &email, self.now());
+        let message = message.map_err(|violations| wording::clean(&violations.summary()))?;
+        // The policy may have dropped duplicates and changed the spelling.
+        email.to = message.email.to.iter().map(|mailbox| mailbox.address.as_str().to_owned()).collect();
+        let shared = timeout(DATABASE_WAIT, self.read_shared_state()).await.ok().and_then(Result::ok);
+        let candidates = usable(self.candidates(&settings, &email, &shared.unwrap_or_default()));
+        if candidates.is_empty() {
+            return Err("no provider of a chain is on and within reach of this process".to_owned());
+        }
+        let (recipients, mut attempts) = (email.to.len(), Vec::new());
+        for candidate in candidates {
+            let steps = self.send_through(&candidate, &settings, &email).await;
+            let is_accepted = |index: usize| steps.get(index).is_some_and(|step| step.result == StepResult::Passed);
+            let open = email.to.iter().enumerate().filter(|(index, _)| !is_accepted(*index));
+            email.to = open.map(|(_, address)| address.clone()).collect();
+            let replies: BTreeSet<&str> = steps.iter().map(|step| step.detail.as_str()).collect();
+            attempts.push((candidate.name, Vec::from_iter(replies).join(", ")));
+            if email.to.is_empty() {
+                break;
+            }
+        }
+        Ok(SentEmail { recipients, open: email.to, attempts })
+    }
+
+    /// A process that does not send may be unable to reach providers, so it first asks one that does.
+    async fn send_through(&self, candidate: &Candidate, settings: &Settings, email: &NoticeEmail) -> Vec<CheckStep> {
+        let sends_itself = settings.process.roles.has(Role::Dispatch) && candidate.adapter.is_some();
+        if let Some((store, notifier)) = self.cluster.as_ref().filter(|_| candidate.is_in_use && !sends_itself) {
+            let request = ProviderRequest::Notice(email.clone());
+            // An older version answers with the steps of a check.
+            if let Ok(Some(steps)) = ask_another_process(&store.checks, notifier, &candidate.name, &request).await
+                && steps.iter().all(|step| step.name == NOTICE_STEP)
+            {
+                return steps;
+            }
+        }
+        match &candidate.adapter {
+            Some(adapter) => send_notice(&**adapter, settings, email, self.now()).await,
+            None => vec![CheckStep::new(NOTICE_STEP, StepResult::Failed, "no other process has sent it")],
+        }
+    }
+
+    async fn read_shared_state(&self) -> Result<SharedState, StoreError> {
+        let Some((store, _)) = &self.cluster else { return Ok(SharedState::default()) };
+        let mut states = BTreeMap::new();
+        for status in store.cluster.provider_states().await? {
+            let state = ProviderState { health: status.known, mode: status.mode, demotions: status.demotions };
+            states.insert(status.provider.as_str().to_owned(), state);
+        }
+        let names: Vec<&str> = states.keys().map(String::as_str).collect();
+        let records = store.checks.records(&names).await?;
+        Ok(SharedState { states, records, in_use: store.cluster.providers_in_use().await? })
+    }
+
+    /// The providers of all chains, those of the default chain first.
+    fn candidates(&self, settings: &Settings, email: &NoticeEmail, shared: &SharedState) -> Vec<Candidate> {
+        let own_chains = settings.chains.get(DEFAULT_CHAIN).into_iter().chain(settings.chains.values());
+        let mut names: Vec<&str> = Vec::new();
+        for chain in own_chains {
+            names.extend(chain.providers());
+        }
+        let mut of_others: Vec<_> = shared.records.iter().filter(|(_, record)| !record.chains.is_empty()).collect();
+        of_others.sort_by_key(|(_, record)| !record.chains.iter().any(|chain| chain == DEFAULT_CHAIN));
+        names.extend(of_others.into_iter().map(|(name, _)| name.as_str()));
+        let mut seen = BTreeSet::new();
+        names.retain(|name| seen.insert(*name));
+        names.into_iter().map(|name| self.candidate(name, settings, email, shared)).collect()
+    }
+
+    fn candidate(&self, name: &str, settings: &Settings, email: &NoticeEmail, shared: &SharedState) -> Candidate {
+        let provider = ProviderName::new(name);
+        let state = shared.states.get(name).cloned().or_else(|| self.registry.provider(&provider)).unwrap_or_default();
+        let record = shared.records.get(name).cloned().unwrap_or_default();
+        let may_discard = settings.providers.get(name).is_none_or(config::Provider::sandbox_discards_emails);
+        let is_sandbox = match record.evidence.sandbox_finding() {
+            Some((is_sandbox, _)) => is_sandbox && may_discard,
+            None => self.providers.delivers_nothing(&provider),
+        };
+        Candidate {
+            name: name.to_owned(),
+            rank: if is_sandbox { Rank::Sandbox } else { rank(&state, &record, email, self.now()) },
+            is_off: state.mode == ProviderMode::Off,
+            adapter: self.providers.adapters().into_iter().find(|adapter| *adapter.name() == provider),
+            is_in_use: shared.in_use.iter().any(|in_use| in_use == name),
+        }
+    }
+
+    fn now(&self) -> OffsetDateTime {
+        self.cluster.as_ref().map_or_else(OffsetDateTime::now_utc, |(store, _)| store.database.clock().now())
+    }
+}
+
+impl SentEmail {
+    /// Without replies, since the error is logged.
+    pub(super) fn into_result(self) -> Result<(), String> {
+        if self.open.len() == self.recipients {
+            let providers: Vec<String> = self.attempts.into_iter().map(|(provider, _)| provider).collect();
+            return Err(format!("no provider has accepted the email (asked: {})", providers.join(", ")));
+        }
+        if !self.open.is_empty() {
+            let recipients = self.open.len();
+            tracing::warn!(
+                recipients,
+                "a notice was not accepted for some of alerts.to; see `postrider problems --test`"
+            );
+        }
+        Ok(())
+    }
+
+    /// With the replies. Fails if any recipient was not accepted.
+    pub(super) fn into_test_result(self) -> Result<String, String> {
+        let attempts = self.attempts.iter().map(|(provider, reply)| format!("{provider}: {reply}"));
+        let attempts = attempts.collect::<Vec<_>>().join("; ");
+        if self.open.is_empty() {
+            Ok(attempts)
+        } else {
+            Err(format!("not sent to {}. {attempts}", self.open.join(", ")))
+        }
+    }
+}
+
+fn email_of(notice: &Notice, settings: &Settings) -> Option<NoticeEmail> {
+    let installation = wording::Installation::of(&settings.alerts);
+    Some(NoticeEmail {
+        from: settings.alerts.from.clone()?,
+        to: settings.alerts.to.clone(),
+        subject: wording::subject(notice, &installation),
+        text: wording::email_text(notice, &installation),
+    })
+}
+
+fn rank(state: &ProviderState, record: &ProviderRecord, email: &NoticeEmail, now: OffsetDateTime) -> Rank {
+    let sender = domain_of(&email.from);
+    let is_demoted_for = |to: &String| state.demotions.iter().any(|each| each.scope.covers(&sender, &domain_of(to)));
+    let is_failing = state.health.unavailable(now).is_some()
+        || record.evidence.assess(&state.health, &[], now).condition == Condition::Failing;
+    if email.to.iter().any(is_demoted_for) {
+        Rank::Demoted
+    } else if state.mode == ProviderMode::Drain {
+        Rank::Draining
+    } else if is_failing {
+        Rank::Failing
+    } else {
+        Rank::Healthy
+    }
+}
+
+fn domain_of(address: &str) -> String {
+    EmailAddress::parse(address).map(|address| address.domain().to_owned()).unwrap_or_default()
+}
+
+/// The providers to ask, in their order.
+fn usable(mut candidates: Vec<Candidate>) -> Vec<Candidate> {
+    if candidates.iter().any(|candidate| candidate.rank != Rank::Sandbox) {
+        candidates.retain(|candidate| candidate.rank != Rank::Sandbox);
+    }
+    candidates.retain(|candidate| !candidate.is_off && (candidate.adapter.is_some() || candidate.is_in_use));
+    candidates.sort_by_key(|candidate| candidate.rank);
+    candidates
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::provider_health::{Demotion, DemotionReason, DemotionScope, OpenCircuit};
+
+    /// Each provider is named by its position.
+    fn order(providers: &[(Rank, bool)]) -> String {
+        let candidates = providers.iter().enumerate().map(|(index, &(rank, is_off))| Candidate {
+            name: index.to_string(),
+            rank,
+            is_off,
+            adapter: None,
+            is_in_use: true,
+        });
+        usable(candidates.collect()).into_iter().map(|candidate| candidate.name).collect()
+    }
+
+    #[test]
+    fn healthy_providers_come_first_and_one_that_is_off_is_never_asked() {
+        use Rank::{Demoted, Draining, Failing, Healthy, Sandbox};
+        assert_eq!(order(&[Demoted, Draining, Failing, Healthy, Healthy].map(|rank| (rank, false))), "34210");
+        assert_eq!(order(&[(Healthy, true), (Demoted, false)]), "1");
+        assert_eq!(order(&[(Sandbox, false), (Failing, false)]), "1");
+        assert_eq!(order(&[(Sandbox, false), (Healthy, true)]), "");
+        assert_eq!(order(&[(Sandbox, false)]), "0");
+    }
+
+    #[test]
+    fn a_demotion_counts_only_if_it_covers_a_recipient() {
+        let now = OffsetDateTime::now_utc();
+        let email = NoticeEmail {
+            from: "postrider@example.com".to_owned(),
+            to: vec!["ops@example.org".to_owned()],
+            subject: String::new(),
+            text: String::new(),
+        };
+        let rank = |state: &ProviderState| rank(state, &ProviderRecord::default(), &email, now);
+        for (domain, expected) in
+            [(None, Rank::Demoted), (Some("example.org"), Rank::Demoted), (Some("example.net"), Rank::Healthy)]
+        {
+            let scope = DemotionScope { recipient_domain: domain.map(str::to_owned), sender_domain: None };
+            let demotions = vec![Demotion::new(scope, DemotionReason::Silent, now, Duration::ZERO)];
+            assert_eq!(rank(&ProviderState { demotions, ..ProviderState::default() }), expected);
+        }
+        let mut state = ProviderState::default();
+        state.health.circuit = Some(OpenCircuit { until: now + Duration::from_secs(5), reopened: 0 });
+        assert_eq!(rank(&state), Rank::Failing);
+    }
+
+    #[test]
+    fn a_sender_that_no_policy_allows_is_found_in_the_settings() {
+        let mut settings = Settings::default();
+        settings.policy.sender_domains = vec!["example.com".to_owned()];
+        settings.policy.max_recipients = 1;
+        settings.alerts.to = vec!["a@example.org".to_owned(), "b@example.org".to_owned()];
+        settings.alerts.from = Some("postrider@example.com".to_owned());
+        assert_eq!(email_warning(&settings), None);
+        settings.alerts.from = Some("postrider@example.net".to_owned());
+        assert!(email_warning(&settings).unwrap().contains("from: "));
+    }
+}

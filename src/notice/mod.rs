@@ -1,0 +1,136 @@
+//! Sends notices about problems to operators, by email and to a webhook. Others decide when.
+//!
+//! `wording.rs` says what a notice says, `chat.rs` makes the JSON for the webhook, and `email.rs` chooses the provider.
+
+mod chat;
+mod email;
+mod wording;
+
+use futures_util::future::join_all;
+use secrecy::ExposeSecret as _;
+
+use crate::{
+    chain::ManagedProviders,
+    config::{Reloadable, Settings},
+    delivery::named_enum,
+    message::Clock,
+    problem::Problem,
+    provider::registry::build,
+    provider_health::registry::ProviderRegistry,
+    store::{Notifier, Store},
+    webhooks::post_json,
+};
+pub use email::email_warning;
+
+/// What operators are told in one email or chat message.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Notice {
+    /// Problems that are told for the first time, or have become critical.
+    pub begun: Vec<Problem>,
+    /// Problems that were told before, and still last.
+    pub lasting: Vec<Problem>,
+    /// Problems that are over, as they were last seen.
+    pub ended: Vec<Problem>,
+    /// Whether an operator has asked for it, to see that notices arrive.
+    pub is_test: bool,
+}
+
+named_enum! {
+    /// A way by which notices go out.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum Channel {
+        /// To `alerts.to`.
+        Email = "email",
+        /// To `alerts.webhook_url`.
+        Webhook = "webhook",
+    }
+}
+
+/// What became of a test notice in one channel. No `Debug`, since the detail may hold an address.
+pub struct ChannelTest {
+    /// The channel.
+    pub channel: Channel,
+    /// Whether the webhook, or any recipient, was not reached.
+    pub has_failed: bool,
+    /// What happened, with the replies of providers.
+    pub detail: String,
+}
+
+/// Sends notices by the channels of the current settings. Cheap to clone.
+#[derive(Clone)]
+pub struct NoticeSender {
+    settings: Reloadable<Settings>,
+    providers: ManagedProviders,
+    registry: ProviderRegistry,
+    /// `None` before the process has connected to its database.
+    cluster: Option<(Store, Notifier)>,
+}
+
+impl Notice {
+    /// The notice of `postrider problems --test`.
+    pub fn test() -> Self {
+        Self { is_test: true, ..Self::default() }
+    }
+}
+
+impl NoticeSender {
+    /// For a running process of any role. It also works while the database is down.
+    pub fn new(
+        settings: Reloadable<Settings>,
+        providers: ManagedProviders,
+        registry: ProviderRegistry,
+        store: Store,
+        notifier: Notifier,
+    ) -> Self {
+        Self { settings, providers, registry, cluster: Some((store, notifier)) }
+    }
+
+    /// For a process that cannot start without its database. Leaves out providers that cannot be built.
+    pub fn without_database(settings: &Settings) -> Self {
+        let registry = ProviderRegistry::default();
+        let adapters = settings.providers.iter().filter_map(|(name, own)| Some((build(name, own).ok()?, own.clone())));
+        let providers = ManagedProviders::new(adapters, &registry, &Clock::default());
+        Self { settings: Reloadable::new(settings.clone()), providers, registry, cluster: None }
+    }
+
+    /// The channels that are set up.
+    pub fn channels(&self) -> Vec<Channel> {
+        let settings = self.settings.get();
+        let email = (!settings.alerts.to.is_empty()).then_some(Channel::Email);
+        email.into_iter().chain(settings.alerts.webhook_url.as_ref().map(|_| Channel::Webhook)).collect()
+    }
+
+    /// Makes one attempt in each channel, concurrently.
+    pub async fn send(&self, notice: &Notice) -> Vec<(Channel, Result<(), String>)> {
+        let channels = self.channels();
+        let results = join_all(channels.iter().map(|channel| self.send_by(*channel, notice))).await;
+        channels.into_iter().zip(results).collect()
+    }
+
+    /// Makes one attempt, which can take half a minute for each provider. The error is safe to log.
+    ///
+    /// An email counts as sent if any recipient was accepted, so that one wrong address does not flood the others.
+    pub async fn send_by(&self, channel: Channel, notice: &Notice) -> Result<(), String> {
+        match channel {
+            Channel::Email => Box::pin(self.send_email(notice)).await?.into_result(),
+            Channel::Webhook => self.post(notice).await,
+        }
+    }
+
+    /// Sends a test notice.
+    pub async fn test(&self, channel: Channel) -> ChannelTest {
+        let notice = Notice::test();
+        let result = match channel {
+            Channel::Email => Box::pin(self.send_email(&notice)).await.and_then(|sent| sent.into_test_result()),
+            Channel::Webhook => self.post(&notice).await.map(|()| "accepted".to_owned()),
+        };
+        ChannelTest { channel, has_failed: result.is_err(), detail: result.unwrap_or_else(|error| error) }
+    }
+
+    async fn post(&self, notice: &Notice) -> Result<(), String> {
+        let settings = self.settings.get();
+        let url = settings.alerts.webhook_url.as_ref().ok_or("alerts.webhook_url is not set")?;
+        let payload = chat::payload(notice, &wording::Installation::of(&settings.alerts));
+        post_json(url.expose_secret(), payload.to_string()).await
+    }
+}

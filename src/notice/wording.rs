@@ -1,0 +1,222 @@
+//! What a notice says, and its subject and text as an email. All text of a problem passes [`Entry::new`], which removes
+//! addresses.
+
+use time::{OffsetDateTime, UtcOffset};
+use url::Url;
+
+use super::Notice;
+use crate::{
+    config::Alerts,
+    problem::{Problem, Severity},
+    telemetry::printable,
+};
+
+/// The most characters of a summary, a detail or a next step.
+const MAX_TEXT: usize = 600;
+
+/// The most characters of the summary in a subject.
+const MAX_SUBJECT_SUMMARY: usize = 120;
+
+const MASK: &str = "[address]";
+
+pub(super) const TEST_TEXT: &str = "This is a test. Notices about problems arrive here.";
+
+/// Which Postrider a notice is about.
+pub(super) struct Installation {
+    /// The host of the console, or else the name of this machine.
+    pub(super) name: String,
+    pub(super) console_url: Option<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum State {
+    Begun,
+    Lasting,
+    Ended,
+}
+
+/// A problem as a notice shows it. Each text is one line without an address.
+pub(super) struct Entry<'a> {
+    pub(super) state: State,
+    pub(super) problem: &'a Problem,
+    pub(super) summary: String,
+    /// Empty if the problem is over, like the next step.
+    pub(super) detail: String,
+    pub(super) next_step: String,
+}
+
+impl Installation {
+    pub(super) fn of(settings: &Alerts) -> Self {
+        let url = settings.console_url.as_deref().and_then(|url| Url::parse(url).ok());
+        let host = url.as_ref().and_then(Url::host_str).map(str::to_owned);
+        let name = host.or_else(|| hostname::get().ok()?.into_string().ok());
+        Self { name: name.unwrap_or_else(|| "an unnamed host".to_owned()), console_url: url.map(String::from) }
+    }
+}
+
+impl State {
+    pub(super) fn as_str(self) -> &'static str {
+        match self {
+            Self::Begun => "BEGUN",
+            Self::Lasting => "LASTING",
+            Self::Ended => "ENDED",
+        }
+    }
+}
+
+impl<'a> Entry<'a> {
+    fn new(state: State, problem: &'a Problem) -> Self {
+        let while_it_lasts = |text: &str| if state == State::Ended { String::new() } else { clean(text) };
+        Self {
+            state,
+            problem,
+            summary: clean(&problem.summary),
+            detail: while_it_lasts(&problem.detail_with_reply()),
+            next_step: while_it_lasts(&problem.next_step),
+        }
+    }
+
+    pub(super) fn label(&self) -> &'static str {
+        match (self.state, self.problem.severity) {
+            (State::Begun, Severity::Critical) => "Critical",
+            (State::Begun, Severity::Warning) => "Warning",
+            (State::Lasting, Severity::Critical) => "Still critical",
+            (State::Lasting, Severity::Warning) => "Still a warning",
+            (State::Ended, _) => "Resolved",
+        }
+    }
+
+    /// Such as ` (since 2026-12-01 12:00 UTC)`; empty if the start is not known.
+    pub(super) fn start(&self) -> String {
+        let word = if self.state == State::Ended { "began" } else { "since" };
+        self.problem.since.map(|since| format!(" ({word} {})", minute(since))).unwrap_or_default()
+    }
+}
+
+/// The problems of a notice: those that last before those that are over, and the most urgent first.
+pub(super) fn entries(notice: &Notice) -> Vec<Entry<'_>> {
+    let lists = [(State::Begun, &notice.begun), (State::Lasting, &notice.lasting), (State::Ended, &notice.ended)];
+    let mut entries = Vec::new();
+    for (state, problems) in lists {
+        entries.extend(problems.iter().map(|problem| Entry::new(state, problem)));
+    }
+    entries.sort_by_key(|entry| (entry.state == State::Ended, entry.problem.severity));
+    entries
+}
+
+pub(super) fn subject(notice: &Notice, installation: &Installation) -> String {
+    let headline = match &entries(notice)[..] {
+        [] => "Test notice".to_owned(),
+        [first, others @ ..] => {
+            let more = if others.is_empty() { String::new() } else { format!(" (and {} more)", others.len()) };
+            format!("{}: {}{more}", first.label(), shorten(&first.summary, MAX_SUBJECT_SUMMARY))
+        }
+    };
+    format!("[Postrider on {}] {headline}", installation.name)
+}
+
+pub(super) fn email_text(notice: &Notice, installation: &Installation) -> String {
+    let mut paragraphs = Vec::from_iter(notice.is_test.then(|| TEST_TEXT.to_owned()));
+    for entry in entries(notice) {
+        let mut lines = vec![format!("{}: {}{}", entry.label(), entry.summary, entry.start())];
+        lines.extend((!entry.detail.is_empty()).then(|| entry.detail.clone()));
+        lines.extend((!entry.next_step.is_empty()).then(|| format!("Next step: {}", entry.next_step)));
+        paragraphs.push(lines.join("\n"));
+    }
+    paragraphs.extend(installation.console_url.as_ref().map(|url| format!("Console: {url}")));
+    paragraphs.push(format!("Sent by Postrider on {}. `postrider problems` lists all problems.\n", installation.name));
+    paragraphs.join("\n\n")
+}
+
+/// One line of limited length, without addresses and control characters.
+pub(super) fn clean(text: &str) -> String {
+    let mut words: Vec<&str> = Vec::new();
+    for word in text.split_whitespace() {
+        if !has_address(word) {
+            words.push(word);
+            continue;
+        }
+        // A quoted local part may have spaces, and so begin in an earlier word.
+        if word.contains("\"@") && word.matches('"').count() == 1 {
+            let start = words.iter().rposition(|earlier| earlier.contains('"'));
+            words.truncate(start.unwrap_or(words.len()));
+        }
+        words.push(MASK);
+    }
+    shorten(&printable(&words.join(" ")), MAX_TEXT)
+}
+
+/// Also finds an address in a URL or in HTML. The sign alone is none: refusals quote it.
+fn has_address(word: &str) -> bool {
+    let has_sign = ["@", "%40", "&#64;", "\\u0040"].iter().any(|sign| word.contains(sign));
+    has_sign && word.contains(char::is_alphanumeric)
+}
+
+fn shorten(text: &str, max: usize) -> String {
+    match text.char_indices().nth(max) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+fn minute(time: OffsetDateTime) -> String {
+    let time = time.to_offset(UtcOffset::UTC);
+    format!("{} {:02}:{:02} UTC", time.date(), time.hour(), time.minute())
+}
+
+#[cfg(test)]
+mod tests {
+    use time::macros::datetime;
+
+    use super::*;
+    use crate::problem::ProblemCode;
+
+    #[test]
+    fn addresses_are_masked_in_every_form() {
+        for (text, expected) in [
+            ("550 5.1.1 <ada@example.org>: unknown", "550 5.1.1 [address] unknown"),
+            ("to\r\nada@example.org,bob@example.org", "to [address]"),
+            ("550 <\"ada a lovelace\"@example.org> unknown", "550 [address] unknown"),
+            ("said \"no\" to \"ada\"@example.org", "said \"no\" to [address]"),
+            ("see https://example.net/?to=ada%40example.org", "see [address]"),
+            ("jörg@[192.0.2.1] ada&#64;example.org", "[address] [address]"),
+            ("from: has no \"@\"", "from: has no \"@\""),
+            ("a\u{1b}b", "a\\u001bb"),
+        ] {
+            assert_eq!(clean(text), expected);
+        }
+        let long = clean(&format!("{} lovelace@example.org", "é".repeat(MAX_TEXT - 4)));
+        assert!(long.ends_with(" [ad…"), "an address is masked before it is cut");
+    }
+
+    #[test]
+    fn an_email_begins_with_the_most_urgent_problem_and_names_the_installation() {
+        let problem = |severity, summary| Problem::new(ProblemCode::ProviderFailing, severity, summary, "Run `it`.");
+        let failing = Problem {
+            since: Some(datetime!(2026-12-01 13:05:59 +1)),
+            reply: "550 ada@example.org".to_owned(),
+            ..problem(Severity::Warning, "backup fails")
+        };
+        let notice = Notice {
+            begun: vec![failing.clone(), problem(Severity::Critical, "Nothing is sent")],
+            lasting: vec![problem(Severity::Warning, "A lane is paused")],
+            ended: vec![Problem { severity: Severity::Critical, summary: "relay fails".to_owned(), ..failing }],
+            is_test: false,
+        };
+        let console_url = Some("https://mail.example.com/console/".to_owned());
+        let installation = Installation::of(&Alerts { console_url, ..Alerts::default() });
+        assert_eq!(
+            subject(&notice, &installation),
+            "[Postrider on mail.example.com] Critical: Nothing is sent (and 3 more)"
+        );
+        assert_eq!(
+            email_text(&notice, &installation),
+            "Critical: Nothing is sent\nNext step: Run `it`.\n\n\
+             Warning: backup fails (since 2026-12-01 12:05 UTC)\nReply: 550 [address]\nNext step: Run `it`.\n\n\
+             Still a warning: A lane is paused\nNext step: Run `it`.\n\n\
+             Resolved: relay fails (began 2026-12-01 12:05 UTC)\n\n\
+             Console: https://mail.example.com/console/\n\n\
+             Sent by Postrider on mail.example.com. `postrider problems` lists all problems.\n"
+        );
+    }
+}

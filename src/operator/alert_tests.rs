@@ -1,0 +1,59 @@
+//! Sends a test notice for an operator.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::time::timeout;
+
+use super::{Error, Operator, audit::target};
+use crate::{
+    notice::{Channel, ChannelTest, NoticeSender},
+    store::{Actor, AuditAction},
+};
+
+/// It is below the limit of a call.
+const TEST_LIMIT: Duration = Duration::from_secs(27);
+
+impl Operator {
+    /// Lets it send test notices.
+    pub fn with_notice_sender(self, sender: NoticeSender) -> Self {
+        Self { notice_sender: Some(sender), ..self }
+    }
+
+    /// Sends a test notice by each channel of this process's settings.
+    pub(crate) async fn test_alerts(&self, actor: &Actor) -> Result<Vec<ChannelTest>, Error> {
+        let Some(sender) = self.notice_sender.as_ref().filter(|sender| !sender.channels().is_empty()) else {
+            return Err(Error::invalid(
+                "alerts",
+                "the server's settings have neither alerts.to nor alerts.webhook_url",
+            ));
+        };
+        let (operator, actor, sender) = (self.clone(), actor.clone(), sender.clone());
+        // In a task of its own, so that the audit log gets the result even if the caller stops waiting.
+        let tests = tokio::spawn(async move {
+            let target = target::described("test notice".to_owned());
+            let entry = operator.begin_audit(&actor, AuditAction::TestAlerts, target).await?;
+            let tests = join_all(sender.channels().into_iter().map(|channel| test(sender.clone(), channel))).await;
+            entry.close(Ok::<_, Error>(tests), |tests: &Vec<ChannelTest>| describe(tests)).await
+        });
+        tests.await.map_err(|_| Error::panicked())?
+    }
+}
+
+/// After the time limit the notice goes on to the next providers.
+async fn test(sender: NoticeSender, channel: Channel) -> ChannelTest {
+    let test = timeout(TEST_LIMIT, tokio::spawn(async move { sender.test(channel).await })).await;
+    test.ok().and_then(Result::ok).unwrap_or_else(|| ChannelTest {
+        channel,
+        has_failed: true,
+        detail: format!("no result within {} s; the notice may still arrive", TEST_LIMIT.as_secs()),
+    })
+}
+
+fn describe(tests: &[ChannelTest]) -> String {
+    let results = tests.iter().map(|test| {
+        let result = if test.has_failed { "failed" } else { "sent" };
+        format!("{} {result}", test.channel.as_str())
+    });
+    results.collect::<Vec<_>>().join(", ")
+}
