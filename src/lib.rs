@@ -26,6 +26,7 @@
 //! | [`message`] | the message with its id, addresses and attachments; parsing; rendering as MIME | |
 //! | [`delivery`] | status, outcome, retry policy, the transition function; pure | message |
 //! | [`telemetry`] | logs, traces, metrics | message, delivery |
+//! | [`wording`] | numbers, durations and the words of the API, written for people | delivery |
 //! | [`problem`] | what needs an operator's attention, as one type: code, severity, subject, next step | delivery, message |
 //! | [`policy`] | validation: what may be sent | message |
 //! | [`eml`] | reads emails of RFC 5322: .eml files and submitted emails, with their repairs and their conversion to fields | policy, message |
@@ -43,14 +44,14 @@
 //! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message, problem |
 //! | [`status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, delivery, message, provider_health |
 //! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | problem |
-//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule | notice, net, checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health, problem |
-//! | [`contract`] | conversion between protobuf and domain types; requests as JSON | status, intake, store, policy, delivery, message, provider_health, problem |
 //! | [`readiness`] | what the readiness of a process depends on, and its problems in words | |
+//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule; the list of problems | notice, net, checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health, problem, readiness, wording |
+//! | [`contract`] | conversion between protobuf and domain types; requests as JSON | status, intake, store, policy, delivery, message, provider_health, problem |
 //! | [`refusal`] | why a request to send is refused: the reasons and messages that all ways in share | operator, net, intake, clients, policy, message |
 //! | [`api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | refusal, operator, status, contract, readiness, net, intake, clients, provider, suppression_csv, store, policy, delivery, message, provider_health, problem |
 //! | [`submission`] | the SMTP server: sessions, logins, limits, replies | refusal, net, intake, clients, policy, message |
 //! | [`sql_intake`] | accepts emails that callers send by a SQL function in their own databases | contract, intake, store, message, problem |
-//! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | operator, net, status, clients, policy, readiness, store, provider_health, delivery, message, problem |
+//! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | operator, net, status, clients, policy, readiness, store, provider_health, delivery, message, problem, wording |
 //! | [`web`] | the HTTP port for metrics, health checks and the console | net, readiness, console, problem |
 //! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery |
 //! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net |
@@ -102,6 +103,7 @@ pub mod suppression_csv;
 pub mod telemetry;
 pub mod web;
 pub mod webhooks;
+pub mod wording;
 
 #[cfg(test)]
 #[path = "../tests/support/generated.rs"]

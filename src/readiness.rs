@@ -1,7 +1,10 @@
 //! What the readiness of a process depends on. `app/readiness.rs` finds it out;
 //! gRPC, `/readyz` and the console show it.
 
-use std::fmt;
+use std::{fmt, sync::Arc};
+
+use parking_lot::Mutex;
+use time::OffsetDateTime;
 
 /// Whether the database can store, claim and update messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,5 +87,33 @@ impl Readiness {
             (sql_intake.is_none(), format!("SQL intake: {}", sql_intake.unwrap_or_default())),
         ];
         reasons.into_iter().filter(|(is_well, _)| !is_well).map(|(_, reason)| reason).collect()
+    }
+}
+
+/// What a running process knows about itself without asking the database.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ProcessState {
+    /// Its readiness.
+    pub readiness: Readiness,
+    /// Since when the database has been in its present state.
+    pub database_since: OffsetDateTime,
+}
+
+/// The latest state of the process. Clones share it.
+#[derive(Clone, Default)]
+pub struct SharedProcessState(Arc<Mutex<Option<ProcessState>>>);
+
+impl SharedProcessState {
+    /// The state, once the process has started.
+    pub fn get(&self) -> Option<ProcessState> {
+        *self.0.lock()
+    }
+
+    /// Records the present readiness.
+    pub fn set(&self, readiness: Readiness) {
+        let mut state = self.0.lock();
+        let unchanged = state.filter(|before| before.readiness.database == readiness.database);
+        let database_since = unchanged.map_or_else(OffsetDateTime::now_utc, |before| before.database_since);
+        *state = Some(ProcessState { readiness, database_since });
     }
 }

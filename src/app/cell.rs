@@ -32,7 +32,7 @@ use crate::{
     operator::Operator,
     problem::ProblemSources,
     provider_health::registry::ProviderRegistry,
-    readiness::DatabaseState,
+    readiness::{DatabaseState, SharedProcessState},
     sql_intake::Readers,
     status::StatusLookup,
     store::{Notifier, PartitionStatus, Store, StoreError},
@@ -251,25 +251,17 @@ impl<'a> Cell<'a> {
         }
     }
 
-    /// Accepts emails, or only copies if the process maintains and has no API. A process with neither role has none.
-    pub(super) fn intake(&self, express: Option<ExpressPath>) -> Option<Intake> {
-        let intake = || {
-            let intake = Intake::new(
-                self.settings,
-                self.store.outbox.clone(),
-                self.parts.rules.clone(),
-                express,
-                self.notifier.clone(),
-            );
-            self.problems.add(Arc::new(intake.clone()));
-            intake
-        };
-        (self.has(Role::Api) || self.has(Role::Maintain)).then(intake)
+    /// Accepts emails, or only copies if the process has no API. It does nothing until it is used.
+    pub(super) fn intake(&self, express: Option<ExpressPath>) -> Intake {
+        let (outbox, rules) = (self.store.outbox.clone(), self.parts.rules.clone());
+        let intake = Intake::new(self.settings, outbox, rules, express, self.notifier.clone());
+        self.problems.add(Arc::new(intake.clone()));
+        intake
     }
 
     /// Reports it if many calls to this intake fail.
-    pub(super) fn watch_calls(&self, intake: Option<&Intake>, readiness: &ReadinessInputs) {
-        let Some(calls) = intake.map(|intake| intake.calls().clone()) else { return };
+    pub(super) fn watch_calls(&self, intake: &Intake, readiness: &ReadinessInputs) {
+        let calls = intake.calls().clone();
         let content_store = self.store.outbox.content_store().cloned();
         self.problems.add(Arc::new(UnexplainedCalls { calls, readiness: readiness.clone(), content_store }));
     }
@@ -277,20 +269,20 @@ impl<'a> Cell<'a> {
     /// Reads the sources of the SQL intake until `stop`, if this process has the API.
     pub(super) fn sql_intake(
         &self,
-        intake: Option<&Intake>,
+        intake: &Intake,
         stop: &CancellationToken,
     ) -> Result<BoxFuture<'static, ()>, StartError> {
-        let Some(intake) = intake.filter(|_| self.has(Role::Api)) else {
+        if !self.has(Role::Api) {
             return Ok(stop.clone().cancelled_owned().boxed());
-        };
+        }
         let positions = &self.store.intake_positions;
         let readers = Readers::new(self.settings, intake, positions, self.source_warning.clone(), stop.clone())?;
         self.problems.add(readers.problem_source());
         Ok(readers.run().boxed())
     }
 
-    /// What the gRPC services and the console need.
-    pub(super) fn api_context(&self, intake: Intake) -> ApiContext {
+    /// What the gRPC services and the console need. A process of any role has its operator.
+    pub(super) fn api_context(&self, intake: Intake, process: SharedProcessState) -> ApiContext {
         let (settings, store) = (self.settings, self.store.clone());
         let statuses = StatusLookup::new(store.outbox.clone(), self.registry.clone(), &settings.retention);
         let provider_lists = self.parts.provider_lists.clone();
@@ -306,6 +298,7 @@ impl<'a> Cell<'a> {
             memory.clone(),
         );
         let operator = operator.with_checker(self.checker()).with_notice_sender(self.notice_sender());
+        let operator = operator.with_process_state(process);
         ApiContext { store, intake, statuses, operator, max_watchers: settings.server.max_watchers, memory }
     }
 }

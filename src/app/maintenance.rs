@@ -70,11 +70,11 @@ pub(super) struct Maintenance {
 }
 
 impl Maintenance {
-    /// Runs until dropped. Every process may run it at the same time. One that maintains has an operator.
-    pub(super) async fn run(self, operator: Option<Operator>) {
-        let Some(operator) = operator.filter(|_| self.roles.has(Role::Maintain)) else {
+    /// Runs until dropped. Every process may run it at the same time.
+    pub(super) async fn run(self, operator: Operator) {
+        if !self.roles.has(Role::Maintain) {
             return self.watch_partitions().await;
-        };
+        }
         tokio::join!(
             self.watch_partitions(),
             self.run_retention(),

@@ -124,7 +124,7 @@ pub struct App {
     events: JoinHandle<()>,
     sql_intake: JoinHandle<()>,
     failed: CancellationToken,
-    intake: Option<Intake>,
+    intake: Intake,
     /// If the app is dropped without [`App::stop`], this stops all parts without waiting for them.
     _stop: DropGuard,
 }
@@ -180,15 +180,16 @@ impl App {
         let mut inputs = cell.readiness(&monitor, &maintenance);
         readiness::observe_database(inputs.clone());
         let intake = cell.intake(express);
-        cell.watch_calls(intake.as_ref(), &inputs);
-        let sql_intake = cell.sql_intake(intake.as_ref(), &stop)?;
-        let context = intake.clone().map(|intake| cell.api_context(intake));
-        let maintenance = maintenance.run(context.as_ref().map(|context| context.operator.clone())).boxed();
-        let context = context.filter(|_| settings.process.roles.has(Role::Api));
+        cell.watch_calls(&intake, &inputs);
+        let sql_intake = cell.sql_intake(&intake, &stop)?;
+        let context = cell.api_context(intake.clone(), lifecycle.process_state());
+        let operator = context.operator.clone();
+        let maintenance = maintenance.run(operator.clone()).boxed();
+        let context = settings.process.roles.has(Role::Api).then_some(context);
         let mut revocations = async {}.boxed();
         if let Some(context) = context.clone().filter(|_| web.is_some() && settings.has_console()) {
             revocations = Revocations::start(&cell.parts.settings, context.store.sessions.clone()).await.run().boxed();
-            lifecycle.set_console(Console::new(&cell.parts.settings, context.operator));
+            lifecycle.set_console(Console::new(&cell.parts.settings, operator.clone()));
         }
         let submission = serve_submission(ports, context.as_ref(), &cell, stop.clone())?;
         let api = context.map_or_else(Api::of_health, Api::new).with_problem_sources(cell.problems.clone());
@@ -295,10 +296,8 @@ impl App {
                 tracing::error!(part, %error, "a part of Postrider failed");
             }
         }
-        if let Some(intake) = &self.intake {
-            intake.refusals().flush();
-            intake.return_quotas().await;
-        }
+        self.intake.refusals().flush();
+        self.intake.return_quotas().await;
         self.store.close().await;
     }
 }

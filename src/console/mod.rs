@@ -26,21 +26,16 @@ mod request;
 mod revocation;
 mod session;
 
-use std::{collections::HashMap, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use axum::{extract::Request, response::Response};
 use http::Method;
-use parking_lot::Mutex;
-use time::OffsetDateTime;
-use tokio::{
-    sync::Semaphore,
-    time::{Instant, timeout},
-};
+use tokio::{sync::Semaphore, time::timeout};
 
 use crate::{
     config::{Reloadable, Settings},
     operator::Operator,
-    readiness::{DatabaseState, Readiness},
+    readiness::{DatabaseState, ProcessState},
     store::{Outbox, Store},
 };
 use error::PageError;
@@ -72,17 +67,6 @@ pub struct Console {
     page_permits: Semaphore,
     /// Counting the messages of a filter can hold a connection for seconds, so only one count runs at a time.
     count_permit: Arc<Semaphore>,
-    /// The filters of ended demotions whose emails need no attention, each with the time of its search.
-    resolved_demotions: Mutex<HashMap<String, Instant>>,
-}
-
-/// What a running process knows about itself without asking the database.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ProcessState {
-    /// Its readiness.
-    pub readiness: Readiness,
-    /// Since when the database has been in its present state.
-    pub database_since: OffsetDateTime,
 }
 
 impl Console {
@@ -95,7 +79,6 @@ impl Console {
             message_permits: Semaphore::new(PAGES_AT_ONCE),
             page_permits: Semaphore::new(PAGES_AT_ONCE),
             count_permit: Arc::new(Semaphore::new(1)),
-            resolved_demotions: Mutex::default(),
         }
     }
 

@@ -10,12 +10,15 @@
 
 mod alert_tests;
 mod audit;
+mod availability;
 mod bulk_actions;
+mod chain_effects;
 mod deliveries;
 mod error;
 pub(crate) mod input;
 mod messages;
 mod modes;
+mod problems;
 mod provider_tests;
 mod providers;
 mod resend;
@@ -32,10 +35,13 @@ use crate::{
     net::MemoryBudget,
     notice::NoticeSender,
     provider::ProviderLists,
+    readiness::SharedProcessState,
     status::StatusLookup,
     store::{BacklogCache, Notifier, Store},
 };
+pub(crate) use availability::{Availability, ProviderView};
 pub(crate) use bulk_actions::{BulkCounts, BulkRequest, NotRetryable, Selection};
+pub(crate) use chain_effects::{Fallback, Traffic};
 pub(crate) use deliveries::{Deliveries, DeliveryFigure};
 pub(crate) use error::Error;
 pub(crate) use messages::{Content, FilterText};
@@ -70,6 +76,8 @@ pub struct Operator {
     /// Set if this process sends.
     checker: Option<Checker>,
     notice_sender: Option<NoticeSender>,
+    process: SharedProcessState,
+    resolved_demotions: problems::ResolvedDemotions,
     /// The longest time that a retried message may wait (`retry.longest_wait`).
     longest_wait: Duration,
 }
@@ -105,12 +113,19 @@ impl Operator {
             settings: settings.clone(),
             checker: None,
             notice_sender: None,
+            process: SharedProcessState::default(),
+            resolved_demotions: problems::ResolvedDemotions::default(),
         }
     }
 
     /// Lets it test the providers of this process itself. Without a checker it asks the processes that send.
     pub fn with_checker(self, checker: Option<Checker>) -> Self {
         Self { checker, ..self }
+    }
+
+    /// Lets it list the problems that the readiness of this process shows.
+    pub fn with_process_state(self, process: SharedProcessState) -> Self {
+        Self { process, ..self }
     }
 
     fn settings(&self) -> Arc<Settings> {

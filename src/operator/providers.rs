@@ -36,7 +36,7 @@ pub(crate) struct ProviderSummary {
     /// When its last check began, and how that ended.
     pub check: Option<(OffsetDateTime, StepResult)>,
     /// The chains that have it, as the processes that send have stored them.
-    chains: Vec<String>,
+    pub(super) chains: Vec<String>,
 }
 
 impl Operator {

@@ -29,15 +29,14 @@ use axum::{
 };
 use hyper::body::Incoming;
 use parking_lot::Mutex;
-use time::OffsetDateTime;
 use tokio::net::TcpListener;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tower::ServiceExt as _;
 
 use crate::{
-    console::{Console, ProcessState},
+    console::Console,
     net::{HttpHandler, HttpLimits, UnauthenticatedConnection, serve_http},
-    readiness::{DatabaseState, Readiness},
+    readiness::{DatabaseState, Readiness, SharedProcessState},
     telemetry,
 };
 pub use probe::{ReadinessAnswer, ask_readiness};
@@ -115,8 +114,8 @@ async fn metrics() -> Response {
 }
 
 async fn console(State(handle): State<LifecycleHandle>, request: Request) -> Response {
-    let WebState { lifecycle, database_since, console } = handle.0.lock().clone();
-    let (Lifecycle::Running(readiness), Some(database_since)) = (lifecycle, database_since) else {
+    let WebState { lifecycle, process, console } = handle.0.lock().clone();
+    let (Lifecycle::Running(_), Some(process)) = (lifecycle, process.get()) else {
         let text = format!("This process is not ready: {}.\n", lifecycle.reasons().concat());
         return (StatusCode::SERVICE_UNAVAILABLE, [(REFRESH, "5")], text).into_response();
     };
@@ -124,7 +123,7 @@ async fn console(State(handle): State<LifecycleHandle>, request: Request) -> Res
         let text = "This process has no console: it needs the role api, and console.enabled.\n";
         return (StatusCode::NOT_FOUND, text).into_response();
     };
-    console.answer(request, ProcessState { readiness, database_since }).await
+    console.answer(request, process).await
 }
 
 /// The phase of the process, and its readiness.
@@ -142,8 +141,7 @@ enum Lifecycle {
 #[derive(Clone, Default)]
 struct WebState {
     lifecycle: Lifecycle,
-    /// Since when the database has been in its present state.
-    database_since: Option<OffsetDateTime>,
+    process: SharedProcessState,
     console: Option<Arc<Console>>,
 }
 
@@ -157,14 +155,18 @@ impl LifecycleHandle {
         self.0.lock().console = Some(Arc::new(console));
     }
 
+    /// The state that [`set_running`](Self::set_running) keeps up to date.
+    pub fn process_state(&self) -> SharedProcessState {
+        self.0.lock().process.clone()
+    }
+
     /// Reports the readiness of the running process. This has no effect once it is stopping.
     pub fn set_running(&self, readiness: Readiness) {
         let mut state = self.0.lock();
-        match state.lifecycle {
-            Lifecycle::Stopping => return,
-            Lifecycle::Running(before) if before.database == readiness.database => {}
-            _ => state.database_since = Some(OffsetDateTime::now_utc()),
+        if state.lifecycle == Lifecycle::Stopping {
+            return;
         }
+        state.process.set(readiness);
         state.lifecycle = Lifecycle::Running(readiness);
     }
 

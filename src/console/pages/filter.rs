@@ -219,7 +219,7 @@ fn value_text(given: &Parameters, name: &str) -> Markup {
 pub fn describe(given: &Parameters, lane: Option<&Lane>) -> Markup {
     html! {
         dl {
-            (format::dl_item("Lane", &format::capitalized(&lane.map(lanes::name).unwrap_or_default())))
+            (format::dl_item("Lane", &format::capitalized(&lane.map(Lane::to_string).unwrap_or_default())))
             @for (name, label, _) in FIELDS {
                 @if given.has(name) {
                     dt { (label) } dd { (value_text(given, name)) }

@@ -15,6 +15,7 @@ use crate::{
         session::Access,
     },
     operator::LaneName,
+    problem::ProblemSubject,
     store::{Backlog, Lane, LaneBacklog, LaneMode},
 };
 
@@ -25,13 +26,8 @@ pub async fn list(context: &PageContext) -> Result<Vec<Lane>, PageError> {
     Ok(lanes)
 }
 
-/// "client shop (chain default, normal priority)".
-pub fn name(lane: &Lane) -> String {
-    format!("client {} (chain {}, {} priority)", lane.client, lane.chain, lane.priority.as_str().to_lowercase())
-}
-
 /// The button that leads to pausing or resuming, for those who may.
-pub fn switch(context: &PageContext, lane: &Lane) -> Markup {
+fn switch(context: &PageContext, lane: &Lane) -> Markup {
     let mode = if lane.paused { LaneMode::Open } else { LaneMode::Paused };
     html! {
         @if context.may(Access::Operate) {
@@ -40,8 +36,16 @@ pub fn switch(context: &PageContext, lane: &Lane) -> Markup {
     }
 }
 
+/// The button that leads to resuming the lane of a problem, for those who may.
+pub fn resume_button(context: &PageContext, lane: &ProblemSubject) -> Markup {
+    let [client, chain, priority] =
+        [&lane.client, &lane.chain, &lane.priority].map(|name| name.as_deref().unwrap_or_default());
+    let pairs = [("client", client), ("chain", chain), ("priority", priority), ("mode", verb(LaneMode::Open))];
+    html! { @if context.may(Access::Operate) { a.button href=(Parameters::of(&pairs).link("lane-mode")) { "Resume…" } } }
+}
+
 /// The list of a lane's messages that have this status.
-pub fn messages_link(lane: &Lane, status: &str) -> String {
+fn messages_link(lane: &Lane, status: &str) -> String {
     Parameters::of(&[("status", status), ("lane", &lane.id.to_string())]).link("messages")
 }
 
@@ -153,5 +157,5 @@ pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
     let named = LaneName { chain: lane.chain.clone(), priority: lane.priority, client: lane.client.clone() };
     context.operator().set_lane_mode(&context.session.actor(), named, mode).await?;
     let state = if mode == LaneMode::Paused { "paused" } else { "active" };
-    Ok(Reply::notice("lanes", Severity::Good, &format!("The lane of {} is {state}.", name(&lane))))
+    Ok(Reply::notice("lanes", Severity::Good, &format!("The lane of {lane} is {state}.")))
 }

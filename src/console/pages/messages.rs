@@ -4,7 +4,7 @@ use http::StatusCode;
 use maud::{Markup, html};
 
 use super::{
-    address, bulk_resend, filter, lanes,
+    address, bulk_resend, filter,
     message_list::{MessageList, Rows},
 };
 use crate::{
@@ -94,7 +94,7 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
     let rows = if context.may(Access::Operate) && list.has_unfinished() { Rows::Selectable } else { Rows::Plain };
     Ok(html! {
         @if let Some(lane) = &query.filter.lane {
-            p.notice.neutral { "Only unfinished messages in the lane of " (lanes::name(lane)) "." }
+            p.notice.neutral { "Only unfinished messages in the lane of " (lane.to_string()) "." }
         }
         (suppression)
         @if list.may_have_undelivered() { div.buttons { (resend_button(context, &query)) } }

@@ -4,7 +4,6 @@ pub mod address;
 pub mod audit;
 pub mod bulk;
 pub mod bulk_resend;
-mod chain_effects;
 pub mod clients;
 pub mod content;
 mod deliveries;

@@ -3,7 +3,7 @@
 
 use maud::{Markup, html};
 
-use super::{clients::ClientsView, deliveries, lanes, period, problems, providers};
+use super::{clients::ClientsView, deliveries, lanes, period, problems};
 use crate::{
     console::{
         charts,
@@ -23,10 +23,9 @@ const ALWAYS_SHOWN: [Status; 2] = [Status::NotYetSent, Status::SuccessSent];
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let hours = period::hours(context)?;
     let backlog = context.operator().backlog.get().await?;
-    let last_hour = context.store().statistics.read(1).await?;
-    let providers = providers::list(context).await?;
-    let problems = problems::find(context, &providers, &backlog, &last_hour).await?;
-    let statistics = if hours == 1 { last_hour } else { context.store().statistics.read(hours).await? };
+    let providers = context.operator().provider_views().await?;
+    let problems = context.operator().problems().await;
+    let statistics = context.store().statistics.read(hours).await?;
     let counts = context.outbox().counts().await?;
     let week = context.operator().deliveries().await?;
     let clients = ClientsView::read(context, hours, week.events_are_set_up).await?;

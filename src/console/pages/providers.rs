@@ -1,12 +1,8 @@
 //! The providers: their state, limits and charts, and turning them on and off.
 
 use maud::{Markup, html};
-use time::OffsetDateTime;
 
-use super::{
-    chain_effects::{self, ChainEffect, Traffic},
-    period, provider_checks,
-};
+use super::{period, provider_checks};
 use crate::{
     config::{self, WhenBusy},
     console::{
@@ -19,115 +15,15 @@ use crate::{
         request::PageContext,
         session::Access,
     },
-    operator::ProviderSummary,
-    provider_health::{CircuitState, Condition, Demotion, ProblemSource, ProviderMode, ProviderProblem},
+    operator::{Availability, Fallback, ProviderView, Traffic},
+    provider_health::{CircuitState, Demotion, ProviderMode},
     store::{FailedAttempt, ProviderTotals},
 };
 
-/// A provider as the pages show it.
-pub struct ProviderView {
-    pub provider: ProviderSummary,
-    pub state: Availability,
-    /// Since when it has not been fully available, if that is known.
-    pub since: Option<OffsetDateTime>,
-}
-
-/// The mode and the health of a provider, as one state.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Availability {
-    Available,
-    /// It gets messages, and nothing has shown yet that it works.
-    Untested,
-    /// It gets messages, though a check, an email or a test email has failed.
-    Failing,
-    /// It refuses some sender domains, and takes all other messages.
-    Partly,
-    /// It does not deliver what it accepts, so it comes after the other providers.
-    Demoted,
-    /// The same for the emails of some domains.
-    PartlyDemoted,
-    /// It has failed, and the next calls will show whether it has recovered.
-    Probing,
-    Unavailable,
-    Draining,
-    Off,
-}
-
-impl Availability {
-    /// Completes "the provider is …".
-    pub fn label(self) -> &'static str {
-        match self {
-            Self::Available => "available",
-            Self::Untested => "not known to work",
-            Self::Failing => "not working",
-            Self::Partly => "partly available",
-            Self::Demoted => "demoted",
-            Self::PartlyDemoted => "demoted for some emails",
-            Self::Probing => "being tested",
-            Self::Unavailable => "unavailable",
-            Self::Draining => "draining",
-            Self::Off => "off",
-        }
-    }
-
-    pub fn severity(self) -> Severity {
-        match self {
-            Self::Available => Severity::Good,
-            Self::Partly | Self::PartlyDemoted | Self::Probing | Self::Draining | Self::Off => Severity::Warning,
-            Self::Untested => Severity::Neutral,
-            Self::Unavailable | Self::Failing | Self::Demoted => Severity::Bad,
-        }
-    }
-
-    pub fn takes_messages(self) -> bool {
-        !matches!(self, Self::Probing | Self::Unavailable | Self::Draining | Self::Off)
-    }
-}
-
-impl ProviderView {
-    /// Why it does not work, unless that is a demotion.
-    pub fn problem(&self) -> Option<&ProviderProblem> {
-        self.provider.assessment.problem.as_ref().filter(|problem| problem.source != ProblemSource::Demotion)
-    }
-}
-
-/// All providers, in the order of their chains.
-pub async fn list(context: &PageContext) -> Result<Vec<ProviderView>, PageError> {
-    let providers = context.operator().providers().await?;
-    let times = context.store().cluster.provider_times().await?;
-    let view = |provider: ProviderSummary| {
-        let times = times.get(&provider.name).copied().unwrap_or_default();
-        let is_probing = provider.circuit == CircuitState::HalfOpen || times.unavailable_since.is_some();
-        let problem = provider.assessment.problem.as_ref();
-        let has_failed_test =
-            problem.is_some_and(|problem| matches!(problem.source, ProblemSource::Check | ProblemSource::TestEmail));
-        let is_demoted = provider.demotions.iter().any(|demotion| demotion.scope.is_all());
-        let (state, since) = match provider.mode {
-            ProviderMode::Off => (Availability::Off, times.mode_since),
-            ProviderMode::Drain => (Availability::Draining, times.mode_since),
-            _ if provider.resting_until.is_some() => (Availability::Unavailable, times.unavailable_since),
-            _ if has_failed_test => (Availability::Failing, times.unavailable_since),
-            _ if is_demoted => (Availability::Demoted, None),
-            _ if is_probing => (Availability::Probing, times.unavailable_since),
-            _ if !provider.reason.is_empty() => (Availability::Partly, None),
-            _ => match provider.assessment.condition {
-                Condition::Failing => (Availability::Failing, None),
-                _ if !provider.demotions.is_empty() => (Availability::PartlyDemoted, None),
-                Condition::Working => (Availability::Available, None),
-                Condition::Unknown => (Availability::Untested, None),
-            },
-        };
-        ProviderView { provider, state, since }
-    };
-    let mut views: Vec<ProviderView> = providers.into_iter().map(view).collect();
-    let in_chains = || context.settings.chains.values().flat_map(config::Chain::providers);
-    views.sort_by_key(|view| in_chains().take_while(|name| *name != view.provider.name).count());
-    Ok(views)
-}
-
 pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let hours = period::hours(context)?;
-    let (providers, statistics) = (list(context).await?, context.store().statistics.read(1).await?);
+    let providers = context.operator().provider_views().await?;
+    let statistics = context.store().statistics.read(1).await?;
     let mut cards = Vec::new();
     for view in &providers {
         let (name, checks) = (&view.provider.name, &context.store().checks);
@@ -168,12 +64,12 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, fai
         section.card aria-label=(provider.name) {
             div.heading {
                 div.buttons {
-                    h2 { (provider.name) } (view.state.severity().badge(&format::capitalized(view.state.label())))
+                    h2 { (provider.name) } (severity(view.state).badge(&format::capitalized(view.state.label())))
                 }
                 @if context.may(Access::Operate) { (switches(context, view)) }
             }
             @if !provider.reason.is_empty() {
-                p.notice.(view.state.severity().class()) {
+                p.notice.(severity(view.state).class()) {
                     (format::with_times(&format::capitalized(context.hide_if_address(&provider.reason)))) "."
                 }
             }
@@ -203,6 +99,19 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, fai
             (provider_checks::failed_attempts(context, failed))
             p { a href=(link("messages", &[("provider", &provider.name)])) { "Messages last tried here" } }
         }
+    }
+}
+
+fn severity(state: Availability) -> Severity {
+    match state {
+        Availability::Available => Severity::Good,
+        Availability::Partly
+        | Availability::PartlyDemoted
+        | Availability::Probing
+        | Availability::Draining
+        | Availability::Off => Severity::Warning,
+        Availability::Untested => Severity::Neutral,
+        Availability::Unavailable | Availability::Failing | Availability::Demoted => Severity::Bad,
     }
 }
 
@@ -287,7 +196,7 @@ fn read_mode(context: &PageContext) -> Result<(&str, ProviderMode), PageError> {
 
 /// Shows which providers would be left in each chain.
 pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
-    let ((name, mode), all) = (read_mode(context)?, list(context).await?);
+    let ((name, mode), all) = (read_mode(context)?, context.operator().provider_views().await?);
     if !all.iter().any(|view| view.provider.name == name) {
         return Err(PageError::invalid("provider", "is not a provider of any process"));
     }
@@ -301,11 +210,18 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
     let action = format!("{verb} {name}");
     let buttons = forms::confirm_buttons("danger", &action, "providers");
     let hidden = Parameters::of(&[("provider", name), ("mode", mode.as_str())]);
-    let effects = chain_effects::find(&context.settings, &all, name, Traffic::Stopped);
+    let effects = context.operator().chain_effects(&all, name, Traffic::Stopped);
     let body = html! {
         p { (effect) " This applies to all processes, until somebody turns it on." }
-        @for ChainEffect { severity, text, has_alternative, .. } in effects {
-            p.notice.(severity.class()) { (text) @if !has_alternative { " Its messages will wait." } }
+        @for effect in effects {
+            @let severity = match effect.fallback {
+                Fallback::Working => Severity::Good,
+                Fallback::Uncertain => Severity::Warning,
+                Fallback::Failing | Fallback::None => Severity::Bad,
+            };
+            p.notice.(severity.class()) {
+                (effect.text) @if effect.fallback == Fallback::None { " Its messages will wait." }
+            }
         }
         (forms::post(&context.session, "provider-mode", &hidden, buttons))
     };
@@ -317,7 +233,7 @@ pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
     // Setting `on` ends a cooldown. From a page that is outdated, that must not undo what another operator has set.
     let ends_cooldown = context.parameters().has("only_if_on");
     let is_switched = |view: &ProviderView| view.provider.name == name && view.provider.mode != ProviderMode::On;
-    if ends_cooldown && list(context).await?.iter().any(is_switched) {
+    if ends_cooldown && context.operator().provider_views().await?.iter().any(is_switched) {
         let text = format!("Nothing was changed: somebody has turned off or drained provider {name} meanwhile.");
         return Ok(Reply::notice("providers", Severity::Warning, &text));
     }

@@ -31,7 +31,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
 }
 
 /// "3 webhooks", or "At least 10,000 webhooks".
-pub fn counted(failed: &FailedWebhookCount) -> String {
+fn counted(failed: &FailedWebhookCount) -> String {
     format!("{}{}", if failed.has_more { "At least " } else { "" }, format::count(failed.count, "webhook"))
 }
 

@@ -41,6 +41,8 @@ pub use dispatch::{
 };
 pub use lanes::{LaneDue, LaneMode};
 pub(crate) use manage::acceptance::Acceptance;
+#[cfg(test)]
+pub(crate) use manage::backlog::OldestWaiting;
 pub(crate) use manage::backlog::{Backlog, BacklogCache, CallsInProgress, FailedGroup, LaneBacklog, WrongAddresses};
 pub use manage::erase::{ERASED_ADDRESS, Erased, ErasureMode};
 pub use manage::list::{DeliveryFilter, Filter, LastProvider, ListQuery, Page, PageCursor, Phase, SearchText, Summary};

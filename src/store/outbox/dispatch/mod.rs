@@ -349,6 +349,13 @@ pub struct Lane {
     pub paused_since: Option<OffsetDateTime>,
 }
 
+/// "client shop (chain default, normal priority)".
+impl std::fmt::Display for Lane {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "client {} (chain {}, {} priority)", self.client, self.chain, self.priority.as_str().to_lowercase())
+    }
+}
+
 /// An idempotency key, and the request it was used for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct IdempotencyKey {

@@ -1,0 +1,164 @@
+//! Shows the list of problems on the overview, with the buttons that lead on.
+
+use maud::{Markup, html};
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+
+use super::{bulk_resend, filter, lanes};
+use crate::{
+    console::{
+        format::{self, Severity},
+        parameters::{Parameters, link},
+        request::PageContext,
+        session::Access,
+    },
+    delivery::Status,
+    operator::{Availability, ProviderView},
+    problem::{self, AffectedMessages, Problem, ProblemCode},
+    store::AuditAction,
+};
+
+/// How many problems of one kind are shown. The rest are counted.
+const NAMED: usize = 5;
+
+pub fn list(context: &PageContext, providers: &[ProviderView], problems: &[Problem]) -> Markup {
+    let untested = providers.iter().filter(|view| view.state == Availability::Untested);
+    let untested = untested.map(|view| view.provider.name.as_str()).collect::<Vec<_>>().join(", ");
+    let mut problems: Vec<&Problem> = problems.iter().collect();
+    problems.sort_by_key(|problem| color(problem));
+    html! {
+        @if problems.is_empty() {
+            p.notice.good {
+                strong { "Nothing needs attention." }
+                @if untested.is_empty() {
+                    " All providers are available, and no lane is paused or delayed."
+                } @else {
+                    " No lane is paused or delayed. " a href="providers" { "Not known to work yet" } ": " (untested) "."
+                }
+            }
+        } @else {
+            h2 { "Needs attention" }
+            ul.problems {
+                @for kind in problems.chunk_by(|one, other| is_same_kind(one, other)) {
+                    @let (named, rest) = kind.split_at(kind.len().min(NAMED));
+                    @for problem in named { (entry(context, problem)) }
+                    (more(rest))
+                }
+            }
+        }
+    }
+}
+
+/// Emails that have failed or bounced are red, though they wake nobody.
+fn color(problem: &Problem) -> Severity {
+    let is_lost = matches!(problem.code, ProblemCode::MessagesFailed | ProblemCode::ManyBounces);
+    if is_lost || problem.severity == problem::Severity::Critical { Severity::Bad } else { Severity::Warning }
+}
+
+/// Each status is a kind of its own, so that none hides another.
+fn is_same_kind(one: &Problem, other: &Problem) -> bool {
+    one.code == other.code && one.severity == other.severity && one.subject.status == other.subject.status
+}
+
+fn entry(context: &PageContext, problem: &Problem) -> Markup {
+    html! {
+        li.notice.heading.(color(problem).class()) {
+            div {
+                strong { (problem.summary) }
+                p {
+                    (format::with_times(context.hide_if_address(&problem.detail)))
+                    @if !problem.reply.is_empty() {
+                        " Reply: " (context.hide_from_monitor(problem.reply.trim_end_matches('.'))) "."
+                    }
+                }
+                @if let Some(since) = problem.since {
+                    small { "Since " (format::time_and_age(since, context.now)) }
+                }
+                p.next-step {
+                    @for (index, part) in problem.next_step.split('`').enumerate() {
+                        @if index % 2 == 1 { code { (part) } } @else { (part) }
+                    }
+                }
+            }
+            div.buttons { (buttons(context, problem)) }
+        }
+    }
+}
+
+/// Counts the problems of one kind that are not shown, and links to their list if there is one.
+fn more(rest: &[&Problem]) -> Markup {
+    let Some(first) = rest.first() else { return Markup::default() };
+    let status = first.subject.status.as_deref();
+    let (noun, list) = match first.code {
+        ProblemCode::MessagesFailed => ("more group", status.map(|status| link("messages", &[("status", status)]))),
+        ProblemCode::LanePaused | ProblemCode::LaneDelayed => ("more lane", Some("lanes".to_owned())),
+        ProblemCode::ProviderDemoted => ("more demotion", Some("providers".to_owned())),
+        _ if is_about_providers(first.code) => ("more provider problem", Some("providers".to_owned())),
+        _ => ("similar problem", None),
+    };
+    let messages = rest.iter().filter_map(|problem| problem.messages.as_ref()).map(|messages| messages.count).sum();
+    html! {
+        li.notice.heading.(color(first).class()) {
+            div {
+                strong { "And " (format::count(rest.len() as u64, noun)) }
+                @if let Some(status) = status {
+                    p { (format::count(messages, "message")) " " (format::label(status).to_lowercase()) "." }
+                }
+            }
+            div.buttons { @if let Some(list) = list { a.button href=(list) { "Show all" } } }
+        }
+    }
+}
+
+fn is_about_providers(code: ProblemCode) -> bool {
+    matches!(code, ProblemCode::ProviderFailing | ProblemCode::ProviderOff | ProblemCode::NoSecondProvider)
+}
+
+fn buttons(context: &PageContext, problem: &Problem) -> Markup {
+    let selected = problem.messages.as_ref().map(parameters).unwrap_or_default();
+    html! {
+        @if problem.messages.is_some() {
+            a.button href=(selected.link("messages")) { "Show messages" }
+        } @else if let Some(id) = problem.example {
+            a.button href=(link("message", &[("id", &id.to_string())])) { "Show the latest" }
+        }
+        @match problem.code {
+            ProblemCode::MessagesFailed => (retry_and_cancel(context, problem, &selected)),
+            ProblemCode::ProviderDemoted | ProblemCode::EmailsNotDelivered => {
+                (bulk_resend::button(context, &selected, "Send again…"))
+            }
+            ProblemCode::LanePaused => {
+                a.button href=(link("audit", &[("action", AuditAction::SetLaneMode.as_str())])) { "Who paused it" }
+                (lanes::resume_button(context, &problem.subject))
+            }
+            ProblemCode::WebhooksFailed => {
+                @if context.may(Access::Inspect) { a.button href="webhooks" { "Show webhooks" } }
+            }
+            _ => {
+                @if is_about_providers(problem.code) { a.button href="providers" { "Show providers" } }
+            }
+        }
+    }
+}
+
+fn retry_and_cancel(context: &PageContext, problem: &Problem, selected: &Parameters) -> Markup {
+    let is_unknown = problem.subject.status.as_deref() == Some(Status::FailedOutcomeUnknown.as_str());
+    let is_retryable = problem.messages.as_ref().is_some_and(|messages| messages.retryable > 0);
+    let all = selected.clone().with("all", "1");
+    let retry = all.clone().with("include_unknown", if is_unknown { "1" } else { "" });
+    html! {
+        // No filter selects exactly the messages without an outcome.
+        @if context.may(Access::Operate) && problem.subject.outcome.is_some() {
+            @if is_retryable { a.button href=(retry.link("retry")) { "Retry…" } }
+            @if !is_unknown { a.button href=(all.link("cancel")) { "Cancel…" } }
+        }
+    }
+}
+
+fn parameters(messages: &AffectedMessages) -> Parameters {
+    messages.filter.iter().fold(Parameters::default(), |parameters, (name, value)| {
+        match OffsetDateTime::parse(value, &Rfc3339) {
+            Ok(time) => parameters.with(name, &filter::write_time(time)),
+            Err(_) => parameters.with(name, value),
+        }
+    })
+}

@@ -1,0 +1,175 @@
+//! Says where the emails of a chain go while one of its providers has a problem.
+
+use std::collections::BTreeMap;
+
+use super::{Availability, Operator, ProviderView};
+use crate::{config::Settings, provider_health::DemotionScope};
+
+/// The states in which a provider is asked, the best first, each with what it means to depend on such a provider.
+const ALTERNATIVES: [(Availability, Fallback, &str); 7] = [
+    (Availability::Available, Fallback::Working, ""),
+    (Availability::Untested, Fallback::Uncertain, ", which is not known to work"),
+    (Availability::PartlyDemoted, Fallback::Uncertain, ", which is demoted for some emails"),
+    (Availability::Partly, Fallback::Uncertain, ", which refuses some sender domains"),
+    (Availability::Probing, Fallback::Uncertain, ", which may not have recovered"),
+    (Availability::Failing, Fallback::Failing, ", which is not working"),
+    (Availability::Demoted, Fallback::Failing, ", which is demoted"),
+];
+
+/// What a problem does to the traffic of its provider.
+#[derive(Clone, Copy)]
+pub(crate) enum Traffic<'a> {
+    /// It gets none of the emails in question.
+    Stopped,
+    /// It comes after the others for these emails.
+    Demoted(&'a DemotionScope),
+    /// It keeps its place.
+    Unchanged,
+    /// Its account is a sandbox. The processes that send decide by its kind whether it is skipped.
+    Sandbox,
+}
+
+/// How likely the other providers of a chain are to deliver.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fallback {
+    Working,
+    Uncertain,
+    /// They are asked, though they fail or are demoted.
+    Failing,
+    /// No other provider takes messages.
+    None,
+}
+
+/// What a provider's problem means for one chain.
+pub(crate) struct ChainEffect {
+    pub chain: String,
+    pub fallback: Fallback,
+    pub text: String,
+}
+
+/// The providers at each position of a chain.
+type Positions<'a> = Vec<Vec<&'a str>>;
+
+/// The other providers of a chain that are in the best state.
+struct Alternative {
+    state: Availability,
+    fallback: Fallback,
+    names: String,
+    caveat: &'static str,
+}
+
+impl<'a> Traffic<'a> {
+    /// The effect of the provider's present state.
+    pub fn of(view: &'a ProviderView) -> Self {
+        if matches!(view.state, Availability::Off | Availability::Draining | Availability::Unavailable) {
+            return Self::Stopped;
+        }
+        match view.provider.demotions.iter().find(|demotion| demotion.scope.is_all()) {
+            Some(demotion) => Self::Demoted(&demotion.scope),
+            None if view.state == Availability::Partly => Self::Stopped,
+            None if view.provider.is_sandbox => Self::Sandbox,
+            None => Self::Unchanged,
+        }
+    }
+}
+
+impl Fallback {
+    pub fn is_likely_to_fail(self) -> bool {
+        matches!(self, Self::Failing | Self::None)
+    }
+}
+
+impl Operator {
+    /// The effect on each chain that has this provider.
+    pub(crate) fn chain_effects(&self, all: &[ProviderView], name: &str, traffic: Traffic<'_>) -> Vec<ChainEffect> {
+        let (settings, mut effects) = (self.settings(), Vec::new());
+        for (chain, positions) in chains(&settings, all) {
+            if !positions.iter().any(|members| members.contains(&name)) {
+                continue;
+            }
+            let is_bypassed = matches!(traffic, Traffic::Unchanged) && is_behind_available(&positions, all, name);
+            let traffic = if is_bypassed { Traffic::Stopped } else { traffic };
+            let alternative = best_alternative(&positions, all, name, traffic);
+            effects.push(ChainEffect {
+                chain: chain.to_owned(),
+                fallback: alternative.as_ref().map_or(Fallback::None, |alternative| alternative.fallback),
+                text: format!("Chain {chain} {}.", describe(name, traffic, alternative.as_ref())),
+            });
+        }
+        effects
+    }
+}
+
+/// The chains of the settings. A process without any has those of the processes that send, whose order is not stored.
+fn chains<'a>(settings: &'a Settings, all: &'a [ProviderView]) -> BTreeMap<&'a str, Positions<'a>> {
+    let mut chains: BTreeMap<&str, Positions<'_>> = BTreeMap::new();
+    for (name, chain) in &settings.chains {
+        let positions = chain.positions().iter().map(|position| position.weighted());
+        let positions = positions.map(|members| members.iter().map(|(member, _)| member.as_str()).collect());
+        chains.insert(name.as_str(), positions.collect());
+    }
+    for view in all.iter().filter(|_| settings.chains.is_empty()) {
+        for chain in &view.provider.chains {
+            chains.entry(chain.as_str()).or_insert_with(|| vec![Vec::new()])[0].push(view.provider.name.as_str());
+        }
+    }
+    chains
+}
+
+fn describe(name: &str, traffic: Traffic<'_>, alternative: Option<&Alternative>) -> String {
+    let Some(Alternative { state, names, caveat, .. }) = alternative else {
+        return match traffic {
+            Traffic::Demoted(_) => format!("has no other available provider, so these emails stay with {name}"),
+            _ => "has no other available provider".to_owned(),
+        };
+    };
+    match (traffic, state) {
+        (Traffic::Unchanged, _) => {
+            format!("still sends emails to {name}, and tries those that it refuses with {names}{caveat}")
+        }
+        (Traffic::Sandbox, _) => format!("tries the emails that {name} does not take with {names}{caveat}"),
+        (Traffic::Demoted(_), Availability::Demoted) => format!("keeps its order, since {names} is demoted too"),
+        (_, Availability::Available) => format!("continues with {names}"),
+        _ => format!("depends on {names}{caveat}"),
+    }
+}
+
+fn best_alternative(
+    chain: &Positions<'_>,
+    all: &[ProviderView],
+    name: &str,
+    traffic: Traffic<'_>,
+) -> Option<Alternative> {
+    let others: Vec<&ProviderView> = chain
+        .iter()
+        .flatten()
+        .copied()
+        .filter(|member| *member != name)
+        .filter_map(|member| view_of(all, member))
+        .collect();
+    ALTERNATIVES.into_iter().find_map(|(state, fallback, caveat)| {
+        let in_state = others.iter().filter(|view| state_for(view, traffic) == state);
+        let names: Vec<&str> = in_state.map(|view| view.provider.name.as_str()).collect();
+        (!names.is_empty()).then(|| Alternative { state, fallback, names: names.join(", "), caveat })
+    })
+}
+
+/// The state of another provider, as far as the emails in question are concerned.
+fn state_for(view: &ProviderView, traffic: Traffic<'_>) -> Availability {
+    let is_asked = view.state.takes_messages() || view.state == Availability::Probing;
+    let is_demoted = view.provider.demotions.iter().any(|demotion| match traffic {
+        Traffic::Demoted(scope) => demotion.scope.includes(scope),
+        _ => demotion.scope.is_all(),
+    });
+    if is_asked && is_demoted { Availability::Demoted } else { view.state }
+}
+
+/// Whether every email is first offered to another provider, one that is available.
+fn is_behind_available(chain: &Positions<'_>, all: &[ProviderView], name: &str) -> bool {
+    let earlier = chain.iter().take_while(|members| !members.contains(&name));
+    earlier.flatten().any(|member| view_of(all, member).is_some_and(|view| view.state == Availability::Available))
+}
+
+fn view_of<'a>(all: &'a [ProviderView], name: &str) -> Option<&'a ProviderView> {
+    all.iter().find(|view| view.provider.name == name)
+}

@@ -1,0 +1,206 @@
+//! Finds providers that accept emails and do not deliver them, and the emails that such a provider has left behind.
+
+use std::{collections::HashMap, sync::Arc, time::Duration};
+
+use parking_lot::Mutex;
+use time::OffsetDateTime;
+use tokio::time::Instant;
+
+use super::{Snapshot, command, rfc3339};
+use crate::{
+    delivery::{EventCause, ProviderName},
+    operator::{Error, Operator, ProviderView, Traffic},
+    problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
+    provider_health::{Demotion, DemotionReason},
+    store::{DeliveryFilter, EndedDemotion, Filter, LastProvider, ListQuery},
+    wording,
+};
+
+/// For how many ended demotions emails are looked for.
+const MAX_ENDED: u32 = 5;
+
+/// How long the emails of one period are searched for one without a copy, and how many are read at a time.
+const SEARCH_TIME: Duration = Duration::from_millis(300);
+const SEARCH_PAGE: usize = 200;
+
+/// How long a search that found no such email holds. The copies may be canceled after it.
+const RESOLVED_FOR: Duration = Duration::from_mins(1);
+
+/// The keys of ended demotions whose emails need no attention, each with the time of its search.
+pub(crate) type ResolvedDemotions = Arc<Mutex<HashMap<String, Instant>>>;
+
+/// The demotions that are in force, the oldest first.
+pub(super) fn current(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for view in &snapshot.providers {
+        for demotion in &view.provider.demotions {
+            problems.push(demoted(operator, snapshot, &view.provider.name, demotion));
+        }
+    }
+    problems.sort_by_key(|problem| problem.since);
+    problems
+}
+
+/// The demotions that have ended, and have left emails behind.
+pub(super) async fn ended(operator: &Operator, snapshot: &Snapshot) -> Result<Vec<Problem>, Error> {
+    let (resolved, mut problems) = (&operator.resolved_demotions, Vec::new());
+    resolved.lock().retain(|_, searched_at| searched_at.elapsed() < RESOLVED_FOR);
+    for ended in operator.store.cluster.ended_demotions(MAX_ENDED).await? {
+        let problem = left_behind(&ended, snapshot.now);
+        if is_continued(&ended, &snapshot.providers) || resolved.lock().contains_key(&problem.key()) {
+            continue;
+        }
+        if has_open_email(operator, &ended).await? {
+            problems.push(problem);
+        } else {
+            resolved.lock().insert(problem.key(), Instant::now());
+        }
+    }
+    Ok(problems)
+}
+
+fn demoted(operator: &Operator, snapshot: &Snapshot, name: &str, demotion: &Demotion) -> Problem {
+    let mut detail = format!("It is demoted for {}: {}.", demotion.scope, demotion.evidence());
+    if demotion.reason == DemotionReason::Silent {
+        detail += " If events are still missing, it may be holding the emails, or only its webhooks may be down.";
+    }
+    for effect in operator.chain_effects(&snapshot.providers, name, Traffic::Demoted(&demotion.scope)) {
+        detail += &format!(" {}", effect.text);
+        if effect.fallback.is_likely_to_fail() {
+            detail += &snapshot.affected_clients(&effect.chain);
+        }
+    }
+    // As for the alert PostriderProviderDemoted: the emails that the provider has are not being delivered.
+    let severity = if demotion.scope.is_all() { Severity::Critical } else { Severity::Warning };
+    let messages = hit_emails(name, demotion, None);
+    let next_step = format!("Check the account and the provider's status page. {}", resend_step(&messages));
+    Problem {
+        subject: subject(name, demotion),
+        since: Some(demotion.since),
+        detail,
+        messages: Some(messages),
+        ..Problem::new(ProblemCode::ProviderDemoted, severity, title(name, demotion), next_step)
+    }
+}
+
+/// In the past tense, since a demotion outlasts its fault until the trials pass.
+fn title(name: &str, demotion: &Demotion) -> String {
+    let emails = emails(demotion);
+    match demotion.reason {
+        DemotionReason::Silent if demotion.scope.is_all() => {
+            format!("Provider {name} accepted emails and reported nothing")
+        }
+        DemotionReason::Silent => format!("Provider {name} reported nothing about {}", demotion.scope),
+        _ if is_suspension(demotion) => format!("The account at provider {name} was suspended"),
+        _ if demotion.is_deferral => format!("{emails} were deferred at provider {name}"),
+        DemotionReason::Cause(_) => format!("{emails} bounced at provider {name}"),
+    }
+}
+
+fn left_behind(ended: &EndedDemotion, now: OffsetDateTime) -> Problem {
+    let EndedDemotion { provider, demotion, ended_at } = ended;
+    let messages = hit_emails(provider, demotion, Some(*ended_at));
+    let summary = format!("{} were not delivered by provider {provider}", emails(demotion));
+    let next_step = resend_step(&messages);
+    Problem {
+        // A provider can be demoted for the same emails several times a day.
+        subject: ProblemSubject { name: Some(rfc3339(*ended_at)), ..subject(provider, demotion) },
+        since: Some(demotion.since),
+        detail: format!(
+            "It was demoted until {} ago: {}. Some emails of that time were neither reported as delivered nor sent \
+             again. Sensitive and expired emails, and those to suppressed addresses, cannot be sent again.",
+            wording::age(*ended_at, now),
+            demotion.evidence()
+        ),
+        messages: Some(messages),
+        ..Problem::new(ProblemCode::EmailsNotDelivered, Severity::Warning, summary, next_step)
+    }
+}
+
+fn subject(provider: &str, demotion: &Demotion) -> ProblemSubject {
+    ProblemSubject {
+        recipient_domain: demotion.scope.recipient_domain.clone(),
+        sender_domain: demotion.scope.sender_domain.clone(),
+        ..ProblemSubject::provider(provider)
+    }
+}
+
+fn resend_step(messages: &AffectedMessages) -> String {
+    format!("Decide whether to send the emails again. {} counts them.", command("resend --dry-run", messages))
+}
+
+/// "Emails", or "Emails to outlook.com".
+fn emails(demotion: &Demotion) -> String {
+    if demotion.scope.is_all() { "Emails".to_owned() } else { wording::capitalized(&demotion.scope.to_string()) }
+}
+
+fn is_suspension(demotion: &Demotion) -> bool {
+    demotion.reason == DemotionReason::Cause(EventCause::Account) && demotion.hit == 0
+}
+
+/// The cause in the events of the emails that were hit, whether they bounced or were deferred. `None` if they have no
+/// event.
+fn reported_cause(demotion: &Demotion) -> Option<EventCause> {
+    match demotion.reason {
+        DemotionReason::Cause(cause) if !is_suspension(demotion) => Some(cause),
+        _ => None,
+    }
+}
+
+fn hit_emails(provider: &str, demotion: &Demotion, ended_at: Option<OffsetDateTime>) -> AffectedMessages {
+    let without_event = ("delivery", DeliveryFilter::None.as_str());
+    AffectedMessages::matching(&[
+        ("provider", provider),
+        reported_cause(demotion).map_or(without_event, |cause| ("cause", cause.as_str())),
+        ("recipient_domain", demotion.scope.recipient_domain.as_deref().unwrap_or_default()),
+        ("accepted_after", &rfc3339(demotion.since)),
+        ("accepted_before", &ended_at.map(rfc3339).unwrap_or_default()),
+    ])
+}
+
+/// Whether the problem of a current demotion lists its emails too.
+fn is_continued(ended: &EndedDemotion, providers: &[ProviderView]) -> bool {
+    let view = providers.iter().find(|view| view.provider.name == ended.provider);
+    view.into_iter().flat_map(|view| &view.provider.demotions).any(|current| {
+        current.reason == ended.demotion.reason
+            && current.since <= ended.demotion.since
+            && current.scope.includes(&ended.demotion.scope)
+    })
+}
+
+/// Whether a short search finds an email that was hit and has no copy.
+async fn has_open_email(operator: &Operator, ended: &EndedDemotion) -> Result<bool, Error> {
+    let cause = reported_cause(&ended.demotion);
+    let filter = Filter {
+        provider: Some(LastProvider::Named(ProviderName::new(&ended.provider))),
+        recipient_domain: ended.demotion.scope.recipient_domain.clone(),
+        delivery: cause.is_none().then_some(DeliveryFilter::None),
+        cause,
+        ..Filter::default()
+    };
+    let query = ListQuery { filter, search: None };
+    // Most of them are from before the traffic moved. A search from the end may not get that far.
+    let Demotion { since, demoted_at, .. } = ended.demotion;
+    Ok(has_email_without_copy(operator, query.clone(), since, demoted_at).await?
+        || has_email_without_copy(operator, query, demoted_at, ended.ended_at).await?)
+}
+
+async fn has_email_without_copy(
+    operator: &Operator,
+    mut query: ListQuery,
+    after: OffsetDateTime,
+    before: OffsetDateTime,
+) -> Result<bool, Error> {
+    (query.filter.accepted_after, query.filter.accepted_before) = (Some(after), Some(before));
+    let (began, mut from) = (Instant::now(), None);
+    loop {
+        let page = operator.list_messages(&query, from, Some(SEARCH_PAGE)).await?;
+        if page.messages.iter().any(|message| !message.has_copy) {
+            return Ok(true);
+        }
+        from = page.next;
+        if from.is_none() || began.elapsed() > SEARCH_TIME {
+            return Ok(false);
+        }
+    }
+}

@@ -1,0 +1,172 @@
+//! Finds messages that have failed or expired, and failed webhooks. Wrong addresses are a problem only above a rate.
+//! None of these is critical: they are results of the past, and stay until somebody deals with them.
+
+use time::{Date, Duration, OffsetDateTime};
+
+use super::{command, rfc3339};
+use crate::{
+    delivery::{OutcomeClass, Status},
+    operator::{Error, Operator},
+    problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
+    store::{Backlog, FailedGroup, FailedWebhookCount, LastProvider, Statistics, WrongAddresses},
+    wording,
+};
+
+/// The statuses of failed messages. Those that a retry helps most come first.
+const FAILURES: [Status; 3] =
+    [Status::FailedRetriesExhausted, Status::FailedOutcomeUnknown, Status::FailedNotRetryable];
+
+/// For how long messages with an unknown outcome need attention. They cannot be canceled, so an operator who has found
+/// that they arrived has no way to remove them.
+const UNKNOWN_OUTCOME_SHOWN: Duration = Duration::days(3);
+
+/// Wrong addresses need attention if there are this many, …
+const MANY_WRONG_ADDRESSES: u64 = 20;
+/// … and this many for 100 sent messages. The alert PostriderManyRefused has the same thresholds.
+const WRONG_ADDRESS_PERCENT: u64 = 5;
+
+/// Expired messages need attention if they are at least this percentage of those accepted today and yesterday.
+const EXPIRED_PERCENT: u64 = 1;
+
+pub(super) async fn find(
+    operator: &Operator,
+    now: OffsetDateTime,
+    backlog: &Backlog,
+    last_hour: &Statistics,
+) -> Result<Vec<Problem>, Error> {
+    let yesterday = (now - Duration::DAY).to_utc().date();
+    let counts = operator.store.outbox.counts_since(Some(yesterday)).await?;
+    let mut problems: Vec<Problem> =
+        FAILURES.into_iter().flat_map(|status| failed_groups(backlog, status, now)).collect();
+    let sent_in_hour = last_hour.providers.values().flatten().map(|minute| minute.sent).sum();
+    let in_hour = many_wrong_addresses(backlog, |group| group.of_hour, sent_in_hour, "In the last hour");
+    let sent = count_of(&counts, Status::SuccessSent);
+    problems.extend(
+        in_hour.or_else(|| many_wrong_addresses(backlog, |group| group.since_yesterday, sent, "Today and yesterday")),
+    );
+    problems.extend(expired_messages(&counts, yesterday));
+    Ok(problems)
+}
+
+pub(super) fn failed_webhooks(failed: &FailedWebhookCount) -> Problem {
+    let count = wording::count(failed.count, "webhook");
+    let summary = if failed.has_more { format!("At least {count} failed") } else { format!("{count} failed") };
+    let next_step = "See their errors with `postrider webhooks`. Repair the endpoint, and retry them.";
+    let [given_up, retried] = [failed.given_up, failed.count - failed.given_up].map(wording::number);
+    Problem {
+        since: Some(failed.since),
+        detail: format!("{given_up} given up, {retried} still being retried."),
+        ..Problem::new(ProblemCode::WebhooksFailed, Severity::Warning, summary, next_step)
+    }
+}
+
+fn count_of(counts: &[(Status, u64)], wanted: Status) -> u64 {
+    counts.iter().find(|(status, _)| *status == wanted).map_or(0, |(_, count)| *count)
+}
+
+/// The groups of one status, the largest first.
+fn failed_groups(backlog: &Backlog, status: Status, now: OffsetDateTime) -> Vec<Problem> {
+    let is_over = |group: &FailedGroup| {
+        status == Status::FailedOutcomeUnknown && (group.retryable == 0 || now - group.latest > UNKNOWN_OUTCOME_SHOWN)
+    };
+    backlog.failed.iter().filter(|group| group.status == status && !is_over(group)).map(failed_group).collect()
+}
+
+fn failed_group(group: &FailedGroup) -> Problem {
+    let provider = group.last_provider.clone().map_or(LastProvider::NotCalled, LastProvider::Named);
+    let (status, outcome) = (group.status.as_str(), group.last_outcome.map(OutcomeClass::as_str));
+    let messages = AffectedMessages::matching(&[
+        ("status", status),
+        ("client", &group.client),
+        ("provider", provider.label()),
+        ("last_outcome", outcome.unwrap_or_default()),
+    ]);
+    let subject = ProblemSubject {
+        provider: group.last_provider.as_ref().map(|name| name.as_str().to_owned()),
+        client: Some(group.client.clone()),
+        status: Some(status.to_owned()),
+        outcome: outcome.map(str::to_owned),
+        ..ProblemSubject::default()
+    };
+    let (count, words) = (wording::count(group.count, "message"), wording::label(status).to_lowercase());
+    let summary = format!("{count} of client {} {words}", group.client);
+    let advice = match group.status {
+        Status::FailedOutcomeUnknown => "Look them up at the provider, and retry those that it does not have",
+        _ if group.retryable == 0 => "Cancel them",
+        _ => "Retry them once the cause is gone, or cancel them",
+    };
+    let next_step = format!("{advice}. {} lists them.", command("list", &messages));
+    Problem {
+        subject,
+        since: Some(group.since),
+        detail: failure_cause(group),
+        messages: Some(AffectedMessages { count: group.count, retryable: group.retryable, ..messages }),
+        ..Problem::new(ProblemCode::MessagesFailed, Severity::Warning, summary, next_step)
+    }
+}
+
+fn failure_cause(group: &FailedGroup) -> String {
+    let label = |outcome: OutcomeClass| wording::label(outcome.as_str()).to_lowercase();
+    let cause = match (&group.last_provider, group.last_outcome) {
+        (_, None) => "No provider was tried.".to_owned(),
+        (None, Some(outcome)) => format!("Last outcome: {}, before any provider was called.", label(outcome)),
+        (Some(provider), Some(outcome)) => format!("Last outcome: {}, at provider {provider}.", label(outcome)),
+    };
+    match group.count - group.retryable {
+        0 => cause,
+        count => format!("{cause} {} cannot be retried: expired, canceled or erased.", wording::number(count)),
+    }
+}
+
+/// `in_period` gives the count of a group in the period, and `sent` is the number of sent messages in it.
+fn many_wrong_addresses(
+    backlog: &Backlog,
+    in_period: fn(&WrongAddresses) -> u64,
+    sent: u64,
+    period: &str,
+) -> Option<Problem> {
+    let count: u64 = backlog.wrong_addresses.iter().map(in_period).sum();
+    if count < MANY_WRONG_ADDRESSES || count * 100 < sent * WRONG_ADDRESS_PERCENT {
+        return None;
+    }
+    let largest = backlog.wrong_addresses.iter().max_by_key(|group| in_period(group))?;
+    let (provider, cause) = match &largest.provider {
+        Some(name) => (LastProvider::Named(name.clone()), format!("rejected by provider {name}")),
+        None => (LastProvider::NotCalled, "on the suppression list".to_owned()),
+    };
+    let messages = AffectedMessages::matching(&[
+        ("status", Status::FailedNotRetryable.as_str()),
+        ("last_outcome", OutcomeClass::RecipientRejected.as_str()),
+        ("client", &largest.client),
+        ("provider", provider.label()),
+    ]);
+    let next_step = format!("Find out where the client gets these addresses: {}.", command("list", &messages));
+    Some(Problem {
+        detail: format!(
+            "{period}: {}, against {} sent. The largest group is {} of client {}, {cause}.",
+            wording::count(count, "message"),
+            wording::number(sent),
+            wording::number(in_period(largest)),
+            largest.client
+        ),
+        messages: Some(messages),
+        ..Problem::new(ProblemCode::ManyWrongAddresses, Severity::Warning, "Many addresses are wrong", next_step)
+    })
+}
+
+/// Expired messages are not in the backlog. The tally counts them by the day on which they were accepted.
+fn expired_messages(counts: &[(Status, u64)], yesterday: Date) -> Option<Problem> {
+    let (expired, all) = (count_of(counts, Status::Expired), counts.iter().map(|(_, count)| count).sum::<u64>());
+    if expired == 0 || expired * 100 < all * EXPIRED_PERCENT {
+        return None;
+    }
+    let since = rfc3339(yesterday.midnight().assume_utc());
+    let messages = AffectedMessages::matching(&[("status", Status::Expired.as_str()), ("accepted_after", &since)]);
+    let summary = "Messages have expired before they could be sent";
+    let next_step = format!("Read in their history what they waited for: {}.", command("list", &messages));
+    Some(Problem {
+        detail: format!("{} of {} accepted today and yesterday.", wording::number(expired), wording::number(all)),
+        messages: Some(AffectedMessages { count: expired, ..messages }),
+        ..Problem::new(ProblemCode::MessagesExpired, Severity::Warning, summary, next_step)
+    })
+}

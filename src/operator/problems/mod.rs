@@ -1,0 +1,161 @@
+//! Makes the list of what needs attention. The console, the API, `/problems` and the alerts all show it.
+//!
+//! To add a problem, give it a [`ProblemCode`], and find it in the file of its subject. It is critical only if email
+//! is not being accepted, sent or delivered at present: one message, or one of yesterday, must not wake anybody.
+
+mod demotions;
+mod lanes;
+mod messages;
+mod process;
+mod providers;
+
+use std::{
+    collections::{BTreeSet, HashSet},
+    time::Duration,
+};
+
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use tokio::time::timeout;
+
+use super::{Error, Operator, ProviderView};
+use crate::{
+    problem::{AffectedMessages, Problem, ProblemCode, merge},
+    store::{Dispatchers, LaneDue, LastProvider},
+};
+pub(super) use demotions::ResolvedDemotions;
+
+/// A database that does not answer the first statement in this time counts as unavailable.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// The time for all other statements. What they have found by then is listed.
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How many clients a sentence names. The rest are counted.
+const NAMED_CLIENTS: usize = 5;
+
+/// What several kinds of problems are found in.
+struct Snapshot {
+    now: OffsetDateTime,
+    providers: Vec<ProviderView>,
+    /// The paused ones first.
+    lanes: Vec<LaneDue>,
+    has_dispatcher: bool,
+}
+
+impl Operator {
+    /// All problems of the cluster: the critical ones first, and then causes before their effects.
+    ///
+    /// What cannot be read is a problem itself: see [`ProblemCode::hides_others`].
+    pub async fn problems(&self) -> Vec<Problem> {
+        let mut problems = self.process.get().map(process::find).unwrap_or_default();
+        let read = Box::pin(self.read_problems(&mut problems)).await;
+        if let Err(unread) = read
+            && !has_database_problem(&problems)
+        {
+            problems.push(*unread);
+        }
+        problems.sort_by_key(|problem| (problem.severity, problem.code));
+        let mut keys = HashSet::new();
+        problems.retain(|problem| keys.insert(problem.key()));
+        problems
+    }
+
+    /// Adds what the database shows. Fails with the problem that says why some of it is missing.
+    async fn read_problems(&self, problems: &mut Vec<Problem>) -> Result<(), Box<Problem>> {
+        let Ok(Ok(dispatchers)) = timeout(ANSWER_TIMEOUT, self.store.cluster.dispatchers()).await else {
+            return Err(Box::new(process::database_not_read()));
+        };
+        let cause = match timeout(READ_TIMEOUT, self.find_problems(dispatchers, problems)).await {
+            Ok(Ok(())) => return Ok(()),
+            Ok(Err(_)) => "A query has failed.",
+            Err(_) => "The database took too long.",
+        };
+        Err(Box::new(process::list_incomplete(cause)))
+    }
+
+    /// The quick statements come first, so that a slow count does not hide an outage.
+    async fn find_problems(&self, dispatchers: Dispatchers, problems: &mut Vec<Problem>) -> Result<(), Error> {
+        let store = &self.store;
+        let mut has_dispatcher = true;
+        // Dispatchers cannot record their heartbeats while the database refuses writes.
+        if let Dispatchers::Stopped { since } = dispatchers
+            && !has_database_problem(problems)
+        {
+            has_dispatcher = false;
+            problems.push(process::no_dispatcher(since));
+        }
+        problems.extend(process::reload_failed(&store.cluster.reload_failures().await?));
+        let reports = store.cluster.process_reports().await?;
+        problems.extend(merge(reports.problems));
+        let snapshot = Snapshot {
+            providers: self.provider_views().await?,
+            lanes: lanes::sorted(store.outbox.list_lanes().await?),
+            now: store.outbox.clock().now(),
+            has_dispatcher,
+        };
+        problems.extend(demotions::current(self, &snapshot));
+        problems.extend(providers::impaired(self, &snapshot));
+        problems.extend(store.webhooks.count_failed(None).await?.as_ref().map(messages::failed_webhooks));
+
+        let (last_hour, backlog) = (store.statistics.read(1).await?, self.backlog.get().await?);
+        problems.extend(providers::slow_or_failing_often(&snapshot, &backlog, &last_hour));
+        problems.extend(lanes::find(&snapshot, &backlog));
+        problems.extend(messages::find(self, snapshot.now, &backlog, &last_hour).await?);
+        problems.extend(providers::many_bounces(self, &last_hour).await?);
+        problems.extend(demotions::ended(self, &snapshot).await?);
+        Ok(())
+    }
+}
+
+impl Snapshot {
+    /// A sentence that names the clients of a chain, after a space; empty if it has none.
+    fn affected_clients(&self, chain: &str) -> String {
+        let lanes = self.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain);
+        let clients: BTreeSet<&str> = lanes.map(|lane| lane.client.as_str()).collect();
+        let names = clients.iter().copied().take(NAMED_CLIENTS).collect::<Vec<_>>().join(", ");
+        match clients.len() {
+            0 => String::new(),
+            1..=NAMED_CLIENTS => format!(" Affected clients: {names}."),
+            count => format!(" Affected clients: {names} and {} more.", count - NAMED_CLIENTS),
+        }
+    }
+}
+
+fn has_database_problem(problems: &[Problem]) -> bool {
+    problems.iter().any(|problem| problem.code == ProblemCode::DatabaseUnavailable)
+}
+
+/// A command for these messages, in backticks. It leaves out conditions for which the commands have no option.
+fn command(verb: &str, messages: &AffectedMessages) -> String {
+    let options = messages.filter.iter().filter_map(|(name, value)| {
+        let option = match *name {
+            "lane" => return None,
+            "provider" if value == LastProvider::NotCalled.label() => return None,
+            "client" => "of-client",
+            "last_outcome" => "outcome",
+            "recipient_domain" => "recipient-domain",
+            "accepted_after" => "since",
+            "accepted_before" => "before",
+            same => same,
+        };
+        Some(format!(" --{option} {value}"))
+    });
+    format!("`postrider {verb}{}`", options.collect::<String>())
+}
+
+/// A time as a filter has it.
+fn rfc3339(time: OffsetDateTime) -> String {
+    time.truncate_to_millisecond().format(&Rfc3339).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_has_the_options_of_its_filter() {
+        let filter = [("status", "EXPIRED"), ("client", "shop"), ("provider", "(none)"), ("last_outcome", "")];
+        let messages = AffectedMessages::matching(&filter);
+        assert_eq!(command("list", &messages), "`postrider list --status EXPIRED --of-client shop`");
+    }
+}

@@ -1,0 +1,76 @@
+//! Describes the problems of the database and of the processes.
+
+use time::OffsetDateTime;
+
+use crate::{
+    problem::{Problem, ProblemCode, Severity},
+    readiness::{DatabaseState, ProcessState},
+    store::ReloadFailure,
+    wording::capitalized,
+};
+
+/// What this process knows without asking the database.
+pub(super) fn find(process: ProcessState) -> Vec<Problem> {
+    let readiness = process.readiness;
+    let mut problems = Vec::new();
+    if readiness.database != DatabaseState::Healthy {
+        problems.push(Problem { since: Some(process.database_since), ..database(readiness.database) });
+    }
+    let create_tables = "Run `postrider migrate`, and check that a process with the role maintain is running.";
+    if !readiness.has_partition {
+        let summary = "There is no table for today, so no email is accepted";
+        problems.push(Problem::new(ProblemCode::NoPartition, Severity::Critical, summary, create_tables));
+    } else if !readiness.has_partitions_ahead {
+        let summary = "Tables for the coming days are missing";
+        problems.push(Problem::new(ProblemCode::FewPartitions, Severity::Warning, summary, create_tables));
+    }
+    problems
+}
+
+fn database(state: DatabaseState) -> Problem {
+    let next_step = match state {
+        DatabaseState::OutOfConnections => "Close other connections to PostgreSQL, or raise its max_connections.",
+        DatabaseState::ReadOnly => "Promote the standby, or point database.url at the primary.",
+        DatabaseState::DiskFull => "Give the database more disk space.",
+        DatabaseState::Refuses => "Look for the database's error in the log.",
+        DatabaseState::Healthy | DatabaseState::Unreachable => {
+            "Check that PostgreSQL is running, and that Postrider can reach it. The log has the error."
+        }
+    };
+    Problem::new(ProblemCode::DatabaseUnavailable, Severity::Critical, capitalized(&state.to_string()), next_step)
+}
+
+/// The list can notice an outage before the readiness does.
+pub(super) fn database_not_read() -> Problem {
+    database(DatabaseState::Unreachable)
+}
+
+pub(super) fn list_incomplete(cause: &str) -> Problem {
+    let summary = "Some problems may be missing from this list";
+    let next_step = "If this lasts, check the load of the database, and look for errors in the log.";
+    Problem {
+        detail: cause.to_owned(),
+        ..Problem::new(ProblemCode::ListIncomplete, Severity::Warning, summary, next_step)
+    }
+}
+
+pub(super) fn no_dispatcher(since: Option<OffsetDateTime>) -> Problem {
+    let summary = "Nothing is sent: no process with the role dispatch is running";
+    let next_step = "Start a process with that role. If one has stopped, its log says why.";
+    Problem { since, ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, next_step) }
+}
+
+/// `failures` has each error with the number of its processes, the oldest first.
+pub(super) fn reload_failed(failures: &[(u64, ReloadFailure)]) -> Option<Problem> {
+    let (_, oldest) = failures.first()?;
+    let summary = match failures.iter().map(|(processes, _)| processes).sum::<u64>() {
+        1 => "A process could not reload its settings, and keeps the previous ones".to_owned(),
+        processes => format!("{processes} processes could not reload their settings, and keep the previous ones"),
+    };
+    let next_step = "Correct the settings until `postrider check-config` passes, and reload them.";
+    Some(Problem {
+        detail: failures.iter().map(|(_, failure)| failure.error.as_str()).collect::<Vec<_>>().join("; "),
+        since: Some(oldest.at),
+        ..Problem::new(ProblemCode::ReloadFailed, Severity::Warning, summary, next_step)
+    })
+}

@@ -1,0 +1,247 @@
+//! Finds providers that are unavailable, slow, fail often, or report many bounces.
+
+use time::{Duration, OffsetDateTime};
+
+use super::{Snapshot, command};
+use crate::{
+    delivery::Status,
+    operator::{Availability, Error, Fallback, Operator, ProviderView, Traffic},
+    problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
+    provider_health::Condition,
+    store::{AttemptCounts, Backlog, CallsInProgress, RecentBounces, Statistics},
+    wording,
+};
+
+/// A provider is slow if a message has been in process at it for longer.
+const LONG_CALL: Duration = Duration::seconds(30);
+
+/// A provider is slow if its median attempt takes longer, …
+const SLOW_MEDIAN: Duration = Duration::seconds(10);
+/// … in at least this many attempts.
+const SLOW_ATTEMPTS: u64 = 5;
+
+/// An available provider needs attention if in this many minutes …
+const RECENT_MINUTES: usize = 5;
+/// … at least this many attempts have failed, …
+const MANY_FAILURES: u64 = 20;
+/// … and they are at least this percentage of its attempts.
+const FAILURE_PERCENT: u64 = 20;
+
+/// A client's bounces need attention if there are this many in an hour, …
+const MANY_BOUNCES: u32 = 20;
+/// … and they are at least this percentage of the client's events or, without those, of what the provider has sent.
+const BOUNCE_PERCENT: u64 = 5;
+
+const HALF_OPEN: &str =
+    "its circuit is half-open: calls have failed or were slow, and the next ones will show whether it has recovered";
+
+/// The providers that are off or do not work.
+pub(super) fn impaired(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
+    // Demotions have problems of their own.
+    let others = [Availability::Available, Availability::Untested, Availability::Demoted, Availability::PartlyDemoted];
+    let impaired = snapshot.providers.iter().filter(|view| !others.contains(&view.state));
+    impaired.map(|view| impaired_provider(operator, snapshot, view)).collect()
+}
+
+pub(super) fn slow_or_failing_often(snapshot: &Snapshot, backlog: &Backlog, last_hour: &Statistics) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for view in &snapshot.providers {
+        let name = &view.provider.name;
+        let slow_since = slow_since(name, last_hour).filter(|_| view.state != Availability::Off);
+        // The calls of a process that has died say nothing about their provider.
+        let calls = backlog.calls.get(name).filter(|_| snapshot.has_dispatcher);
+        let hanging = calls.filter(|calls| backlog.counted_at - calls.since > LONG_CALL);
+        problems.extend(slow_provider(name, slow_since, hanging));
+        problems.extend(high_failure_rate(name, last_hour).filter(|_| view.state.takes_messages()));
+    }
+    problems
+}
+
+pub(super) async fn many_bounces(operator: &Operator, last_hour: &Statistics) -> Result<Vec<Problem>, Error> {
+    let bounces = operator.store.events.recent_bounces(MANY_BOUNCES).await?;
+    Ok(bounces.iter().filter_map(|bounces| high_bounce_rate(bounces, last_hour)).collect())
+}
+
+fn impaired_provider(operator: &Operator, snapshot: &Snapshot, view: &ProviderView) -> Problem {
+    let (provider, name) = (&view.provider, &view.provider.name);
+    let (mut severity, mut detail) = (Severity::Warning, cause(view));
+    if view.state == Availability::Partly {
+        detail += " For those senders:";
+    }
+    let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
+    let lacks_second = |name: &str| chains.iter().any(|chain| chain.chain == name && !chain.has_second_provider());
+    for effect in operator.chain_effects(&snapshot.providers, name, Traffic::of(view)) {
+        detail += &format!(" {}", effect.text);
+        if effect.fallback != Fallback::Working {
+            detail += &snapshot.affected_clients(&effect.chain);
+        } else if lacks_second(&effect.chain) {
+            detail += " It has no working second provider.";
+        }
+        if stops_chain(view.state, provider.assessment.condition, effect.fallback) {
+            severity = Severity::Critical;
+        }
+    }
+    let turn_on = format!("`postrider providers set {name} on`");
+    let (code, next_step) = if matches!(view.state, Availability::Off | Availability::Draining) {
+        (ProblemCode::ProviderOff, format!("Turn it on when it may send again: {turn_on}."))
+    } else {
+        let test = format!("`postrider providers test {name}`");
+        (ProblemCode::ProviderFailing, format!("Test it with {test}. Once the cause is gone, {turn_on} clears this."))
+    };
+    Problem {
+        subject: ProblemSubject::provider(name),
+        since: view.since,
+        detail,
+        reply: view.problem().map(|problem| problem.reply.clone()).unwrap_or_default(),
+        ..Problem::new(code, severity, format!("Provider {name} is {}", view.state.label()), next_step)
+    }
+}
+
+/// Why a provider is not fully available, in sentences.
+fn cause(view: &ProviderView) -> String {
+    let reason = match view.provider.reason.as_str() {
+        "" if view.state == Availability::Failing => None,
+        "" => Some(HALF_OPEN),
+        reason => Some(reason),
+    };
+    let causes = reason.into_iter().chain(view.problem().map(|problem| problem.summary.as_str()));
+    causes.map(|cause| format!("{}.", wording::capitalized(cause))).collect::<Vec<_>>().join(" ")
+}
+
+/// Whether a chain sends nothing because of a provider's state. A provider that throttles, or that waits for its next
+/// call, has not failed. One email with a wrong sender is enough to make it partly available.
+fn stops_chain(state: Availability, condition: Condition, fallback: Fallback) -> bool {
+    match state {
+        Availability::Off | Availability::Draining => fallback == Fallback::None,
+        Availability::Partly => false,
+        _ => condition == Condition::Failing && fallback.is_likely_to_fail(),
+    }
+}
+
+/// The start of the slow minutes up to now, and the median of the latest. Minutes without attempts are passed over.
+fn slow_since(provider: &str, last_hour: &Statistics) -> Option<(OffsetDateTime, std::time::Duration)> {
+    let minutes = last_hour.providers.get(provider)?;
+    let median = |(index, minute): (usize, &AttemptCounts)| Some((index, minute.percentile(50)?));
+    // In the current minute the fast calls end first, so it cannot show that the provider has recovered.
+    let is_conclusive = |&(index, median): &(usize, _)| index + 1 < minutes.len() || median > SLOW_MEDIAN;
+    let latest_first = minutes.iter().enumerate().rev().filter_map(median).filter(is_conclusive);
+    let slow: Vec<_> = latest_first.take_while(|(_, median)| *median > SLOW_MEDIAN).collect();
+    let (&(latest, median), &(first, _)) = (slow.first()?, slow.last()?);
+    let attempts: u64 = minutes[first..].iter().map(|minute| minute.sent + minute.failures).sum();
+    let is_slow = latest + RECENT_MINUTES >= minutes.len() && attempts >= SLOW_ATTEMPTS;
+    is_slow.then(|| (last_hour.start + last_hour.step * first as u32, median))
+}
+
+/// A call that hangs is in no statistics until it ends, so messages in process count too.
+fn slow_provider(
+    provider: &str,
+    slow_since: Option<(OffsetDateTime, std::time::Duration)>,
+    hanging: Option<&CallsInProgress>,
+) -> Option<Problem> {
+    let (since, detail) = match slow_since {
+        Some((since, median)) => (since, format!("The median attempt takes {}.", wording::duration(median))),
+        None => (hanging?.since, format!("{} in process.", wording::count(hanging?.count, "message"))),
+    };
+    let messages = AffectedMessages::matching(&[("status", Status::InProcess.as_str())]);
+    let summary = format!("Provider {provider} is slow to answer");
+    let next_step = format!("Check its status page. `postrider providers set {provider} drain` moves emails away.");
+    Some(Problem {
+        subject: ProblemSubject::provider(provider),
+        since: Some(since),
+        detail,
+        messages: Some(messages),
+        ..Problem::new(ProblemCode::ProviderSlow, Severity::Warning, summary, next_step)
+    })
+}
+
+/// Bounced messages keep the status `SUCCESS_SENT`, so nothing else on the overview shows them.
+fn high_bounce_rate(bounces: &RecentBounces, last_hour: &Statistics) -> Option<Problem> {
+    let RecentBounces { client, provider, count, events, reason, since, example } = bounces;
+    let totals = last_hour.of_provider(provider);
+    if count * 100 < events.unwrap_or(totals.attempts - totals.failures) * BOUNCE_PERCENT {
+        return None;
+    }
+    let period = match events {
+        Some(events) => format!("among its last {} from this provider", wording::count(*events, "delivery event")),
+        None => "in the last hour".to_owned(),
+    };
+    let reason = wording::label(reason.as_str()).to_lowercase();
+    let filter = [("client", client.as_str()), ("provider", provider.as_str()), ("delivery", "BOUNCED")];
+    let next_step = format!("Find out why they bounce: {}.", command("list", &AffectedMessages::matching(&filter)));
+    let summary = format!("Many emails of client {client} bounce at provider {provider}");
+    Some(Problem {
+        subject: ProblemSubject { client: Some(client.clone()), ..ProblemSubject::provider(provider) },
+        since: Some(*since),
+        detail: format!("{} {period}. Most frequent reason: {reason}.", wording::count(*count, "bounce")),
+        example: Some(*example),
+        ..Problem::new(ProblemCode::ManyBounces, Severity::Warning, summary, next_step)
+    })
+}
+
+/// Many failures do not always open the circuit: rejections and deferrals never do.
+fn high_failure_rate(provider: &str, last_hour: &Statistics) -> Option<Problem> {
+    let recent = last_hour.providers.get(provider)?.iter().rev().take(RECENT_MINUTES);
+    let (failures, all) = recent
+        .fold((0, 0), |(failures, all), minute| (failures + minute.failures, all + minute.failures + minute.sent));
+    if failures < MANY_FAILURES || failures * 100 < all * FAILURE_PERCENT {
+        return None;
+    }
+    let messages = AffectedMessages::matching(&[("provider", provider)]);
+    let summary = format!("Many attempts have failed at provider {provider}");
+    let next_step = format!("Read its replies in the history of the messages: {}.", command("list", &messages));
+    let [failures, all] = [failures, all].map(wording::number);
+    Some(Problem {
+        subject: ProblemSubject::provider(provider),
+        detail: format!("{failures} of {all} in the last {RECENT_MINUTES} minutes."),
+        messages: Some(messages),
+        ..Problem::new(ProblemCode::ManyAttemptsFailed, Severity::Warning, summary, next_step)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The first slow minute. Each minute has a number of attempts, and their duration in seconds.
+    fn first_slow_minute(minutes: &[(usize, u64)]) -> Option<i64> {
+        let counts = minutes.iter().map(|&(attempts, seconds)| {
+            let mut counts = AttemptCounts::default();
+            (0..attempts).for_each(|_| counts.count_sent(std::time::Duration::from_secs(seconds)));
+            counts
+        });
+        let statistics = Statistics {
+            start: OffsetDateTime::UNIX_EPOCH,
+            step: std::time::Duration::from_mins(1),
+            now: OffsetDateTime::UNIX_EPOCH,
+            accepted: Vec::new(),
+            unfinished: Vec::new(),
+            providers: [("relay".to_owned(), counts.collect())].into(),
+        };
+        slow_since("relay", &statistics).map(|(since, _)| since.unix_timestamp() / 60)
+    }
+
+    #[test]
+    fn a_provider_is_slow_until_a_whole_minute_was_fast() {
+        assert_eq!(first_slow_minute(&[(9, 1), (5, 18)]), Some(1));
+        assert_eq!(first_slow_minute(&[(9, 1), (4, 18)]), None);
+        assert_eq!(first_slow_minute(&[(3, 18), (0, 0), (2, 18), (1, 1)]), Some(0));
+        assert_eq!(first_slow_minute(&[(9, 18), (1, 1), (0, 0)]), None);
+    }
+
+    #[test]
+    fn a_provider_is_critical_only_if_its_chain_sends_nothing() {
+        for (state, condition, fallback, expected) in [
+            (Availability::Unavailable, Condition::Failing, Fallback::None, true),
+            (Availability::Failing, Condition::Failing, Fallback::Failing, true),
+            (Availability::Unavailable, Condition::Failing, Fallback::Working, false),
+            (Availability::Unavailable, Condition::Failing, Fallback::Uncertain, false),
+            (Availability::Unavailable, Condition::Working, Fallback::None, false),
+            (Availability::Probing, Condition::Working, Fallback::None, false),
+            (Availability::Partly, Condition::Failing, Fallback::None, false),
+            (Availability::Off, Condition::Working, Fallback::None, true),
+            (Availability::Draining, Condition::Working, Fallback::Working, false),
+        ] {
+            assert_eq!(stops_chain(state, condition, fallback), expected, "{state:?} {condition:?} {fallback:?}");
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! Writes numbers, durations and the words of the API for people.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+
+use crate::delivery::Status;
+
+/// A word of the API for people, or several with commas between them: `NOT_YET_SENT` becomes "Not yet sent".
+pub(crate) fn label(words: &str) -> String {
+    let plain = |word: &str| match Status::parse(&word.to_ascii_uppercase()) {
+        Some(Status::SuccessSent) => "sent".to_owned(),
+        Some(Status::RequiredResend) => "waiting to retry".to_owned(),
+        Some(Status::FailedNotRetryable) => "rejected".to_owned(),
+        None if word.eq_ignore_ascii_case("IP") => "IP address".to_owned(),
+        _ => word.to_lowercase().replace("failed_", "failed: ").replace('_', " "),
+    };
+    capitalized(&words.split(',').map(plain).collect::<Vec<_>>().join(", "))
+}
+
+pub(crate) fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
+}
+
+/// "1,234,567".
+pub(crate) fn number(number: u64) -> String {
+    if number < 1_000 { number.to_string() } else { format!("{},{:03}", self::number(number / 1_000), number % 1_000) }
+}
+
+/// `0.05`, `2.5`, `12,345`.
+pub(crate) fn decimal(value: f64) -> String {
+    if value < 10.0 {
+        let scale = if value < 1.0 { 100.0 } else { 10.0 };
+        return ((value * scale).round() / scale).to_string();
+    }
+    number(value.round() as u64)
+}
+
+/// `85 ms`, `1.2 s`.
+pub(crate) fn milliseconds(value: f64) -> String {
+    if value.round() < 1e3 { format!("{} ms", decimal(value)) } else { format!("{} s", decimal(value / 1e3)) }
+}
+
+/// "1 message", "2 messages".
+pub(crate) fn count(count: u64, noun: &str) -> String {
+    format!("{} {noun}{}", number(count), if count == 1 { "" } else { "s" })
+}
+
+/// A duration in its largest units.
+pub(crate) fn duration(duration: Duration) -> String {
+    match duration.as_secs() {
+        ..10 => milliseconds(duration.as_secs_f64() * 1e3),
+        seconds @ ..60 => format!("{seconds} s"),
+        seconds @ ..3_600 => format!("{} min", seconds / 60),
+        seconds @ ..172_800 => format!("{} h {} min", seconds / 3_600, seconds / 60 % 60),
+        seconds => format!("{} days", seconds / 86_400),
+    }
+}
+
+/// The time between two moments, at least a second.
+pub(crate) fn age(time: OffsetDateTime, now: OffsetDateTime) -> String {
+    duration(Duration::from_secs((now - time).whole_seconds().unsigned_abs().max(1)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_have_groups_of_three_digits() {
+        assert_eq!([0, 999, 1_000, 1_002_030].map(number), ["0", "999", "1,000", "1,002,030"]);
+        assert_eq!([0, 1].map(|n| count(n, "message")), ["0 messages", "1 message"]);
+    }
+
+    #[test]
+    fn durations_are_written_in_their_largest_units() {
+        let texts = [12, 1_000, 1_500, 59_900, 60_000, 3_720_000, 259_200_000].map(Duration::from_millis).map(duration);
+        assert_eq!(texts, ["12 ms", "1 s", "1.5 s", "59 s", "1 min", "1 h 2 min", "3 days"]);
+    }
+
+    #[test]
+    fn labels_are_plain_words() {
+        let labels = ["NOT_YET_SENT", "FAILED_OUTCOME_UNKNOWN", "REQUIRED_RESEND,success_sent", ""].map(label);
+        assert_eq!(labels, ["Not yet sent", "Failed: outcome unknown", "Waiting to retry, sent", ""]);
+    }
+}
