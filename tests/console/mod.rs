@@ -16,6 +16,7 @@ mod message;
 mod messages;
 mod operations;
 mod preview;
+mod problem_list;
 mod problems;
 mod proxy;
 mod search;

@@ -154,7 +154,7 @@ fn slow_provider(
     })
 }
 
-/// Bounced messages keep the status `SUCCESS_SENT`, so nothing else on the overview shows them.
+/// Bounced messages keep the status `SUCCESS_SENT`, so no other problem shows them.
 fn high_bounce_rate(bounces: &RecentBounces, last_hour: &Statistics) -> Option<Problem> {
     let RecentBounces { client, provider, count, events, reason, since, example } = bounces;
     let totals = last_hour.of_provider(provider);
