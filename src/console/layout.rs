@@ -215,7 +215,9 @@ impl Layout {
     fn footer(&self, page: &Page) -> Markup {
         html! {
             footer.heading {
-                span { "As of " span #updated data-live { (format::time(self.now)) } ". Times are in " (format::zone()) "." }
+                span {
+                    "As of " span #updated data-live { (format::time(self.now)) } ". Times are in " (format::zone()) "."
+                }
                 span { "Postrider " (version::text()) }
                 @if page.is_live {
                     label data-needs-script hidden { input #live type="checkbox" checked; " Update every 5 seconds" }

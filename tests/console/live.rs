@@ -32,7 +32,8 @@ async fn figures_and_charts_change_without_a_reload_and_keep_the_focus() {
         }
         let all_are_drawn =
             "const isDrawn = (path) => path.getAttribute('d') && getComputedStyle(path).stroke !== 'none';
-            return visible('svg.plot').filter((plot) => all('g[class] > path', plot).some(isDrawn)).length == arguments[0]";
+            const drawn = visible('svg.plot').filter((plot) => all('g[class] > path', plot).some(isDrawn));
+            return drawn.length === Number(arguments[0])";
         browser.wait(all_are_drawn, &[charts]).await;
     };
     let of_overview =

@@ -15,8 +15,7 @@ async fn times_in_texts_charts_and_filters_are_those_of_the_browser() {
     browser.open("./?hours=24").await;
     browser.sees("Times are in Australia/Darwin.").await;
     browser.sees("default: 1 in total").await;
-    let is_local =
-        "const clock = (time) => new Date(time + 9.5 * 3600000).toISOString();
+    let is_local = "const clock = (time) => new Date(time + 9.5 * 3600000).toISOString();
         const plot = all('svg.plot')[0], { start, step, last } = plot.dataset, updated = all('#updated time')[0];
         const timeAt = (index) => clock(+start + index * step).slice(11, 16);
         const ticks = all('.time-axis text', plot), title = all('rect > title', plot)[0];
@@ -24,7 +23,8 @@ async fn times_in_texts_charts_and_filters_are_those_of_the_browser() {
         const began = timeAt(title.parentNode.getAttribute('x'));
         return updated.textContent === clock(Date.parse(updated.dateTime)).slice(0, 19).replace('T', ' ')
             && ticks.length === 4
-            && ticks.every((tick) => /^(00|06|12|18):00$/.test(tick.textContent) && tick.textContent === timeAt(indexOf(tick)))
+            && ticks.every((tick) => /^(00|06|12|18):00$/.test(tick.textContent))
+            && ticks.every((tick) => tick.textContent === timeAt(indexOf(tick)))
             && title.textContent.startsWith(began)
             && plot.ariaLabel.includes('times in Australia/Darwin') && plot.ariaLabel.includes(`at ${began}`)";
     browser.wait(is_local, &[]).await;
