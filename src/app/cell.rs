@@ -13,7 +13,7 @@ use super::{
     cluster::{ClusterMember, ProviderSync},
     faults::Faults,
     maintenance::Maintenance,
-    problem_sources::{Sweeps, UnexplainedCalls},
+    problem_sources::{MissingPartitions, Sweeps, UnexplainedCalls},
     providers,
     readiness::{self, DatabaseMonitor, ReadinessInputs},
     reloadable::ReloadableParts,
@@ -211,7 +211,9 @@ impl<'a> Cell<'a> {
 
     pub(super) fn maintenance(&self) -> Maintenance {
         let sweeps = Arc::new(Sweeps::new(self.store.outbox.clone()));
+        let partitions = watch::Sender::new(PartitionStatus { is_enough: true, ahead: u32::MAX });
         self.problems.add(sweeps.clone());
+        self.problems.add(Arc::new(MissingPartitions(partitions.subscribe())));
         Maintenance {
             outbox: self.store.outbox.clone(),
             event_log: self.store.events.clone(),
@@ -223,7 +225,7 @@ impl<'a> Cell<'a> {
             notifier: self.notifier.clone(),
             roles: self.settings.process.roles.clone(),
             gauges: self.gauges.clone(),
-            partitions: watch::Sender::new(PartitionStatus { is_enough: true, ahead: u32::MAX }),
+            partitions,
             partition_missing: Arc::default(),
             faults: Faults::default(),
             sweeps,

@@ -1,21 +1,47 @@
-//! The sources of problems that depend on several parts of a process.
+//! The sources of problems that go by the readiness and the maintenance of a process.
 
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use time::OffsetDateTime;
+use tokio::sync::watch;
 
-use super::{faults::concerns_all_statements, readiness::ReadinessInputs};
+use super::{faults::concerns_all_statements, maintenance::FEW_PARTITIONS, readiness::ReadinessInputs};
 use crate::{
     content_store::ContentStore,
     intake::CallResults,
     problem::{Problem, ProblemCode, ProblemSource, Severity},
     readiness::DatabaseState,
-    store::{Outbox, StoreError},
+    store::{Outbox, PartitionStatus, StoreError},
 };
 
 /// A sweep is retried at the next run, so one failure is no problem.
 const MIN_MISSED_SWEEPS: u32 = 2;
+
+/// Reports missing partitions, as maintenance last saw them.
+pub(super) struct MissingPartitions(pub(super) watch::Receiver<PartitionStatus>);
+
+impl ProblemSource for MissingPartitions {
+    fn problems(&self, _: OffsetDateTime) -> Vec<Problem> {
+        let (code, severity, summary) = match *self.0.borrow() {
+            PartitionStatus { is_enough: false, .. } => {
+                (ProblemCode::NoPartition, Severity::Critical, "There is no table for today, so no email is accepted")
+            }
+            // This cannot wait for working hours.
+            PartitionStatus { ahead: 0, .. } => (
+                ProblemCode::FewPartitions,
+                Severity::Critical,
+                "There is no table for tomorrow, so no email is accepted from midnight (UTC)",
+            ),
+            PartitionStatus { ahead: ..FEW_PARTITIONS, .. } => {
+                (ProblemCode::FewPartitions, Severity::Warning, "Tables for the coming days are missing")
+            }
+            _ => return Vec::new(),
+        };
+        let next_step = "Run `postrider migrate`, and check that a process with the role maintain is running.";
+        vec![Problem::new(code, severity, summary, next_step)]
+    }
+}
 
 /// Reports failing calls, except those that a problem of the database or the content store explains.
 pub(super) struct UnexplainedCalls {
@@ -89,5 +115,24 @@ impl ProblemSource for Sweeps {
             detail: format!("The cause: {}.", missed.last_cause),
             ..Problem::new(ProblemCode::ContentStoreNotSwept, Severity::Warning, summary, next_step)
         }]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_partitions_are_critical_from_the_last_day_on() {
+        for (is_enough, ahead, expected) in [
+            (true, 2, None),
+            (true, 1, Some((ProblemCode::FewPartitions, Severity::Warning))),
+            (true, 0, Some((ProblemCode::FewPartitions, Severity::Critical))),
+            (false, 7, Some((ProblemCode::NoPartition, Severity::Critical))),
+        ] {
+            let source = MissingPartitions(watch::channel(PartitionStatus { is_enough, ahead }).1);
+            let problems = source.problems(OffsetDateTime::UNIX_EPOCH);
+            assert_eq!(problems.first().map(|problem| (problem.code, problem.severity)), expected, "{ahead}");
+        }
     }
 }

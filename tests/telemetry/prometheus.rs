@@ -6,6 +6,7 @@ use std::{
     process::{Command, Stdio},
 };
 
+use postrider::problem::ProblemCode;
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::{process::Child, time::Instant};
@@ -85,6 +86,32 @@ fn the_runbook_has_a_section_for_each_alert_and_no_other() {
     let alerts = names("deploy/prometheus/alerts.yml", "- alert: ");
     assert!(alerts.len() > 15, "{alerts:?}");
     assert_eq!(names("deploy/runbook.md", "## "), alerts);
+}
+
+/// The problems that tell the same as each critical rule. A rule without any is one that only an outside monitor can see.
+const CRITICAL_RULES: [(&str, &[ProblemCode]); 11] = [
+    // No process is left to tell. An uptime monitor gets no answer from `/problems`.
+    ("PostriderDown", &[]),
+    ("PostriderDatabaseAway", &[ProblemCode::DatabaseUnavailable]),
+    ("PostriderDatabaseTakesNoMail", &[ProblemCode::DatabaseUnavailable, ProblemCode::NoPartition]),
+    ("PostriderCallsFail", &[ProblemCode::CallsFailing]),
+    ("PostriderMailLate", &[ProblemCode::LaneDelayed, ProblemCode::NothingSent]),
+    ("PostriderNoDispatcher", &[ProblemCode::NothingSent]),
+    ("PostriderProviderDemoted", &[ProblemCode::ProviderDemoted]),
+    ("PostriderLastDay", &[ProblemCode::FewPartitions]),
+    ("PostriderContentNotRead", &[ProblemCode::ContentStoreFailing]),
+    ("PostriderSlotBroken", &[ProblemCode::SqlIntakeFailing]),
+    ("PostriderSourceNotRead", &[ProblemCode::SqlIntakeFailing]),
+];
+
+#[test]
+fn each_critical_rule_has_a_problem_or_needs_an_outside_monitor() {
+    let text = fs::read_to_string("deploy/prometheus/alerts.yml").unwrap();
+    let critical = text.split("- alert: ").filter(|rule| rule.contains("severity: critical"));
+    let names: Vec<&str> = critical.map(|rule| rule.lines().next().unwrap()).collect();
+    assert_eq!(names, CRITICAL_RULES.map(|(name, _)| name));
+    let outside: Vec<&str> = CRITICAL_RULES.iter().filter(|(_, codes)| codes.is_empty()).map(|rule| rule.0).collect();
+    assert_eq!(outside, ["PostriderDown"]);
 }
 
 /// Every query of the dashboards, by where it stands, with the labels that its legend shows.

@@ -1,8 +1,10 @@
 //! Makes the list of what needs attention. The console, the API, `/problems` and the alerts all show it.
 //!
-//! To add a problem, give it a [`ProblemCode`], and find it in the file of its subject. It is critical only if email
-//! is not being accepted, sent or delivered at present: one message, or one of yesterday, must not wake anybody.
+//! To add a problem, give it a [`ProblemCode`], and find it in the file of its subject, or in a
+//! [`ProblemSource`](crate::problem::ProblemSource) if only one process can see it. It is critical only if email is not
+//! being accepted, sent or delivered at present: one message, or one of yesterday, must not wake anybody.
 
+mod chains;
 mod demotions;
 mod lanes;
 mod messages;
@@ -47,7 +49,7 @@ impl Operator {
     ///
     /// What cannot be read is a problem itself: see [`ProblemCode::hides_others`].
     pub async fn problems(&self) -> Vec<Problem> {
-        let mut problems = self.process.get().map(process::find).unwrap_or_default();
+        let mut problems: Vec<Problem> = self.process.get().and_then(process::find).into_iter().collect();
         let read = Box::pin(self.read_problems(&mut problems)).await;
         if let Err(unread) = read
             && !has_database_problem(&problems)
@@ -87,19 +89,27 @@ impl Operator {
         problems.extend(process::reload_failed(&store.cluster.reload_failures().await?));
         let reports = store.cluster.process_reports().await?;
         problems.extend(merge(reports.problems));
+        if reports.lack_maintainer && self.settings().content_store.bucket.is_some() {
+            problems.push(process::no_sweeper());
+        }
         let snapshot = Snapshot {
             providers: self.provider_views().await?,
             lanes: lanes::sorted(store.outbox.list_lanes().await?),
             now: store.outbox.clock().now(),
             has_dispatcher,
         };
+        problems.extend(chains::find(self, &snapshot));
         problems.extend(demotions::current(self, &snapshot));
         problems.extend(providers::impaired(self, &snapshot));
         problems.extend(store.webhooks.count_failed(None).await?.as_ref().map(messages::failed_webhooks));
 
         let (last_hour, backlog) = (store.statistics.read(1).await?, self.backlog.get().await?);
         problems.extend(providers::slow_or_failing_often(&snapshot, &backlog, &last_hour));
-        problems.extend(lanes::find(&snapshot, &backlog));
+        let mut lanes = lanes::find(&snapshot, &backlog);
+        if has_dispatcher {
+            chains::absorb_delays(problems, &mut lanes);
+        }
+        problems.extend(lanes);
         problems.extend(messages::find(self, snapshot.now, &backlog, &last_hour).await?);
         problems.extend(providers::many_bounces(self, &last_hour).await?);
         problems.extend(demotions::ended(self, &snapshot).await?);

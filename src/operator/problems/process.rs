@@ -10,21 +10,9 @@ use crate::{
 };
 
 /// What this process knows without asking the database.
-pub(super) fn find(process: ProcessState) -> Vec<Problem> {
-    let readiness = process.readiness;
-    let mut problems = Vec::new();
-    if readiness.database != DatabaseState::Healthy {
-        problems.push(Problem { since: Some(process.database_since), ..database(readiness.database) });
-    }
-    let create_tables = "Run `postrider migrate`, and check that a process with the role maintain is running.";
-    if !readiness.has_partition {
-        let summary = "There is no table for today, so no email is accepted";
-        problems.push(Problem::new(ProblemCode::NoPartition, Severity::Critical, summary, create_tables));
-    } else if !readiness.has_partitions_ahead {
-        let summary = "Tables for the coming days are missing";
-        problems.push(Problem::new(ProblemCode::FewPartitions, Severity::Warning, summary, create_tables));
-    }
-    problems
+pub(super) fn find(process: ProcessState) -> Option<Problem> {
+    let state = process.readiness.database;
+    (state != DatabaseState::Healthy).then(|| Problem { since: Some(process.database_since), ..database(state) })
 }
 
 fn database(state: DatabaseState) -> Problem {
@@ -58,6 +46,11 @@ pub(super) fn no_dispatcher(since: Option<OffsetDateTime>) -> Problem {
     let summary = "Nothing is sent: no process with the role dispatch is running";
     let next_step = "Start a process with that role. If one has stopped, its log says why.";
     Problem { since, ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, next_step) }
+}
+
+pub(super) fn no_sweeper() -> Problem {
+    let summary = "The content store is not swept: no process with the role maintain is running";
+    Problem::new(ProblemCode::ContentStoreNotSwept, Severity::Warning, summary, "Start a process with that role.")
 }
 
 /// `failures` has each error with the number of its processes, the oldest first.

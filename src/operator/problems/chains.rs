@@ -1,0 +1,217 @@
+//! Finds chains that send nothing, or that have no provider to fall back on. The entries of the providers give the
+//! causes.
+//!
+//! It goes by what is known of the providers, so it needs no waiting message. One that nothing has tested yet counts as
+//! working: checks may be turned off.
+
+use std::collections::BTreeSet;
+
+use time::OffsetDateTime;
+
+use super::Snapshot;
+use crate::{
+    operator::{Availability, Operator, ProviderView},
+    problem::{Problem, ProblemCode, ProblemSubject, Severity},
+    provider_health::{ChainCondition, ProblemSource},
+    wording,
+};
+
+const NEXT_STEP: &str = "Repair the providers, or turn them on. `postrider providers` shows the state of each.";
+
+/// What a provider does with the emails of its chains.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Ability {
+    Sends,
+    /// It takes them, but its last test email has failed.
+    Doubtful,
+    Stopped,
+}
+
+/// A provider of a chain.
+struct Member<'a> {
+    name: &'a str,
+    ability: Ability,
+    /// Since when it has not been fully available, if that is known.
+    since: Option<OffsetDateTime>,
+}
+
+/// Without a dispatcher nothing is sent anyway, and nothing tests the providers.
+pub(super) fn find(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
+    if !snapshot.has_dispatcher {
+        return Vec::new();
+    }
+    let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
+    let chains: Vec<_> = chains.iter().map(|chain| (chain.chain.as_str(), members(chain, snapshot))).collect();
+    problems_of(&chains)
+}
+
+/// Replaces the delayed lanes of chains that send nothing by the number of their messages, so that an outage does not
+/// cause further entries while it lasts.
+pub(super) fn absorb_delays(problems: &mut [Problem], lanes: &mut Vec<Problem>) {
+    for stopped in problems.iter_mut().filter(|problem| problem.code == ProblemCode::NothingSent) {
+        let chain = &stopped.subject.chain;
+        let is_effect = |lane: &mut Problem| {
+            lane.code == ProblemCode::LaneDelayed && (chain.is_none() || *chain == lane.subject.chain)
+        };
+        let waiting: u64 = lanes.extract_if(.., is_effect).filter_map(|lane| lane.messages).map(|of| of.count).sum();
+        if waiting > 0 {
+            stopped.detail += &format!(" {} waiting in delayed lanes.", wording::count(waiting, "message"));
+        }
+    }
+}
+
+/// The providers of a chain, by name.
+fn members<'a>(chain: &'a ChainCondition, snapshot: &Snapshot) -> Vec<Member<'a>> {
+    let names: BTreeSet<&String> =
+        [&chain.working, &chain.failing, &chain.unknown, &chain.off].into_iter().flatten().collect();
+    let mut members = Vec::new();
+    for name in names {
+        let view = snapshot.providers.iter().find(|view| view.provider.name == *name);
+        members.push(Member {
+            name,
+            ability: view.map_or(Ability::Sends, Ability::of),
+            since: view.and_then(|view| view.since),
+        });
+    }
+    members
+}
+
+fn problems_of(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
+    if !chains.is_empty() && chains.iter().all(|(_, members)| is_stopped(members)) {
+        let members: Vec<&Member<'_>> = chains.iter().flat_map(|(_, members)| members).collect();
+        return vec![nothing_sent("No email is being sent: no provider works".to_owned(), &members)];
+    }
+    let (mut problems, mut reported) = (Vec::new(), BTreeSet::new());
+    for (chain, members) in chains {
+        let (sending, missing): (Vec<_>, Vec<_>) = members.iter().partition(|member| member.ability == Ability::Sends);
+        let lacks_second = members.len() >= 2 && sending.len() < 2;
+        let problem = if is_stopped(members) {
+            nothing_sent(format!("Chain {chain} sends no email: none of its providers works"), &missing)
+        } else if lacks_second && reported.insert((names(&sending), names(&missing))) {
+            // The first of the chains with the same providers stands for all.
+            no_second_provider(chain, &missing)
+        } else {
+            continue;
+        };
+        let subject = ProblemSubject { chain: Some((*chain).to_owned()), ..ProblemSubject::default() };
+        problems.push(Problem { subject, ..problem });
+    }
+    problems
+}
+
+fn is_stopped(members: &[Member<'_>]) -> bool {
+    members.iter().all(|member| member.ability == Ability::Stopped)
+}
+
+fn nothing_sent(summary: String, missing: &[&Member<'_>]) -> Problem {
+    Problem {
+        since: missing.iter().filter_map(|member| member.since).max(),
+        detail: format!("Off or not working: {}. Emails are accepted, and wait.", names(missing)),
+        ..Problem::new(ProblemCode::NothingSent, Severity::Critical, summary, NEXT_STEP)
+    }
+}
+
+fn no_second_provider(chain: &str, missing: &[&Member<'_>]) -> Problem {
+    let summary = format!("Chain {chain} has no working second provider");
+    Problem {
+        since: missing.iter().filter_map(|member| member.since).max(),
+        detail: format!("Off or not working: {}. If one more fails, emails have to wait.", names(missing)),
+        ..Problem::new(ProblemCode::NoSecondProvider, Severity::Warning, summary, NEXT_STEP)
+    }
+}
+
+fn names(members: &[&Member<'_>]) -> String {
+    let names: BTreeSet<&str> = members.iter().map(|member| member.name).collect();
+    Vec::from_iter(names).join(", ")
+}
+
+impl Ability {
+    fn of(view: &ProviderView) -> Self {
+        Self::new(view.state, view.problem().map(|problem| problem.source))
+    }
+
+    /// A provider that throttles has no failure. One that is demoted still sends, and its own entry says where the
+    /// emails go.
+    fn new(state: Availability, failure: Option<ProblemSource>) -> Self {
+        match (state, failure) {
+            (Availability::Off | Availability::Draining, _) => Self::Stopped,
+            (Availability::Partly, _) | (_, None | Some(ProblemSource::Demotion)) => Self::Sends,
+            (Availability::Unavailable, _) | (_, Some(ProblemSource::Check | ProblemSource::Emails)) => Self::Stopped,
+            (_, Some(ProblemSource::TestEmail)) => Self::Doubtful,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::problem::AffectedMessages;
+
+    /// The problems of chains that are named a, b and c. The name of a provider says whether it is down or doubtful.
+    fn problems(chains: &[&str]) -> Vec<Problem> {
+        fn member(name: &str) -> Member<'_> {
+            let ability = match name.trim_end_matches(char::is_numeric) {
+                "down" => Ability::Stopped,
+                "doubtful" => Ability::Doubtful,
+                _ => Ability::Sends,
+            };
+            Member { name, ability, since: None }
+        }
+        let members = chains.iter().map(|chain| chain.split(' ').map(member).collect::<Vec<_>>());
+        problems_of(&["a", "b", "c"].into_iter().zip(members).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn a_chain_needs_one_provider_to_send_and_two_if_it_has_several() {
+        let cases: [(&[&str], &[&str]); 11] = [
+            (&[], &[]),
+            (&["up"], &[]),
+            (&["doubtful"], &[]),
+            (&["up1 up2 down"], &[]),
+            (&["up down"], &["NO_SECOND_PROVIDER chain=a"]),
+            (&["doubtful down"], &["NO_SECOND_PROVIDER chain=a"]),
+            (&["up down", "down up", "up2 down"], &["NO_SECOND_PROVIDER chain=a", "NO_SECOND_PROVIDER chain=c"]),
+            (&["down"], &["NOTHING_SENT"]),
+            (&["down1 down2", "down2"], &["NOTHING_SENT"]),
+            (&["up", "down1 down2"], &["NOTHING_SENT chain=b"]),
+            (&["up down", "down"], &["NO_SECOND_PROVIDER chain=a", "NOTHING_SENT chain=b"]),
+        ];
+        for (chains, expected) in cases {
+            assert_eq!(problems(chains).iter().map(Problem::key).collect::<Vec<_>>(), expected, "{chains:?}");
+        }
+    }
+
+    #[test]
+    fn only_a_failure_or_an_operator_stops_a_provider() {
+        for (state, failure, expected) in [
+            (Availability::Untested, None, Ability::Sends),
+            (Availability::Unavailable, None, Ability::Sends),
+            (Availability::Probing, None, Ability::Sends),
+            (Availability::Demoted, None, Ability::Sends),
+            (Availability::Partly, Some(ProblemSource::Emails), Ability::Sends),
+            (Availability::Failing, Some(ProblemSource::TestEmail), Ability::Doubtful),
+            (Availability::Unavailable, Some(ProblemSource::TestEmail), Ability::Stopped),
+            (Availability::Failing, Some(ProblemSource::Check), Ability::Stopped),
+            (Availability::Probing, Some(ProblemSource::Emails), Ability::Stopped),
+            (Availability::Draining, None, Ability::Stopped),
+        ] {
+            assert_eq!(Ability::new(state, failure), expected, "{state:?} {failure:?}");
+        }
+    }
+
+    #[test]
+    fn the_delayed_lanes_of_a_stopped_chain_are_counted_in_its_entry() {
+        let lane = |code, chain: &str| Problem {
+            subject: ProblemSubject { chain: Some(chain.to_owned()), ..ProblemSubject::default() },
+            messages: Some(AffectedMessages { count: 2, ..AffectedMessages::default() }),
+            ..Problem::new(code, Severity::Warning, "It waits", "Look.")
+        };
+        let kept = [lane(ProblemCode::LaneDelayed, "a"), lane(ProblemCode::LanePaused, "b")];
+        let mut lanes = vec![lane(ProblemCode::LaneDelayed, "b"); 2];
+        lanes.extend(kept.clone());
+        let mut found = problems(&["up", "down"]);
+        absorb_delays(&mut found, &mut lanes);
+        assert_eq!(lanes, kept);
+        assert!(found[0].detail.ends_with(" 4 messages waiting in delayed lanes."));
+    }
+}
