@@ -59,7 +59,7 @@ pub(crate) fn overview(counts: &[(Status, u64)], oldest_due: &[(Priority, Durati
         oldest_due: oldest_due.iter().map(oldest).collect(),
         deliveries: None,
         demotions: Vec::new(),
-        clients: Vec::new(),
+        clients: None,
     }
 }
 
