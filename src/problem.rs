@@ -216,7 +216,7 @@ impl ProblemSubject {
     }
 
     /// The reverse of [`fields`](Self::fields). It skips unknown names.
-    pub fn from_fields<'a>(fields: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
+    pub fn from_fields<'a, 'b>(fields: impl IntoIterator<Item = (&'a str, &'b str)>) -> Self {
         let fields: Vec<_> = fields.into_iter().collect();
         let get = |wanted: &str| fields.iter().find(|(field, _)| *field == wanted).map(|&(_, value)| value.to_owned());
         Self {
