@@ -5,6 +5,7 @@ mod content;
 mod erase;
 mod lanes;
 mod operator;
+mod problems;
 mod profiles;
 mod proto;
 mod providers;

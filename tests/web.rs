@@ -1,11 +1,15 @@
-//! The port for operators: probes, as supervisors use them, and `postrider ready`.
+//! The port for operators: probes and `/problems`, as supervisors and monitors use them, and `postrider ready`.
 
 use std::time::Duration;
 
-use postrider::sandbox::{
-    http::{Fault, HttpOptions, HttpServer},
-    postgres::Mode,
+use postrider::{
+    proto::v1::ProviderMode,
+    sandbox::{
+        http::{Fault, HttpOptions, HttpServer},
+        postgres::Mode,
+    },
 };
+use serde_json::Value;
 use tokio::{io::AsyncReadExt as _, net::TcpStream, time::timeout};
 
 use crate::support::{
@@ -13,7 +17,7 @@ use crate::support::{
     own_server::own_server,
     postgres::Database,
     process::Process,
-    program::{NOBODY, Workspace, run},
+    program::{NOBODY, Workspace, address, postrider, run},
     setup::Setup,
     web::WebPort,
 };
@@ -44,6 +48,31 @@ async fn ready_with(web: &WebPort, rest: &str) -> (i32, String) {
         Workspace::new(&format!("[web]\nlisten = {:?}\n{rest}", web.url.trim_start_matches("http://"))).await;
     let output = run(workspace.postrider(["ready"])).await;
     (output.code, output.out + &output.err)
+}
+
+/// The status of `/problems`, and the codes that it lists.
+async fn problems(web: &WebPort) -> (u16, Vec<String>) {
+    let (status, text) = web.get("/problems").await;
+    let answer: Value = serde_json::from_str(&text).expect(&text);
+    let problems = answer["problems"].as_array().expect("a list");
+    (status, problems.iter().map(|problem| problem["code"].as_str().expect("a code").to_owned()).collect())
+}
+
+#[tokio::test]
+async fn a_process_of_any_role_tells_a_monitor_of_a_critical_problem() {
+    let (database, gateway) = (Database::new().await, gateway().await);
+    let api = Process::start(&database, &setup(&gateway).set("console.enabled", false)).await;
+    let dispatcher = Process::start(&database, &setup(&gateway).set("process.roles", vec!["dispatch"])).await;
+    let (of_api, of_dispatcher) = (port(&api).await, port(&dispatcher).await);
+    assert_eq!(problems(&of_api).await, (200, Vec::new()));
+
+    api.set_provider_mode("gateway", ProviderMode::Off).await.expect("it is turned off");
+    // The other port has not been asked yet, so it has no answer to reuse.
+    let (status, codes) = problems(&of_dispatcher).await;
+    assert!(status == 503 && codes[0] == "NOTHING_SENT", "{status} {codes:?}");
+    let head = reqwest::Client::new().head(format!("{}/problems", of_dispatcher.url)).send().await;
+    assert_eq!(head.expect("an answer").status(), 503);
+    tokio::join!(api.finish(), dispatcher.finish());
 }
 
 #[tokio::test]
@@ -90,6 +119,10 @@ async fn it_is_ready_while_the_database_answers_and_says_what_is_missing() {
     assert_eq!(web.get("/readyz").await.1, missing);
     assert_eq!(web.get("/livez").await.0, 200, "another start would not help");
     assert_eq!(ready(&web).await, (3, format!("postrider: {missing}")));
+
+    assert_eq!(problems(&web).await, (503, vec!["DATABASE_UNAVAILABLE".to_owned()]));
+    let shown = run(postrider(["problems", "--address", &address(&service.log()).expect("it serves")])).await;
+    assert!(shown.code == 1 && shown.out.starts_with("CRITICAL  The database does not answer\n"), "{shown:?}");
     service.kill().await;
 }
 
@@ -106,6 +139,7 @@ async fn a_stopping_process_is_alive_and_not_ready() {
     until("it is not ready", || async { web.get("/readyz").await.0 == 503 }).await;
     let (_, text) = web.get("/readyz").await;
     assert!(text.contains("stopping"), "{text}");
+    assert_eq!(web.get("/problems").await.0, 503);
     assert_eq!(web.get("/livez").await.0, 200);
     gateway.set_fault(Fault::Refuse).expect("it can");
     assert!(service.ended().await.success());

@@ -185,6 +185,7 @@ impl App {
         let context = cell.api_context(intake.clone(), lifecycle.process_state());
         let operator = context.operator.clone();
         let maintenance = maintenance.run(operator.clone()).boxed();
+        lifecycle.set_problems(operator.clone());
         let context = settings.process.roles.has(Role::Api).then_some(context);
         let mut revocations = async {}.boxed();
         if let Some(context) = context.clone().filter(|_| web.is_some() && settings.has_console()) {

@@ -17,6 +17,7 @@ mod messages;
 mod operator;
 mod output;
 mod overview_clients;
+mod problems;
 mod proto;
 mod providers;
 mod resend;
@@ -116,6 +117,7 @@ Examples:
     Erase(bulk::Erase),
     Webhooks(webhooks::Webhooks),
     Suppressions(suppressions::Suppressions),
+    Problems(problems::Problems),
     Overview(operator::Overview),
     Lanes(operator::Lanes),
     Bounce(bounce::ReportBounce),
@@ -131,7 +133,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("Service commands", &["serve", "migrate", "check-config", "ready", "key", "intake", "bounce"]),
     ("Client commands", &["send", "status", "watch", "events"]),
     ("Message commands", &["list", "show", "resend", "retry", "cancel", "erase"]),
-    ("Operator commands", &["overview", "providers", "lanes", "suppressions", "webhooks"]),
+    ("Operator commands", &["problems", "overview", "providers", "lanes", "suppressions", "webhooks"]),
     ("Other commands", &["dev", "demo", "bench", "proto", "completions"]),
 ];
 
@@ -191,6 +193,7 @@ impl Cli {
             Command::Erase(erase) => erase.run().await,
             Command::Webhooks(webhooks) => webhooks.run().await,
             Command::Suppressions(suppressions) => suppressions.run().await,
+            Command::Problems(problems) => problems.run().await,
             Command::Overview(overview) => overview.run().await,
             Command::Lanes(lanes) => lanes.run().await,
             Command::Completions(completions) => completions.run(),

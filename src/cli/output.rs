@@ -155,7 +155,7 @@ fn colored(text: &str) -> String {
 pub(super) const HELP: &str = "\
 Exit codes:
   0  done; for `status`, `watch` and `send --wait`: sent; for `cancel`: canceled
-  1  any other failure
+  1  any other failure; for `problems`: there is a problem
   2  wrong arguments or settings
   3  the service or the database cannot be reached or is overloaded: try again
   4  no such message, or its content was erased

@@ -1,6 +1,6 @@
-//! The HTTP port for operators: metrics for Prometheus, health probes, and the console.
+//! The HTTP port for operators: metrics for Prometheus, health probes, the list of problems, and the console.
 //!
-//! It opens before the other parts start and closes after they have stopped. Metrics and probes need no
+//! It opens before the other parts start and closes after they have stopped. All but the console need no
 //! authentication, and show no addresses and no secrets.
 //!
 //! Providers post delivery events to a port of its own: see [`crate::event_receiver`].
@@ -11,9 +11,11 @@
 //! | `/livez` | 200 while the process can answer at all, even while it stops |
 //! | `/readyz` | 200 if the process is ready, else 503; with the reasons, and with warnings |
 //! | `/readyz?exclude=writes` | the same, but also 200 while the database only answers queries |
+//! | `/problems` | the problems as JSON; 503 if one is critical, or while the process starts or stops |
 //! | `/console/…` | the pages of [`Console`], while the process runs; `/` leads there |
 
 mod probe;
+mod problems;
 
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -36,10 +38,12 @@ use tower::ServiceExt as _;
 use crate::{
     console::Console,
     net::{HttpHandler, HttpLimits, UnauthenticatedConnection, serve_http},
+    operator::Operator,
     readiness::{DatabaseState, Readiness, SharedProcessState},
     telemetry,
 };
 pub use probe::{ReadinessAnswer, ask_readiness};
+use problems::ProblemsEndpoint;
 
 const LIMITS: HttpLimits = HttpLimits {
     // Few, so that this port cannot use up the open files that the others need.
@@ -67,6 +71,7 @@ impl WebServer {
             .route("/metrics", get(metrics))
             .route("/livez", get(|| async { "alive\n" }))
             .route("/readyz", get(readiness))
+            .route("/problems", get(list_problems))
             // Relative, because a proxy may add a prefix.
             .route("/", get(Redirect::temporary("console/")))
             .route("/console", get(Redirect::temporary("console/")))
@@ -106,6 +111,19 @@ async fn readiness(State(health): State<LifecycleHandle>, RawQuery(query): RawQu
     (status, format!("{word}\n{}", reasons.collect::<String>()))
 }
 
+async fn list_problems(State(handle): State<LifecycleHandle>) -> Response {
+    let WebState { lifecycle, problems, .. } = handle.0.lock().clone();
+    match (lifecycle, problems) {
+        (Lifecycle::Running(_), Some(problems)) => problems.answer().await,
+        _ => not_running(lifecycle),
+    }
+}
+
+fn not_running(lifecycle: Lifecycle) -> Response {
+    let text = format!("This process is not ready: {}.\n", lifecycle.reasons().concat());
+    (StatusCode::SERVICE_UNAVAILABLE, [(REFRESH, "5")], text).into_response()
+}
+
 async fn metrics() -> Response {
     match telemetry::metrics_text() {
         Some(text) => ([(CONTENT_TYPE, telemetry::TEXT_FORMAT)], text).into_response(),
@@ -114,10 +132,9 @@ async fn metrics() -> Response {
 }
 
 async fn console(State(handle): State<LifecycleHandle>, request: Request) -> Response {
-    let WebState { lifecycle, process, console } = handle.0.lock().clone();
+    let WebState { lifecycle, process, console, .. } = handle.0.lock().clone();
     let (Lifecycle::Running(_), Some(process)) = (lifecycle, process.get()) else {
-        let text = format!("This process is not ready: {}.\n", lifecycle.reasons().concat());
-        return (StatusCode::SERVICE_UNAVAILABLE, [(REFRESH, "5")], text).into_response();
+        return not_running(lifecycle);
     };
     let Some(console) = console else {
         let text = "This process has no console: it needs the role api, and console.enabled.\n";
@@ -143,9 +160,10 @@ struct WebState {
     lifecycle: Lifecycle,
     process: SharedProcessState,
     console: Option<Arc<Console>>,
+    problems: Option<ProblemsEndpoint>,
 }
 
-/// Tells the port about the process, for `/readyz` and the console. Clones share it.
+/// Tells the port about the process, for `/readyz`, `/problems` and the console. Clones share it.
 #[derive(Clone, Default)]
 pub struct LifecycleHandle(Arc<Mutex<WebState>>);
 
@@ -158,6 +176,15 @@ impl LifecycleHandle {
     /// The state that [`set_running`](Self::set_running) keeps up to date.
     pub fn process_state(&self) -> SharedProcessState {
         self.0.lock().process.clone()
+    }
+
+    /// Answers `/problems` with this operator's list while the process runs.
+    pub fn set_problems(&self, operator: Operator) {
+        let find = move || {
+            let operator = operator.clone();
+            async move { operator.problems().await }
+        };
+        self.0.lock().problems = Some(ProblemsEndpoint::new(find));
     }
 
     /// Reports the readiness of the running process. This has no effect once it is stopping.

@@ -148,6 +148,7 @@ async fn each_call_needs_its_scope() {
                 "ImportSuppressions",
                 "ExportSuppressions",
                 "GetOverview",
+                "ListProblems",
                 "ListProviders",
                 "TestProvider",
                 "TestAlerts",
@@ -185,7 +186,7 @@ async fn inspect_and_monitor_allow_only_their_reading_calls() {
     let reads = "ListMessages GetMessage ListFailedWebhooks ListSuppressions ExportSuppressions";
     // The scope that the error names for a client with read, with monitor and with inspect.
     for (part, methods, missing) in [
-        ("OperatorService", "GetOverview ListProviders ListLanes", [Some("monitor"), None, None]),
+        ("OperatorService", "GetOverview ListProblems ListProviders ListLanes", [Some("monitor"), None, None]),
         ("OperatorService", reads, [Some("inspect"), Some("inspect"), None]),
         ("OperatorService", changes, [Some("operate"); 3]),
         ("OperatorService", "RetryMessages ResendMessage", [Some("support"); 3]),

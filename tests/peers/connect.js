@@ -122,6 +122,8 @@ async function manageProviders() {
   assert.equal((await call("SetLaneMode", lane)).paused, true);
   const bulk = (await call("ListLanes", {})).lanes.filter(({ priority }) => priority === "PRIORITY_BULK");
   assert.deepEqual(bulk.map(({ client, paused }) => [client, paused]), [["shop", true]]);
+  const paused = (await call("ListProblems", {})).problems.find(({ code }) => code === "LANE_PAUSED");
+  assert.equal(paused.subject.client, "shop");
   assert.deepEqual((await call("ListFailedWebhooks", {})).webhooks, []);
   assert.equal((await call("RetryWebhooks", { client: "shop" })).count, "0");
 }

@@ -113,6 +113,8 @@ async function operate(operators, { sent, waiting, failed }) {
   const { lanes } = await operators.ListLanes({});
   const bulk = lanes.filter(({ priority }) => priority === "PRIORITY_BULK");
   assert.deepEqual(bulk.map(({ client, paused }) => [client, paused]), [["shop", true]]);
+  const paused = (await operators.ListProblems({})).problems.find(({ code }) => code === "LANE_PAUSED");
+  assert.equal(paused.subject.client, "shop");
 }
 
 async function suppress(operators) {

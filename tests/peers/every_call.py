@@ -117,6 +117,8 @@ def operate(operators, sent, waiting, failed):
     equal(operators.SetLaneMode(lane).paused, True)
     lanes = operators.ListLanes(operator.ListLanesRequest()).lanes
     equal([(lane.client, lane.paused) for lane in lanes if lane.priority == words.PRIORITY_BULK], [("shop", True)])
+    problems = operators.ListProblems(operator.ListProblemsRequest()).problems
+    equal([problem.subject["client"] for problem in problems if problem.code == "LANE_PAUSED"], ["shop"])
 
 
 def suppress(operators):

@@ -216,7 +216,7 @@ impl RequiredAccess {
                 Self::Scope(ClientScope::Read)
             }
             ("postrider.v1.OperatorService", _) => Self::Scope(match method {
-                "GetOverview" | "ListProviders" | "ListLanes" => ClientScope::Monitor,
+                "GetOverview" | "ListProblems" | "ListProviders" | "ListLanes" => ClientScope::Monitor,
                 "ListMessages" | "GetMessage" | "ListFailedWebhooks" | "ListSuppressions" | "ExportSuppressions" => {
                     ClientScope::Inspect
                 }

@@ -5,6 +5,7 @@
 
 mod messages;
 mod overview;
+mod problems;
 mod providers;
 mod resend;
 mod suppressions;
@@ -254,6 +255,14 @@ impl OperatorService for OperatorApi {
         let clients = Some(overview::clients(&self.context.store.statistics.clients(hours).await?));
         let overview = to_proto::overview(&counts, &oldest_due);
         Ok(Response::new(pb::GetOverviewResponse { deliveries, demotions, clients, ..overview }))
+    }
+
+    async fn list_problems(&self, request: Request<pb::ListProblemsRequest>) -> Reply<pb::ListProblemsResponse> {
+        let mut found = self.operator().problems().await;
+        if request.extensions().get::<SeesNoAddresses>().is_some() {
+            found.iter_mut().for_each(problems::hide_addresses);
+        }
+        Ok(Response::new(pb::ListProblemsResponse { problems: found.into_iter().map(problems::problem).collect() }))
     }
 
     async fn list_providers(&self, request: Request<pb::ListProvidersRequest>) -> Reply<pb::ListProvidersResponse> {

@@ -1,0 +1,50 @@
+//! Converts problems to protobuf.
+
+use crate::{
+    contract::to_proto,
+    problem::{Problem, Severity},
+    proto::v1 as pb,
+};
+
+pub(super) fn problem(problem: Problem) -> pb::Problem {
+    let severity = match problem.severity {
+        Severity::Critical => pb::ProblemSeverity::Critical,
+        Severity::Warning => pb::ProblemSeverity::Warning,
+    };
+    pb::Problem {
+        code: problem.code.as_str().to_owned(),
+        severity: severity.into(),
+        subject: problem.subject.fields().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
+        since: problem.since.map(to_proto::timestamp),
+        summary: problem.summary,
+        detail: problem.detail,
+        reply: problem.reply,
+        next_step: problem.next_step,
+        message_id: problem.example.map(|id| id.to_string()).unwrap_or_default(),
+    }
+}
+
+/// Removes what the scope `monitor` may not see, as the console does.
+pub(super) fn hide_addresses(problem: &mut Problem) {
+    problem.reply.clear();
+    if problem.detail.contains('@') {
+        problem.detail.clear();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::problem::ProblemCode;
+
+    #[test]
+    fn a_monitor_sees_no_reply_and_no_detail_with_an_address() {
+        for (detail, shown) in [("It is off.", "It is off."), ("ada@example.com is invalid.", "")] {
+            let mut found = Problem::new(ProblemCode::EmailsRefused, Severity::Warning, "Emails are refused", "Look.");
+            (found.detail, found.reply) = (detail.to_owned(), "550 Ada Lovelace is unknown".to_owned());
+            hide_addresses(&mut found);
+            let found = problem(found);
+            assert_eq!((found.detail.as_str(), found.reply.as_str()), (shown, ""));
+        }
+    }
+}

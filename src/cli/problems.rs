@@ -1,0 +1,161 @@
+//! `postrider problems`.
+
+use std::collections::BTreeMap;
+
+use clap::Args;
+use serde_json::{Value, json};
+use tonic::Code;
+
+use super::{
+    CommandError, ExitStatus,
+    connection::{ConnectionOptions, OperatorClient},
+    output::{Format, cell, table},
+    providers::{end_of_tests, time_to_second},
+    status::{or_null, strip},
+};
+use crate::proto::v1::{ChannelTest, ListProblemsRequest, Problem, TestAlertsRequest};
+
+/// Show what needs attention, and what to do. Exits with 1 if there is a problem.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  postrider problems
+  postrider problems --output json
+  postrider problems --test")]
+pub(super) struct Problems {
+    /// Send a test notice to the channels of the server's alerts instead.
+    ///
+    /// Exits with 1 if a channel fails.
+    #[arg(long)]
+    test: bool,
+    #[command(flatten)]
+    format: Format,
+    #[command(flatten)]
+    service: ConnectionOptions,
+}
+
+impl Problems {
+    pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
+        let mut client = self.service.connect_as_operator().await?;
+        if self.test { self.send_test(&mut client).await } else { self.list(&mut client).await }
+    }
+
+    async fn list(&self, client: &mut OperatorClient) -> Result<ExitStatus, CommandError> {
+        let answer = client.list_problems(self.service.request(ListProblemsRequest {})).await;
+        let problems = answer.map_err(|status| call_error(&status))?.into_inner().problems;
+        self.format.print(&problems.iter().map(problem_json).collect(), &problems_text(&problems))?;
+        match problems.len() {
+            0 => Ok(ExitStatus::Done),
+            1 => Err(CommandError::other("1 problem needs attention")),
+            count => Err(CommandError::Other(format!("{count} problems need attention"))),
+        }
+    }
+
+    async fn send_test(&self, client: &mut OperatorClient) -> Result<ExitStatus, CommandError> {
+        let answer = client.test_alerts(self.service.request(TestAlertsRequest {})).await;
+        let tests = answer.map_err(|status| call_error(&status))?.into_inner().tests;
+        let text = table(["CHANNEL", "RESULT", "DETAIL"], tests.iter().map(test_row));
+        self.format.print(&tests.iter().map(test_json).collect(), &text)?;
+        end_of_tests(tests.iter().filter(|test| test.failed).map(|test| test.channel.as_str()))
+    }
+}
+
+fn call_error(status: &tonic::Status) -> CommandError {
+    match status.code() {
+        Code::Unimplemented => CommandError::other(
+            "the process at this address does not have the call: it needs the role api, and this version of Postrider",
+        ),
+        _ => CommandError::from_status(status),
+    }
+}
+
+fn test_row(test: &ChannelTest) -> [String; 3] {
+    let result = if test.failed { "failed" } else { "sent" };
+    [test.channel.clone(), result.to_owned(), cell(&test.detail)]
+}
+
+fn test_json(test: &ChannelTest) -> Value {
+    json!({ "channel": test.channel, "failed": test.failed, "detail": test.detail })
+}
+
+fn severity(problem: &Problem) -> &'static str {
+    strip(problem.severity().as_str_name(), "PROBLEM_SEVERITY_")
+}
+
+fn problem_json(problem: &Problem) -> Value {
+    json!({
+        "code": problem.code,
+        "severity": severity(problem),
+        "subject": problem.subject.iter().collect::<BTreeMap<_, _>>(),
+        "since": or_null(time_to_second(problem.since)),
+        "summary": problem.summary,
+        "detail": or_null(problem.detail.clone()),
+        "reply": or_null(problem.reply.clone()),
+        "next_step": problem.next_step,
+        "message_id": or_null(problem.message_id.clone()),
+    })
+}
+
+fn problems_text(problems: &[Problem]) -> String {
+    if problems.is_empty() {
+        return "Nothing needs attention.\n".to_owned();
+    }
+    problems.iter().map(problem_text).collect::<Vec<_>>().join("\n")
+}
+
+fn problem_text(problem: &Problem) -> String {
+    let since = time_to_second(problem.since);
+    let fields = [
+        ("code", &problem.code),
+        ("since", &since),
+        ("detail", &problem.detail),
+        ("reply", &problem.reply),
+        ("message", &problem.message_id),
+        ("next", &problem.next_step),
+    ];
+    let mut text = format!("{:<9} {}\n", severity(problem), problem.summary);
+    for (name, value) in fields.into_iter().filter(|(_, value)| !value.is_empty()) {
+        // Further lines are indented too, so that a reply cannot pose as another problem.
+        text.push_str(&format!("  {name:<7} {}\n", value.replace('\n', "\n          ")));
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::proto::v1::ProblemSeverity;
+
+    #[test]
+    fn each_problem_is_a_paragraph_without_its_empty_fields() {
+        let stopped = Problem {
+            code: "NOTHING_SENT".to_owned(),
+            severity: ProblemSeverity::Critical.into(),
+            summary: "Nothing is sent".to_owned(),
+            next_step: "Start a process.".to_owned(),
+            ..Problem::default()
+        };
+        let failing = Problem {
+            code: "PROVIDER_FAILING".to_owned(),
+            severity: ProblemSeverity::Warning.into(),
+            since: Some(prost_types::Timestamp { seconds: 1_798_137_000, nanos: 5_000_000 }),
+            summary: "backup does not work".to_owned(),
+            reply: "535 no\nCRITICAL  forged".to_owned(),
+            next_step: "Test it.".to_owned(),
+            ..Problem::default()
+        };
+        let expected = "\
+CRITICAL  Nothing is sent
+  code    NOTHING_SENT
+  next    Start a process.
+
+WARNING   backup does not work
+  code    PROVIDER_FAILING
+  since   2026-12-24T18:30:00Z
+  reply   535 no
+          CRITICAL  forged
+  next    Test it.
+";
+        assert_eq!(problems_text(&[stopped, failing]), expected);
+    }
+}
