@@ -11,6 +11,7 @@ use std::{
 use postrider::{
     api::ErrorReason,
     delivery::{OutcomeClass, Status},
+    problem::ProblemCode,
 };
 
 use crate::support::{
@@ -57,6 +58,15 @@ fn every_status_class_and_reason_is_documented() {
 }
 
 #[test]
+fn the_table_of_problems_has_exactly_their_codes() {
+    let rows = rows("docs/alerts.md");
+    let rows = rows.iter().skip_while(|(head, _)| head != "code").skip(2);
+    let documented: BTreeSet<&str> =
+        rows.flat_map(|(codes, _)| codes.split(", ")).map(|code| code.trim_matches('`')).collect();
+    assert_eq!(documented, BTreeSet::from(ProblemCode::ALL.map(ProblemCode::as_str)));
+}
+
+#[test]
 fn every_link_has_a_target() {
     let leads = |page: &Path, target: &str| {
         let (file, anchor) = target.split_once('#').map_or((target, None), |(file, anchor)| (file, Some(anchor)));
@@ -87,7 +97,8 @@ fn documented_settings_are_valid() {
         let is_whole = block.contains("[database]");
         let text = if is_whole { block } else { format!("{LEAST}\n{block}") };
         for secret in text.split("/run/secrets/").skip(1).filter_map(|rest| rest.split('"').next()) {
-            secrets.add(secret, "whsec_AAAAAAAAAAAAAAAAAAAAAAAA");
+            let is_url = secret == "chat-url";
+            secrets.add(secret, if is_url { "http://127.0.0.1/hook" } else { "whsec_AAAAAAAAAAAAAAAAAAAAAAAA" });
         }
         let settings = secrets.load(&text, &[]);
         let mut warnings = settings.warnings();

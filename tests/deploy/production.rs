@@ -27,6 +27,7 @@ use tempfile::TempDir;
 use tokio::process::Command;
 
 use crate::support::{
+    caller::until,
     certificates::Authority,
     documents::blocks,
     own_server::{own_server, program_of},
@@ -119,6 +120,12 @@ impl Machine {
         output
     }
 
+    /// Ends the `wait_for_alert` of that word once an alert has it in its subject.
+    async fn report_alert(&self, word: &str, subjects: impl Fn() -> Vec<String>) {
+        until(word, || async { subjects().iter().any(|subject| subject.contains(word)) }).await;
+        fs::write(self.home.path().join(word), "").unwrap();
+    }
+
     /// Saves the page's settings with the hashes that were printed, and with the addresses of the providers.
     fn write_settings(&self, printed: &str, postmark: &str, relay: &SmtpServer, authority: &Authority) {
         let hashes: Vec<&str> = printed.split("sha256:").skip(1).map(|rest| &rest[..64]).collect();
@@ -129,6 +136,7 @@ impl Machine {
             ("0".repeat(64), hashes[0].to_owned()),
             ("1".repeat(64), hashes[1].to_owned()),
             ("/postrider?host=/run/postgresql".into(), format!("127.0.0.1:{}/postrider", self.postgres.port())),
+            ("[alerts]".into(), "[alerts]\nafter = \"3s\"".into()),
             ("\"postmark\"".into(), format!("\"postmark\"\nurl = {postmark:?}")),
             (
                 "\"smtp.example.net\"".into(),
@@ -145,23 +153,34 @@ impl Machine {
 
 #[tokio::test]
 #[ignore = "needs curl"]
-async fn the_page_leads_to_an_email_through_the_second_provider() {
+async fn the_page_leads_to_an_email_and_an_alert_through_the_second_provider() {
     let (at_postmark, authority) = (Subjects::default(), Authority::new());
     let (postmark, relay) = (start_postmark(at_postmark.clone()).await, start_relay(&authority).await);
     let machine = Machine::new().await;
     let mut commands = blocks(PAGE, "sh");
     let events = commands.iter().position(|block| block.starts_with("postrider events")).unwrap();
     commands.insert(events, "report_delivery".to_owned());
+    let problems = commands.iter_mut().find(|block| block.trim() == "postrider problems").unwrap();
+    *problems = "wait_for_alert Warning\npostrider problems || echo \"exit code $?\"".to_owned();
+    commands.push("wait_for_alert Resolved".to_owned());
     let (before, after) = commands.split_at(commands.iter().position(|block| block.contains(" migrate")).unwrap());
 
     let prepared = machine.follow(before, &format!("{TOKEN}\n{PASSWORD}\n")).await;
     machine.write_settings(&prepared.err, &postmark, &relay, &authority);
-    let CommandOutput { out, .. } = machine.follow(after, "").await;
+    let at_relay = || relay.inbox().all().iter().map(|mail| mail.subject.clone()).collect::<Vec<_>>();
+    let at_either = || [at_relay(), at_postmark.lock().clone()].concat();
+    let (CommandOutput { out, .. }, (), ()) = tokio::join!(
+        machine.follow(after, ""),
+        machine.report_alert("Warning", at_relay),
+        machine.report_alert("Resolved", at_either),
+    );
 
-    let at_relay: Vec<String> = relay.inbox().all().iter().map(|mail| mail.subject.clone()).collect();
-    let test_email = at_relay[0].as_str();
-    assert_eq!(at_relay, [test_email, "Failover drill"]);
-    assert_eq!(at_postmark.lock()[1..], ["First email"]);
+    let is_notice = |subject: &String| subject.starts_with("[Postrider on ");
+    let emails = |subjects: Vec<String>| subjects.into_iter().filter(|it| !is_notice(it)).collect::<Vec<_>>();
+    // The first email of each provider is that of `check-config`.
+    assert_eq!(emails(at_relay())[1..], ["Failover drill"]);
+    assert_eq!(emails(at_postmark.lock().clone())[1..], ["First email"]);
+    assert!(at_either().iter().any(|subject| subject.ends_with("] Test notice")), "{:?}", at_either());
     // What the page promises, in its order: the words of one line each.
     let mut lines = out.lines();
     for words in [
@@ -171,8 +190,11 @@ async fn the_page_leads_to_an_email_through_the_second_provider() {
         &["<title>Sign in"],
         &["\"ignored\":1"],
         &["DELIVERED", "you@example.org"],
+        &["email", " sent "],
         &["ATTEMPT", "primary", "MISCONFIGURED"],
         &["ATTEMPT", "backup", "ACCEPTED"],
+        &["WARNING", "primary"],
+        &["exit code 1"],
         &["backup", "smtp", " working "],
         &["primary", "postmark", " working "],
     ] {

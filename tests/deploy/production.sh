@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Stand-ins for the commands of docs/production.md that need root, and for the webhook of Postmark.
+# Stand-ins for the commands of docs/production.md that need root, for the webhook of Postmark, and for waiting.
 
 apt-get() { :; }
 
@@ -41,6 +41,15 @@ report_delivery() {
              \"Recipient\": \"you@example.org\", \"DeliveredAt\": \"$(date --utc +%FT%TZ)\"}" >/dev/null
   for _ in {1..300}; do
     [ -z "$(postrider events --api-key-file ~/shop.key)" ] || return 0
+    sleep 0.1
+  done
+  return 1
+}
+
+# Waits until the test has seen the alert arrive, and has created the file of that name.
+wait_for_alert() {
+  for _ in {1..1200}; do
+    [ ! -e "$HOME/$1" ] || return 0
     sleep 0.1
   done
   return 1
