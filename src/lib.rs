@@ -46,6 +46,7 @@
 //! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | problem |
 //! | [`readiness`] | what the readiness of a process depends on, and its problems in words | |
 //! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule; the list of problems | notice, net, checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health, problem, readiness, wording |
+//! | [`alerts`] | decides when a notice is due; one process sends them for all | operator, notice, readiness, store, problem, message |
 //! | [`contract`] | conversion between protobuf and domain types; requests as JSON | status, intake, store, policy, delivery, message, provider_health, problem |
 //! | [`refusal`] | why a request to send is refused: the reasons and messages that all ways in share | operator, net, intake, clients, policy, message |
 //! | [`api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | refusal, operator, status, contract, readiness, net, intake, clients, provider, suppression_csv, store, policy, delivery, message, provider_health, problem |
@@ -55,7 +56,7 @@
 //! | [`web`] | the HTTP port for metrics, health checks, the list of problems and the console | net, readiness, console, operator, problem |
 //! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery |
 //! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net |
-//! | [`app`] | assembles the service; startup and shutdown order | notice, content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver, problem |
+//! | [`app`] | assembles the service; startup and shutdown order | alerts, notice, content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver, problem |
 //! | [`bench`] | load tests, baselines with SQL of their own, the table of results | app, sql_intake, sandbox, message, delivery, store, provider, provider_health |
 //! | [`cli`] | the commands and their output | contract, app, sql_intake, web, sandbox, bench, suppression_csv, provider, provider_health, eml, policy, delivery, message, problem |
 //!
@@ -68,6 +69,7 @@
 use git_version as _;
 use mimalloc as _;
 
+pub mod alerts;
 pub mod api;
 pub mod app;
 pub mod bench;

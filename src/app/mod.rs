@@ -25,6 +25,7 @@ use tokio::{net::TcpListener, task::JoinHandle};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::{
+    alerts::{AlertJob, OutageAlerts},
     api::{Api, ApiContext},
     chain::UnknownProvider,
     config::{CertificateError, Role, Settings, SettingsSource},
@@ -32,6 +33,7 @@ use crate::{
     delivery::ProviderName,
     dispatcher::LAST_WRITES,
     intake::Intake,
+    operator::Operator,
     provider::{SettingsError, registry::BuildError},
     provider_health::registry::ProviderRegistry,
     sql_intake::SetupError,
@@ -123,6 +125,7 @@ pub struct App {
     submission: JoinHandle<()>,
     events: JoinHandle<()>,
     sql_intake: JoinHandle<()>,
+    alerts: JoinHandle<()>,
     failed: CancellationToken,
     intake: Intake,
     /// If the app is dropped without [`App::stop`], this stops all parts without waiting for them.
@@ -151,10 +154,18 @@ impl App {
     /// Starts all parts that the roles of the process need, or none.
     pub async fn start(settings: &Settings) -> Result<Self, StartError> {
         // The future holds every part, which is too much for the stacks of its callers.
-        Box::pin(Self::start_parts(settings)).await
+        Box::pin(Self::start_parts(settings, OutageAlerts::default())).await
     }
 
-    async fn start_parts(settings: &Settings) -> Result<Self, StartError> {
+    /// Like [`start`](Self::start), after [`migrate`].
+    pub async fn migrate_and_start(settings: &Settings) -> Result<Self, StartError> {
+        let mut outage = OutageAlerts::default();
+        outage.wait_for_database(settings).await;
+        migrate(settings).await?;
+        Box::pin(Self::start_parts(settings, outage)).await
+    }
+
+    async fn start_parts(settings: &Settings, mut outage: OutageAlerts) -> Result<Self, StartError> {
         let cannot_listen = |error| StartError::Listen(settings.server.listen, error);
         let listener = TcpListener::bind(settings.server.listen).await.map_err(cannot_listen)?;
         let address = listener.local_addr().map_err(cannot_listen)?;
@@ -165,6 +176,7 @@ impl App {
             Some(web) => Some(WebServer::open(web, &lifecycle).await.map_err(|error| StartError::Web(web, error))?),
             None => None,
         };
+        outage.wait_for_database(settings).await;
         let cell = Cell::open(settings).await?;
         let leave = CancellationToken::new();
         let stop = leave.child_token();
@@ -185,6 +197,7 @@ impl App {
         let context = cell.api_context(intake.clone(), lifecycle.process_state());
         let operator = context.operator.clone();
         let maintenance = maintenance.run(operator.clone()).boxed();
+        let alerts = send_alerts(&cell, operator.clone(), outage, &lifecycle, &stop);
         lifecycle.set_problems(operator.clone());
         let context = settings.process.roles.has(Role::Api).then_some(context);
         let mut revocations = async {}.boxed();
@@ -212,6 +225,7 @@ impl App {
             submission: spawn(submission, &failed),
             events: spawn(events, &failed),
             sql_intake: spawn(sql_intake, &failed),
+            alerts: spawn(alerts, &failed),
             membership: spawn(membership.run(joined, leave.clone()), &failed),
             statistics: spawn(statistics::run(cell.store.statistics.clone(), leave.clone()), &failed),
             providers: cell.registry,
@@ -278,7 +292,7 @@ impl App {
         self.stop.cancel();
         let (sending, maintenance, api, submission, events, webhooks) =
             tokio::join!(self.sending, self.maintenance, self.api, self.submission, self.events, self.webhooks);
-        let sql_intake = self.sql_intake.await;
+        let (sql_intake, alerts) = tokio::join!(self.sql_intake, self.alerts);
         self.leave.cancel();
         let (membership, statistics) = tokio::join!(self.membership, self.statistics);
         let parts = [
@@ -289,6 +303,7 @@ impl App {
             ("events", events),
             ("webhooks", webhooks),
             ("sql_intake", sql_intake),
+            ("alerts", alerts),
             ("membership", membership),
             ("statistics", statistics),
         ];
@@ -319,6 +334,20 @@ fn serve_submission(
     let Some(api) = api.filter(|_| !ports.is_empty()) else { return Ok(stop.cancelled_owned().boxed()) };
     let (intake, clients, memory) = (api.intake.clone(), cell.parts.clients.clone(), api.memory.clone());
     Ok(SubmissionServer::new(&cell.parts.settings.get(), intake, clients, memory)?.serve(ports, stop).boxed())
+}
+
+/// The part that sends notices until `stop`: for the cluster, and about the database of this process.
+fn send_alerts(
+    cell: &Cell<'_>,
+    operator: Operator,
+    outage: OutageAlerts,
+    lifecycle: &LifecycleHandle,
+    stop: &CancellationToken,
+) -> BoxFuture<'static, ()> {
+    let settings = &cell.parts.settings;
+    let job = AlertJob::new(settings.clone(), operator, cell.notice_sender()).run(stop.clone()).boxed();
+    let outage = outage.run(settings.clone(), lifecycle.process_state(), cell.notice_sender(), stop.clone()).boxed();
+    futures_util::future::join(job, outage).map(drop).boxed()
 }
 
 /// Runs a part in a task, and cancels `failed` when it ends, even by a panic.

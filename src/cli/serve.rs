@@ -70,10 +70,7 @@ impl Serve {
     }
 
     async fn start(&self, settings: &Settings) -> Result<App, StartError> {
-        if self.migrate {
-            app::migrate(settings).await?;
-        }
-        App::start(settings).await
+        if self.migrate { Box::pin(App::migrate_and_start(settings)).await } else { App::start(settings).await }
     }
 }
 

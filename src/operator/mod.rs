@@ -46,6 +46,7 @@ pub(crate) use deliveries::{Deliveries, DeliveryFigure};
 pub(crate) use error::Error;
 pub(crate) use messages::{Content, FilterText};
 pub(crate) use modes::LaneName;
+pub(crate) use problems::database_problem;
 pub(crate) use provider_tests::ProviderTest;
 pub(crate) use providers::ProviderSummary;
 pub(crate) use resend::{

@@ -1,6 +1,9 @@
 //! A relay to a test's database whose connections can stop passing data without being closed.
 
-use std::{ops::Deref, str::FromStr};
+use std::{
+    ops::{Deref, DerefMut},
+    str::FromStr,
+};
 
 use postrider::store::Store;
 use secrecy::{ExposeSecret, SecretString};
@@ -43,5 +46,11 @@ impl Deref for DatabaseRelay {
 
     fn deref(&self) -> &SocketRelay {
         &self.relay
+    }
+}
+
+impl DerefMut for DatabaseRelay {
+    fn deref_mut(&mut self) -> &mut SocketRelay {
+        &mut self.relay
     }
 }

@@ -25,6 +25,7 @@ use crate::{
     store::{Dispatchers, LaneDue, LastProvider},
 };
 pub(super) use demotions::ResolvedDemotions;
+pub(crate) use process::database_problem;
 
 /// A database that does not answer the first statement in this time counts as unavailable.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(4);

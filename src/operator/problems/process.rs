@@ -11,8 +11,12 @@ use crate::{
 
 /// What this process knows without asking the database.
 pub(super) fn find(process: ProcessState) -> Option<Problem> {
-    let state = process.readiness.database;
-    (state != DatabaseState::Healthy).then(|| Problem { since: Some(process.database_since), ..database(state) })
+    database_problem(process.readiness.database, process.database_since)
+}
+
+/// The problem of a database that has been in this state since then, unless it is healthy.
+pub(crate) fn database_problem(state: DatabaseState, since: OffsetDateTime) -> Option<Problem> {
+    (state != DatabaseState::Healthy).then(|| Problem { since: Some(since), ..database(state) })
 }
 
 fn database(state: DatabaseState) -> Problem {

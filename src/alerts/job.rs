@@ -1,0 +1,156 @@
+//! Looks at the list of problems and sends notices, in the one process that has the lease.
+//!
+//! The ledger is saved before a notice is sent, and again after it. So a notice is sent twice only if its process is
+//! killed in between, or loses the database for longer than the lease.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep_until, timeout};
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+use super::{
+    ledger::{Ledger, Observation},
+    timing::Timing,
+    tracker::Tracker,
+};
+use crate::{
+    config::{Reloadable, Settings},
+    notice::NoticeSender,
+    operator::Operator,
+    problem::ProblemCode,
+    store::{AlertLease, StoreError},
+};
+
+/// The time limit for giving the lease up.
+const RELEASE_LIMIT: Duration = Duration::from_secs(1);
+
+/// Sends the notices of the cluster while this process has the lease. Without `[alerts]` it makes no statement.
+pub struct AlertJob {
+    settings: Reloadable<Settings>,
+    operator: Operator,
+    sender: NoticeSender,
+    id: Uuid,
+    tracker: Tracker,
+    /// The ledger as the database has it. `None` while this process does not have the lease.
+    saved: Option<String>,
+    has_warned: bool,
+}
+
+impl AlertJob {
+    /// The job of one process.
+    pub fn new(settings: Reloadable<Settings>, operator: Operator, sender: NoticeSender) -> Self {
+        let tracker = Tracker::new(operator.store.cluster.clock().clone());
+        Self { settings, operator, sender, id: Uuid::now_v7(), tracker, saved: None, has_warned: false }
+    }
+
+    /// Runs until `stop`, and then lets another process take over.
+    pub async fn run(mut self, stop: CancellationToken) {
+        stop.run_until_cancelled(Box::pin(self.look_regularly())).await;
+        let timing = self.timing();
+        self.tracker.finish(timing).await;
+        // Otherwise the lease ends by itself.
+        drop(timeout(RELEASE_LIMIT, self.save(Duration::ZERO)).await);
+    }
+
+    /// Asks for the lease. With it, reads the problems and starts the sends that are due. Returns the time until the
+    /// next look.
+    pub async fn look(&mut self) -> Duration {
+        let timing = self.timing();
+        match self.operator.store.cluster.claim_alerts(self.id, timing.lease()).await {
+            Ok(AlertLease::Held { ledger }) => {
+                self.load(ledger);
+                Box::pin(self.send_due(timing)).await;
+            }
+            Ok(AlertLease::Taken { processes }) => {
+                self.saved = None;
+                return timing.standby(processes, rand::random());
+            }
+            Err(error) => self.log_failure(&error),
+        }
+        timing.interval()
+    }
+
+    async fn look_regularly(&mut self) {
+        loop {
+            let settings = self.settings.get();
+            let is_enabled = settings.alerts.is_enabled();
+            let delay = if is_enabled { self.look().await } else { Duration::ZERO };
+            let (next_look, timing) = (Instant::now() + delay, self.timing());
+            loop {
+                tokio::select! {
+                    () = sleep_until(next_look), if is_enabled => break,
+                    _ = self.settings.replaced(&settings) => break,
+                    () = self.tracker.record_next(timing) => {}
+                }
+                self.save(timing.lease()).await;
+            }
+        }
+    }
+
+    async fn send_due(&mut self, timing: Timing) {
+        let mut problems = self.operator.problems().await;
+        let is_complete = !problems.iter().any(|problem| problem.code.hides_others());
+        // Each process tells of that itself.
+        problems.retain(|problem| problem.code != ProblemCode::DatabaseUnavailable);
+        let seen = Observation { problems, is_complete };
+        let now = self.tracker.clock.now();
+        self.tracker.ledger.observe(&seen, &self.sender.channels(), timing, now);
+        let notices = self.tracker.due(&self.sender, &seen.problems);
+        if notices.is_empty() && self.unsaved().is_none() {
+            return;
+        }
+        // Also without a change: the lease may have ended while the problems were read.
+        if self.save(timing.lease()).await {
+            self.tracker.send(&self.sender, notices);
+        }
+    }
+
+    /// Keeps the ledger in memory unless another process has written one, since it may have results that are not saved.
+    fn load(&mut self, stored: String) {
+        if self.saved.as_ref() == Some(&stored) {
+            return;
+        }
+        self.tracker.ledger = serde_json::from_str(&stored).unwrap_or_else(|error| {
+            tracing::warn!(%error, "the record of notices cannot be read; problems may be told again");
+            Ledger::default()
+        });
+        self.saved = Some(stored);
+    }
+
+    /// The ledger as JSON, if the database has another one.
+    fn unsaved(&self) -> Option<String> {
+        let json = serde_json::to_string(&self.tracker.ledger).expect("texts and numbers can be written as JSON");
+        (self.saved.as_ref() != Some(&json)).then_some(json)
+    }
+
+    /// Saves the ledger, and lets the lease end after this time. Returns whether this process still had the lease.
+    async fn save(&mut self, lease: Duration) -> bool {
+        if self.saved.is_none() {
+            return false;
+        }
+        let json = self.unsaved();
+        match self.operator.store.cluster.renew_alerts(self.id, lease, json.as_deref()).await {
+            Ok(true) => {
+                self.saved = json.or(self.saved.take());
+                self.has_warned = false;
+                return true;
+            }
+            Ok(false) => self.saved = None,
+            Err(error) => self.log_failure(&error),
+        }
+        false
+    }
+
+    fn log_failure(&mut self, error: &StoreError) {
+        // The database monitor reports outages.
+        if !matches!(error, StoreError::Unavailable(_)) && !self.has_warned {
+            tracing::warn!(%error, "the record of notices cannot be used, so none is sent; it is tried again");
+            self.has_warned = true;
+        }
+    }
+
+    fn timing(&self) -> Timing {
+        Timing { after: self.settings.get().alerts.after }
+    }
+}

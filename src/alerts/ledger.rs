@@ -1,0 +1,295 @@
+//! Records which problems were seen and what each channel was told, and decides from that which notice is due. Pure.
+//!
+//! No notice is stored. Each is made from what a channel does not know yet, so a retry never brings stale news.
+//!
+//! The ledger is stored as JSON, so the names of its fields are part of the stored data. Times are milliseconds since
+//! 1970. It keeps no detail and no reply, since they may quote an address.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use serde::{Deserialize, Serialize};
+use time::OffsetDateTime;
+
+use super::timing::{REMINDER_INTERVAL, Timing};
+use crate::{
+    notice::{Channel, Notice},
+    problem::{Problem, ProblemCode, ProblemSubject, Severity},
+};
+
+/// How long the ledger keeps an end that cannot be told, or a problem that only a newer version knows.
+const RETENTION: Duration = Duration::from_hours(7 * 24);
+
+/// The result of one look at the problems.
+pub(super) struct Observation {
+    pub(super) problems: Vec<Problem>,
+    /// Whether a problem that is not listed is known to be absent.
+    pub(super) is_complete: bool,
+}
+
+/// What was seen and told. Problems are stored by their keys, and channels by their names.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Ledger {
+    open: BTreeMap<String, OpenProblem>,
+    ended: BTreeMap<String, EndedProblem>,
+    backoffs: BTreeMap<String, Backoff>,
+}
+
+/// A problem that is not over.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+struct OpenProblem {
+    description: Description,
+    first_seen_at: i64,
+    checked_at: i64,
+    /// The time between looks that both saw it. A short absence does not reset it.
+    present_for: Duration,
+    critical_for: Duration,
+    /// `None` if the last look saw it.
+    absent_for: Option<Duration>,
+    /// Whether it has lasted long enough to be told.
+    is_confirmed: bool,
+    is_confirmed_critical: bool,
+    /// How often it has come back soon after its end.
+    recurrences: u32,
+    told: BTreeMap<String, Told>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+struct EndedProblem {
+    description: Description,
+    ended_at: i64,
+    recurrences: u32,
+    /// The channels that have not been told of the end.
+    untold: BTreeSet<String>,
+}
+
+/// What the notice of an end says about a problem.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Description {
+    code: String,
+    is_critical: bool,
+    subject: BTreeMap<String, String>,
+    summary: String,
+    since: i64,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Told {
+    at: i64,
+    as_critical: bool,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Backoff {
+    failures: u32,
+    retry_at: i64,
+}
+
+impl Ledger {
+    /// Records a look. `channels` are those that are told of the ends that it finds.
+    pub(super) fn observe(&mut self, seen: &Observation, channels: &[Channel], timing: Timing, now: OffsetDateTime) {
+        let now = millis(now);
+        let present: BTreeMap<String, &Problem> = seen.problems.iter().map(|each| (each.key(), each)).collect();
+        for (key, open) in self.open.iter_mut().filter(|(_, open)| open.description.is_known()) {
+            let step = elapsed(open.checked_at, now).min(timing.max_step());
+            open.checked_at = now;
+            match present.get(key) {
+                Some(problem) => open.record_presence(problem, step),
+                None if seen.is_complete => open.record_absence(step),
+                None => {}
+            }
+        }
+        for (key, problem) in present {
+            self.open.entry(key).or_insert_with(|| OpenProblem::new(problem, now));
+        }
+        let has_confirmed = self.confirm(timing);
+        let has_ended = self.end(channels, timing, now);
+        // What has changed may be what made a channel fail.
+        if has_confirmed || has_ended {
+            self.backoffs.clear();
+        }
+        self.remove_old(timing, now);
+    }
+
+    /// The notice that is due in a channel, after a look that saw these problems.
+    pub(super) fn due(&self, channel: Channel, problems: &[Problem], now: OffsetDateTime) -> Option<Notice> {
+        let (channel, now) = (channel.as_str(), millis(now));
+        if self.backoffs.get(channel).is_some_and(|backoff| now < backoff.retry_at) {
+            return None;
+        }
+        let mut notice = Notice::default();
+        let mut is_reminder_due = false;
+        for problem in problems {
+            let Some(open) = self.open.get(&problem.key()).filter(|open| open.is_confirmed) else { continue };
+            let is_critical = open.is_confirmed_critical && problem.severity == Severity::Critical;
+            let problem = Problem { since: time_of(open.description.since), ..problem.clone() };
+            match open.told.get(channel) {
+                Some(told) if told.as_critical || !is_critical => {
+                    is_reminder_due |= elapsed(told.at, now) >= REMINDER_INTERVAL;
+                    notice.lasting.push(problem);
+                }
+                _ => notice.begun.push(problem),
+            }
+        }
+        // One reminder names all that last, so there is only one a day.
+        if !is_reminder_due {
+            notice.lasting.clear();
+        }
+        let is_back = |key: &str| self.open.get(key).is_some_and(OpenProblem::is_present);
+        let ended = self.ended.iter().filter(|(key, ended)| ended.untold.contains(channel) && !is_back(key));
+        notice.ended = ended.filter_map(|(_, ended)| ended.description.problem()).collect();
+        (notice != Notice::default()).then_some(notice)
+    }
+
+    /// Records that a channel has accepted a notice.
+    pub(super) fn record_sent(&mut self, channel: Channel, notice: &Notice, now: OffsetDateTime) {
+        let channel = channel.as_str();
+        self.backoffs.remove(channel);
+        for problem in notice.begun.iter().chain(&notice.lasting) {
+            if let Some(open) = self.open.get_mut(&problem.key()) {
+                let told = open.told.entry(channel.to_owned()).or_default();
+                told.at = millis(now);
+                told.as_critical |= problem.severity == Severity::Critical;
+            }
+        }
+        for problem in &notice.ended {
+            if let Some(ended) = self.ended.get_mut(&problem.key()) {
+                ended.untold.remove(channel);
+            }
+        }
+    }
+
+    /// Records that a channel has not accepted a notice.
+    pub(super) fn record_failure(&mut self, channel: Channel, timing: Timing, now: OffsetDateTime) {
+        let backoff = self.backoffs.entry(channel.as_str().to_owned()).or_default();
+        backoff.failures = backoff.failures.saturating_add(1);
+        backoff.retry_at = millis(now + timing.backoff(backoff.failures));
+    }
+
+    /// Confirms the problems that have lasted long enough, and those that began with them. Returns whether any has.
+    fn confirm(&mut self, timing: Timing) -> bool {
+        let due = self.open.values().filter(|open| open.is_due(timing));
+        let Some(latest_start) = due.map(|open| open.first_seen_at).max() else { return false };
+        for (key, open) in self.open.iter_mut().filter(|(_, open)| open.is_present()) {
+            let began_together = elapsed(latest_start, open.first_seen_at) <= timing.grouping();
+            if open.is_due(timing) || (began_together && !open.is_confirmed) {
+                open.is_confirmed = true;
+                open.is_confirmed_critical |= open.description.is_critical;
+                if let Some(earlier) = self.ended.remove(key) {
+                    open.recurrences = earlier.recurrences.saturating_add(1);
+                }
+            }
+        }
+        true
+    }
+
+    /// Ends the problems that have been absent long enough, and those that nearly have. Returns whether any has.
+    fn end(&mut self, channels: &[Channel], timing: Timing, now: i64) -> bool {
+        if !self.open.values().any(|open| open.ends_within(Duration::ZERO, timing)) {
+            return false;
+        }
+        let untold: BTreeSet<String> = channels.iter().map(|channel| channel.as_str().to_owned()).collect();
+        for (key, open) in self.open.extract_if(.., |_, open| open.ends_within(timing.grouping(), timing)) {
+            let description = Description { is_critical: open.is_confirmed_critical, ..open.description };
+            let (recurrences, untold) = (open.recurrences, untold.clone());
+            self.ended.insert(key, EndedProblem { description, ended_at: now, recurrences, untold });
+        }
+        true
+    }
+
+    fn remove_old(&mut self, timing: Timing, now: i64) {
+        self.open.retain(|_, open| {
+            let was_brief = !open.is_confirmed && open.absent_for.is_some_and(|absent| absent >= timing.after);
+            !was_brief && elapsed(open.checked_at, now) < RETENTION
+        });
+        self.ended.retain(|_, ended| {
+            let age = elapsed(ended.ended_at, now);
+            age < timing.max_delay() || (!ended.untold.is_empty() && age < RETENTION)
+        });
+    }
+}
+
+impl OpenProblem {
+    fn new(problem: &Problem, now: i64) -> Self {
+        let description = Description::of(problem, problem.since.map_or(now, millis));
+        Self { description, first_seen_at: now, checked_at: now, ..Self::default() }
+    }
+
+    fn is_present(&self) -> bool {
+        self.absent_for.is_none() && self.description.is_known()
+    }
+
+    fn record_presence(&mut self, problem: &Problem, step: Duration) {
+        if self.is_present() {
+            self.present_for += step;
+            if self.description.is_critical && problem.severity == Severity::Critical {
+                self.critical_for += step;
+            }
+        }
+        self.absent_for = None;
+        self.description = Description::of(problem, self.description.since);
+    }
+
+    fn record_absence(&mut self, step: Duration) {
+        self.absent_for = Some(self.absent_for.map_or(Duration::ZERO, |absent| absent + step));
+    }
+
+    /// Whether it has just lasted long enough to be told, or to be told again as critical.
+    fn is_due(&self, timing: Timing) -> bool {
+        let is_critical = self.description.is_critical && self.critical_for >= timing.critical_after();
+        let has_lasted = self.present_for >= timing.after;
+        self.is_present() && ((is_critical && !self.is_confirmed_critical) || (has_lasted && !self.is_confirmed))
+    }
+
+    fn ends_within(&self, time: Duration, timing: Timing) -> bool {
+        self.is_confirmed && self.absent_for.is_some_and(|absent| absent + time >= timing.end_after(self.recurrences))
+    }
+}
+
+impl Description {
+    fn of(problem: &Problem, since: i64) -> Self {
+        Self {
+            code: problem.code.as_str().to_owned(),
+            is_critical: problem.severity == Severity::Critical,
+            subject: problem.subject.fields().map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
+            summary: problem.summary.clone(),
+            since,
+        }
+    }
+
+    /// This version cannot see a problem that only a newer one knows, so it must not end it.
+    fn is_known(&self) -> bool {
+        ProblemCode::parse(&self.code).is_some()
+    }
+
+    fn problem(&self) -> Option<Problem> {
+        let severity = if self.is_critical { Severity::Critical } else { Severity::Warning };
+        let fields = self.subject.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        Some(Problem {
+            subject: ProblemSubject::from_fields(fields),
+            since: time_of(self.since),
+            ..Problem::new(ProblemCode::parse(&self.code)?, severity, self.summary.as_str(), "")
+        })
+    }
+}
+
+fn millis(time: OffsetDateTime) -> i64 {
+    time.unix_timestamp() * 1_000 + i64::from(time.millisecond())
+}
+
+fn time_of(millis: i64) -> Option<OffsetDateTime> {
+    OffsetDateTime::from_unix_timestamp_nanos(i128::from(millis) * 1_000_000).ok()
+}
+
+/// Zero if `to` is the earlier one.
+fn elapsed(from: i64, to: i64) -> Duration {
+    Duration::from_millis(u64::try_from(to.saturating_sub(from)).unwrap_or(0))
+}

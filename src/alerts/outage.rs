@@ -1,0 +1,101 @@
+//! Tells of an outage of the database. Each process does that itself, with a ledger in its memory.
+
+use std::time::Duration;
+
+use secrecy::SecretString;
+use time::OffsetDateTime;
+use tokio::time::{Instant, timeout_at};
+use tokio_util::sync::CancellationToken;
+
+use super::{ledger::Observation, timing::Timing, tracker::Tracker};
+use crate::{
+    config::{Reloadable, Settings},
+    message::Clock,
+    notice::NoticeSender,
+    operator::database_problem,
+    problem::Problem,
+    readiness::{DatabaseState, SharedProcessState},
+    store::{Store, StoreError},
+};
+
+/// The delay between two attempts to connect, while the process starts.
+const CONNECT_INTERVAL: Duration = Duration::from_secs(2);
+
+/// What this process has seen and told of its database, from before its start on.
+pub struct OutageAlerts(Tracker);
+
+impl Default for OutageAlerts {
+    fn default() -> Self {
+        Self(Tracker::new(Clock::default()))
+    }
+}
+
+impl OutageAlerts {
+    /// With `[alerts]`, waits for as long as the database is unavailable, and tells of that. A process that gave up
+    /// would be restarted, and so tell never or again and again.
+    pub async fn wait_for_database(&mut self, settings: &Settings) {
+        let Some(url) = settings.database.url.as_ref().filter(|_| settings.alerts.is_enabled()) else { return };
+        let since = OffsetDateTime::now_utc();
+        let Some(error) = unavailability(settings, url).await else { return };
+        tracing::warn!(%error, "the start waits until the database is available");
+        let sender = NoticeSender::without_database(settings);
+        let timing = Timing { after: settings.alerts.after };
+        loop {
+            self.look(database_problem(DatabaseState::Unreachable, since), &sender, timing);
+            self.record_results_for(CONNECT_INTERVAL, timing).await;
+            if unavailability(settings, url).await.is_none() {
+                return;
+            }
+        }
+    }
+
+    /// Follows the readiness of the running process until `stop`. It makes no statement.
+    pub async fn run(
+        mut self,
+        settings: Reloadable<Settings>,
+        process: SharedProcessState,
+        sender: NoticeSender,
+        stop: CancellationToken,
+    ) {
+        let watch = async {
+            loop {
+                let current = settings.get();
+                let timing = Timing { after: current.alerts.after };
+                let state = process.get();
+                let problem = state.and_then(|state| database_problem(state.readiness.database, state.database_since));
+                self.look(problem, &sender, timing);
+                tokio::select! {
+                    () = self.record_results_for(timing.interval(), timing) => {}
+                    _ = settings.replaced(&current) => {}
+                }
+            }
+        };
+        stop.run_until_cancelled(watch).await;
+        let timing = Timing { after: settings.get().alerts.after };
+        self.0.finish(timing).await;
+    }
+
+    fn look(&mut self, problem: Option<Problem>, sender: &NoticeSender, timing: Timing) {
+        let seen = Observation { problems: Vec::from_iter(problem), is_complete: true };
+        let now = self.0.clock.now();
+        self.0.ledger.observe(&seen, &sender.channels(), timing, now);
+        let notices = self.0.due(sender, &seen.problems);
+        self.0.send(sender, notices);
+    }
+
+    async fn record_results_for(&mut self, time: Duration, timing: Timing) {
+        let end = Instant::now() + time;
+        while timeout_at(end, self.0.record_next(timing)).await.is_ok() {}
+    }
+}
+
+/// Why the database is unavailable, if it is. The start itself reports other errors.
+async fn unavailability(settings: &Settings, url: &SecretString) -> Option<StoreError> {
+    match Box::pin(Store::connect(&settings.database, url)).await {
+        Ok(store) => {
+            store.close().await;
+            None
+        }
+        Err(error) => matches!(error, StoreError::Unavailable(_)).then_some(error),
+    }
+}

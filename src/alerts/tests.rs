@@ -1,0 +1,149 @@
+//! Plays timelines through the ledger, with the default `alerts.after`: a look every 30 seconds.
+
+use std::{ops::Range, time::Duration};
+
+use time::{OffsetDateTime, macros::datetime};
+
+use super::{
+    ledger::{Ledger, Observation},
+    timing::Timing,
+};
+use crate::{
+    notice::{Channel, Notice},
+    problem::{Problem, ProblemCode, ProblemSubject, Severity},
+};
+
+const START: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
+const TIMING: Timing = Timing { after: Duration::from_mins(5) };
+const DAY: u64 = 24 * 60;
+
+/// What happens from one minute until another. A small letter is a warning, and its capital the same problem as a
+/// critical one. During `?` the list cannot be read, and during `!` no email is accepted.
+type Span = (char, Range<u64>);
+
+fn problem(letter: char) -> Problem {
+    let severity = if letter.is_uppercase() { Severity::Critical } else { Severity::Warning };
+    Problem {
+        subject: ProblemSubject::provider(&letter.to_lowercase().to_string()),
+        reply: "550 ada@example.com".to_owned(),
+        ..Problem::new(ProblemCode::ProviderFailing, severity, letter, "Look.")
+    }
+}
+
+/// Such as `+a =b -c`, for begun, lasting and ended.
+fn describe(notice: &Notice) -> String {
+    let mut words = Vec::new();
+    for (sign, problems) in [('+', &notice.begun), ('=', &notice.lasting), ('-', &notice.ended)] {
+        words.extend(problems.iter().map(|problem| format!("{sign}{}", problem.summary)));
+    }
+    words.join(" ")
+}
+
+/// Each notice that is due in the channel, with its minute, and `!` if it fails. The ledger passes through JSON after
+/// each look, as if another process took over.
+fn play(spans: &[Span], channel: Channel) -> Vec<String> {
+    let (mut ledger, mut notices) = (Ledger::default(), Vec::new());
+    let minutes = spans.iter().map(|(_, span)| span.end).max().unwrap() + 90;
+    for look in 0..2 * minutes {
+        let now = START + Duration::from_secs(30 * look);
+        let active: Vec<char> =
+            spans.iter().filter(|(_, span)| span.contains(&(look / 2))).map(|(letter, _)| *letter).collect();
+        let is_complete = !active.contains(&'?');
+        let problems = active.iter().copied().filter(|letter| letter.is_alphabetic() && is_complete).map(problem);
+        let seen = Observation { problems: problems.collect(), is_complete };
+        ledger.observe(&seen, &Channel::ALL, TIMING, now);
+        for each in Channel::ALL {
+            let Some(notice) = ledger.due(each, &seen.problems, now) else { continue };
+            let fails = each == Channel::Email && active.contains(&'!');
+            if fails {
+                ledger.record_failure(each, TIMING, now);
+            } else {
+                ledger.record_sent(each, &notice, now);
+            }
+            if each == channel {
+                let minute = (now - START).as_seconds_f64() / 60.0;
+                notices.push(format!("{minute} {}{}", describe(&notice), if fails { "!" } else { "" }));
+            }
+        }
+        let json = serde_json::to_string(&ledger).unwrap();
+        assert!(!json.contains("ada@"), "{json}");
+        ledger = serde_json::from_str(&json).unwrap();
+    }
+    notices
+}
+
+#[test]
+fn a_problem_is_told_when_it_has_lasted_each_day_and_when_it_is_over() {
+    let cases: [(&str, &[Span], &[&str]); 14] = [
+        ("a warning", &[('a', 0..20)], &["5 +a", "25 -a"]),
+        ("a critical one", &[('A', 0..20)], &["1 +A", "25 -A"]),
+        ("brief ones", &[('a', 0..5), ('B', 10..11), ('a', 20..25)], &[]),
+        ("for days", &[('a', 0..2 * DAY + 10)], &["5 +a", "1445 =a", "2885 =a", "2895 -a"]),
+        ("one reminder", &[('a', 0..1600), ('b', 60..1600)], &["5 +a", "65 +b", "1445 =a =b", "1605 -a -b"]),
+        ("together", &[('a', 0..20), ('b', 1..21)], &["5 +a +b", "25 -a -b"]),
+        ("with a critical one", &[('a', 0..20), ('B', 0..20)], &["1 +a +B", "25 -a -B"]),
+        ("apart", &[('a', 0..20), ('b', 3..30)], &["5 +a", "8 +b", "25 -a", "35 -b"]),
+        ("a brief one beside", &[('a', 0..20), ('b', 4..7)], &["5 +a", "25 -a"]),
+        ("becomes critical", &[('a', 0..10), ('A', 10..20)], &["5 +a", "11 +A", "25 -A"]),
+        ("critical twice", &[('A', 0..10), ('a', 10..20), ('A', 20..30)], &["1 +A", "35 -A"]),
+        ("a short gap", &[('a', 0..10), ('a', 14..20)], &["5 +a", "25 -a"]),
+        ("an unread list", &[('a', 0..60), ('?', 10..50)], &["5 +a", "65 -a"]),
+        ("again much later", &[('A', 0..10), ('A', 100..110)], &["1 +A", "15 -A", "101 +A", "115 -A"]),
+    ];
+    for (name, spans, expected) in cases {
+        assert_eq!(play(spans, Channel::Webhook), expected, "{name}");
+    }
+}
+
+#[test]
+fn a_problem_that_comes_and_goes_all_day_gives_few_notices() {
+    for (letter, present, absent, expected) in [('a', 2, 2, 2), ('A', 2, 2, 2), ('A', 10, 10, 4), ('A', 5, 45, 6)] {
+        let starts = (0..DAY - 100).step_by(present + absent);
+        let spans: Vec<Span> = starts.map(|start| (letter, start..start + present as u64)).collect();
+        let notices = play(&spans, Channel::Webhook);
+        assert_eq!(notices.len(), expected, "{present} and {absent} minutes: {notices:?}");
+    }
+}
+
+#[test]
+fn a_channel_that_fails_is_retried_with_backoff_and_does_not_affect_the_other() {
+    let spans = [('A', 0..20), ('!', 0..4)];
+    assert_eq!(play(&spans, Channel::Email), ["1 +A!", "1.5 +A!", "2.5 +A!", "4.5 +A", "25 -A"]);
+    assert_eq!(play(&spans, Channel::Webhook), ["1 +A", "25 -A"]);
+}
+
+#[test]
+fn a_problem_that_could_not_be_told_while_it_lasted_is_told_as_over() {
+    let mut notices = play(&[('A', 0..600), ('!', 0..600)], Channel::Email);
+    notices.retain(|notice| !notice.ends_with('!'));
+    assert_eq!(notices, ["605 -A"]);
+}
+
+#[test]
+fn a_time_without_looks_does_not_confirm_a_warning() {
+    let mut ledger = Ledger::default();
+    let seen = Observation { problems: vec![problem('a')], is_complete: true };
+    let later = START + Duration::from_hours(1);
+    for now in [START, later] {
+        ledger.observe(&seen, &Channel::ALL, TIMING, now);
+    }
+    assert_eq!(ledger.due(Channel::Email, &seen.problems, later), None);
+}
+
+#[test]
+fn a_problem_of_a_newer_version_is_kept_and_not_ended() {
+    let stored = r#"{"later": 1, "open": {"LATER": {"description": {"code": "LATER"}, "is_confirmed": true}}}"#;
+    let mut ledger: Ledger = serde_json::from_str(stored).unwrap();
+    let seen = Observation { problems: Vec::new(), is_complete: true };
+    for minute in 0..60 {
+        ledger.observe(&seen, &Channel::ALL, TIMING, OffsetDateTime::UNIX_EPOCH + Duration::from_mins(minute));
+    }
+    assert_eq!(serde_json::to_value(&ledger).unwrap()["open"]["LATER"]["is_confirmed"], true);
+}
+
+#[test]
+fn all_waiting_processes_together_ask_once_in_an_interval() {
+    for processes in [2, 3, 10, 1_000] {
+        assert_eq!(TIMING.standby(processes, 0.5), TIMING.interval() * (processes - 1));
+    }
+}

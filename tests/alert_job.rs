@@ -1,0 +1,198 @@
+//! Processes share the sending of notices, and each tells of its database.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+
+use axum::{Router, http::StatusCode, routing::post};
+use parking_lot::Mutex;
+use postrider::{
+    alerts::AlertJob,
+    chain::Chains,
+    config::{Reloadable, Settings},
+    intake::{Intake, IntakeRules},
+    net::MemoryBudget,
+    notice::NoticeSender,
+    operator::Operator,
+    provider_health::registry::ProviderRegistry,
+    status::StatusLookup,
+    store::Notifier,
+};
+use secrecy::ExposeSecret as _;
+use serde_json::Value;
+use tokio::net::TcpListener;
+use tokio_util::task::AbortOnDropHandle;
+
+use crate::support::{
+    app::TestApp, caller::until, database_relay::DatabaseRelay, postgres::Database, process::Process, setup::Setup,
+    statements::StatementCounter,
+};
+
+/// The endpoint of `alerts.webhook_url`.
+struct Chat {
+    base: String,
+    state: Arc<ChatState>,
+    _server: AbortOnDropHandle<()>,
+}
+
+#[derive(Default)]
+struct ChatState {
+    refuses: AtomicBool,
+    /// Each problem of each notice, such as `BEGUN EMAILS_REFUSED`, with whether the notice was accepted.
+    problems: Mutex<Vec<(String, bool)>>,
+}
+
+impl Chat {
+    async fn start() -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let base = format!("http://{}", listener.local_addr().unwrap());
+        let state = Arc::new(ChatState::default());
+        let shared = state.clone();
+        let receive = move |body: String| std::future::ready(shared.receive(&body));
+        let router = Router::new().route("/hook", post(receive));
+        let server = tokio::spawn(async move { axum::serve(listener, router).await.unwrap() });
+        Self { base, state, _server: AbortOnDropHandle::new(server) }
+    }
+
+    /// Settings without alerts. Their provider is never called.
+    fn plain_setup(&self) -> Setup {
+        Setup::new().http("primary", &format!("{}/emails", self.base))
+    }
+
+    fn setup(&self) -> Setup {
+        self.plain_setup().set("alerts.webhook_url", format!("{}/hook", self.base))
+    }
+
+    /// The states in which problems with this code were accepted, or refused.
+    fn states(&self, code: &str, accepted: bool) -> Vec<String> {
+        let problems = self.state.problems.lock();
+        let matching = problems.iter().filter(|(_, was_accepted)| *was_accepted == accepted);
+        matching.filter_map(|(problem, _)| Some(problem.strip_suffix(code)?.trim().to_owned())).collect()
+    }
+
+    async fn expect(&self, code: &str, states: &[&str]) {
+        until("the notices arrive", || async { self.states(code, true).len() >= states.len() }).await;
+        assert_eq!(self.states(code, true), states);
+    }
+}
+
+impl ChatState {
+    fn receive(&self, body: &str) -> StatusCode {
+        let is_accepted = !self.refuses.load(Ordering::SeqCst);
+        let notice: Value = serde_json::from_str(body).unwrap();
+        for problem in notice["problems"].as_array().unwrap() {
+            let words = [&problem["state"], &problem["code"]].map(|word| word.as_str().unwrap());
+            self.problems.lock().push((words.join(" "), is_accepted));
+        }
+        if is_accepted { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE }
+    }
+}
+
+const REFUSED: &str = "EMAILS_REFUSED";
+
+/// Adds a process that reports a problem until [`end_problem`].
+async fn begin_problem(database: &Database) {
+    let sql = r#"insert into dispatcher (id, started_at, seen_at, version, roles, chains, problems)
+        values (gen_random_uuid(), now(), now() + interval '1 hour', 'reporter', '{api}', '{}',
+            '[{"code": "EMAILS_REFUSED", "severity": "WARNING", "subject": {"client": "shop"},
+            "summary": "Emails are refused", "detail": "", "reply": "", "next_step": "Look."}]')"#;
+    database.execute(sql).await;
+}
+
+async fn end_problem(database: &Database) {
+    database.execute("delete from dispatcher where version = 'reporter'").await;
+}
+
+async fn ledger_has(database: &Database, path: &str) {
+    let from = format!("alert_state where ledger::jsonb @? '{path}'");
+    until(path, || async { database.count(&from).await == 1 }).await;
+}
+
+#[tokio::test]
+async fn one_process_tells_for_all_and_the_next_one_continues() {
+    let (chat, database) = (Chat::start().await, Arc::new(Database::new().await));
+    let setup = chat.setup().set("alerts.after", "1s");
+    let first = TestApp::start_on(database.clone(), &setup).await;
+    let second = TestApp::start_on(database.clone(), &setup).await;
+    begin_problem(&database).await;
+    chat.expect(REFUSED, &["BEGUN"]).await;
+    ledger_has(&database, r#"$.open."EMAILS_REFUSED client=shop".told.webhook"#).await;
+    tokio::join!(first.finish(), second.finish());
+
+    let saved: String = database.scalar("select ledger from alert_state").await;
+    let third = TestApp::start_on(database.clone(), &setup).await;
+    until("it looks", || async { database.scalar::<String>("select ledger from alert_state").await != saved }).await;
+    end_problem(&database).await;
+    chat.expect(REFUSED, &["BEGUN", "ENDED"]).await;
+    third.finish().await;
+}
+
+#[tokio::test]
+async fn a_refused_notice_is_retried_with_what_is_true_by_then() {
+    let chat = Chat::start().await;
+    chat.state.refuses.store(true, Ordering::SeqCst);
+    let app = TestApp::start(&chat.setup().set("alerts.after", "1s")).await;
+    begin_problem(&app.database).await;
+    until("it is retried", || async { chat.states(REFUSED, false).len() >= 2 }).await;
+    end_problem(&app.database).await;
+    until("the end is refused", || async { chat.states(REFUSED, false).contains(&"ENDED".to_owned()) }).await;
+    chat.state.refuses.store(false, Ordering::SeqCst);
+    chat.expect(REFUSED, &["ENDED"]).await;
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn a_process_that_starts_without_its_database_tells_of_that_and_of_the_end() {
+    let (chat, database) = (Chat::start().await, Database::new().await);
+    let mut relay = DatabaseRelay::before(&database).await;
+    let (url, setup) = (relay.url().expose_secret().to_owned(), chat.setup().set("alerts.after", "1s"));
+    relay.close();
+    let repair = async {
+        chat.expect("DATABASE_UNAVAILABLE", &["BEGUN"]).await;
+        relay.open();
+    };
+    let (process, ()) = tokio::join!(Process::start_at(&url, &setup), repair);
+    chat.expect("DATABASE_UNAVAILABLE", &["BEGUN", "ENDED"]).await;
+    process.finish().await;
+}
+
+#[tokio::test]
+async fn a_reload_turns_alerts_on_and_until_then_nothing_is_written() {
+    let (chat, database) = (Chat::start().await, Database::new().await);
+    begin_problem(&database).await;
+    let process = Process::start(&database, &chat.plain_setup().set("alerts.after", "1s").toml("#webhook")).await;
+    assert_eq!(database.count("alert_state").await, 0);
+    process.reload("#webhook", &format!("alerts.webhook_url = \"{}/hook\"", chat.base));
+    chat.expect(REFUSED, &["BEGUN"]).await;
+    process.finish().await;
+}
+
+fn job(settings: &Settings, database: &Database) -> AlertJob {
+    let (store, current) = (database.store.clone(), Reloadable::new(settings.clone()));
+    let notifier = Notifier::new(store.database.clock().clone());
+    let statuses = StatusLookup::new(store.outbox.clone(), ProviderRegistry::default(), &settings.retention);
+    let rules = Reloadable::new(IntakeRules::new(settings, Chains::new()));
+    let intake = Intake::new(settings, store.outbox.clone(), rules, None, notifier.clone());
+    let memory = MemoryBudget::new(settings.server.max_inflight_bytes);
+    let operator = Operator::new(&current, store, statuses, intake, Default::default(), notifier, memory);
+    AlertJob::new(current, operator, NoticeSender::without_database(settings))
+}
+
+#[tokio::test]
+async fn the_cluster_makes_less_than_one_statement_a_second() {
+    let (chat, database) = (Chat::start().await, Database::new().await);
+    let settings = chat.setup().settings(&database);
+    let (mut holder, mut other) = (job(&settings, &database), job(&settings, &database));
+    let counter = StatementCounter::start();
+    let interval = holder.look().await;
+    let of_holder = counter.take();
+    assert_eq!(other.look().await, interval);
+    let of_others = counter.take();
+    eprintln!("{of_holder} and {of_others} statements in {interval:?}");
+    assert_eq!((interval, of_others), (Duration::from_secs(30), 1));
+    assert!((5..30).contains(&(of_holder + of_others)), "{of_holder}");
+}
