@@ -148,6 +148,7 @@ async function main() {
     ["InvalidArgument", "INVALID_REQUEST", "email.to[0].address"]);
   assert.deepEqual(await refusal(call("GetStatus", { messageId: another(messages.sent) })),
     ["NotFound", "MESSAGE_NOT_FOUND"]);
+  assert.deepEqual(await refusal(call("TestAlerts", {})), ["InvalidArgument", "INVALID_REQUEST", "alerts"]);
   assert.deepEqual(await refusal(call("SendEmail", request("anna@example.com"), {})),
     ["Unauthenticated", "CREDENTIALS_MISSING"]);
   const emails = services.find((service) => service.name === "EmailService");

@@ -148,6 +148,7 @@ async function main() {
     refused("INVALID_ARGUMENT", "INVALID_REQUEST", ["email.to[0].address"]));
   assert.deepEqual(await refusal(emails.WatchStatus({ message_id: another(messages.sent) })),
     refused("NOT_FOUND", "MESSAGE_NOT_FOUND"));
+  assert.deepEqual(await refusal(operators.TestAlerts({})), refused("INVALID_ARGUMENT", "INVALID_REQUEST", ["alerts"]));
   assert.equal((await operators.EraseMessages({ address: "anna@example.com" })).count, 2);
   await suppress(operators);
   assert.deepEqual(await refusal(stranger.SendEmail(request("anna@example.com"))),

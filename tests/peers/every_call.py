@@ -148,6 +148,8 @@ with grpc.secure_channel(stubs.address, credentials, compression=grpc.Compressio
           ("INVALID_ARGUMENT", "INVALID_REQUEST", ["email.to[0].address"]))
     equal(refusal(lambda: list(emails.WatchStatus(email.WatchStatusRequest(message_id=another(sent))))),
           ("NOT_FOUND", "MESSAGE_NOT_FOUND", []))
+    equal(refusal(lambda: operators.TestAlerts(operator.TestAlertsRequest())),
+          ("INVALID_ARGUMENT", "INVALID_REQUEST", ["alerts"]))
     equal(operators.EraseMessages(operator.EraseMessagesRequest(address="anna@example.com")).count, 2)
     suppress(operators)
     stranger = EmailServiceStub(channel)
