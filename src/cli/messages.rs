@@ -53,7 +53,7 @@ Examples:
   postrider list --delivery bounced --since 1h
   postrider list --delivery blocked --recipient-domain outlook.com")]
 pub(super) struct List {
-    /// Words of the subject or of a recipient's address or name; or a key or an ID.
+    /// Words of the subject or a recipient; or a key or an ID.
     ///
     /// Letter case does not matter. Messages with that whole address, key or ID come first.
     #[arg(long, value_name = "TEXT", value_parser = not_blank)]
