@@ -113,8 +113,7 @@ impl Console {
         }
         let Some(session) = self.sessions.find(&input.headers).await? else { return Ok(sign_in::redirect(&input)) };
         layout.session = Some(session.clone());
-        let context =
-            PageContext { settings: self.settings.get(), console: self, input, session, process, now: layout.now };
+        let context = PageContext { settings: self.settings.get(), console: self, input, session, now: layout.now };
         if context.input.method != Method::POST {
             return timeout(PAGE_TIMEOUT, Box::pin(show(&context))).await.map_err(|_| PageError::TooSlow)?;
         }

@@ -9,7 +9,7 @@ use time::OffsetDateTime;
 use tokio::time::timeout;
 
 use super::{
-    Console, ProcessState,
+    Console,
     error::PageError,
     parameters::{Parameters, page_name},
     session::{Access, Session},
@@ -65,7 +65,6 @@ pub(super) struct PageContext {
     pub settings: Arc<Settings>,
     pub input: Input,
     pub session: Session,
-    pub process: ProcessState,
     /// By the database's clock.
     pub now: OffsetDateTime,
 }

@@ -72,7 +72,7 @@ async fn a_broken_provider_is_shown_with_its_cause_and_can_be_tried_at_once() {
     for text in ["Provider primary is unavailable", "server error", "Chain default continues with backup.", "Since "] {
         browser.sees_in(".problems li", text).await;
     }
-    browser.press("Show providers").await;
+    browser.press_near("Provider primary is unavailable", "Show providers").await;
     browser.sees_in("[aria-label=primary]", "Open: it gets no calls").await;
     for (id, step, cause) in
         [(failed_over, "primary: Unavailable", "451 4.3.0"), (skipped, "primary: Skipped", "server error")]

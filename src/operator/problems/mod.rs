@@ -39,6 +39,7 @@ const NAMED_CLIENTS: usize = 5;
 /// What several kinds of problems are found in.
 struct Snapshot {
     now: OffsetDateTime,
+    /// By name, since not every process knows the order of the chains.
     providers: Vec<ProviderView>,
     /// The paused ones first.
     lanes: Vec<LaneDue>,
@@ -93,8 +94,10 @@ impl Operator {
         if reports.lack_maintainer && self.settings().content_store.bucket.is_some() {
             problems.push(process::no_sweeper());
         }
+        let mut providers = self.provider_views().await?;
+        providers.sort_by(|one, other| one.provider.name.cmp(&other.provider.name));
         let snapshot = Snapshot {
-            providers: self.provider_views().await?,
+            providers,
             lanes: lanes::sorted(store.outbox.list_lanes().await?),
             now: store.outbox.clock().now(),
             has_dispatcher,
