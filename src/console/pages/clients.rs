@@ -146,8 +146,7 @@ fn refusals(activity: &ClientActivity) -> Markup {
             h2 { "Why emails were refused" }
             dl { @for (reason, count) in &activity.refusals { dt { code { (reason) } } dd { (format::number(*count)) } } }
             p.muted {
-                "The caller got an error, and these emails were not sent. The log has the causes and the IP addresses \
-                 under “an email was refused”."
+                "The log has the causes and the callers’ IP addresses under “an email was refused”."
             }
         }
     }
