@@ -149,6 +149,8 @@ async function main() {
   assert.deepEqual(await refusal(call("GetStatus", { messageId: another(messages.sent) })),
     ["NotFound", "MESSAGE_NOT_FOUND"]);
   assert.deepEqual(await refusal(call("TestAlerts", {})), ["InvalidArgument", "INVALID_REQUEST", "alerts"]);
+  // The service has no alerts, so this refusal is the answer to expect.
+  left.delete("TestAlerts");
   assert.deepEqual(await refusal(call("SendEmail", request("anna@example.com"), {})),
     ["Unauthenticated", "CREDENTIALS_MISSING"]);
   const emails = services.find((service) => service.name === "EmailService");
