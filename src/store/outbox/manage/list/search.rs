@@ -188,7 +188,7 @@ mod tests {
             ("examplejo", false),
             ("count@", false),
             ("#", false),
-            ("- -", false),
+            ("? !", false),
         ] {
             assert_eq!(search(text).matches(&message), is_found, "{text}");
         }
