@@ -9,6 +9,7 @@ mod bad_input;
 mod bench;
 mod checks;
 mod cli;
+mod cluster_problems;
 mod config;
 mod connect;
 mod console;

@@ -7,6 +7,7 @@ mod faults;
 mod faulty_store;
 mod operating;
 mod outages;
+mod problems;
 mod sweep;
 mod unreadable;
 mod uploads;

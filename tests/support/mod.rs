@@ -28,6 +28,7 @@ pub mod pgbouncer;
 pub mod postfix;
 pub mod postfix_daemons;
 pub mod postgres;
+pub mod problems;
 pub mod process;
 pub mod program;
 pub mod seaweed;
