@@ -10,7 +10,7 @@ use crate::{
     config::Settings,
     delivery::ProviderName,
     message::Clock,
-    provider_health::{Assessment, ChainCondition, Condition, ProblemSource, registry::ProviderRegistry},
+    provider_health::{Assessment, ChainCondition, Condition, ProblemOrigin, registry::ProviderRegistry},
     store::ProviderRecord,
     telemetry::{self, CheckGauges},
 };
@@ -68,7 +68,7 @@ impl Report {
             return;
         };
         // The chain logs the failures of emails, and a demotion is logged where it is decided.
-        if matches!(problem.source, ProblemSource::Emails | ProblemSource::Demotion) {
+        if matches!(problem.source, ProblemOrigin::Emails | ProblemOrigin::Demotion) {
             return;
         }
         let current = (problem.summary.clone(), problem.at < Some(self.started_at));

@@ -5,7 +5,7 @@ use time::OffsetDateTime;
 use super::{Error, Operator, ProviderSummary};
 use crate::{
     config,
-    provider_health::{CircuitState, Condition, ProblemSource, ProviderMode, ProviderProblem},
+    provider_health::{CircuitState, Condition, ProblemOrigin, ProviderMode, ProviderProblem},
 };
 
 /// A provider with its availability.
@@ -62,7 +62,7 @@ impl Availability {
 impl ProviderView {
     /// Why it does not work, unless that is a demotion.
     pub fn problem(&self) -> Option<&ProviderProblem> {
-        self.provider.assessment.problem.as_ref().filter(|problem| problem.source != ProblemSource::Demotion)
+        self.provider.assessment.problem.as_ref().filter(|problem| problem.source != ProblemOrigin::Demotion)
     }
 }
 
@@ -76,7 +76,7 @@ impl Operator {
             let is_probing = provider.circuit == CircuitState::HalfOpen || times.unavailable_since.is_some();
             let problem = provider.assessment.problem.as_ref();
             let has_failed_test = problem
-                .is_some_and(|problem| matches!(problem.source, ProblemSource::Check | ProblemSource::TestEmail));
+                .is_some_and(|problem| matches!(problem.source, ProblemOrigin::Check | ProblemOrigin::TestEmail));
             let is_demoted = provider.demotions.iter().any(|demotion| demotion.scope.is_all());
             let (state, since) = match provider.mode {
                 ProviderMode::Off => (Availability::Off, times.mode_since),

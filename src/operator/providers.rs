@@ -8,7 +8,7 @@ use super::{Error, Operator};
 use crate::{
     delivery::StepResult,
     provider_health::{
-        Assessment, ChainCondition, CircuitState, Demotion, ProblemSource, ProviderMode, ProviderStatus,
+        Assessment, ChainCondition, CircuitState, Demotion, ProblemOrigin, ProviderMode, ProviderStatus,
         UnavailableReason, registry::rfc3339_rounded_up, with_cause,
     },
     store::ProviderRecord,
@@ -68,7 +68,7 @@ impl Operator {
             let record = records.remove(name).unwrap_or_default();
             let mut summary = ProviderSummary::new(state, record, self.store.outbox.clock().now());
             if let Some(problem) = &mut summary.assessment.problem
-                && problem.source == ProblemSource::Emails
+                && problem.source == ProblemOrigin::Emails
                 && let Some(latest) = self.store.checks.failed_attempts(name).await?.into_iter().next()
             {
                 problem.reply = latest.reply;

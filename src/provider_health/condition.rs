@@ -67,7 +67,7 @@ impl FailureKind {
 named_enum! {
     /// What has shown a problem.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-    pub enum ProblemSource {
+    pub enum ProblemOrigin {
         /// A check.
         Check = "check",
         /// The emails of clients.
@@ -83,7 +83,7 @@ named_enum! {
 #[derive(Clone, PartialEq, Eq)]
 pub struct ProviderProblem {
     /// What has shown it.
-    pub source: ProblemSource,
+    pub source: ProblemOrigin,
     /// When it was last seen, if that is known.
     pub at: Option<OffsetDateTime>,
     /// What has failed, in text that is safe to log: "the check failed at login (credentials refused)".
@@ -189,14 +189,14 @@ impl Evidence {
         if !self.last_check_failed() || !self.is_current(failure) {
             return None;
         }
-        Some(failure.problem(ProblemSource::Check, check_summary(&failure.cause)))
+        Some(failure.problem(ProblemOrigin::Check, check_summary(&failure.cause)))
     }
 
     /// A sandbox accepts emails, so they do not end this problem. Nor can an operator clear it.
     fn sandbox_problem(&self) -> Option<ProviderProblem> {
         let at = self.sandbox_at.filter(|at| !self.is_of_earlier_account(*at))?;
         let summary = format!("the check failed: {}", HealthCause::SANDBOX);
-        Some(ProviderProblem { source: ProblemSource::Check, at: Some(at), summary, reply: String::new() })
+        Some(ProviderProblem { source: ProblemOrigin::Check, at: Some(at), summary, reply: String::new() })
     }
 
     fn test_email_problem(&self) -> Option<ProviderProblem> {
@@ -205,7 +205,7 @@ impl Evidence {
             return None;
         }
         let summary = format!("the last test email was not accepted ({})", failure.cause);
-        Some(failure.problem(ProblemSource::TestEmail, summary))
+        Some(failure.problem(ProblemOrigin::TestEmail, summary))
     }
 
     /// That the provider accepts other emails does not show that it delivers them.
@@ -214,7 +214,7 @@ impl Evidence {
         if self.is_discarded(failure) {
             return None;
         }
-        Some(failure.problem(ProblemSource::TestEmail, failure.cause.clone()))
+        Some(failure.problem(ProblemOrigin::TestEmail, failure.cause.clone()))
     }
 
     fn email_problem(&self, health: &ProviderHealth, now: OffsetDateTime) -> Option<ProviderProblem> {
@@ -227,7 +227,7 @@ impl Evidence {
             _ => failure?.cause.clone(),
         };
         Some(ProviderProblem {
-            source: ProblemSource::Emails,
+            source: ProblemOrigin::Emails,
             at: failure.map(|failure| failure.at),
             summary: format!("emails fail: {cause}"),
             reply: String::new(),
@@ -296,7 +296,7 @@ fn demotion_problem(demotions: &[Demotion]) -> Option<ProviderProblem> {
     let demotion = demotions.iter().find(|demotion| demotion.scope.is_all())?;
     let summary = format!("demoted for {}: {}", demotion.scope, demotion.evidence());
     let at = Some(demotion.demoted_at);
-    Some(ProviderProblem { source: ProblemSource::Demotion, at, summary, reply: String::new() })
+    Some(ProviderProblem { source: ProblemOrigin::Demotion, at, summary, reply: String::new() })
 }
 
 /// Describes a failed check by its stored cause, such as "TLS (certificate expired)". The step `login` is also the one
@@ -312,7 +312,7 @@ fn check_summary(step_and_cause: &str) -> String {
 }
 
 impl Failure {
-    fn problem(&self, source: ProblemSource, summary: String) -> ProviderProblem {
+    fn problem(&self, source: ProblemOrigin, summary: String) -> ProviderProblem {
         ProviderProblem { source, at: Some(self.at), summary, reply: self.reply.clone() }
     }
 }

@@ -12,7 +12,7 @@ use time::OffsetDateTime;
 
 use crate::delivery::{HealthCause, ProviderName, named_enum};
 pub use condition::{
-    Assessment, ChainCondition, Condition, Evidence, Failure, FailureKind, ProblemSource, ProviderProblem,
+    Assessment, ChainCondition, Condition, Evidence, Failure, FailureKind, ProblemOrigin, ProviderProblem,
 };
 pub use demotion::{Demotion, DemotionReason, DemotionScope};
 pub use limit_share::LimitShare;

@@ -12,7 +12,7 @@ use super::Snapshot;
 use crate::{
     operator::{Availability, Operator, ProviderView},
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
-    provider_health::{ChainCondition, ProblemSource},
+    provider_health::{ChainCondition, ProblemOrigin},
     wording,
 };
 
@@ -132,12 +132,12 @@ impl Ability {
 
     /// A provider that throttles has no failure. One that is demoted still sends, and its own entry says where the
     /// emails go.
-    fn new(state: Availability, failure: Option<ProblemSource>) -> Self {
+    fn new(state: Availability, failure: Option<ProblemOrigin>) -> Self {
         match (state, failure) {
             (Availability::Off | Availability::Draining, _) => Self::Stopped,
-            (Availability::Partly, _) | (_, None | Some(ProblemSource::Demotion)) => Self::Sends,
-            (Availability::Unavailable, _) | (_, Some(ProblemSource::Check | ProblemSource::Emails)) => Self::Stopped,
-            (_, Some(ProblemSource::TestEmail)) => Self::Doubtful,
+            (Availability::Partly, _) | (_, None | Some(ProblemOrigin::Demotion)) => Self::Sends,
+            (Availability::Unavailable, _) | (_, Some(ProblemOrigin::Check | ProblemOrigin::Emails)) => Self::Stopped,
+            (_, Some(ProblemOrigin::TestEmail)) => Self::Doubtful,
         }
     }
 }
@@ -188,11 +188,11 @@ mod tests {
             (Availability::Unavailable, None, Ability::Sends),
             (Availability::Probing, None, Ability::Sends),
             (Availability::Demoted, None, Ability::Sends),
-            (Availability::Partly, Some(ProblemSource::Emails), Ability::Sends),
-            (Availability::Failing, Some(ProblemSource::TestEmail), Ability::Doubtful),
-            (Availability::Unavailable, Some(ProblemSource::TestEmail), Ability::Stopped),
-            (Availability::Failing, Some(ProblemSource::Check), Ability::Stopped),
-            (Availability::Probing, Some(ProblemSource::Emails), Ability::Stopped),
+            (Availability::Partly, Some(ProblemOrigin::Emails), Ability::Sends),
+            (Availability::Failing, Some(ProblemOrigin::TestEmail), Ability::Doubtful),
+            (Availability::Unavailable, Some(ProblemOrigin::TestEmail), Ability::Stopped),
+            (Availability::Failing, Some(ProblemOrigin::Check), Ability::Stopped),
+            (Availability::Probing, Some(ProblemOrigin::Emails), Ability::Stopped),
             (Availability::Draining, None, Ability::Stopped),
         ] {
             assert_eq!(Ability::new(state, failure), expected, "{state:?} {failure:?}");
