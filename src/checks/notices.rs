@@ -1,5 +1,6 @@
 //! Sends the email of a notice through one provider. Like a test email it goes to the adapter itself, but nothing is
-//! recorded: neither its refusal nor its events count for the provider.
+//! recorded: neither its refusal nor its events count for the provider. Only a refused login counts, since further ones
+//! could get our address banned.
 
 use std::{panic::AssertUnwindSafe, sync::Arc};
 
@@ -11,7 +12,7 @@ use super::steps::{LIMIT, own_message};
 use crate::{
     config::Settings,
     delivery::{CheckStep, NoticeEmail, OutcomeClass, StepResult},
-    message::{Message, RecipientIndex, mime::MimeCache},
+    message::{Message, MessageId, RecipientIndex, mime::MimeCache},
     policy::{Draft, DraftHeader, DraftMailbox, Violations},
     provider::{ConversionCache, OtherRecipients, Provider, Submission},
 };
@@ -31,7 +32,7 @@ pub fn notice_message(settings: &Settings, email: &NoticeEmail, now: OffsetDateT
         headers: vec![DraftHeader { name: "Auto-Submitted".to_owned(), value: "auto-generated".to_owned() }],
         ..Draft::default()
     };
-    own_message(settings, draft, now)
+    Ok(Message { id: MessageId::for_notice(now), ..own_message(settings, draft, now)? })
 }
 
 /// Returns a step for each recipient, in their order; or one failed step if the provider gave no verdicts.

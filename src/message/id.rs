@@ -5,6 +5,9 @@ use std::{fmt, str::FromStr};
 use time::OffsetDateTime;
 use uuid::{NoContext, Timestamp, Uuid};
 
+/// The last bytes of the id of a notice. In other ids they are random.
+const NOTICE_MARK: &[u8; 6] = b"notice";
+
 /// The id of a message: a UUIDv7 (RFC 9562, section 5.7) with the time at which it was accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct MessageId(Uuid);
@@ -26,6 +29,19 @@ impl MessageId {
     pub fn new_at(time: OffsetDateTime) -> Self {
         let seconds = u64::try_from(time.unix_timestamp()).unwrap_or(0);
         Self(Uuid::new_v7(Timestamp::from_unix(NoContext, seconds, time.nanosecond())))
+    }
+
+    /// Creates an id for the email of a notice. Any process recognises it without a record, since a notice may be sent
+    /// while the database is down.
+    pub fn for_notice(time: OffsetDateTime) -> Self {
+        let mut bytes = Self::new_at(time).0.into_bytes();
+        bytes[10..].copy_from_slice(NOTICE_MARK);
+        Self(Uuid::from_bytes(bytes))
+    }
+
+    /// Whether it looks like an id from [`for_notice`](Self::for_notice). The id of a stored message can too.
+    pub fn has_notice_mark(self) -> bool {
+        self.0.as_bytes().ends_with(NOTICE_MARK)
     }
 
     /// The id with that UUID, which must be of version 7.
@@ -78,6 +94,14 @@ mod tests {
     fn an_id_reads_back_from_its_text() {
         let id = MessageId::new_at(OffsetDateTime::now_utc());
         assert_eq!(id.to_string().parse(), Ok(id));
+    }
+
+    #[test]
+    fn the_id_of_a_notice_is_valid_and_keeps_its_time_and_its_mark() {
+        let time = datetime!(2026-12-01 11:38:29.123 UTC);
+        let id: MessageId = MessageId::for_notice(time).to_string().parse().unwrap();
+        assert_eq!((id.time(), id.has_notice_mark()), (time, true));
+        assert!(!MessageId::new_at(time).has_notice_mark());
     }
 
     #[test]

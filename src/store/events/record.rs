@@ -95,6 +95,12 @@ impl EventLog {
         let messages = find_messages(&mut begun, events).await?;
         let has_message =
             |incoming: &IncomingEvent| incoming.message_id.is_some_and(|id| messages.contains_key(&id.as_uuid()));
+        // Drops the events of notices: a bounce would count towards an alert, and suppress an operator's address.
+        let (of_notices, events): (Vec<&IncomingEvent>, Vec<&IncomingEvent>) =
+            events.iter().copied().partition(|incoming| {
+                incoming.message_id.is_some_and(MessageId::has_notice_mark) && !has_message(incoming)
+            });
+        let events = events.as_slice();
         note_test_events(&mut begun, events.iter().copied().filter(|incoming| !has_message(incoming))).await?;
         let (mut columns, mut suppressions) = (EventColumns::default(), SuppressionColumns::default());
         let now = self.database.clock.now();
@@ -108,6 +114,12 @@ impl EventLog {
         let stored = columns.insert(&mut begun, &suppressions).await?;
         note_suspensions(&mut begun, events).await?;
         begun.commit().await?;
+        for incoming in of_notices {
+            if let Some(bounce) = incoming.event.bounce {
+                let (provider, reason) = (incoming.event.provider.as_str(), bounce.reason.as_str());
+                tracing::warn!(provider, reason, "the email of a notice has bounced; check alerts.to");
+            }
+        }
         for StoredCount { provider, kind, bounce_reason, count, of_messages, bounced_messages } in stored {
             for id in bounced_messages.into_iter().flatten() {
                 if let (Some(message), Ok(id)) = (messages.get(&id), MessageId::from_uuid(id)) {

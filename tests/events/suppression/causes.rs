@@ -1,8 +1,9 @@
 //! Which events and refusals suppress an address, and for whom.
 
 use postrider::{
-    config::{ComplaintScope, Suppression},
-    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, ProviderName},
+    checks::notice_message,
+    config::{ComplaintScope, Settings, Suppression},
+    delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, IncomingEvent, NoticeEmail, ProviderName},
     message::EmailAddress,
     store::EventRecorder,
 };
@@ -79,6 +80,29 @@ async fn other_bounces_and_events_without_a_certain_recipient_suppress_nobody() 
     events.extend([event(&id, None, Some(BounceReason::NoSuchAddress)), event(&id, None, None)]);
     report(&app, ComplaintScope::All, events).await;
     assert_eq!((app.database.count("delivery_event").await, entries(&app).await), (5, vec![]));
+    app.finish().await;
+}
+
+/// Metrics, statistics and problems count only the events that are stored.
+#[tokio::test]
+async fn the_events_of_a_notice_are_not_stored_and_suppress_nobody() {
+    let (_gateway, app) = service(Setup::new()).await;
+    let email = NoticeEmail {
+        from: "postrider@example.com".into(),
+        to: vec![ADA.into()],
+        subject: "No email is being sent".into(),
+        text: "No provider works.".into(),
+    };
+    let id = notice_message(&Settings::default(), &email, OffsetDateTime::now_utc()).unwrap().id.to_string();
+    let mut events = vec![event(&id, Some(ADA), Some(BounceReason::NoSuchAddress)), event(&id, Some(ADA), None)];
+    report(&app, ComplaintScope::All, events.clone()).await;
+    assert_eq!((app.database.count("delivery_event").await, entries(&app).await), (0, vec![]));
+
+    let of_client = send(&app, to(GONE)).await.message_id;
+    events.push(event(&of_client, None, Some(BounceReason::NoSuchAddress)));
+    report(&app, ComplaintScope::All, events).await;
+    let listed: Vec<String> = entries(&app).await.into_iter().map(|entry| entry.address).collect();
+    assert_eq!((app.database.count("delivery_event").await, listed), (1, vec![GONE.to_owned()]));
     app.finish().await;
 }
 
