@@ -29,7 +29,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::support::{
     app::TestApp, caller::until, database_relay::DatabaseRelay, postgres::Database, process::Process, setup::Setup,
-    statements::StatementCounter,
+    statements::StatementCounter, web::WebPort,
 };
 
 /// The endpoint of `alerts.webhook_url`.
@@ -145,19 +145,37 @@ async fn a_refused_notice_is_retried_with_what_is_true_by_then() {
     app.finish().await;
 }
 
+/// Starts a process whose database is down, and checks that it listens only for probes while it waits.
+async fn start_waiting(url: &str, setup: &Setup, arguments: &[&str]) -> Process {
+    let process = Process::spawn(url, &setup.clone().submission().set("web.listen", "127.0.0.1:0"), arguments);
+    process.wrote("the start waits until the database is available").await;
+    assert_eq!(process.tcp_sockets().into_values().filter(|port| *port == 0).count(), 1, "{arguments:?}");
+    let web = WebPort::of(&process).await;
+    for (path, expected) in [("/livez", 200), ("/readyz", 503), ("/problems", 503)] {
+        assert_eq!(web.get(path).await.0, expected, "{arguments:?} {path}");
+    }
+    process
+}
+
 #[tokio::test]
 async fn a_process_that_starts_without_its_database_tells_of_that_and_of_the_end() {
-    let (chat, database) = (Chat::start().await, Database::new().await);
-    let mut relay = DatabaseRelay::before(&database).await;
-    let (url, setup) = (relay.url().expose_secret().to_owned(), chat.setup().set("alerts.after", "1s"));
-    relay.close();
-    let repair = async {
+    let database = Database::new().await;
+    for arguments in [&["serve", "--migrate"][..], &["serve"]] {
+        let (chat, mut relay) = (Chat::start().await, DatabaseRelay::before(&database).await);
+        let url = relay.url().expose_secret().to_owned();
+        relay.close();
+        // A signal ends the wait.
+        start_waiting(&url, &chat.setup().set("alerts.after", "1h"), arguments).await.finish().await;
+
+        let process = start_waiting(&url, &chat.setup().set("alerts.after", "1s"), arguments).await;
         chat.expect("DATABASE_UNAVAILABLE", &["BEGUN"]).await;
         relay.open();
-    };
-    let (process, ()) = tokio::join!(Process::start_at(&url, &setup), repair);
-    chat.expect("DATABASE_UNAVAILABLE", &["BEGUN", "ENDED"]).await;
-    process.finish().await;
+        let process = process.serving().await;
+        chat.expect("DATABASE_UNAVAILABLE", &["BEGUN", "ENDED"]).await;
+        let web = WebPort::of(&process).await;
+        until("it is ready", || async { web.get("/readyz").await.0 == 200 }).await;
+        process.finish().await;
+    }
 }
 
 #[tokio::test]

@@ -31,10 +31,10 @@ impl Default for OutageAlerts {
 }
 
 impl OutageAlerts {
-    /// With `[alerts]`, waits for as long as the database is unavailable, and tells of that. A process that gave up
+    /// Waits for as long as the database is unavailable, and tells of that. A process that gave up
     /// would be restarted, and so tell never or again and again.
     pub async fn wait_for_database(&mut self, settings: &Settings) {
-        let Some(url) = settings.database.url.as_ref().filter(|_| settings.alerts.is_enabled()) else { return };
+        let Some(url) = settings.database.url.as_ref() else { return };
         let since = OffsetDateTime::now_utc();
         let Some(error) = unavailability(settings, url).await else { return };
         tracing::warn!(%error, "the start waits until the database is available");

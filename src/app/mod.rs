@@ -153,30 +153,26 @@ pub fn stop_limit(settings: &Settings) -> Duration {
 impl App {
     /// Starts all parts that the roles of the process need, or none.
     pub async fn start(settings: &Settings) -> Result<Self, StartError> {
+        let early = Box::pin(EarlyParts::start(settings)).await?;
         // The future holds every part, which is too much for the stacks of its callers.
-        Box::pin(Self::start_parts(settings, OutageAlerts::default())).await
+        Box::pin(Self::start_parts(settings, early)).await
     }
 
     /// Like [`start`](Self::start), after [`migrate`].
     pub async fn migrate_and_start(settings: &Settings) -> Result<Self, StartError> {
-        let mut outage = OutageAlerts::default();
-        outage.wait_for_database(settings).await;
+        let early = Box::pin(EarlyParts::start(settings)).await?;
         migrate(settings).await?;
-        Box::pin(Self::start_parts(settings, outage)).await
+        Box::pin(Self::start_parts(settings, early)).await
     }
 
-    async fn start_parts(settings: &Settings, mut outage: OutageAlerts) -> Result<Self, StartError> {
+    async fn start_parts(settings: &Settings, early: EarlyParts) -> Result<Self, StartError> {
+        let EarlyParts { lifecycle, web, outage } = early;
         let cannot_listen = |error| StartError::Listen(settings.server.listen, error);
         let listener = TcpListener::bind(settings.server.listen).await.map_err(cannot_listen)?;
         let address = listener.local_addr().map_err(cannot_listen)?;
         let ports = SubmissionPorts::open(settings).await?;
         let submission_addresses = ports.addresses();
-        let lifecycle = LifecycleHandle::default();
-        let web = match settings.web.listen {
-            Some(web) => Some(WebServer::open(web, &lifecycle).await.map_err(|error| StartError::Web(web, error))?),
-            None => None,
-        };
-        outage.wait_for_database(settings).await;
+        let web = if web.is_some() { web } else { open_web(settings, &lifecycle).await? };
         let cell = Cell::open(settings).await?;
         let leave = CancellationToken::new();
         let stop = leave.child_token();
@@ -316,6 +312,32 @@ impl App {
         self.intake.return_quotas().await;
         self.store.close().await;
     }
+}
+
+/// The parts that run while the start waits for the database.
+#[derive(Default)]
+struct EarlyParts {
+    lifecycle: LifecycleHandle,
+    web: Option<WebServer>,
+    outage: OutageAlerts,
+}
+
+impl EarlyParts {
+    /// With `[alerts]`, waits for the database. Only `web.listen` is open meanwhile: probes get an answer, and callers
+    /// are refused instead of being left to wait.
+    async fn start(settings: &Settings) -> Result<Self, StartError> {
+        let mut parts = Self::default();
+        if settings.alerts.is_enabled() {
+            parts.web = open_web(settings, &parts.lifecycle).await?;
+            parts.outage.wait_for_database(settings).await;
+        }
+        Ok(parts)
+    }
+}
+
+async fn open_web(settings: &Settings, lifecycle: &LifecycleHandle) -> Result<Option<WebServer>, StartError> {
+    let Some(address) = settings.web.listen else { return Ok(None) };
+    WebServer::open(address, lifecycle).await.map(Some).map_err(|error| StartError::Web(address, error))
 }
 
 async fn serve_api(api: Api, listener: TcpListener, parts: ReloadableParts, stop: CancellationToken) {

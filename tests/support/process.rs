@@ -26,7 +26,8 @@ use super::{
 /// A running program with a client. It is killed when it is dropped.
 pub struct Process {
     child: Child,
-    caller: Caller,
+    /// `None` until it serves.
+    caller: Option<Caller>,
     log: watch::Receiver<String>,
     folder: tempfile::TempDir,
 }
@@ -48,6 +49,11 @@ impl Process {
     }
 
     async fn run(database_url: &str, setup: &Setup, arguments: &[&str]) -> Self {
+        Self::spawn(database_url, setup, arguments).serving().await
+    }
+
+    /// Starts the program without waiting for it. It takes calls after [`Process::serving`].
+    pub fn spawn(database_url: &str, setup: &Setup, arguments: &[&str]) -> Self {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("postrider.toml");
         setup.write(database_url, &file);
@@ -64,8 +70,14 @@ impl Process {
                 });
             }
         });
-        let url = address(&line_with(&log, "\"serving\"").await).expect("it says where it serves");
-        Self { child, caller: Caller::at(url), log, folder }
+        Self { child, caller: None, log, folder }
+    }
+
+    /// Waits until it takes calls.
+    pub async fn serving(mut self) -> Self {
+        let url = address(&line_with(&self.log, "\"serving\"").await).expect("it says where it serves");
+        self.caller = Some(Caller::at(url));
+        self
     }
 
     /// Changes a line of its settings, and makes it reload them.
@@ -179,7 +191,7 @@ impl Deref for Process {
     type Target = Caller;
 
     fn deref(&self) -> &Caller {
-        &self.caller
+        self.caller.as_ref().expect("it serves")
     }
 }
 

@@ -50,8 +50,8 @@ spec:
               containerPort: 50051
             - name: web
               containerPort: 9464
-          # The process has started when it answers. If the database is down, it waits for some seconds, ends, and is
-          # restarted.
+          # The process has started when it answers. If the database is down, it answers and waits: with `[alerts]` until
+          # the database is back, and otherwise for some seconds, after which it ends and is restarted.
           startupProbe:
             httpGet:
               path: /livez
