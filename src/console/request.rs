@@ -16,6 +16,7 @@ use super::{
 };
 use crate::{
     config::Settings,
+    message::may_hold_address,
     operator::Operator,
     store::{Outbox, Store},
 };
@@ -89,7 +90,7 @@ impl PageContext {
 
     /// A text that should hold no address, but comes from a caller or a provider. It is hidden too if it may hold one.
     pub fn hide_if_address<'a>(&self, text: &'a str) -> &'a str {
-        if text.contains('@') { self.hide_from_monitor(text) } else { text }
+        if may_hold_address(text) { self.hide_from_monitor(text) } else { text }
     }
 
     /// For reading only: changes are made by [`Operator`].

@@ -10,7 +10,12 @@ use time::OffsetDateTime;
 use tokio::time::sleep;
 
 use super::refused_clients::{RefusedClients, RefusedEmail};
-use crate::{message::ClientId, problem::Problem, store::StatisticsStore, telemetry};
+use crate::{
+    message::{ClientId, may_hold_address},
+    problem::Problem,
+    store::StatisticsStore,
+    telemetry,
+};
 
 /// After a log line, further refusals with the same client, protocol and reason are collected for this long.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
@@ -190,7 +195,7 @@ impl Protocol {
 /// sign itself is spelled out, so that a search of the log for addresses finds nothing.
 fn mask_addresses(text: &str) -> String {
     let text = text.replace(" \"@\"", " at sign");
-    text.split(' ').map(|word| if word.contains('@') { "…" } else { word }).collect::<Vec<_>>().join(" ")
+    text.split(' ').map(|word| if may_hold_address(word) { "…" } else { word }).collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]
@@ -248,5 +253,6 @@ mod tests {
     fn a_detail_is_logged_without_addresses() {
         let detail = mask_addresses("to.ada@example.org: is unknown; from: has no \"@\"");
         assert_eq!(detail, "… is unknown; from: has no at sign");
+        assert_eq!(mask_addresses("to.ada%40example.org: is unknown"), "… is unknown");
     }
 }

@@ -273,5 +273,10 @@ fn parse_domain(text: &str) -> Result<String, AddressError> {
     if last.bytes().all(|b| b.is_ascii_digit()) { Err(AddressError::AddressLiteral) } else { Ok(domain) }
 }
 
+/// Whether a text has an at sign, also as a URL, HTML or JSON writes it. Such a text is hidden like an address.
+pub fn may_hold_address(text: &str) -> bool {
+    ["@", "%40", "&#64;", "\\u0040"].iter().any(|sign| text.contains(sign))
+}
+
 #[cfg(test)]
 mod tests;

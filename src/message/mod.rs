@@ -23,7 +23,7 @@ use bytes::Bytes;
 use time::OffsetDateTime;
 
 pub(crate) use address::quoted;
-pub use address::{AddressError, EmailAddress, Mailbox, address_key};
+pub use address::{AddressError, EmailAddress, Mailbox, address_key, may_hold_address};
 pub use attachment::{Attachment, EMAIL_TYPE, MediaType, MediaTypeError};
 pub(crate) use attachment::{MAX_CONTENT_ID, is_content_id, safe_filename, split_extension};
 pub use clock::Clock;

@@ -7,6 +7,7 @@ use url::Url;
 use super::Notice;
 use crate::{
     config::Alerts,
+    message::may_hold_address,
     problem::{Problem, Severity},
     telemetry::printable,
 };
@@ -146,10 +147,9 @@ pub(super) fn clean(text: &str) -> String {
     shorten(&printable(&words.join(" ")), MAX_TEXT)
 }
 
-/// Also finds an address in a URL or in HTML. The sign alone is none: refusals quote it.
+/// The sign alone is no address: refusals quote it.
 fn has_address(word: &str) -> bool {
-    let has_sign = ["@", "%40", "&#64;", "\\u0040"].iter().any(|sign| word.contains(sign));
-    has_sign && word.contains(char::is_alphanumeric)
+    may_hold_address(word) && word.contains(char::is_alphanumeric)
 }
 
 fn shorten(text: &str, max: usize) -> String {

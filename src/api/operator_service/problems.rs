@@ -2,6 +2,7 @@
 
 use crate::{
     contract::to_proto,
+    message::may_hold_address,
     problem::{Problem, Severity},
     proto::v1 as pb,
 };
@@ -27,7 +28,7 @@ pub(super) fn problem(problem: Problem) -> pb::Problem {
 /// Removes what the scope `monitor` may not see, as the console does.
 pub(super) fn hide_addresses(problem: &mut Problem) {
     problem.reply.clear();
-    if problem.detail.contains('@') {
+    if may_hold_address(&problem.detail) {
         problem.detail.clear();
     }
 }
@@ -39,7 +40,9 @@ mod tests {
 
     #[test]
     fn a_monitor_sees_no_reply_and_no_detail_with_an_address() {
-        for (detail, shown) in [("It is off.", "It is off."), ("ada@example.com is invalid.", "")] {
+        for (detail, shown) in
+            [("It is off.", "It is off."), ("ada@example.com is invalid.", ""), ("ada%40example.com", "")]
+        {
             let mut found = Problem::new(ProblemCode::EmailsRefused, Severity::Warning, "Emails are refused", "Look.");
             (found.detail, found.reply) = (detail.to_owned(), "550 Ada Lovelace is unknown".to_owned());
             hide_addresses(&mut found);
