@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     Acceptor,
     inspect::SourceState,
-    problems::{Problem, Reporter, SourceHealth},
+    problems::{Reporter, SourceFault, SourceHealth},
     source::{Source, SourceConnection},
 };
 use crate::store::IntakePositions;
@@ -23,7 +23,7 @@ pub(super) struct ReaderContext {
 }
 
 impl ReaderContext {
-    pub fn report(&self, reporter: Reporter, problems: &[Problem]) {
+    pub fn report(&self, reporter: Reporter, problems: &[SourceFault]) {
         self.health.report(&self.source.name, reporter, problems);
     }
 
@@ -42,7 +42,7 @@ impl ReaderContext {
         }
     }
 
-    async fn check(&self, connection: &mut SourceConnection<'_>) -> Result<Vec<Problem>, Problem> {
+    async fn check(&self, connection: &mut SourceConnection<'_>) -> Result<Vec<SourceFault>, SourceFault> {
         let state = SourceState::read(connection).await?;
         let retained_bytes = state.slot.as_ref().map_or(0, |slot| slot.retained_bytes);
         self.health.measure(&self.source.name, state.oldest_seconds, retained_bytes);

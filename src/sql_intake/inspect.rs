@@ -4,7 +4,7 @@ use secrecy::SecretSlice;
 use sqlx::{Row as _, postgres::PgRow};
 
 use super::{
-    problems::{Problem, Reason},
+    problems::{Reason, SourceFault},
     replication::APPLICATION_NAME,
     source::SourceConnection,
 };
@@ -45,7 +45,7 @@ pub(super) struct Slot {
 }
 
 impl SourceState {
-    pub async fn read(connection: &mut SourceConnection<'_>) -> Result<Self, Problem> {
+    pub async fn read(connection: &mut SourceConnection<'_>) -> Result<Self, SourceFault> {
         let rows = connection.transact(include_str!("inspect.sql")).await?;
         let row = rows.first().ok_or(sqlx::Error::RowNotFound)?;
         let slot_name: Option<String> = row.try_get("slot_name")?;
@@ -61,13 +61,13 @@ impl SourceState {
     }
 
     /// The key with which the function signs messages in the log.
-    pub fn secret(&self) -> Result<SecretSlice<u8>, Problem> {
+    pub fn secret(&self) -> Result<SecretSlice<u8>, SourceFault> {
         let is_empty = || Reason::NotInstalled.with("postrider_intake.installation is empty");
         self.secret.clone().ok_or_else(|| self.hidden_rows().unwrap_or_else(is_empty))
     }
 
     /// The slot, if it can be read and that skips nothing.
-    pub async fn intact_slot(&self, source: &str, positions: &IntakePositions) -> Result<&Slot, Problem> {
+    pub async fn intact_slot(&self, source: &str, positions: &IntakePositions) -> Result<&Slot, SourceFault> {
         let slot = self.slot.as_ref().ok_or_else(|| Reason::SlotMissing.with("further requests use the table"))?;
         if slot.is_lost {
             return Err(Reason::SlotLost.with(format_args!("Postgres has invalidated {}", slot.name)));
@@ -85,7 +85,7 @@ impl SourceState {
     }
 
     /// The problems that do not keep the source from being read.
-    pub fn warnings(&self, settings: &IntakeSource) -> Vec<Problem> {
+    pub fn warnings(&self, settings: &IntakeSource) -> Vec<SourceFault> {
         let mut warnings = Vec::new();
         if self.oldest_seconds >= settings.backlog_warning.as_secs() {
             warnings.push(Reason::Backlog.with(format_args!("the oldest is {} s old", self.oldest_seconds)));
@@ -105,7 +105,7 @@ impl SourceState {
         warnings
     }
 
-    fn hidden_rows(&self) -> Option<Problem> {
+    fn hidden_rows(&self) -> Option<SourceFault> {
         let table = self.table_with_hidden_rows.as_ref()?;
         Some(Reason::Unreadable.with(format_args!(
             "row-level security can hide rows of postrider_intake.{table} from this role: disable it for that table"
@@ -138,7 +138,7 @@ impl Slot {
         })
     }
 
-    fn check_position(&self, stored: &IntakePosition) -> Result<(), Problem> {
+    fn check_position(&self, stored: &IntakePosition) -> Result<(), SourceFault> {
         let detail = if stored.slot != self.identity {
             format!("the slot is {}, but {} was read before", self.identity, stored.slot)
         } else if self.confirmed_lsn > stored.lsn {

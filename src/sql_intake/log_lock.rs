@@ -6,7 +6,7 @@
 use sqlx::Row as _;
 use tokio::time::{Duration, Instant};
 
-use super::{inspect::Slot, problems::Problem, source::SourceConnection};
+use super::{inspect::Slot, problems::SourceFault, source::SourceConnection};
 
 /// Where the log ends, and whether no request can follow: the server takes no writes, and no open transaction has
 /// written one. Such a transaction has a lock on the publication.
@@ -56,7 +56,7 @@ impl LogLock {
     /// Releases the lock if reading has stalled, and leaves a former primary once it has no more requests to give.
     ///
     /// It compares with the end of the log at the check before, so an asynchronous commit has had time to be flushed.
-    pub async fn check(&mut self, read_lsn: i64, connection: &mut SourceConnection<'_>) -> Result<(), Problem> {
+    pub async fn check(&mut self, read_lsn: i64, connection: &mut SourceConnection<'_>) -> Result<(), SourceFault> {
         let source = connection.source;
         let is_stalled = self.progress.stalled_for(read_lsn, Instant::now()) > source.settings.timeout;
         if self.is_final && (is_stalled || read_lsn >= self.progress.end_lsn) {

@@ -18,7 +18,7 @@ use super::{
     context::ReaderContext,
     inspect::{Slot, SourceState},
     log_lock::LogLock,
-    problems::{Problem, Reason, Reporter},
+    problems::{Reason, Reporter, SourceFault},
     replication::{LogEvent, LogStream},
     source::{SourceConnection, no_answer},
 };
@@ -50,7 +50,7 @@ struct LogReader<'a> {
 }
 
 impl LogReader<'_> {
-    async fn read_if_free(&mut self) -> Result<(), Problem> {
+    async fn read_if_free(&mut self) -> Result<(), SourceFault> {
         let ReaderContext { source, positions, .. } = self.context;
         let state = SourceState::read(&mut self.connection).await?;
         let intact = state.intact_slot(&source.name, positions).await;
@@ -99,7 +99,7 @@ impl LogReader<'_> {
     }
 
     /// The second failure in a row is stored, after which no process takes the slot.
-    async fn record_failure(&mut self, position: IntakePosition, failure: String) -> Result<Problem, Problem> {
+    async fn record_failure(&mut self, position: IntakePosition, failure: String) -> Result<SourceFault, SourceFault> {
         let is_stuck = self.failed_to_decode;
         store(self.context, &IntakePosition { failure: is_stuck.then(|| failure.clone()), ..position }).await?;
         self.failed_to_decode = !is_stuck;
@@ -121,7 +121,7 @@ struct LogSession<'a> {
 
 impl LogSession<'_> {
     /// Reads until the stop, or returns the error with which Postgres fails to decode what follows `position`.
-    async fn run(&mut self, connection: &mut SourceConnection<'_>) -> Result<Option<String>, Problem> {
+    async fn run(&mut self, connection: &mut SourceConnection<'_>) -> Result<Option<String>, SourceFault> {
         let (timeout, silence) = (self.context.source.settings.timeout, connection.silence());
         // While Postgres decodes a large transaction, it may answer only after half of its own timeout.
         let silence_limit = timeout * 2;
@@ -192,7 +192,7 @@ impl LogSession<'_> {
         &mut self,
         messages: Vec<Bytes>,
         connection: &mut SourceConnection<'_>,
-    ) -> Result<Vec<SqlRequest>, Problem> {
+    ) -> Result<Vec<SqlRequest>, SourceFault> {
         if let Some(requests) = messages.iter().map(|message| signed_request(message, &self.secret)).collect() {
             return Ok(requests);
         }
@@ -215,7 +215,7 @@ impl LogSession<'_> {
         Ok(requests)
     }
 
-    async fn accept(&mut self, requests: Vec<SqlRequest>) -> Result<(), Problem> {
+    async fn accept(&mut self, requests: Vec<SqlRequest>) -> Result<(), SourceFault> {
         if !requests.is_empty() {
             let pause = self.context.source.pause();
             with_heartbeats(&mut self.stream, accept_with_retries(self.context, requests)).await?;
@@ -224,7 +224,7 @@ impl LogSession<'_> {
         Ok(())
     }
 
-    async fn confirm(&mut self) -> Result<(), Problem> {
+    async fn confirm(&mut self) -> Result<(), SourceFault> {
         with_heartbeats(&mut self.stream, store(self.context, &self.position)).await?;
         self.stream.confirm(self.position.lsn).await?;
         self.confirm_at = Instant::now() + self.context.source.settings.check_interval;
@@ -233,7 +233,7 @@ impl LogSession<'_> {
     }
 }
 
-async fn accept_with_retries(context: &ReaderContext, requests: Vec<SqlRequest>) -> Result<(), Problem> {
+async fn accept_with_retries(context: &ReaderContext, requests: Vec<SqlRequest>) -> Result<(), SourceFault> {
     let (began, pause) = (Instant::now(), context.source.pause());
     loop {
         match context.acceptor.accept(requests.clone()).await {
@@ -244,7 +244,7 @@ async fn accept_with_retries(context: &ReaderContext, requests: Vec<SqlRequest>)
     }
 }
 
-async fn store(context: &ReaderContext, position: &IntakePosition) -> Result<(), Problem> {
+async fn store(context: &ReaderContext, position: &IntakePosition) -> Result<(), SourceFault> {
     match context.positions.advance_intake(&context.source.name, position).await? {
         true => Ok(()),
         false => Err(Reason::SlotAdvanced.with("another process reads this source from another slot")),
@@ -254,8 +254,8 @@ async fn store(context: &ReaderContext, position: &IntakePosition) -> Result<(),
 /// Keeps the connection alive during the work. Nothing is read meanwhile, so what follows waits in the source.
 async fn with_heartbeats<T>(
     stream: &mut LogStream,
-    work: impl Future<Output = Result<T, Problem>>,
-) -> Result<T, Problem> {
+    work: impl Future<Output = Result<T, SourceFault>>,
+) -> Result<T, SourceFault> {
     let mut work = pin!(work);
     loop {
         tokio::select! {

@@ -8,7 +8,7 @@ use tokio::sync::watch;
 
 use crate::{
     intake,
-    problem::{self, ProblemCode, ProblemSource, ProblemSubject, Severity},
+    problem::{Problem, ProblemCode, ProblemSource, ProblemSubject, Severity},
     store::StoreError,
     telemetry::{self, SourceGauges},
 };
@@ -89,7 +89,7 @@ impl Reason {
     }
 
     /// The entry of a source in the list of problems.
-    fn listed(self, source: &str) -> problem::Problem {
+    fn listed(self, source: &str) -> Problem {
         let resume = format!("Run `postrider intake resume {source}`, which says since when requests may be missing.");
         let install = format!("Run `postrider intake install {source}`.");
         let (fault, next_step) = match self {
@@ -111,25 +111,25 @@ impl Reason {
             ),
         };
         let summary = format!("Source {source} of the SQL intake {fault}");
-        problem::Problem {
+        Problem {
             subject: ProblemSubject { name: Some(source.to_owned()), ..ProblemSubject::default() },
-            ..problem::Problem::new(ProblemCode::SqlIntakeFailing, self.severity(), summary, next_step)
+            ..Problem::new(ProblemCode::SqlIntakeFailing, self.severity(), summary, next_step)
         }
     }
 
-    pub fn with(self, detail: impl ToString) -> Problem {
-        Problem { reason: self, detail: detail.to_string() }
+    pub fn with(self, detail: impl ToString) -> SourceFault {
+        SourceFault { reason: self, detail: detail.to_string() }
     }
 }
 
 /// A problem of a source. The detail holds no part of a request.
 #[derive(Clone, Debug)]
-pub(super) struct Problem {
+pub(super) struct SourceFault {
     pub reason: Reason,
     pub detail: String,
 }
 
-impl From<sqlx::Error> for Problem {
+impl From<sqlx::Error> for SourceFault {
     fn from(error: sqlx::Error) -> Self {
         let Some(refusal) = error.as_database_error() else { return Reason::Unreadable.with(error) };
         // The schema, a table or a column is undefined.
@@ -138,13 +138,13 @@ impl From<sqlx::Error> for Problem {
     }
 }
 
-impl From<StoreError> for Problem {
+impl From<StoreError> for SourceFault {
     fn from(error: StoreError) -> Self {
         Reason::NotAccepted.with(error)
     }
 }
 
-impl From<intake::Error> for Problem {
+impl From<intake::Error> for SourceFault {
     fn from(error: intake::Error) -> Self {
         Reason::NotAccepted.with(error)
     }
@@ -168,7 +168,7 @@ pub(super) struct SourceHealth {
 
 #[derive(Default)]
 struct Reported {
-    problems: BTreeMap<Reporter, Vec<Problem>>,
+    problems: BTreeMap<Reporter, Vec<SourceFault>>,
     /// Since when the list has had a problem of this source.
     listed_since: Option<OffsetDateTime>,
     oldest_seconds: u64,
@@ -185,14 +185,14 @@ impl SourceHealth {
     }
 
     /// Replaces what one loop has reported of a source, and logs the problems that begin or end.
-    pub fn report(&self, source: &str, reporter: Reporter, problems: &[Problem]) {
+    pub fn report(&self, source: &str, reporter: Reporter, problems: &[SourceFault]) {
         let mut sources = self.sources.lock();
         let reported = sources.entry(source.to_owned()).or_default();
-        for Problem { reason, detail } in problems.iter().filter(|problem| !reported.has(problem.reason)) {
+        for SourceFault { reason, detail } in problems.iter().filter(|problem| !reported.has(problem.reason)) {
             tracing::error!(source, reason = reason.as_str(), detail, "SQL intake: {}", reason.describe());
         }
         let before = reported.problems.insert(reporter, problems.to_vec());
-        for Problem { reason, .. } in before.into_iter().flatten().filter(|problem| !reported.has(problem.reason)) {
+        for SourceFault { reason, .. } in before.into_iter().flatten().filter(|problem| !reported.has(problem.reason)) {
             tracing::info!(source, reason = reason.as_str(), "SQL intake: a problem has ended");
         }
         let worst = sources.values().flat_map(Reported::reasons).min().map(Reason::describe);
@@ -207,19 +207,19 @@ impl SourceHealth {
 }
 
 impl ProblemSource for SourceHealth {
-    fn problems(&self, now: OffsetDateTime) -> Vec<problem::Problem> {
+    fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
         self.sources.lock().iter_mut().filter_map(|(source, reported)| reported.listed(source, now)).collect()
     }
 }
 
 impl Reported {
     /// The most serious problem. The others usually follow from it.
-    fn listed(&mut self, source: &str, now: OffsetDateTime) -> Option<problem::Problem> {
+    fn listed(&mut self, source: &str, now: OffsetDateTime) -> Option<Problem> {
         let worst = self.problems.values().flatten().min_by_key(|problem| (problem.reason.severity(), problem.reason));
         self.listed_since = worst.map(|_| self.listed_since.unwrap_or(now));
-        let Problem { reason, detail } = worst?;
+        let SourceFault { reason, detail } = worst?;
         let detail = format!("{}: {detail}.", reason.as_str());
-        Some(problem::Problem { detail, since: self.listed_since, ..reason.listed(source) })
+        Some(Problem { detail, since: self.listed_since, ..reason.listed(source) })
     }
 
     fn reasons(&self) -> impl Iterator<Item = Reason> {

@@ -5,7 +5,7 @@ use time::OffsetDateTime;
 
 use super::{
     inspect::SourceState,
-    problems::{Problem, Reason},
+    problems::{Reason, SourceFault},
     source::{Source, SourceConnection},
 };
 use crate::{
@@ -124,7 +124,7 @@ impl From<sqlx::Error> for SetupError {
         // The classes for connection errors, insufficient resources and operator intervention.
         let code = error.as_database_error().and_then(|error| error.code());
         let is_temporary = code.is_none_or(|code| matches!(code.get(..2), Some("08" | "53" | "57")));
-        let detail = Problem::from(error).detail;
+        let detail = SourceFault::from(error).detail;
         if is_temporary { Self::Unavailable(detail) } else { Self::Refused(detail) }
     }
 }
@@ -138,8 +138,8 @@ impl From<StoreError> for SetupError {
     }
 }
 
-impl From<Problem> for SetupError {
-    fn from(Problem { reason, detail }: Problem) -> Self {
+impl From<SourceFault> for SetupError {
+    fn from(SourceFault { reason, detail }: SourceFault) -> Self {
         match reason {
             Reason::Unreadable | Reason::NotAccepted => Self::Unavailable(detail),
             _ => Self::Refused(detail),

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     SetupError,
-    problems::{Problem, Reason},
+    problems::{Reason, SourceFault},
 };
 use crate::{
     config::{IntakeSource, Settings},
@@ -137,7 +137,7 @@ impl SourceConnection<'_> {
     }
 
     /// Closes the connection to a server that takes no writes. The next server is tried first.
-    pub fn leave(&mut self) -> Problem {
+    pub fn leave(&mut self) -> SourceFault {
         if let Some(open) = self.open.take() {
             self.source.servers.leave(open.server);
         }

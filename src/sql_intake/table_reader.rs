@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::{
     SqlRequest,
     context::ReaderContext,
-    problems::{Problem, Reporter},
+    problems::{Reporter, SourceFault},
     source::SourceConnection,
 };
 use crate::{config::IntakeReader, message::MessageId};
@@ -63,7 +63,7 @@ fn pause_after_empty_poll(last_pause: Duration, longest: Duration, cost: Duratio
     if cost > SLOW_POLL { usual.max((cost * SLOW_POLL_FACTOR).min(SLOW_POLL_LONGEST_PAUSE)) } else { usual }
 }
 
-async fn read_batch(context: &ReaderContext, connection: &mut SourceConnection<'_>) -> Result<Poll, Problem> {
+async fn read_batch(context: &ReaderContext, connection: &mut SourceConnection<'_>) -> Result<Poll, SourceFault> {
     connection.connect().await?;
     let began = Instant::now();
     let rows = connection.run(&format!("{} {BY_INDEX} {}", context.source.begin(), include_str!("take.sql"))).await?;
@@ -78,7 +78,7 @@ async fn read_batch(context: &ReaderContext, connection: &mut SourceConnection<'
     accepted.map(|()| Poll::Accepted)
 }
 
-async fn accept(context: &ReaderContext, rows: Vec<PgRow>) -> Result<(), Problem> {
+async fn accept(context: &ReaderContext, rows: Vec<PgRow>) -> Result<(), SourceFault> {
     let mut requests = rows.into_iter().map(request_of).collect::<sqlx::Result<Vec<_>>>()?;
     requests.sort_by_key(|request| request.id.as_uuid());
     Ok(context.acceptor.accept(requests).await?)
