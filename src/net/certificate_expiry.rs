@@ -9,7 +9,7 @@ use webpki::{EndEntityCert, KeyUsage};
 use crate::problem::{Problem, ProblemCode, ProblemSubject, Severity};
 
 /// How long before its end a certificate is reported.
-const NOTICE: time::Duration = time::Duration::weeks(2);
+const WARN_BEFORE: time::Duration = time::Duration::weeks(2);
 
 /// The start of the year 10000, which is after every time in a certificate (RFC 5280, section 4.1.2.5).
 const AFTER_ALL_CERTIFICATES: Duration = Duration::from_secs(253_402_300_800);
@@ -37,8 +37,8 @@ impl Expiry {
     pub(super) fn problem(self, now: OffsetDateTime) -> Option<Problem> {
         let (severity, since, verb) = if now > self.at {
             (Severity::Critical, self.at, "expired")
-        } else if self.at - now <= NOTICE {
-            (Severity::Warning, self.at - NOTICE, "expires")
+        } else if self.at - now <= WARN_BEFORE {
+            (Severity::Warning, self.at - WARN_BEFORE, "expires")
         } else {
             return None;
         };
@@ -101,8 +101,8 @@ mod tests {
     #[test]
     fn it_is_a_warning_for_two_weeks_and_then_critical() {
         let (expiry, second) = (Expiry { at: END, is_of_issuer: false }, time::Duration::SECOND);
-        assert_eq!(expiry.problem(END - NOTICE - second), None);
-        let [first, last, expired] = [END - NOTICE, END, END + second].map(|now| expiry.problem(now).unwrap());
+        assert_eq!(expiry.problem(END - WARN_BEFORE - second), None);
+        let [first, last, expired] = [END - WARN_BEFORE, END, END + second].map(|now| expiry.problem(now).unwrap());
         assert_eq!(first, last);
         assert_eq!((last.severity, expired.severity), (Severity::Warning, Severity::Critical));
         assert_eq!(last.summary, "The server's certificate expires on 2027-03-01 at 09:05 UTC");
