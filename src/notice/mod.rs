@@ -6,7 +6,6 @@ mod chat;
 mod email;
 mod wording;
 
-use futures_util::future::join_all;
 use secrecy::ExposeSecret as _;
 
 use crate::{
@@ -98,13 +97,6 @@ impl NoticeSender {
         let settings = self.settings.get();
         let email = (!settings.alerts.to.is_empty()).then_some(Channel::Email);
         email.into_iter().chain(settings.alerts.webhook_url.as_ref().map(|_| Channel::Webhook)).collect()
-    }
-
-    /// Makes one attempt in each channel, concurrently.
-    pub async fn send(&self, notice: &Notice) -> Vec<(Channel, Result<(), String>)> {
-        let channels = self.channels();
-        let results = join_all(channels.iter().map(|channel| self.send_by(*channel, notice))).await;
-        channels.into_iter().zip(results).collect()
     }
 
     /// Makes one attempt, which can take half a minute for each provider. The error is safe to log.
