@@ -33,7 +33,7 @@ use crate::support::{
 };
 
 /// The endpoint of `alerts.webhook_url`.
-struct Chat {
+pub struct Chat {
     base: String,
     state: Arc<ChatState>,
     _server: AbortOnDropHandle<()>,
@@ -44,10 +44,12 @@ struct ChatState {
     refuses: AtomicBool,
     /// Each problem of each notice, such as `BEGUN EMAILS_REFUSED`, with whether the notice was accepted.
     problems: Mutex<Vec<(String, bool)>>,
+    /// Each notice, as its sorted problems with commas between them.
+    notices: Mutex<Vec<String>>,
 }
 
 impl Chat {
-    async fn start() -> Self {
+    pub async fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let base = format!("http://{}", listener.local_addr().unwrap());
         let state = Arc::new(ChatState::default());
@@ -64,7 +66,17 @@ impl Chat {
     }
 
     fn setup(&self) -> Setup {
-        self.plain_setup().set("alerts.webhook_url", format!("{}/hook", self.base))
+        self.add_to(self.plain_setup())
+    }
+
+    pub fn add_to(&self, setup: Setup) -> Setup {
+        setup.set("alerts.webhook_url", format!("{}/hook", self.base))
+    }
+
+    /// Waits for this many notices, and checks that they are all that have come.
+    pub async fn expect_notices(&self, notices: &[&str]) {
+        until(&format!("{notices:?}"), || async { self.state.notices.lock().len() >= notices.len() }).await;
+        assert_eq!(*self.state.notices.lock(), notices);
     }
 
     /// The states in which problems with this code were accepted, or refused.
@@ -84,10 +96,14 @@ impl ChatState {
     fn receive(&self, body: &str) -> StatusCode {
         let is_accepted = !self.refuses.load(Ordering::SeqCst);
         let notice: Value = serde_json::from_str(body).unwrap();
+        let mut problems = Vec::new();
         for problem in notice["problems"].as_array().unwrap() {
             let words = [&problem["state"], &problem["code"]].map(|word| word.as_str().unwrap());
             self.problems.lock().push((words.join(" "), is_accepted));
+            problems.push(words.join(" "));
         }
+        problems.sort();
+        self.notices.lock().push(problems.join(", "));
         if is_accepted { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE }
     }
 }

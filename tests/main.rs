@@ -4,6 +4,7 @@
 
 mod access;
 mod alert_job;
+mod alerts;
 mod api;
 mod bad_input;
 mod bench;

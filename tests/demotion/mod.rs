@@ -15,6 +15,7 @@ use self::{
     provider::{Event, KINDS, reports_deliveries},
     replay::{BACKUP, Chain, Fault, PRIMARY, Service, with_sender},
 };
+use crate::{alert_job::Chat, support::setup::Setup};
 
 /// How many emails a fault hits before traffic moves.
 const HITS_FOR_SILENCE: usize = 4;
@@ -103,6 +104,24 @@ async fn the_backup_takes_over_while_a_provider_holds_what_it_accepts() {
     let kinds = KINDS.into_iter().filter(|kind| reports_deliveries(kind));
     let cases = kinds.map(|kind| (kind, Fault::Silent, HITS_FOR_SILENCE)).collect();
     Incident { reason: DemotionReason::Silent, domain: None }.replay(cases).await;
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn a_demotion_gives_one_notice_and_one_at_its_end() {
+    let notices = ["BEGUN PROVIDER_DEMOTED", "ENDED PROVIDER_DEMOTED"];
+    let (chat, mut chains) = (Chat::start().await, vec![Chain::start(0, "http", 0).await]);
+    let service = Service::start_with(&chains, chat.add_to(Setup::new()).set("alerts.after", "10s")).await;
+    let chain = &mut chains[0];
+    chain.expect(&service, PRIMARY, 3, None).await;
+    chain.set_fault(PRIMARY, Fault::Silent);
+    chain.expect(&service, PRIMARY, HITS_FOR_SILENCE, None).await;
+    chat.expect_notices(&notices[..1]).await;
+    chain.end_fault(&service, PRIMARY).await;
+    chain.bring_back(&service, PRIMARY, None).await;
+    chat.expect_notices(&notices).await;
+    service.finish(chains).await;
+    chat.expect_notices(&notices).await;
 }
 
 #[tokio::test]

@@ -75,7 +75,11 @@ pub struct Route {
 
 impl Service {
     pub async fn start(chains: &[Chain]) -> Self {
-        let mut setup = Setup::new()
+        Self::start_with(chains, Setup::new()).await
+    }
+
+    pub async fn start_with(chains: &[Chain], setup: Setup) -> Self {
+        let mut setup = setup
             .set("events.listen", "127.0.0.1:0")
             .set("web.listen", "127.0.0.1:0")
             .set("events.slow_after", "1s")
