@@ -17,7 +17,7 @@ named_enum! {
     pub enum ProblemCode {
         /// The database cannot be reached, or cannot store emails.
         DatabaseUnavailable = "DATABASE_UNAVAILABLE",
-        /// The database answers, but a part of the list could not be read from it.
+        /// The database answers, but a part of the list, or the record of notices, could not be read from it.
         ListIncomplete = "LIST_INCOMPLETE",
         /// There is no partition for today, so no email is accepted.
         NoPartition = "NO_PARTITION",
@@ -270,6 +270,27 @@ impl Problem {
         format!("{}{}", self.code.as_str(), fields.collect::<String>())
     }
 
+    /// Whether a list may have this problem in place of the other, so that the other's absence does not show its end.
+    pub fn supersedes(&self, other: &Self) -> bool {
+        use ProblemCode as Code;
+        let (own, others) = (&self.subject, &other.subject);
+        match (self.code, other.code) {
+            (Code::NothingSent, Code::NothingSent | Code::NoSecondProvider | Code::LaneDelayed) => {
+                own.chain.is_none() || own.chain == others.chain
+            }
+            // Without a dispatcher nothing calls or tests the providers.
+            (Code::NothingSent, Code::ProviderFailing | Code::ProviderSlow | Code::ManyAttemptsFailed) => {
+                own.chain.is_none()
+            }
+            (Code::ProviderOff, Code::ProviderFailing)
+            | (Code::ProviderOff | Code::ProviderFailing, Code::ProviderSlow | Code::ManyAttemptsFailed)
+            | (Code::LanePaused, Code::LaneDelayed) => own == others,
+            (Code::ContentStoreFailing, Code::CallsFailing) => self.severity == Severity::Critical,
+            (Code::NoPartition, Code::FewPartitions | Code::CallsFailing) | (Code::DatabaseUnavailable, _) => true,
+            _ => false,
+        }
+    }
+
     /// The detail, followed by the reply if there is one.
     pub fn detail_with_reply(&self) -> String {
         match self.reply.trim_end_matches('.') {
@@ -315,6 +336,36 @@ mod tests {
         let expected =
             [problem("b", Severity::Critical, "second", at(1)), problem("a", Severity::Warning, "other", None)];
         assert_eq!(merged, expected);
+    }
+
+    #[test]
+    fn a_problem_supersedes_only_those_that_it_replaces_in_the_list() {
+        let problem = |key: &str| {
+            let mut words = key.split(' ');
+            let code = ProblemCode::parse(words.next().unwrap()).unwrap();
+            let subject = ProblemSubject::from_fields(words.filter_map(|word| word.split_once('=')));
+            Problem { subject, ..Problem::new(code, Severity::Critical, "It fails", "Look.") }
+        };
+        for (present, absent, expected) in [
+            ("NOTHING_SENT", "NO_SECOND_PROVIDER chain=a", true),
+            ("NOTHING_SENT", "NOTHING_SENT chain=a", true),
+            ("NOTHING_SENT", "PROVIDER_FAILING provider=p", true),
+            ("NOTHING_SENT", "RELOAD_FAILED", false),
+            ("NOTHING_SENT chain=a", "NOTHING_SENT", false),
+            ("NOTHING_SENT chain=a", "NO_SECOND_PROVIDER chain=a", true),
+            ("NOTHING_SENT chain=a", "NO_SECOND_PROVIDER chain=b", false),
+            ("NOTHING_SENT chain=a", "LANE_DELAYED chain=a client=shop", true),
+            ("LANE_PAUSED chain=a client=shop", "LANE_DELAYED chain=a client=shop", true),
+            ("PROVIDER_OFF provider=p", "PROVIDER_FAILING provider=p", true),
+            ("PROVIDER_FAILING provider=p", "MANY_ATTEMPTS_FAILED provider=p", true),
+            ("PROVIDER_FAILING provider=p", "MANY_ATTEMPTS_FAILED provider=q", false),
+            ("CONTENT_STORE_FAILING", "CALLS_FAILING", true),
+            ("NO_PARTITION", "CALLS_FAILING", true),
+            ("NO_PARTITION", "FEW_PARTITIONS", true),
+            ("DATABASE_UNAVAILABLE", "LIST_INCOMPLETE", true),
+        ] {
+            assert_eq!(problem(present).supersedes(&problem(absent)), expected, "{present}, {absent}");
+        }
     }
 
     #[test]

@@ -217,6 +217,41 @@ fn job(settings: &Settings, database: &Database) -> AlertJob {
 }
 
 #[tokio::test]
+async fn a_process_that_cannot_use_the_record_of_notices_tells_of_that() {
+    let chat = Chat::start().await;
+    let app = TestApp::start(&chat.setup().set("alerts.after", "1s")).await;
+    app.database.execute("alter table alert_state rename to hidden").await;
+    chat.expect("LIST_INCOMPLETE", &["BEGUN"]).await;
+    app.database.execute("alter table hidden rename to alert_state").await;
+    chat.expect("LIST_INCOMPLETE", &["BEGUN", "ENDED"]).await;
+    app.finish().await;
+}
+
+#[tokio::test]
+async fn the_log_has_the_error_of_a_list_that_cannot_be_read() {
+    let (chat, database) = (Chat::start().await, Database::new().await);
+    let process = Process::start(&database, &chat.setup().set("alerts.after", "1s")).await;
+    database.execute("alter table ended_demotion rename to hidden").await;
+    chat.expect("LIST_INCOMPLETE", &["BEGUN"]).await;
+    let message = "the list of problems could not be read";
+    let line = process.wrote(message).await;
+    assert!(line.contains("ended_demotion"), "{line}");
+    assert_eq!(process.log().matches(message).count(), 1);
+    process.finish().await;
+}
+
+#[tokio::test]
+async fn a_list_that_cannot_be_read_is_a_fault_of_the_job_until_it_can() {
+    let (chat, database) = (Chat::start().await, Database::new().await);
+    let mut job = job(&chat.setup().settings(&database), &database);
+    for (rename, expected) in [("roles to hidden", Some("DATABASE_UNAVAILABLE")), ("hidden to roles", None)] {
+        database.execute(&format!("alter table dispatcher rename column {rename}")).await;
+        job.look().await;
+        assert_eq!(job.fault().borrow().as_ref().map(|problem| problem.code.as_str()), expected);
+    }
+}
+
+#[tokio::test]
 async fn the_cluster_makes_less_than_one_statement_a_second() {
     let (chat, database) = (Chat::start().await, Database::new().await);
     let settings = chat.setup().settings(&database);

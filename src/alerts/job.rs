@@ -1,11 +1,15 @@
 //! Looks at the list of problems and sends notices, in the one process that has the lease.
 //!
 //! The ledger is saved before a notice is sent, and again after it. So a notice is sent twice only if its process is
-//! killed in between, or loses the database for longer than the lease.
+//! killed in between, loses the database for longer than the lease, or stops and the send outlasts
+//! `dispatch.drain_limit`.
 
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep_until, timeout},
+};
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
@@ -18,12 +22,12 @@ use crate::{
     config::{Reloadable, Settings},
     notice::NoticeSender,
     operator::Operator,
-    problem::ProblemCode,
+    problem::{Problem, ProblemCode, Severity},
     store::{AlertLease, StoreError},
 };
 
-/// The time limit for giving the lease up.
-const RELEASE_LIMIT: Duration = Duration::from_secs(1);
+/// The time limit for each statement during a stop.
+const LAST_SAVE_LIMIT: Duration = Duration::from_secs(1);
 
 /// Sends the notices of the cluster while this process has the lease. Without `[alerts]` it makes no statement.
 pub struct AlertJob {
@@ -35,28 +39,53 @@ pub struct AlertJob {
     /// The ledger as the database has it. `None` while this process does not have the lease.
     saved: Option<String>,
     has_warned: bool,
+    /// The fault of the current look. It is published when the look ends.
+    fault: Option<Problem>,
+    published_fault: watch::Sender<Option<Problem>>,
 }
 
 impl AlertJob {
     /// The job of one process.
     pub fn new(settings: Reloadable<Settings>, operator: Operator, sender: NoticeSender) -> Self {
         let tracker = Tracker::new(operator.store.cluster.clock().clone());
-        Self { settings, operator, sender, id: Uuid::now_v7(), tracker, saved: None, has_warned: false }
+        Self {
+            settings,
+            operator,
+            sender,
+            id: Uuid::now_v7(),
+            tracker,
+            saved: None,
+            has_warned: false,
+            fault: None,
+            published_fault: watch::Sender::new(None),
+        }
+    }
+
+    /// What kept the last look from reading the list or using the ledger. The readiness may not show it, so
+    /// [`OutageAlerts`](super::OutageAlerts) tells of it.
+    pub fn fault(&self) -> watch::Receiver<Option<Problem>> {
+        self.published_fault.subscribe()
     }
 
     /// Runs until `stop`, and then lets another process take over.
     pub async fn run(mut self, stop: CancellationToken) {
         stop.run_until_cancelled(Box::pin(self.look_regularly())).await;
-        let timing = self.timing();
-        self.tracker.finish(timing).await;
-        // Otherwise the lease ends by itself.
-        drop(timeout(RELEASE_LIMIT, self.save(Duration::ZERO)).await);
+        let (timing, limit) = (self.timing(), self.settings.get().dispatch.drain_limit);
+        if self.tracker.is_sending() {
+            // The lease must outlast the wait, or the next process would send the same notice.
+            drop(timeout(LAST_SAVE_LIMIT, self.save(limit + timing.lease())).await);
+            self.tracker.finish(timing, limit).await;
+        }
+        // This gives the lease up. If it fails, the next process waits until the lease expires.
+        drop(timeout(LAST_SAVE_LIMIT, self.save(Duration::ZERO)).await);
     }
 
     /// Asks for the lease. With it, reads the problems and starts the sends that are due. Returns the time until the
     /// next look.
     pub async fn look(&mut self) -> Duration {
         let timing = self.timing();
+        let mut delay = timing.interval();
+        self.fault = None;
         match self.operator.store.cluster.claim_alerts(self.id, timing.lease()).await {
             Ok(AlertLease::Held { ledger }) => {
                 self.load(ledger);
@@ -64,18 +93,24 @@ impl AlertJob {
             }
             Ok(AlertLease::Taken { processes }) => {
                 self.saved = None;
-                return timing.standby(processes, rand::random());
+                delay = timing.standby(processes, rand::random());
             }
-            Err(error) => self.log_failure(&error),
+            Err(error) => self.record_failure(&error),
         }
-        timing.interval()
+        self.published_fault.send_replace(self.fault.take());
+        delay
     }
 
     async fn look_regularly(&mut self) {
         loop {
             let settings = self.settings.get();
             let is_enabled = settings.alerts.is_enabled();
-            let delay = if is_enabled { self.look().await } else { Duration::ZERO };
+            let delay = if is_enabled {
+                self.look().await
+            } else {
+                self.published_fault.send_replace(None);
+                Duration::ZERO
+            };
             let (next_look, timing) = (Instant::now() + delay, self.timing());
             loop {
                 tokio::select! {
@@ -91,8 +126,8 @@ impl AlertJob {
     async fn send_due(&mut self, timing: Timing) {
         let mut problems = self.operator.problems().await;
         let is_complete = !problems.iter().any(|problem| problem.code.hides_others());
-        // Each process tells of that itself.
-        problems.retain(|problem| problem.code != ProblemCode::DatabaseUnavailable);
+        // Each process tells of its database itself.
+        self.fault = problems.extract_if(.., |problem| problem.code == ProblemCode::DatabaseUnavailable).next();
         let seen = Observation { problems, is_complete };
         let now = self.tracker.clock.now();
         self.tracker.ledger.observe(&seen, &self.sender.channels(), timing, now);
@@ -137,12 +172,13 @@ impl AlertJob {
                 return true;
             }
             Ok(false) => self.saved = None,
-            Err(error) => self.log_failure(&error),
+            Err(error) => self.record_failure(&error),
         }
         false
     }
 
-    fn log_failure(&mut self, error: &StoreError) {
+    fn record_failure(&mut self, error: &StoreError) {
+        self.fault.get_or_insert_with(|| unusable_ledger(error));
         // The database monitor reports outages.
         if !matches!(error, StoreError::Unavailable(_)) && !self.has_warned {
             tracing::warn!(%error, "the record of notices cannot be used, so none is sent; it is tried again");
@@ -152,5 +188,14 @@ impl AlertJob {
 
     fn timing(&self) -> Timing {
         Timing { after: self.settings.get().alerts.after }
+    }
+}
+
+fn unusable_ledger(error: &StoreError) -> Problem {
+    let summary = "Other problems may go untold: a process cannot use the record of notices";
+    let next_step = "Check the table alert_state and its permissions. Until then, watch `postrider problems`.";
+    Problem {
+        detail: format!("The error: {error}."),
+        ..Problem::new(ProblemCode::ListIncomplete, Severity::Warning, summary, next_step)
     }
 }

@@ -48,7 +48,7 @@ struct OpenProblem {
     /// The time between looks that both saw it. A short absence does not reset it.
     present_for: Duration,
     critical_for: Duration,
-    /// `None` if the last look saw it.
+    /// `None` if the last look saw it, or a problem that supersedes it.
     absent_for: Option<Duration>,
     /// Whether it has lasted long enough to be told.
     is_confirmed: bool,
@@ -103,6 +103,7 @@ impl Ledger {
             open.checked_at = now;
             match present.get(key) {
                 Some(problem) => open.record_presence(problem, step),
+                None if open.is_superseded(&seen.problems) => open.absent_for = None,
                 None if seen.is_complete => open.record_absence(step),
                 None => {}
             }
@@ -225,6 +226,13 @@ impl OpenProblem {
 
     fn is_present(&self) -> bool {
         self.absent_for.is_none() && self.description.is_known()
+    }
+
+    /// One that is not confirmed just counts as absent. It could otherwise be confirmed with the problem that has
+    /// replaced it, and only its end would be told.
+    fn is_superseded(&self, problems: &[Problem]) -> bool {
+        let is_replaced = |own: Problem| problems.iter().any(|problem| problem.supersedes(&own));
+        self.is_confirmed && self.description.problem().is_some_and(is_replaced)
     }
 
     fn record_presence(&mut self, problem: &Problem, step: Duration) {

@@ -1,10 +1,14 @@
-//! Tells of an outage of the database. Each process does that itself, with a ledger in its memory.
+//! Tells of an outage of the database, and of a fault that keeps the job from telling. Each process does that itself,
+//! with a ledger in its memory.
 
 use std::time::Duration;
 
 use secrecy::SecretString;
 use time::OffsetDateTime;
-use tokio::time::{Instant, timeout_at};
+use tokio::{
+    sync::watch,
+    time::{Instant, timeout_at},
+};
 use tokio_util::sync::CancellationToken;
 
 use super::{ledger::Observation, timing::Timing, tracker::Tracker};
@@ -49,20 +53,23 @@ impl OutageAlerts {
         }
     }
 
-    /// Follows the readiness of the running process until `stop`. It makes no statement.
+    /// Follows the readiness of the running process, and the [fault of its job](super::AlertJob::fault), until `stop`.
+    /// It makes no statement.
     pub async fn run(
         mut self,
         settings: Reloadable<Settings>,
         process: SharedProcessState,
+        job_fault: watch::Receiver<Option<Problem>>,
         sender: NoticeSender,
         stop: CancellationToken,
     ) {
-        let watch = async {
+        let follow = async {
             loop {
                 let current = settings.get();
                 let timing = Timing { after: current.alerts.after };
                 let state = process.get();
                 let problem = state.and_then(|state| database_problem(state.readiness.database, state.database_since));
+                let problem = problem.or_else(|| job_fault.borrow().clone());
                 self.look(problem, &sender, timing);
                 tokio::select! {
                     () = self.record_results_for(timing.interval(), timing) => {}
@@ -70,9 +77,9 @@ impl OutageAlerts {
                 }
             }
         };
-        stop.run_until_cancelled(watch).await;
-        let timing = Timing { after: settings.get().alerts.after };
-        self.0.finish(timing).await;
+        stop.run_until_cancelled(follow).await;
+        let current = settings.get();
+        self.0.finish(Timing { after: current.alerts.after }, current.dispatch.drain_limit).await;
     }
 
     fn look(&mut self, problem: Option<Problem>, sender: &NoticeSender, timing: Timing) {

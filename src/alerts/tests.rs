@@ -18,15 +18,17 @@ const TIMING: Timing = Timing { after: Duration::from_mins(5) };
 const DAY: u64 = 24 * 60;
 
 /// What happens from one minute until another. A small letter is a warning, and its capital the same problem as a
-/// critical one. During `?` the list cannot be read, and during `!` no email is accepted.
+/// critical one. During `?` the list cannot be read, and during `!` no email is accepted. `N` supersedes the
+/// other letters.
 type Span = (char, Range<u64>);
 
 fn problem(letter: char) -> Problem {
     let severity = if letter.is_uppercase() { Severity::Critical } else { Severity::Warning };
+    let code = if letter == 'N' { ProblemCode::NothingSent } else { ProblemCode::ProviderFailing };
     Problem {
         subject: ProblemSubject::provider(&letter.to_lowercase().to_string()),
         reply: "550 ada@example.com".to_owned(),
-        ..Problem::new(ProblemCode::ProviderFailing, severity, letter, "Look.")
+        ..Problem::new(code, severity, letter, "Look.")
     }
 }
 
@@ -74,7 +76,7 @@ fn play(spans: &[Span], channel: Channel) -> Vec<String> {
 
 #[test]
 fn a_problem_is_told_when_it_has_lasted_each_day_and_when_it_is_over() {
-    let cases: [(&str, &[Span], &[&str]); 14] = [
+    let cases: [(&str, &[Span], &[&str]); 17] = [
         ("a warning", &[('a', 0..20)], &["5 +a", "25 -a"]),
         ("a critical one", &[('A', 0..20)], &["1 +A", "25 -A"]),
         ("brief ones", &[('a', 0..5), ('B', 10..11), ('a', 20..25)], &[]),
@@ -88,6 +90,9 @@ fn a_problem_is_told_when_it_has_lasted_each_day_and_when_it_is_over() {
         ("critical twice", &[('A', 0..10), ('a', 10..20), ('A', 20..30)], &["1 +A", "35 -A"]),
         ("a short gap", &[('a', 0..10), ('a', 14..20)], &["5 +a", "25 -a"]),
         ("an unread list", &[('a', 0..60), ('?', 10..50)], &["5 +a", "65 -a"]),
+        ("superseded", &[('a', 0..10), ('N', 10..40)], &["5 +a", "11 +N", "45 -N -a"]),
+        ("superseded for a time", &[('a', 0..10), ('N', 10..40), ('a', 40..60)], &["5 +a", "11 +N", "45 -N", "65 -a"]),
+        ("superseded before it is told", &[('a', 0..1), ('N', 1..40)], &["2 +N", "45 -N"]),
         ("again much later", &[('A', 0..10), ('A', 100..110)], &["1 +A", "15 -A", "101 +A", "115 -A"]),
     ];
     for (name, spans, expected) in cases {

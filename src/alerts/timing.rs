@@ -43,7 +43,8 @@ impl Timing {
         self.interval().saturating_mul(2_u32.saturating_pow(failures.saturating_sub(1))).min(self.max_delay())
     }
 
-    /// The limit of both, and for how long a problem that begins again counts as having come back: an hour.
+    /// The upper limit of `end_after` and `backoff`: an hour. A problem that begins again within this time after its
+    /// end counts as having come back.
     pub(super) fn max_delay(self) -> Duration {
         12 * self.after
     }

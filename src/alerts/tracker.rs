@@ -13,9 +13,6 @@ use crate::{
     problem::Problem,
 };
 
-/// How long sends under way may delay the end of the process.
-const STOP_LIMIT: Duration = Duration::from_secs(2);
-
 /// A ledger, and the sends that are under way for it. Dropping it aborts them.
 pub(super) struct Tracker {
     pub(super) ledger: Ledger,
@@ -73,15 +70,38 @@ impl Tracker {
         }
     }
 
-    /// Gives the sends under way a short time to end.
-    pub(super) async fn finish(&mut self, timing: Timing) {
+    pub(super) fn is_sending(&self) -> bool {
+        !self.sends.is_empty()
+    }
+
+    /// Waits for the sends under way, at most for `limit`, and records their results.
+    pub(super) async fn finish(&mut self, timing: Timing, limit: Duration) {
         let all = async {
-            while !self.sends.is_empty() {
+            while self.is_sending() {
                 self.record_next(timing).await;
             }
         };
-        if timeout(STOP_LIMIT, all).await.is_err() {
+        if timeout(limit, all).await.is_err() {
             tracing::warn!("the process stops while a notice is being sent");
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_stop_waits_for_a_slow_send_until_the_limit() {
+        let mut tracker = Tracker::new(Clock::default());
+        for (channel, seconds) in [(Channel::Email, 20), (Channel::Webhook, 40)] {
+            tracker.busy.insert(channel);
+            tracker.sends.spawn(async move {
+                tokio::time::sleep(Duration::from_secs(seconds)).await;
+                (channel, Notice::default(), Ok(()))
+            });
+        }
+        tracker.finish(Timing { after: Duration::from_mins(5) }, Duration::from_secs(30)).await;
+        assert_eq!(tracker.busy, BTreeSet::from([Channel::Webhook]));
     }
 }

@@ -367,9 +367,11 @@ fn send_alerts(
     stop: &CancellationToken,
 ) -> BoxFuture<'static, ()> {
     let settings = &cell.parts.settings;
-    let job = AlertJob::new(settings.clone(), operator, cell.notice_sender()).run(stop.clone()).boxed();
-    let outage = outage.run(settings.clone(), lifecycle.process_state(), cell.notice_sender(), stop.clone()).boxed();
-    futures_util::future::join(job, outage).map(drop).boxed()
+    let job = AlertJob::new(settings.clone(), operator, cell.notice_sender());
+    let outage = outage
+        .run(settings.clone(), lifecycle.process_state(), job.fault(), cell.notice_sender(), stop.clone())
+        .boxed();
+    futures_util::future::join(job.run(stop.clone()).boxed(), outage).map(drop).boxed()
 }
 
 /// Runs a part in a task, and cancels `failed` when it ends, even by a panic.

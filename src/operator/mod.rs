@@ -79,6 +79,7 @@ pub struct Operator {
     notice_sender: Option<NoticeSender>,
     process: SharedProcessState,
     resolved_demotions: problems::ResolvedDemotions,
+    read_failures: problems::ReadFailureLog,
     /// The longest time that a retried message may wait (`retry.longest_wait`).
     longest_wait: Duration,
 }
@@ -116,6 +117,7 @@ impl Operator {
             notice_sender: None,
             process: SharedProcessState::default(),
             resolved_demotions: problems::ResolvedDemotions::default(),
+            read_failures: problems::ReadFailureLog::default(),
         }
     }
 

@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
-use super::{Snapshot, command, rfc3339};
+use super::{ReadError, Snapshot, command, rfc3339};
 use crate::{
     delivery::{EventCause, ProviderName},
     operator::{Error, Operator, ProviderView, Traffic},
@@ -42,7 +42,7 @@ pub(super) fn current(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> 
 }
 
 /// The demotions that have ended, and have left emails behind.
-pub(super) async fn ended(operator: &Operator, snapshot: &Snapshot) -> Result<Vec<Problem>, Error> {
+pub(super) async fn ended(operator: &Operator, snapshot: &Snapshot) -> Result<Vec<Problem>, ReadError> {
     let (resolved, mut problems) = (&operator.resolved_demotions, Vec::new());
     resolved.lock().retain(|_, searched_at| searched_at.elapsed() < RESOLVED_FOR);
     for ended in operator.store.cluster.ended_demotions(MAX_ENDED).await? {

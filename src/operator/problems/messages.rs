@@ -6,9 +6,9 @@ use time::{Date, Duration, OffsetDateTime};
 use super::{command, rfc3339};
 use crate::{
     delivery::{OutcomeClass, Status},
-    operator::{Error, Operator},
+    operator::Operator,
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
-    store::{Backlog, FailedGroup, FailedWebhookCount, LastProvider, Statistics, WrongAddresses},
+    store::{Backlog, FailedGroup, FailedWebhookCount, LastProvider, Statistics, StoreError, WrongAddresses},
     wording,
 };
 
@@ -33,7 +33,7 @@ pub(super) async fn find(
     now: OffsetDateTime,
     backlog: &Backlog,
     last_hour: &Statistics,
-) -> Result<Vec<Problem>, Error> {
+) -> Result<Vec<Problem>, StoreError> {
     let yesterday = (now - Duration::DAY).to_utc().date();
     let counts = operator.store.outbox.counts_since(Some(yesterday)).await?;
     let mut problems: Vec<Problem> =

@@ -2,7 +2,8 @@
 //!
 //! To add a problem, give it a [`ProblemCode`], and find it in the file of its subject, or in a
 //! [`ProblemSource`](crate::problem::ProblemSource) if only one process can see it. It is critical only if email is not
-//! being accepted, sent or delivered at present: one message, or one of yesterday, must not wake anybody.
+//! being accepted, sent or delivered at present: one message, or one of yesterday, must not wake anybody. If it takes
+//! the place of another problem, add that to [`Problem::supersedes`].
 
 mod chains;
 mod demotions;
@@ -13,13 +14,16 @@ mod providers;
 
 use std::{
     collections::{BTreeSet, HashSet},
+    num::NonZeroU32,
+    sync::Arc,
     time::Duration,
 };
 
+use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio::time::timeout;
 
-use super::{Error, Operator, ProviderView};
+use super::{Operator, ProviderView};
 use crate::{
     problem::{AffectedMessages, Problem, ProblemCode, merge},
     store::{Dispatchers, LaneDue, LastProvider},
@@ -35,6 +39,13 @@ const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How many clients a sentence names. The rest are counted.
 const NAMED_CLIENTS: usize = 5;
+
+/// Keeps the text of a store's error, which the operator's error hides from callers. It is only logged.
+type ReadError = Box<dyn std::error::Error + Send + Sync>;
+
+/// Logs why the list could not be read, at most once a minute. Clones share the limit.
+#[derive(Clone)]
+pub(super) struct ReadFailureLog(Arc<DefaultDirectRateLimiter>);
 
 /// What several kinds of problems are found in.
 struct Snapshot {
@@ -53,9 +64,11 @@ impl Operator {
     pub async fn problems(&self) -> Vec<Problem> {
         let mut problems: Vec<Problem> = self.process.get().and_then(process::find).into_iter().collect();
         let read = Box::pin(self.read_problems(&mut problems)).await;
-        if let Err(unread) = read
+        // The database monitor logs the outages that it knows of.
+        if let Err((unread, error)) = read
             && !has_database_problem(&problems)
         {
+            self.read_failures.log(&error);
             problems.push(*unread);
         }
         problems.sort_by_key(|problem| (problem.severity, problem.code));
@@ -64,21 +77,23 @@ impl Operator {
         problems
     }
 
-    /// Adds what the database shows. Fails with the problem that says why some of it is missing.
-    async fn read_problems(&self, problems: &mut Vec<Problem>) -> Result<(), Box<Problem>> {
-        let Ok(Ok(dispatchers)) = timeout(ANSWER_TIMEOUT, self.store.cluster.dispatchers()).await else {
-            return Err(Box::new(process::database_not_read()));
-        };
-        let cause = match timeout(READ_TIMEOUT, self.find_problems(dispatchers, problems)).await {
+    /// Adds what the database shows. Fails with the problem that says why some of it is missing, and with its error.
+    async fn read_problems(&self, problems: &mut Vec<Problem>) -> Result<(), (Box<Problem>, String)> {
+        let dispatchers = timeout(ANSWER_TIMEOUT, self.store.cluster.dispatchers())
+            .await
+            .map_err(|_| format!("the database did not answer within {ANSWER_TIMEOUT:?}"))
+            .and_then(|answer| answer.map_err(|error| error.to_string()))
+            .map_err(|error| (Box::new(process::database_not_read()), error))?;
+        let (cause, error) = match timeout(READ_TIMEOUT, self.find_problems(dispatchers, problems)).await {
             Ok(Ok(())) => return Ok(()),
-            Ok(Err(_)) => "A query has failed.",
-            Err(_) => "The database took too long.",
+            Ok(Err(error)) => ("A query has failed.", error.to_string()),
+            Err(_) => ("The database took too long.", format!("the queries took longer than {READ_TIMEOUT:?}")),
         };
-        Err(Box::new(process::list_incomplete(cause)))
+        Err((Box::new(process::list_incomplete(cause)), error))
     }
 
     /// The quick statements come first, so that a slow count does not hide an outage.
-    async fn find_problems(&self, dispatchers: Dispatchers, problems: &mut Vec<Problem>) -> Result<(), Error> {
+    async fn find_problems(&self, dispatchers: Dispatchers, problems: &mut Vec<Problem>) -> Result<(), ReadError> {
         let store = &self.store;
         let mut has_dispatcher = true;
         // Dispatchers cannot record their heartbeats while the database refuses writes.
@@ -118,6 +133,20 @@ impl Operator {
         problems.extend(providers::many_bounces(self, &last_hour).await?);
         problems.extend(demotions::ended(self, &snapshot).await?);
         Ok(())
+    }
+}
+
+impl Default for ReadFailureLog {
+    fn default() -> Self {
+        Self(Arc::new(RateLimiter::direct(Quota::per_minute(NonZeroU32::MIN))))
+    }
+}
+
+impl ReadFailureLog {
+    fn log(&self, error: &str) {
+        if self.0.check().is_ok() {
+            tracing::warn!(error, "the list of problems could not be read completely");
+        }
     }
 }
 

@@ -5,10 +5,10 @@ use time::{Duration, OffsetDateTime};
 use super::{Snapshot, command};
 use crate::{
     delivery::Status,
-    operator::{Availability, Error, Fallback, Operator, ProviderView, Traffic},
+    operator::{Availability, Fallback, Operator, ProviderView, Traffic},
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     provider_health::Condition,
-    store::{AttemptCounts, Backlog, CallsInProgress, RecentBounces, Statistics},
+    store::{AttemptCounts, Backlog, CallsInProgress, RecentBounces, Statistics, StoreError},
     wording,
 };
 
@@ -57,7 +57,7 @@ pub(super) fn slow_or_failing_often(snapshot: &Snapshot, backlog: &Backlog, last
     problems
 }
 
-pub(super) async fn many_bounces(operator: &Operator, last_hour: &Statistics) -> Result<Vec<Problem>, Error> {
+pub(super) async fn many_bounces(operator: &Operator, last_hour: &Statistics) -> Result<Vec<Problem>, StoreError> {
     let bounces = operator.store.events.recent_bounces(MANY_BOUNCES).await?;
     Ok(bounces.iter().filter_map(|bounces| high_bounce_rate(bounces, last_hour)).collect())
 }
