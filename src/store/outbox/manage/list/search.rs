@@ -96,7 +96,7 @@ impl SearchText {
         let phrases: Vec<String> = message.subject.iter().chain(&message.names).map(|text| fold(text)).collect();
         let has_word = |word: &String| addresses.iter().chain(&phrases).any(|text| text.contains(word.as_str()));
         self.words.iter().all(has_word)
-            || addresses.iter().any(|address| address.contains(&self.folded_bare))
+            || (self.bare.contains('@') && addresses.iter().any(|address| address.contains(&self.folded_bare)))
             || message.labels.iter().any(|label| self.is_label(&fold(label.trim())))
             || self.id_end.is_some_and(|(end, mask)| message.id.as_u128() & mask == end)
     }
@@ -111,7 +111,7 @@ impl SearchText {
 /// text that has nothing but punctuation is searched for as it is.
 fn words(text: &str) -> Vec<String> {
     let is_punctuation = |c: char| !c.is_alphanumeric() && c != '@';
-    let trimmed = text.split_whitespace().map(|word| word.trim_matches(is_punctuation));
+    let trimmed = text.split(|c: char| c.is_whitespace() || c == '#').map(|word| word.trim_matches(is_punctuation));
     let words: Vec<String> = trimmed.filter(|word| word.contains(char::is_alphanumeric)).map(str::to_owned).collect();
     if words.is_empty() { text.split_whitespace().map(str::to_owned).collect() } else { words }
 }
@@ -134,13 +134,13 @@ fn fold_address(address: &str) -> String {
 }
 
 /// The same text for all letter cases and Unicode forms of a text. By way of upper case, "ß" becomes "ss" and "ς"
-/// becomes "σ". The Turkish "İ" loses its dot.
+/// becomes "σ". The Turkish "İ" loses its dot, and a typographic apostrophe becomes a plain one.
 fn fold(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();
     }
     let letters = text.nfkc().flat_map(char::to_lowercase).flat_map(char::to_uppercase).flat_map(char::to_lowercase);
-    letters.filter(|&letter| letter != '\u{307}').collect()
+    letters.filter(|&letter| letter != '\u{307}').map(|letter| if letter == '’' { '\'' } else { letter }).collect()
 }
 
 /// Reads the end of a message ID, also after the ellipsis with which the console shows it.
@@ -174,7 +174,9 @@ mod tests {
             ("Lovelace, Ada", true),
             ("invoice #4711", true),
             ("„Ada“ – invoice: 4711?", true),
+            ("invoice#4711", true),
             ("ZOË o'neill", true),
+            ("O’Neill", true),
             ("4711 (countess@example.org)", true),
             ("invoice @bücher.example", true),
             ("Somebody <countess@example.org>", true),
@@ -183,6 +185,7 @@ mod tests {
             ("%", true),
             ("Ada invoice 4712", false),
             ("Ada Byron", false),
+            ("Byron <count>", false),
             ("47-11", false),
             ("LovelaceZoë", false),
             ("examplejo", false),
