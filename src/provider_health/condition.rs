@@ -11,8 +11,9 @@ use crate::delivery::{HealthCause, Outcome, OutcomeClass, ProviderSignal, StepRe
 const QUIET: Duration = Duration::seconds(10);
 
 /// An outage is over if a check passes this long after the last failed email. Sooner, the provider may only accept
-/// logins.
-const OUTAGE_LASTS: Duration = Duration::minutes(5);
+/// logins. With the wait for that check it stays below the default of `alerts.after`, so one failed email causes no
+/// notice.
+const OUTAGE_LASTS: Duration = Duration::minutes(3);
 
 /// A check that failed up to this long before an email did has the same cause.
 const SAME_CAUSE_WITHIN: Duration = Duration::MINUTE;

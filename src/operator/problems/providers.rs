@@ -7,7 +7,7 @@ use crate::{
     delivery::Status,
     operator::{Availability, Fallback, Operator, ProviderView, Traffic},
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
-    provider_health::Condition,
+    provider_health::{Assessment, Condition},
     store::{AttemptCounts, Backlog, CallsInProgress, RecentBounces, Statistics, StoreError},
     wording,
 };
@@ -40,7 +40,15 @@ pub(super) fn impaired(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem>
     // Demotions have problems of their own.
     let others = [Availability::Available, Availability::Untested, Availability::Demoted, Availability::PartlyDemoted];
     let impaired = snapshot.providers.iter().filter(|view| !others.contains(&view.state));
+    let impaired = impaired.filter(|view| !has_recovered(view.state, &view.provider.assessment, view.since));
     impaired.map(|view| impaired_provider(operator, snapshot, view)).collect()
+}
+
+/// Whether a half-open provider has worked since it became unavailable. A backup gets no emails that would close its
+/// circuit, so its problem would never end otherwise.
+fn has_recovered(state: Availability, assessment: &Assessment, unavailable_since: Option<OffsetDateTime>) -> bool {
+    let has_worked_since = assessment.worked_at.zip(unavailable_since).is_some_and(|(worked, since)| worked > since);
+    state == Availability::Probing && assessment.condition == Condition::Working && has_worked_since
 }
 
 pub(super) fn slow_or_failing_often(snapshot: &Snapshot, backlog: &Backlog, last_hour: &Statistics) -> Vec<Problem> {
@@ -226,6 +234,20 @@ mod tests {
         assert_eq!(first_slow_minute(&[(9, 1), (4, 18)]), None);
         assert_eq!(first_slow_minute(&[(3, 18), (0, 0), (2, 18), (1, 1)]), Some(0));
         assert_eq!(first_slow_minute(&[(9, 18), (1, 1), (0, 0)]), None);
+    }
+
+    #[test]
+    fn a_half_open_provider_has_recovered_once_it_has_worked_again() {
+        let since = OffsetDateTime::UNIX_EPOCH;
+        for (state, condition, worked_at, expected) in [
+            (Availability::Probing, Condition::Working, since + Duration::MINUTE, true),
+            (Availability::Probing, Condition::Working, since - Duration::MINUTE, false),
+            (Availability::Probing, Condition::Failing, since + Duration::MINUTE, false),
+            (Availability::Unavailable, Condition::Working, since + Duration::MINUTE, false),
+        ] {
+            let assessment = Assessment { condition, worked_at: Some(worked_at), problem: None };
+            assert_eq!(has_recovered(state, &assessment, Some(since)), expected, "{state:?} {condition:?} {worked_at}");
+        }
     }
 
     #[test]
