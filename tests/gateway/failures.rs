@@ -37,7 +37,7 @@ async fn the_deadline_can_end_a_send_before_the_configured_timeout() {
     let peer = HttpPeer::start(&[Behaviour::Silent]).await;
     let provider = provider(&peer.url());
     let begun = Instant::now();
-    let soon = Submission { deadline: begun + Duration::from_millis(100), ..submission(message(), &[0]) };
+    let soon = Submission { deadline: begun + Duration::from_secs(1), ..submission(message(), &[0]) };
     let outcome = provider.send(soon).await;
     assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, "timeout", FAILING);
     assert!(begun.elapsed() < Duration::from_secs(5), "took {:?}", begun.elapsed());
