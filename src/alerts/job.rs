@@ -21,8 +21,9 @@ use super::{
 use crate::{
     config::{Reloadable, Settings},
     notice::NoticeSender,
-    operator::Operator,
+    operator::{Operator, database_problem},
     problem::{Problem, ProblemCode, Severity},
+    readiness::DatabaseState,
     store::{AlertLease, StoreError},
 };
 
@@ -178,9 +179,13 @@ impl AlertJob {
     }
 
     fn record_failure(&mut self, error: &StoreError) {
+        if matches!(error, StoreError::Unavailable(_)) {
+            // The database monitor logs the outage, but may notice it later. Both must tell of the same problem.
+            self.fault = database_problem(DatabaseState::Unreachable, self.tracker.clock.now());
+            return;
+        }
         self.fault.get_or_insert_with(|| unusable_ledger(error));
-        // The database monitor reports outages.
-        if !matches!(error, StoreError::Unavailable(_)) && !self.has_warned {
+        if !self.has_warned {
             tracing::warn!(%error, "the record of notices cannot be used, so none is sent; it is tried again");
             self.has_warned = true;
         }
