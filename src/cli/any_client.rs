@@ -1,5 +1,5 @@
-//! Reads the status of any client's message, for `status` and `watch` with a key that has an operator's scope and lacks
-//! `read`.
+//! Reads the status of any client's message through `OperatorService`. `status` and `watch` fall back to this if the
+//! key has an operator scope but not `read`.
 
 use tonic::{Code, Status};
 
@@ -9,12 +9,12 @@ use super::{
 };
 use crate::proto::v1::{DeliveryEventKind, GetMessageRequest, GetStatusResponse, RecipientState, RecipientStatus};
 
-/// Whether a call of `EmailService` was refused in a way that a call as an operator may not be.
+/// Whether `EmailService` denied permission, so that a call to `OperatorService` is worth trying.
 pub(super) fn may_help(refusal: &Status) -> bool {
     refusal.code() == Code::PermissionDenied
 }
 
-/// The status of a message. If the caller is no operator either, the error is the `refusal` of its first call.
+/// Gets the status of a message as an operator. If that is denied too, returns `refusal`, the error of the first call.
 pub(super) async fn status(
     service: &ConnectionOptions,
     client: &mut OperatorClient,

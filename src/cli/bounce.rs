@@ -42,8 +42,8 @@ pub(super) struct ReportBounce {
 
 impl ReportBounce {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        // A wrong URL or secret is temporary too: after any other exit code the mail server discards the bounce.
-        // Success prints nothing, since some mail servers take output for a failure.
+        // Even a wrong URL or secret exits as a temporary failure: after any other exit code, the mail server discards
+        // the bounce. Success prints nothing, since some mail servers treat output as a failure.
         let Err(reason) = self.forward().await else { return Ok(ExitStatus::Done) };
         output::print_note(&reason).ok();
         Ok(ExitStatus::TryAgain)
@@ -65,10 +65,11 @@ impl ReportBounce {
         Ok(WebhookSecret::parse(secret.expose_secret())?)
     }
 
-    /// The start of the email. The rest is read and discarded, so that the mail server sees no broken pipe.
+    /// Reads the email up to the size limit. The rest is read and discarded, so that the mail server sees no broken
+    /// pipe.
     fn read_email(&self) -> io::Result<Vec<u8>> {
-        // The header is always there. Otherwise an email that is JSON would get the signature of a request with trusted
-        // events, since a signature does not cover the content type.
+        // Always prepend the header, so that the body is never valid JSON. The signature does not cover the content
+        // type, so a JSON email would otherwise be signed like a request with trusted events.
         let recipient = self.recipient.as_deref().unwrap_or_default().replace(char::is_control, "");
         let mut email = format!("X-Original-To: {recipient}\n").into_bytes();
         let mut input = io::stdin().lock();

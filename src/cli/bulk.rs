@@ -175,8 +175,8 @@ impl Cancel {
     }
 }
 
-/// Calls `step`, which changes some messages and returns their number, until it returns `None`. Returns the sum. If a
-/// step fails, says how many messages were changed before: `done` words that for a number.
+/// Calls `step` until it returns `None`, and returns the total number of messages that the steps changed. If a step
+/// fails, prints how many were changed before the failure, in the sentence that `done` builds.
 pub(super) async fn count_steps(
     is_dry_run: bool,
     done: fn(u64) -> String,
@@ -203,7 +203,7 @@ fn erased(count: u64) -> String {
     counted(count, "was erased", "were erased")
 }
 
-/// The exit code for one message. Of several, the highest is returned.
+/// The exit code for one message. With several messages, the command exits with the highest code.
 fn exit(status: v1::Status) -> ExitStatus {
     match status {
         v1::Status::Canceled | v1::Status::Expired => ExitStatus::Done,
@@ -239,7 +239,7 @@ pub(super) struct Erase {
     service: ConnectionOptions,
 }
 
-/// Whether a pass through the outbox changes it.
+/// Whether a pass through the outbox only counts the messages (a dry run) or erases them.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Pass {
     Count,
@@ -281,7 +281,7 @@ impl Erase {
         Ok(if self.dry_run { ExitStatus::Done } else { ExitStatus::Waiting })
     }
 
-    /// Returns the sums of all pages.
+    /// Calls `EraseMessages` page by page, and returns the totals.
     async fn erase(&self, client: &mut OperatorClient, mode: Pass) -> Result<EraseMessagesResponse, CommandError> {
         let dry_run = mode == Pass::Count;
         let (mut sums, mut next_page) = (EraseMessagesResponse::default(), Some(String::new()));
@@ -299,7 +299,7 @@ impl Erase {
     }
 }
 
-/// The address of an application is the sender of the emails of many people.
+/// Warns if the address is a sender. Erasing an application's address erases its emails to many other people.
 fn sender_warning(as_sender: u64) -> Option<String> {
     let emails = counted(as_sender, "email", "emails");
     (as_sender > 0).then(|| format!("this address is a sender: the count includes {emails} from it, to any recipient"))

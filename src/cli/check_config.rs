@@ -36,8 +36,8 @@ pub(super) struct CheckConfig {
 }
 
 impl CheckConfig {
-    /// Checks all that `serve` would refuse or warn of, and prints the settings in effect. All else goes to standard
-    /// error, so that standard output can be saved as a settings file.
+    /// Reports every error and warning that `serve` would report, and prints the effective settings. Only the settings
+    /// go to standard output, so that it can be saved as a settings file.
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         if self.email.addresses().is_some() && !self.connect {
             return Err(CommandError::usage("--from and --to send an email, so they need --connect"));

@@ -1,4 +1,4 @@
-//! Asks a person before a command changes many things. A script is not asked.
+//! Asks for confirmation on a terminal before a bulk change. Scripts are not asked.
 
 use std::io::{self, IsTerminal as _};
 

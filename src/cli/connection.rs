@@ -33,10 +33,8 @@ use crate::{
 /// The largest response accepted. `GetMessage` returns an email twice: as fields and as MIME.
 const ANSWER_LIMIT: usize = 256 * 1024 * 1024;
 
-/// The address if none is given.
 const DEFAULT_ADDRESS: &str = "http://127.0.0.1:50051";
 
-/// The profile if none is given.
 const DEFAULT_PROFILE: &str = "default";
 
 /// The service to call, and the credentials. An option takes precedence over its variable, and that over the profile.
@@ -93,11 +91,11 @@ pub(super) struct ConnectionOptions {
     timeout: u64,
 }
 
-/// The name of the calling client.
+/// The value of `--client` or `POSTRIDER_CLIENT`.
 #[derive(Clone, Debug)]
 struct Caller {
     name: String,
-    /// Whether it is from the command line, and not from the environment.
+    /// Whether the name came from the command line rather than the environment.
     is_option: bool,
 }
 
@@ -126,10 +124,8 @@ impl TypedValueParser for CallerParser {
 /// A connection that adds the [`CallMetadata`] to each call.
 pub(super) type Connection = InterceptedService<Channel, CallMetadata>;
 
-/// A client of the `EmailService`.
 pub(super) type EmailClient = EmailServiceClient<Connection>;
 
-/// A client of the `OperatorService`.
 pub(super) type OperatorClient = OperatorServiceClient<Connection>;
 
 /// The caller's name and API key.
@@ -146,7 +142,8 @@ impl Interceptor for CallMetadata {
 }
 
 impl ConnectionOptions {
-    /// Refuses the option `--client`, for a command where it looks like a filter. `instead` says what selects a client.
+    /// Rejects `--client` in commands where a user could mistake it for a filter. `instead` is the advice on how to
+    /// filter by client.
     pub(super) fn refuse_client_option(&self, instead: &str) -> Result<(), CommandError> {
         match &self.client {
             Some(Caller { is_option: true, .. }) => Err(CommandError::Usage(format!(
@@ -156,18 +153,16 @@ impl ConnectionOptions {
         }
     }
 
-    /// Connects to the `EmailService`.
     pub(super) async fn connect(&self) -> Result<EmailClient, CommandError> {
         Ok(EmailServiceClient::new(self.connection().await?).max_decoding_message_size(ANSWER_LIMIT))
     }
 
-    /// Connects to the `OperatorService`.
     pub(super) async fn connect_as_operator(&self) -> Result<OperatorClient, CommandError> {
         Ok(OperatorServiceClient::new(self.connection().await?).max_decoding_message_size(ANSWER_LIMIT))
     }
 
     async fn connection(&self) -> Result<Connection, CommandError> {
-        // As a URL, an email address would send the API key to its domain.
+        // An email address given here by mistake would parse as a URL, and the API key would be sent to its domain.
         if self.address.as_ref().is_some_and(|address| address.contains('@') && !address.contains("://")) {
             return Err(CommandError::usage(
                 "--address is the URL of the service, and does not select an email address",
@@ -214,8 +209,8 @@ impl ConnectionOptions {
         }
     }
 
-    /// Applies the options over the profile. A certificate and its key are replaced together, and so are the API key
-    /// and its file.
+    /// Overrides the profile with the options. A certificate and its private key are overridden as a pair, and so are
+    /// the API key and its file.
     fn over(&self, profile: Profile) -> Result<Profile, CommandError> {
         let api_key = match (&self.api_key, &self.api_key_file) {
             (Some(key), _) => Some(key.clone()),
@@ -241,7 +236,7 @@ impl ConnectionOptions {
         Duration::from_secs(self.timeout)
     }
 
-    /// A request with the timeout.
+    /// Wraps `body` in a request whose deadline is `--timeout`.
     pub(super) fn request<T>(&self, body: T) -> tonic::Request<T> {
         let mut request = tonic::Request::new(body);
         request.set_timeout(self.timeout());
@@ -272,7 +267,6 @@ fn with_scheme(address: &str) -> String {
     format!("{}://{address}", if config::is_loopback(authority.host()) { "http" } else { "https" })
 }
 
-/// The default file for profiles.
 fn default_file(home: Option<&Path>) -> Option<PathBuf> {
     let settings = env::var_os("XDG_CONFIG_HOME").filter(|folder| !folder.is_empty()).map(PathBuf::from);
     Some(settings.or_else(|| Some(home?.join(".config")))?.join("postrider/profiles.toml"))
@@ -286,7 +280,7 @@ fn read_key(file: &Path) -> Result<SecretString, CommandError> {
     key.map(SecretString::from).ok_or_else(|| wrong("it is empty"))
 }
 
-/// Accepts any text, since clap would print a rejected value.
+/// Parses a secret option. It never fails, because clap would print the rejected value.
 fn secret(text: &str) -> Result<SecretString, std::convert::Infallible> {
     Ok(text.into())
 }
@@ -296,7 +290,7 @@ pub(super) fn seconds(least: u64) -> clap::builder::RangedU64ValueParser {
     clap::value_parser!(u64).range(least..=86_400)
 }
 
-/// Sets up TLS as the profile says. Certificates are an error if the address has no TLS.
+/// Configures TLS from the profile. Fails if the profile has TLS settings but the address is not `https`.
 fn secure(endpoint: Endpoint, profile: &Profile) -> Result<Endpoint, CommandError> {
     let files = [&profile.ca_file, &profile.certificate_file, &profile.key_file];
     if endpoint.uri().scheme_str() != Some("https") {
@@ -337,7 +331,7 @@ fn read_pem<T>(file: &Path, check: fn(&Path) -> Result<T, config::CertificateErr
     pem.map_err(|error| CommandError::Usage(format!("{}: {error}", file.display())))
 }
 
-/// The error for a failed connection, with advice. If TLS failed, it is not `Unavailable`, since another try would not
+/// Builds the error for a failed connection, with advice. A TLS failure is not `Unavailable`, since a retry would not
 /// help.
 fn no_connection(address: &str, error: &tonic::transport::Error) -> CommandError {
     let cause = root_cause(error);

@@ -58,8 +58,8 @@ impl Dev {
         let telemetry = telemetry::init(&config::Telemetry::default(), &config::Web { listen: Some(self.web) })
             .map_err(|error| CommandError::Usage(format!("telemetry: {error}")))?;
         let mut signals = StopSignals::new()?;
-        // Check the ports first, since the start takes some seconds. All are held until the last one is checked, so that
-        // one that is given twice is found.
+        // Check the ports first, since startup takes some seconds. Each port stays bound until all are checked, which
+        // detects a port that is given twice.
         let ports = [("--listen", self.listen), ("--inbox", self.inbox), ("--web", self.web)];
         let ports = ports.into_iter().chain(self.submission.map(|address| ("--submission", address)));
         drop(ports.map(|(option, address)| take_port(option, address)).collect::<Result<Vec<_>, _>>()?);
@@ -75,7 +75,8 @@ impl Dev {
         Ok(ExitStatus::Done)
     }
 
-    /// Starts the service with SMTP. Only an address that was asked for has to be free.
+    /// Starts the service with SMTP submission. Falls back to a free port if the default port is taken, but not if the
+    /// user gave `--submission`.
     async fn start_app(&self, mut settings: Settings) -> Result<App, StartError> {
         let is_given_away = [self.listen, self.inbox, self.web].iter().any(|other| other.port() == SUBMISSION_PORT);
         let port = if is_given_away { 0 } else { SUBMISSION_PORT };
@@ -180,10 +181,11 @@ const POSTGRES_PORT: u16 = 25432;
 /// The default port for SMTP.
 const SUBMISSION_PORT: u16 = 2525;
 
-/// The name of the database as a source of requests.
+/// The name of the SQL intake source, as in `[intake.NAME]`.
 const SOURCE: &str = "sandbox";
 
-/// The role in the README. Its password is public, so it is granted only what the open gRPC port allows too.
+/// Creates the database role that the README uses. Its password is public, so the role gets no more rights than the
+/// unauthenticated gRPC port already gives.
 const CREATE_CALLER: &str = "\
     do $$ begin create role shop login password 'shop'; exception when duplicate_object then null; end $$;
     grant usage on schema postrider_intake to shop;
@@ -200,15 +202,17 @@ pub(super) struct LocalSystem {
     pub(super) backup: SmtpServer,
     pub(super) inbox: Inbox,
     pub(super) app: App,
-    /// Only the demo has it.
+    /// The provider with the wrong password. Only the demo has it.
     _spare: Option<SmtpServer>,
     postgres: Postgres,
     console_key: String,
 }
 
 impl LocalSystem {
-    /// Without options, it has a temporary database, a free port, no SMTP, no console, no metrics and no SQL
-    /// function, a third provider that does not work, and it sends blocked emails again.
+    /// Starts the system for `dev`, or for the demo if `options` is `None`.
+    ///
+    /// The demo uses a temporary database and a free port, adds a broken third provider, and resends blocked emails. It
+    /// has no SMTP submission, console, metrics or SQL function.
     pub(super) async fn start(options: Option<&Dev>) -> Result<Self, CommandError> {
         let dir = options.and_then(|options| options.data.clone());
         let preferred_port = options.map(|_| POSTGRES_PORT);
@@ -232,7 +236,7 @@ impl LocalSystem {
         settings.console.allows_key_in_link = true;
         settings.retry.pause = Duration::from_secs(2);
         settings.events.listen = Some(([127, 0, 0, 1], 0).into());
-        // A demotion and its end are to be seen within seconds.
+        // Use short intervals, so that the user sees a demotion begin and end within seconds.
         let patience = Duration::from_secs(if options.is_some() { 10 } else { 1 });
         (settings.events.slow_after, settings.events.trial_interval) = (patience, patience);
         if options.is_none() {
@@ -270,7 +274,7 @@ impl LocalSystem {
     /// The link that signs in to the console.
     fn sign_in_link(&self) -> Url {
         let web = self.app.web_address().expect("`dev` sets web.listen");
-        // Without the zone of an IPv6 address, which a URL cannot have.
+        // Rebuilding the address drops its IPv6 zone ID, which a URL cannot contain.
         let web = SocketAddr::new(if web.ip().is_unspecified() { [127, 0, 0, 1].into() } else { web.ip() }, web.port());
         format!("http://{web}/console/sign-in?key={}", self.console_key).parse().expect("an address is a valid host")
     }
@@ -295,7 +299,7 @@ async fn add_spare(settings: &mut Settings) -> Result<SmtpServer, CommandError> 
     Ok(server)
 }
 
-/// Makes the database a source, with a role that may send from it.
+/// Sets up SQL intake in the database, and creates a role that may call the function.
 async fn install_function(settings: &mut Settings, postgres: &Postgres) -> Result<(), CommandError> {
     settings.intake.insert(SOURCE.to_owned(), IntakeSource::default());
     let installed = sql_intake::install(settings, SOURCE).await;

@@ -17,7 +17,7 @@ use crate::{
     proto::v1::{DeliveryEvent, RecipientState, RecipientStatus, StatusEvent, StreamEventsRequest, StreamedEvent},
 };
 
-/// The pause before the stream is opened again.
+/// The delay before the stream is reopened.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// Show this client's events, oldest first.

@@ -1,4 +1,4 @@
-//! Options that select messages, and the selected messages in steps of one call each.
+//! The options that select messages, and the splitting of a selection into batches of one call each.
 
 use std::{collections::BTreeMap, time::SystemTime};
 
@@ -90,7 +90,7 @@ pub(super) const UNFINISHED: [Status; 6] = [
 ];
 
 impl FilterArgs {
-    /// Refuses `--client` unless `--of-client` shows that it is not meant as the filter.
+    /// Rejects `--client`, which users mistake for a filter, unless `--of-client` is given too.
     pub(super) fn check_client(&self, service: &ConnectionOptions) -> Result<(), CommandError> {
         if self.of_client.is_some() { Ok(()) } else { service.refuse_client_option("use --of-client") }
     }
@@ -132,7 +132,7 @@ impl FilterArgs {
     }
 }
 
-/// Fails if the service has ignored a condition that its version lacks, and so has listed other messages too.
+/// Fails if an older service ignored a condition that it does not support, and so listed too many messages.
 pub(super) fn check_applied(request: &ListMessagesRequest, page: &ListMessagesResponse) -> Result<(), CommandError> {
     if (!request.search.is_empty() || request.delivery != 0) && !page.search_applied {
         return Err(CommandError::other("the service has a version without --search and --delivery"));
@@ -150,7 +150,7 @@ pub(super) fn not_blank(text: &str) -> Result<String, &'static str> {
     if text.trim().is_empty() { Err("it is empty") } else { Ok(text.to_owned()) }
 }
 
-/// The value of an enum of the API whose name is `prefix` and this word, in any letter case. The error lists the words.
+/// Parses `given` as a protobuf enum value, without `prefix` and in any letter case. The error lists the valid words.
 pub(super) fn read_word<T: TryFrom<i32>>(
     option: &str,
     given: &str,
@@ -164,10 +164,11 @@ pub(super) fn read_word<T: TryFrom<i32>>(
     })
 }
 
-/// Reads how long ago a time was, or RFC 3339. The offset, the seconds and the time of day may be left out.
+/// Parses a relative time (`1h` means an hour ago) or an RFC 3339 time. The offset, the seconds and the time of day are
+/// optional.
 fn read_time(option: &str, text: &str) -> Result<Timestamp, CommandError> {
     let completed = |rest: &&str| input_files::timestamp(option, &format!("{text}{rest}")).ok();
-    // A number alone has no unit, though "0" is read as a duration.
+    // Require a unit, because `humantime` accepts a bare "0" as a duration.
     let ago = humantime::parse_duration(text).ok().filter(|_| text.ends_with(char::is_alphabetic));
     let past = ago.and_then(|ago| SystemTime::now().checked_sub(ago)).map(Timestamp::from);
     past.or_else(|| ["", "Z", ":00Z", "T00:00:00Z"].iter().find_map(completed)).ok_or_else(|| {
@@ -179,7 +180,7 @@ pub(super) fn selection_of(message_ids: Vec<String>) -> MessageSelection {
     MessageSelection { selection: Some(Selection::Ids(MessageIds { message_ids })) }
 }
 
-/// The most messages per call, so that each call is answered soon.
+/// The maximum number of messages per call, which keeps each call short.
 const STEP: usize = 1_000;
 
 /// Messages that are still to be processed.
@@ -193,8 +194,8 @@ pub(super) enum SelectedMessages {
 }
 
 impl SelectedMessages {
-    /// Reads the options. Of the matching messages, only those with one of the statuses `concerned` are selected. It is
-    /// an error to give neither IDs nor a filter nor `--all`, so that no command changes every message by mistake.
+    /// Builds the selection from the options. A filter matches only messages whose status is in `concerned`. Fails
+    /// without IDs, a filter or `--all`, so that no command changes every message by mistake.
     pub(super) fn read(
         ids: &[String],
         filter: &FilterArgs,
@@ -218,8 +219,8 @@ impl SelectedMessages {
         }
     }
 
-    /// Shows how many of the matching messages of each client would be changed, and asks whether to `verb` them.
-    /// `count` makes a dry run. Returns the messages that were counted, so that no later one is changed.
+    /// Shows how many messages of each client would change, and asks whether to `verb` them. `count` makes the dry-run
+    /// call. Returns the IDs that were counted, so that messages that arrive later are not changed.
     pub(super) async fn confirm(
         mut self,
         verb: &str,

@@ -50,7 +50,7 @@ fn parse(text: &str, folder: &Path) -> Result<v1::SendEmailRequest, String> {
     })
 }
 
-/// The cause of a syntax error.
+/// Describes a JSON syntax error. Names a typographic character, such as a curly quote, if that is the cause.
 fn explain(text: &str, error: &serde_json::Error) -> String {
     let lines_before = text.split_inclusive('\n').take(error.line().saturating_sub(1));
     let position = lines_before.map(str::len).sum::<usize>() + error.column();

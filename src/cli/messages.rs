@@ -20,7 +20,7 @@ use crate::{
     proto::v1::{DeliveryEventKind, ListMessagesRequest, MessageSummary},
 };
 
-/// The most messages per page.
+/// The maximum page size.
 const PAGE: usize = 1_000;
 
 /// The columns of the list.
@@ -29,16 +29,16 @@ const HEADS: [&str; 12] = [
     "DETAIL",
 ];
 
-/// The beginning of the names of `DeliveryEventKind`.
+/// The prefix of the `DeliveryEventKind` value names.
 const DELIVERY: &str = "DELIVERY_EVENT_KIND_";
 
-/// What a search compares.
+/// The fields that a search covers, as told to the user when nothing is found.
 const SEARCHED_FIELDS: &str = "subjects, recipients' addresses and names, tags, document types, keys and IDs";
 
-/// The most characters of a subject in the table.
+/// The maximum width of a subject in the table, in characters.
 const SUBJECT_WIDTH: usize = 60;
 
-/// The most characters of a provider's text in the table.
+/// The maximum width of a provider's reply in the table, in characters.
 const REPLY_WIDTH: usize = 120;
 
 /// List or search the messages of every client, newest first.
@@ -90,7 +90,7 @@ impl List {
             left = left.saturating_sub(page.messages.len());
             request.page_token = page.next_page_token;
             let is_last = request.page_token.is_empty();
-            // The heads wait for the first rows, which decide the widths.
+            // The header row is printed with the first rows, because they determine the column widths.
             let is_closed =
                 (is_last || !page.messages.is_empty()) && self.print(&mut table, &page.messages)?.is_break();
             let has_found_nothing = left == self.limit;
@@ -117,7 +117,7 @@ impl List {
         Ok(ExitStatus::Done)
     }
 
-    /// Says what a search without a result has looked for, and where.
+    /// After a search with no results, tells the user which fields were searched and how far back.
     fn note_empty_search(&self, since: Option<prost_types::Timestamp>) -> Result<(), CommandError> {
         let Some(text) = &self.search else { return Ok(()) };
         output::print_note(&format!("found nothing for \"{text}\" in {SEARCHED_FIELDS}"))?;
@@ -130,7 +130,7 @@ impl List {
     fn first_request(&self) -> Result<ListMessagesRequest, CommandError> {
         self.filter.check_client(&self.service)?;
         let mut filter = self.filter.read()?;
-        // An older service knows the kinds of events only in the request's own field.
+        // An older service reads the event kind only from the request's `delivery` field, not from the filter.
         let name = strip(filter.delivery().as_str_name(), "DELIVERY_FILTER_");
         let kind = DeliveryEventKind::from_str_name(&format!("{DELIVERY}{name}"));
         if kind.is_some() {
@@ -207,7 +207,7 @@ fn summary_row(message: &MessageSummary) -> [String; 12] {
     ]
 }
 
-/// Says that the message has a copy, and why it has bounced or is delayed.
+/// The DETAIL column: whether the message was resent, and why it bounced or is delayed.
 fn detail(message: &MessageSummary) -> String {
     let is_trouble = matches!(message.delivery(), DeliveryEventKind::Bounced | DeliveryEventKind::Delayed);
     let report = message.delivery_event.as_ref().filter(|_| is_trouble).map(|event| {

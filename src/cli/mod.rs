@@ -47,7 +47,7 @@ pub use output::{CommandError, ExitStatus};
 #[tokio::main]
 pub async fn run(arguments: Vec<OsString>) -> ExitCode {
     let arguments = command_first(arguments);
-    // A reload may be requested right after the start, and parsing the command line takes a while.
+    // SIGHUP may arrive right after startup. Handle it before the command line is parsed, which takes a while.
     if arguments.get(1).is_some_and(|command| command == "serve") {
         serve::survive_hangups();
     }
@@ -206,8 +206,8 @@ impl Cli {
     }
 }
 
-/// Moves the command in front of the options before it. So each command parses the options that it has, and rejects the
-/// others.
+/// Moves the subcommand in front of any options that precede it. Each subcommand then parses its own options and
+/// rejects the others.
 fn command_first(mut arguments: Vec<OsString>) -> Vec<OsString> {
     let options = ConfigFile::augment_args(connection::ConnectionOptions::augment_args(clap::Command::new("options")));
     let is_known = |name: &str| {
@@ -257,7 +257,8 @@ const PREFIX: &str = "postrider_";
 
 /// Creates a key of 256 random bits. Only the key goes to standard output, so that it can be redirected into a file.
 fn run_key() -> Result<ExitStatus, CommandError> {
-    // 43 letters and digits hold the bits. Several applications cut a password after 64 characters.
+    // 43 alphanumeric characters hold 256 bits. The key must stay short, since several applications truncate a password
+    // at 64 characters.
     let key = format!("{PREFIX}{}", Alphanumeric.sample_string(&mut rand::rng(), 43));
     output::print_result(&format!("{key}\n"))?;
     let hash = KeyHash::of(key.as_bytes());

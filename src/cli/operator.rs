@@ -125,7 +125,7 @@ fn lanes_table(lanes: &[Lane]) -> String {
     table(heads, lanes.iter().map(row))
 }
 
-/// At least a second.
+/// Formats a duration in whole seconds. Anything shorter than a second is shown as `1s`.
 fn whole_seconds(duration: Duration) -> String {
     humantime::format_duration(Duration::from_secs(duration.as_secs().max(1))).to_string()
 }

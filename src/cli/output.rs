@@ -73,7 +73,7 @@ pub(super) fn print_result(text: &str) -> Result<(), CommandError> {
     write(&mut io::stdout().lock(), printable(text).as_bytes())
 }
 
-/// Writes a part of a result that may have no end. Says to stop once the pipe is closed.
+/// Writes one part of a streamed result. Returns `Break` if the pipe is closed.
 pub(super) fn print_part(text: &str) -> Result<ControlFlow<()>, CommandError> {
     write_part(&mut io::stdout().lock(), printable(text).as_bytes())
 }
@@ -83,7 +83,7 @@ pub(super) fn print_for_people(text: &str) -> Result<(), CommandError> {
     print_part_for_people(text).map(drop)
 }
 
-/// The same for a part of a result. Says to stop once the pipe is closed.
+/// Like `print_for_people`, for one part of a streamed result. Returns `Break` if the pipe is closed.
 pub(super) fn print_part_for_people(text: &str) -> Result<ControlFlow<()>, CommandError> {
     let is_set = |name: &str| env::var_os(name).is_some_and(|value| !value.is_empty());
     let is_plain = is_set("NO_COLOR") || env::var_os("TERM").is_none_or(|term| term == "dumb");
@@ -111,7 +111,7 @@ pub(super) fn step(text: &str) -> Result<(), CommandError> {
     write(&mut io::stderr().lock(), format!("{}\n", printable(text)).as_bytes())
 }
 
-/// Writes a question to standard error, and stays in its last line.
+/// Writes a question to standard error, without a trailing newline.
 pub(super) fn prompt(text: &str) -> Result<(), CommandError> {
     write(&mut io::stderr().lock(), printable(text).as_bytes())
 }
@@ -203,7 +203,7 @@ pub enum ExitStatus {
     Failed = 11,
     /// The message was not sent and will not be.
     NotSent = 12,
-    /// The message to cancel was already sent.
+    /// The message to cancel or retry was already sent.
     TooLate = 13,
     /// The mail server should pipe the email again later (EX_TEMPFAIL).
     TryAgain = 75,
@@ -215,7 +215,7 @@ pub enum CommandError {
     /// Wrong arguments or settings.
     #[error("{0}")]
     Usage(String),
-    /// The service or the database is unreachable or overloaded; another try may succeed.
+    /// The service or the database is unreachable or overloaded. A retry may succeed.
     #[error("{0}")]
     Unavailable(String),
     /// No such message, or its content was erased.
@@ -264,7 +264,8 @@ impl CommandError {
         if let Some((_, advice)) = ADVICE.iter().find(|(known, _)| *known == reason(status)) {
             text.push_str(&format!("\n  {advice}"));
         }
-        // Only a status made by tonic has a source: the connection was lost, or leads to something other than gRPC.
+        // A status has a source only if tonic created it locally: the call timed out, the connection was lost, or the
+        // peer does not speak gRPC.
         if status.source().is_some() {
             match status.code() {
                 _ if status.message() == TimeoutExpired(()).to_string() => {
@@ -290,7 +291,7 @@ impl CommandError {
         }
     }
 
-    /// Adds what the failure is about.
+    /// Prefixes the error message with `what`, such as a message ID.
     pub(super) fn about(mut self, what: &str) -> Self {
         let (Self::Usage(text)
         | Self::Unavailable(text)
@@ -317,7 +318,8 @@ fn reason(status: &tonic::Status) -> String {
     status.get_details_error_info().map(|info| info.reason).unwrap_or_default()
 }
 
-/// The message of a status. If it names several fields, they get a line each; the message itself may name only some.
+/// Formats the message of a status. Several field violations get one line each, taken from the error details because
+/// the message may list only some.
 fn describe(status: &tonic::Status) -> String {
     let message = status.message();
     let violations = status.get_details_bad_request().map(|details| details.field_violations).unwrap_or_default();
@@ -345,7 +347,7 @@ impl<const N: usize> Table<N> {
         Self { heads: Some(heads.map(str::to_owned)), widths: [0; N] }
     }
 
-    /// Formats the next rows, the first ones after the heads.
+    /// Formats the next rows. The first call also emits the header row.
     pub(super) fn part(&mut self, rows: impl IntoIterator<Item = [String; N]>) -> String {
         // Escape first, since escapes are wider than the characters.
         let rows = rows.into_iter().map(|row| row.map(|cell| printable(&cell).into_owned()));

@@ -19,7 +19,7 @@ pub(super) fn clients_json(overview: &ClientOverview) -> Value {
     })
 }
 
-/// Without delivery events, bounces are unknown and not zero.
+/// Formats the table of clients. Without delivery events, bounces are unknown, so they show as a dash rather than 0.
 pub(super) fn clients_text(overview: &ClientOverview, events_are_set_up: bool) -> String {
     let since = time_to_second(overview.since);
     if overview.clients.is_empty() {
@@ -64,7 +64,7 @@ fn interval(overview: &ClientOverview) -> Duration {
     overview.interval.and_then(|interval| interval.try_into().ok()).unwrap_or_default()
 }
 
-/// The most accepted emails of one interval, and when that began.
+/// The number of accepted emails in the client's busiest interval, and the start of that interval.
 fn peak(overview: &ClientOverview, client: &ClientEmails) -> Option<String> {
     let (index, counts) = client.intervals.iter().enumerate().max_by_key(|(_, counts)| counts.accepted)?;
     let seconds = overview.since?.seconds + (interval(overview).as_secs() * index as u64).cast_signed();

@@ -9,7 +9,7 @@ use clap::Args;
 
 use super::{CommandError, ExitStatus, output};
 
-/// The folder in which the files import each other.
+/// The path under which the proto files import each other.
 const PACKAGE: &str = "postrider/v1";
 
 const FILES: [(&str, &str); 3] = [

@@ -127,7 +127,7 @@ impl Providers {
     }
 }
 
-/// Fails if anything has failed its test.
+/// Returns an error that lists the names in `failed`, or success if there are none.
 pub(super) fn end_of_tests<'a>(failed: impl Iterator<Item = &'a str>) -> Result<ExitStatus, CommandError> {
     match failed.collect::<Vec<_>>().join(", ") {
         names if names.is_empty() => Ok(ExitStatus::Done),
@@ -152,7 +152,7 @@ fn circuit(provider: &Provider) -> String {
     strip(provider.circuit().as_str_name(), "CIRCUIT_STATE_").to_ascii_lowercase().replace('_', "-")
 }
 
-/// A server of an earlier version does not say.
+/// The provider's condition as a word. An older server does not report it, which shows as "unknown".
 fn condition(provider: &Provider) -> &'static str {
     match provider.condition() {
         ProviderCondition::Working => "working",
@@ -205,7 +205,7 @@ pub(super) fn demotion_json(demotion: &ProviderDemotion) -> Value {
     })
 }
 
-/// `None` if there are no demotions.
+/// Formats the demotions as a table. Returns `None` if there are none.
 pub(super) fn demotions_table<'a>(demotions: impl Iterator<Item = &'a ProviderDemotion>) -> Option<String> {
     let row = |demotion: &ProviderDemotion| {
         [

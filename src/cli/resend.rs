@@ -17,7 +17,7 @@ use super::{
 };
 use crate::proto::v1::{MessageFilter, ResendMessageRequest, ResendMessageResponse, ResendMessagesRequest};
 
-/// How often a call is made while the service is unavailable.
+/// The maximum number of attempts while the service is unavailable.
 const TRIES: u32 = 3;
 
 const PAUSE: Duration = Duration::from_secs(1);
@@ -120,7 +120,8 @@ impl Resend {
         }
     }
 
-    /// Every try has the same key, so it sends one copy at most.
+    /// Calls `ResendMessage`, and retries if the service is unavailable. Every attempt has the same idempotency key, so
+    /// at most one copy is sent.
     async fn call(
         &self,
         client: &mut OperatorClient,
@@ -146,7 +147,8 @@ impl Resend {
         }
     }
 
-    /// Somebody who sends an email again for one recipient may not think of the others.
+    /// Asks for confirmation if only some recipients were not reached. The user may not realize that the others get the
+    /// copy too.
     fn ask_if_partly_reached(&self, planned: &ResendMessageResponse) -> Result<(), CommandError> {
         let (missed, all) = (planned.not_reached.len(), planned.recipients.len());
         if missed == 0 || missed == all || planned.deduplicated || self.is_stopped(planned) {
@@ -156,7 +158,7 @@ impl Resend {
         confirmation::ask(&details, &format!("Send it again to all {all} recipients?"))
     }
 
-    /// Whether a dry run has found a suppression that stays.
+    /// Whether the dry run found a suppression that would block the copy.
     fn is_stopped(&self, planned: &ResendMessageResponse) -> bool {
         !planned.suppressions.is_empty() && !self.remove_suppression
     }

@@ -16,7 +16,7 @@ use crate::{
     proto::v1::{ResendMessagesRequest, ResendMessagesResponse},
 };
 
-/// Sends the messages of a request again.
+/// Resends all messages that match the filter of `request`.
 pub(super) struct ResendMatching<'a> {
     pub request: ResendMessagesRequest,
     pub asks_first: bool,
@@ -28,7 +28,7 @@ impl ResendMatching<'_> {
     pub(super) async fn run(mut self) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect_as_operator().await?;
         if self.asks_first {
-            // Messages that arrive while the question is open were not counted.
+            // Exclude messages that arrive while the prompt waits, since they were not counted.
             self.request.filter.get_or_insert_default().accepted_before.get_or_insert(SystemTime::now().into());
             let dry_run = ResendMessagesRequest { dry_run: true, ..self.request.clone() };
             let planned = self.call_all(&mut client, dry_run).await?;
@@ -44,7 +44,7 @@ impl ResendMatching<'_> {
         self.print(&done)
     }
 
-    /// Returns the sums of all pages. `max_count` applies to all of them together.
+    /// Calls `ResendMessages` page by page, and returns the totals. `max_count` limits all pages together.
     async fn call_all(
         &self,
         client: &mut OperatorClient,

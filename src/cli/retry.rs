@@ -86,7 +86,8 @@ impl Retry {
         skipped.iter().try_for_each(|each| output::print_note(&format!("{}: {}", each.message_id, each.reason)))
     }
 
-    /// A filter may match nothing. But of messages that are named, each has to exist, and one has to be retried.
+    /// Chooses the exit code. A filter that matches nothing is a success. With explicit IDs, every message must exist
+    /// and at least one must be retried.
     fn exit(&self, count: u64, skipped: &[SkippedMessage]) -> Result<ExitStatus, CommandError> {
         let unknown = skipped.iter().filter(|each| each.status() == Status::Unspecified).count();
         if unknown > 0 {

@@ -216,7 +216,8 @@ impl Send {
         if let Some(from) = &self.from {
             email.from = Some(mailbox(from));
         }
-        // Someone who tries a file on their own address must not reach the customers that it names.
+        // `--to` replaces all recipients, so that a user who tests a file with their own address does not email the
+        // customers in it.
         if !self.to.is_empty() {
             (email.to, email.cc, email.bcc) = (Vec::new(), Vec::new(), Vec::new());
         }
@@ -263,7 +264,8 @@ impl Send {
     }
 }
 
-/// Whether the service gives this answer only before it stores a message: for its limits, or if an upload fails.
+/// Whether this error guarantees that no message was stored: a limit was exceeded, or the upload to the content store
+/// failed.
 pub(super) fn stores_nothing(status: &tonic::Status) -> bool {
     let reason = status.get_details_error_info().map(|info| info.reason);
     status.code() == Code::ResourceExhausted || reason.as_deref() == Some("CONTENT_STORE_UNAVAILABLE")

@@ -37,7 +37,8 @@ pub(super) struct Serve {
 
 impl Serve {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
-        // Before the settings are read, so that no change is missed. A SIGHUP during the start is handled after it.
+        // Listen before the settings are read, so that no change is missed. A SIGHUP during startup is handled
+        // afterwards.
         let hangups = listen(SignalKind::hangup())?;
         let source = read_source(&self.file, self.roles.as_ref())?;
         let (settings, files) = source.load().map_err(CommandError::usage)?;
@@ -74,15 +75,15 @@ impl Serve {
     }
 }
 
-/// The part of the time limit for stopping that is left for the system to end the process.
+/// The part of the shutdown timeout that is reserved for the operating system to end the process.
 const EXIT_TIME: Duration = Duration::from_millis(250);
 
-/// Ends the process with this code if it still runs at the limit. Each step of the stop has a limit of its own, but
-/// together they can take longer. This is a thread, since the runtime's own end waits for blocking tasks.
+/// Exits with `code` if the process is still running at `limit`. Each shutdown step has its own timeout, but their sum
+/// can exceed the limit. This uses a thread because the runtime's shutdown waits for blocking tasks.
 fn exit_within(limit: Duration, code: i32) {
     thread::spawn(move || {
         thread::sleep(limit.saturating_sub(EXIT_TIME));
-        // Logging blocks if nobody reads the log.
+        // Log from another thread, because logging blocks if nobody reads the log.
         thread::spawn(|| tracing::warn!("the time limit for stopping has passed; the process exits now"));
         thread::sleep(EXIT_TIME / 2);
         process::exit(code);
@@ -92,7 +93,7 @@ fn exit_within(limit: Duration, code: i32) {
 /// Creates or updates the tables. It needs only the settings for the database and for logs.
 pub(super) async fn migrate(file: &ConfigFile) -> Result<ExitStatus, CommandError> {
     let settings = config::load_for_database(file.config.as_deref(), env::vars_os()).map_err(CommandError::usage)?;
-    // The log says so if the database is not available yet.
+    // Set up logging, so that the user sees when the command is waiting for the database.
     let telemetry = telemetry::init(&settings.telemetry, &Web::default()).map_err(CommandError::usage)?;
     let warnings = settings.warnings().into_iter().filter(|warning| warning.starts_with("database."));
     warnings.for_each(|warning| tracing::warn!("{warning}"));
@@ -148,7 +149,7 @@ impl StopSignals {
 
 /// Keeps SIGHUP from ending the process. tokio's handler stays installed when its listener is dropped.
 pub(super) fn survive_hangups() {
-    // A failure is reported when the command listens.
+    // Ignore a failure here: `Serve::run` registers the signal again and reports it.
     drop(listen(SignalKind::hangup()));
 }
 

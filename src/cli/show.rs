@@ -99,7 +99,7 @@ fn save(attachment: &Attachment, folder: &Path) -> io::Result<PathBuf> {
     let (stem, extension) = split_extension(&name);
     let (mut path, mut number) = (folder.join(&name), 1_u64);
     loop {
-        // It also refuses a symbolic link, which could lead out of the folder.
+        // `create_new` also refuses a symbolic link, which could point outside the folder.
         match File::create_new(&path) {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
             created => return created?.write_all(&attachment.content).map(|()| path),
@@ -120,7 +120,7 @@ fn message_json(message: &GetMessageResponse) -> Value {
     })
 }
 
-/// `None` from a server that does not return it.
+/// The message's priority, or `None` if the server does not report it.
 fn priority(message: &GetMessageResponse) -> Option<&'static str> {
     Some(strip(message.priority().as_str_name(), "PRIORITY_")).filter(|word| *word != "-")
 }

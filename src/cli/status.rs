@@ -38,7 +38,7 @@ impl ShowStatus {
     }
 }
 
-/// An email that is sent within this time needs no report of its progress.
+/// `wait` prints no progress during this time, so an email that is sent quickly produces none.
 const USUAL_WAIT: Duration = Duration::from_millis(300);
 
 /// Polls until the message is finished or has failed, or the time is up, and returns the last status. It continues
@@ -196,12 +196,12 @@ fn event_cells(event: &v1::Event) -> [String; 7] {
     [time_cell(event.started_at), kind, event.provider.clone(), outcome, event.code.clone(), took, event.detail.clone()]
 }
 
-/// An event that is printed when it happens.
+/// Formats an event as a single line, for live output outside a table.
 fn event_line(event: &v1::Event) -> String {
     format!("    {}", event_cells(event).join("  ")).trim_end().to_owned()
 }
 
-/// What is known last about the recipient above it.
+/// Formats the latest delivery event of a recipient, for the line below the recipient's row.
 fn delivery_line(event: &v1::DeliveryEvent) -> String {
     let v1::DeliveryEvent { occurred_at, code, detail, .. } = event;
     format!("      {}  {}  {code}  {detail}", delivery_words(event), time(*occurred_at)).trim_end().to_owned()
@@ -226,14 +226,14 @@ pub(super) fn bounce_reason(event: &v1::DeliveryEvent) -> Option<&'static str> {
     is_bounce.then(|| strip(event.bounce_reason().as_str_name(), "BOUNCE_REASON_"))
 }
 
-/// A provider that was skipped before the event above it.
+/// Formats a skipped provider. The line goes below the event before which the provider was skipped.
 fn skipped_line(skipped: &v1::SkippedProvider) -> String {
     let until = enclosed(" until ", &time(skipped.until), "");
     let cause = enclosed(" (", &skipped.cause, ")");
     format!("      not {}: {}{until}{cause}", skipped.provider, skipped.reason)
 }
 
-/// The text between two others; nothing if it is empty.
+/// Wraps `text` in `before` and `after`. Returns an empty string if `text` is empty.
 fn enclosed(before: &str, text: &str, after: &str) -> String {
     if text.is_empty() { String::new() } else { format!("{before}{text}{after}") }
 }
@@ -250,7 +250,7 @@ pub(super) fn time(timestamp: Option<prost_types::Timestamp>) -> String {
     time.and_then(|time| time.truncate_to_millisecond().format(&Rfc3339).ok()).unwrap_or_default()
 }
 
-/// The same with always three decimals, so that the times of a column have one width.
+/// Like `time`, but always with three decimals, so that the times in a column have the same width.
 pub(super) fn time_cell(timestamp: Option<prost_types::Timestamp>) -> String {
     match time(timestamp).strip_suffix('Z').map(|at| at.split_once('.').unwrap_or((at, ""))) {
         Some((seconds, fraction)) => format!("{seconds}.{fraction:0<3}Z"),
@@ -263,7 +263,6 @@ pub(super) fn or_null(text: String) -> Value {
     if text.is_empty() { Value::Null } else { Value::String(text) }
 }
 
-/// The status as JSON.
 pub(super) fn to_json(response: &GetStatusResponse) -> Value {
     json!({
         "message_id": response.message_id,
@@ -333,7 +332,7 @@ fn skipped_json(skipped: &v1::SkippedProvider) -> Value {
     json!({ "provider": skipped.provider, "reason": skipped.reason, "until": until, "cause": cause })
 }
 
-/// The pause before the stream is opened again, and between the polls of an operator.
+/// The delay before the stream is reopened, and between polls when watching as an operator.
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// Show the status of a message, and each change, until it is finished.
@@ -403,7 +402,7 @@ impl Watch {
         Ok(exit(last.status()))
     }
 
-    /// The same as an operator, who has no stream.
+    /// Like `follow`, but polls as an operator, because `OperatorService` has no status stream.
     async fn poll(&self, refusal: &tonic::Status, shown: &mut PrintedState) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect_as_operator().await?;
         loop {
@@ -434,9 +433,9 @@ impl Watch {
     }
 }
 
-/// The events since then, and the current status.
+/// Formats the events that are not in `before`, followed by the current status.
 fn change_line(before: Option<&GetStatusResponse>, message: &GetStatusResponse) -> String {
-    // A delivery event may be stored before the attempt that it follows.
+    // Compare events by value, not by position: a delivery event may be stored before the attempt that it follows.
     let is_new = |event: &&v1::Event| before.is_none_or(|before| !before.events.contains(event));
     let mut lines: Vec<String> = message.events.iter().filter(is_new).map(event_line).collect();
     let waits = enclosed("  waiting for ", &message.waiting_for, "");

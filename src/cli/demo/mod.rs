@@ -27,7 +27,8 @@ use crate::{
     telemetry,
 };
 
-/// The domains of most recipients. Silence at only one would demote the provider only for that one.
+/// The domains of most recipients. There are several, because missing delivery events at a single domain would demote
+/// the provider only for that domain.
 const USUAL_DOMAINS: &[&str] = &["example.org", "example.net", "example.com"];
 
 /// The domain that blocks the first provider.
@@ -95,7 +96,7 @@ pub(super) struct Demo {
     rate: u32,
 }
 
-/// The longest time from the last `SendEmail` to the last arrival: far more than the pauses between rounds.
+/// The timeout of each wait in the demo. It is far longer than the backoff between rounds.
 const LONGEST: Duration = Duration::from_secs(60);
 
 impl Demo {
@@ -151,7 +152,7 @@ impl Demo {
         Ok(())
     }
 
-    /// The change at the first provider before the email `index`.
+    /// The fault that the first provider switches to just before email `index`, if any, with its text for the report.
     fn fault_at(&self, index: u32) -> Option<(Fault, &'static str)> {
         let part = |tenths: u32| self.emails * tenths / 10;
         match index {
@@ -175,8 +176,8 @@ struct Script<'a> {
 }
 
 impl Script<'_> {
-    /// Silence counts only against a provider that has reported a delivery. On a busy machine, the first provider may
-    /// have failed before it got its first email.
+    /// Sends until the first provider has reported a delivery, since only such a provider can be demoted for silence.
+    /// On a busy machine, it may have failed before it got its first email.
     async fn send_until_primary_has_delivered(&mut self) -> Result<(), CommandError> {
         let request = v1::ListMessagesRequest {
             filter: Some(v1::MessageFilter { provider: PRIMARY.to_owned(), ..v1::MessageFilter::default() }),
@@ -222,7 +223,7 @@ impl Script<'_> {
         Ok(())
     }
 
-    /// Sends until the first provider has such a demotion, and then a few more emails.
+    /// Sends until the first provider has a demotion that matches `is_expected`, then sends a few more emails.
     async fn send_until_demoted(
         &mut self,
         domains: &'static [&'static str],
@@ -263,7 +264,7 @@ impl Script<'_> {
         Ok(())
     }
 
-    /// Returns whether as many emails arrived in time as were sent.
+    /// Waits until as many emails have arrived as were sent. Returns `false` on a timeout.
     async fn wait_for_arrivals(&mut self) -> bool {
         let expected = self.report.accepted.len() as u64;
         let have_arrived = self.system.inbox.wait_until(|inbox| inbox.count() >= expected, LONGEST).await.is_ok();
@@ -293,7 +294,7 @@ impl Script<'_> {
     }
 }
 
-/// Sends an email to a recipient of its own at one of these domains, and returns that recipient.
+/// Sends an email to a unique recipient at one of `domains`, and returns that recipient.
 async fn send(
     mut client: EmailServiceClient<Channel>,
     index: u32,
@@ -305,7 +306,8 @@ async fn send(
     Ok((recipient, Accepted { message_id, at: start.elapsed() }))
 }
 
-/// Polls the status of each message until it is sent or the time is up: a message is settled shortly after it arrives.
+/// Counts the messages that are not sent by the deadline. It polls, because a message is settled shortly after it
+/// arrives.
 async fn count_unsent(mut client: EmailServiceClient<Channel>, report: &DemoReport) -> Result<usize, CommandError> {
     let (deadline, mut unsent) = (Instant::now() + LONGEST, 0);
     for Accepted { message_id, .. } in report.accepted.values() {
@@ -321,7 +323,7 @@ async fn count_unsent(mut client: EmailServiceClient<Channel>, report: &DemoRepo
     Ok(unsent)
 }
 
-/// What the check of the third provider has found; `None` if it has found nothing in time.
+/// Waits for the check of the third provider to report a problem. Returns `None` on a timeout.
 async fn wait_for_warning(
     mut client: OperatorServiceClient<Channel>,
 ) -> Result<Option<v1::ProviderProblem>, CommandError> {

@@ -15,10 +15,9 @@ use crate::{
 /// The time since the start, and what happened then.
 pub(super) type Note = (Duration, String);
 
-/// What the demo observed.
 #[derive(Default)]
 pub(super) struct DemoReport {
-    /// The emails by their recipients, since a copy arrives with another ID.
+    /// The accepted emails, keyed by recipient because a resent copy arrives with a different message ID.
     pub(super) accepted: HashMap<String, Accepted>,
     pub(super) unsent: usize,
     pub(super) notes: Vec<Note>,
@@ -70,7 +69,7 @@ impl DemoReport {
         has_delivered_all && !self.has_given_up && self.warning.is_some() && is_used(BACKUP) && is_used(PRIMARY)
     }
 
-    /// Emails that did not arrive exactly once, and arrivals that belong to no email.
+    /// Counts the emails that did not arrive exactly once, plus the unexpected recipients.
     fn misdelivered(&self) -> usize {
         let mut times: HashMap<&str, u32> = HashMap::new();
         for arrival in &self.arrivals {

@@ -123,7 +123,7 @@ pub(super) fn reason_number(word: Option<ReasonWord>) -> i32 {
     word.map_or(v1::SuppressionReason::Unspecified, |word| word.reason().1).into()
 }
 
-/// Refuses an empty name too, which the service would read as all clients.
+/// Validates a client name. It also rejects an empty name, which the service would read as all clients.
 pub(super) fn client_name(name: &str) -> Result<String, &'static str> {
     is_client_name(name).then(|| name.to_owned()).ok_or("expected the name of a client")
 }

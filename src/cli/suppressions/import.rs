@@ -70,7 +70,8 @@ impl Extend<SuppressionEntry> for Entries {
 }
 
 impl ImportFile {
-    /// Checks the whole file here and sends its entries in parts, since it may be larger than a call.
+    /// Validates the whole file locally, then sends its entries in batches, since the file may be too large for one
+    /// call.
     pub(super) async fn run(&self, service: &ConnectionOptions, format: &Format) -> Result<(), CommandError> {
         let (Import { format: read_as, entries, found, skipped, invalid, .. }, import_id) = self.read()?;
         let mut added = 0;
@@ -99,7 +100,7 @@ impl ImportFile {
         Ok(())
     }
 
-    /// Reads the file, and prints as what, and what is wrong with its rows. Also returns the ID of the import.
+    /// Parses the file, and prints the detected format and any problems with its rows. Also returns the import ID.
     fn read(&self) -> Result<(Import<Entries>, String), CommandError> {
         let options = ImportOptions {
             client: self.for_client.as_deref().map(ClientId::new),

@@ -25,7 +25,7 @@ use crate::{
     suppression_csv::{NamedEntry, import_id, named_entries},
 };
 
-/// The most addresses of one call.
+/// The maximum number of addresses per call.
 const STEP: usize = 1_000;
 
 /// The options that select many entries.
@@ -61,7 +61,7 @@ pub(super) struct Remove {
     confirmation: Confirmation,
 }
 
-/// The entries that calls have returned.
+/// The entries that were removed, or that a dry run would remove, summed over all calls.
 #[derive(Default)]
 struct Matched {
     removed: u64,
@@ -127,7 +127,7 @@ impl Remove {
                 let question = format!("Remove {}?", counted(matched.removed, "entry", "entries"));
                 confirmation::ask(&counts_table(&matched.counts), &question)?;
             }
-            // Entries that are added meanwhile stay.
+            // Remove only the confirmed entries, not those that were added since the dry run.
             requests = requests_for(&base, matched.entries);
         }
         let Matched { removed, counts, .. } = call_all(requests, service, &mut client).await?;
@@ -144,7 +144,8 @@ impl Remove {
     }
 }
 
-/// The entries that a file names. Refuses an imported file: its addresses may have been on the list before.
+/// Reads the entries of a file. Rejects a file that was imported, since some of its addresses may have been on the list
+/// before the import.
 async fn read_entries(
     file: &Path,
     service: &ConnectionOptions,
@@ -173,7 +174,7 @@ async fn is_imported(
     Ok(client.remove_suppressions(service.request(request)).await?.into_inner().removed > 0)
 }
 
-/// Requests for those of the entries that also match `base`.
+/// Builds the requests that remove those `entries` that also match `base`, batched by client.
 fn requests_for(base: &RemoveSuppressionsRequest, entries: Vec<NamedEntry>) -> Vec<RemoveSuppressionsRequest> {
     let mut by_client = BTreeMap::<Option<String>, BTreeSet<String>>::new();
     for entry in entries {
