@@ -1,6 +1,6 @@
-//! Accepts requests whose ids were assigned before they arrived, as by the SQL function.
+//! Accepts requests whose ids were assigned before they arrived, such as those of the SQL function.
 //!
-//! Their callers cannot be answered, so each answer is stored under the id: a message, a failed message with the reason
+//! No caller waits for the result, so each result is stored under the id: a message, a failed message with the reason
 //! for the refusal, or an alias of an earlier message. A request whose id is known already changes nothing.
 
 use std::collections::HashSet;
@@ -15,7 +15,7 @@ use crate::{
 /// The most bytes of a tag or a document type that is kept of an invalid request.
 const LABEL_BYTES: usize = 256;
 
-/// For how long after an id was assigned its request is expected to arrive.
+/// How long a request may take to arrive after its id was assigned.
 const EXPECTED_FOR: time::Duration = time::Duration::minutes(10);
 
 /// Why a request became a failed message.
@@ -33,7 +33,7 @@ impl RefusalCode {
     pub const RATE_LIMITED: Self = Self("RATE_LIMITED");
     const NOT_STORED: Self = Self("INTERNAL_ERROR");
 
-    /// All codes.
+    /// Every code that a refused request can be stored with.
     pub const ALL: [Self; 6] = [
         Self::INVALID,
         Self::KEY_REUSED,
@@ -43,12 +43,12 @@ impl RefusalCode {
         Self::NOT_STORED,
     ];
 
-    /// The code in the history, which is the reason that `SendEmail` would answer.
+    /// The code as the history shows it. It equals the reason that `SendEmail` would return.
     pub fn as_str(self) -> &'static str {
         self.0
     }
 
-    /// `None` if the error is not caused by the request, which is then to be repeated.
+    /// Returns `None` if the request did not cause the error. The request must then be retried.
     fn of(error: &Error) -> Option<Self> {
         match error {
             Error::Invalid(_) => Some(Self::INVALID),
@@ -66,15 +66,16 @@ impl RefusalCode {
 struct RequestRecord {
     id: MessageId,
     fields: SearchFields,
-    /// Its message, if it is valid.
+    /// `None` if the request is invalid.
     message: Option<NewMessage>,
 }
 
 impl Intake {
     /// Stores the answer to each request under its id, and calls `on_refusal` for each failed message that it stores.
-    /// `read` decodes a request. It may be repeated with the same requests, also by several processes at once.
+    /// `read` decodes a request. The call is idempotent: it can be retried with the same requests, also by several
+    /// processes concurrently.
     ///
-    /// No error is caused by the content of a request. After an error some answers may be stored.
+    /// The content of a request never causes an error. After an error, some of the answers may already be stored.
     pub async fn submit_assigned<T: AsRef<[u8]> + Send + 'static>(
         &self,
         client: &ClientId,
@@ -143,7 +144,7 @@ impl Intake {
         }
     }
 
-    /// If the database refuses the row, stores one without any value of the request.
+    /// Stores a refused request. If the database rejects the row, stores it without the values of the request.
     async fn store_refused(&self, refused: RefusedRequest<'_>) -> Result<bool, StoreError> {
         match self.outbox.store_refused(refused).await {
             Err(error) if error.is_refusal() => {
@@ -181,7 +182,8 @@ impl RequestParser {
     }
 }
 
-/// Verdicts refer to recipients by their position, so these must be exactly those of the content.
+/// The search fields of a valid request. Verdicts refer to recipients by position, so the recipients must be exactly
+/// those of the stored content.
 fn search_fields_of_valid(new: &NewMessage) -> SearchFields {
     let email = &new.message.email;
     SearchFields {
@@ -193,7 +195,7 @@ fn search_fields_of_valid(new: &NewMessage) -> SearchFields {
     }
 }
 
-/// The usable values of a request that may be invalid.
+/// The search fields of a request that may be invalid. Values that cannot be used are left out.
 fn search_fields(request: &EmailRequest, limits: ListLimits) -> SearchFields {
     let correlation_id = Some(&request.correlation_id).filter(|id| is_correlation_id(id)).cloned();
     let Some(email) = &request.email else { return SearchFields { correlation_id, ..SearchFields::default() } };
@@ -209,7 +211,7 @@ fn search_fields(request: &EmailRequest, limits: ListLimits) -> SearchFields {
     }
 }
 
-/// The reason for the history. Callers read it, so it does not quote the database.
+/// Describes the error for the message's history. Callers can read the history, so database errors are not quoted.
 fn describe(error: &Error) -> String {
     match error {
         Error::Invalid(violations) => {

@@ -1,4 +1,4 @@
-//! Counts the calls that send emails, and reports it if many of them fail by a fault of this process.
+//! Counts the calls that send emails, and reports a problem if many of them fail through a fault of this process.
 //!
 //! Callers retry these calls, so a few failures, or a short burst of them, are no problem.
 
@@ -15,13 +15,13 @@ use time::{Duration, OffsetDateTime};
 
 use crate::problem::{Problem, ProblemCode, ProblemSource, Severity};
 
-/// It is a problem if in this time …
+/// How far back calls are counted. A problem is reported if the failures in this window meet all three limits below.
 const WINDOW: Duration = Duration::minutes(2);
-/// … more than this percentage of the calls have failed, …
+/// More than this percentage of the calls must have failed.
 const FAILURE_PERCENT: u64 = 5;
-/// … they are at least this many, …
+/// At least this many calls must have failed.
 const MIN_FAILURES: u64 = 3;
-/// … and the first and the last of them are at least this far apart.
+/// The first and the last failure must be at least this far apart.
 const MIN_SPAN: Duration = Duration::seconds(30);
 
 const NEXT_STEP: &str = "Look for `an email was refused` in the log. Usually the database is slow, or callers send \
@@ -31,7 +31,8 @@ const NEXT_STEP: &str = "Look for `an email was refused` in the log. Usually the
 #[derive(Clone, Default)]
 pub struct CallResults(Arc<Counts>);
 
-/// A call that counts as failed unless it is answered: most callers cancel at their deadline.
+/// A guard for a call in progress. If it is dropped unanswered, the call counts as failed, because most callers cancel
+/// at their deadline.
 pub struct OpenCall {
     results: CallResults,
     is_answered: bool,
@@ -47,7 +48,7 @@ struct Counts {
 
 #[derive(Default)]
 struct Window {
-    /// At most one for each second, the oldest first.
+    /// At most one sample per second, oldest first.
     samples: VecDeque<Sample>,
     /// When the present problem began.
     since: Option<OffsetDateTime>,
@@ -70,7 +71,7 @@ impl CallResults {
         self.0.failed.fetch_add(1, Relaxed);
     }
 
-    /// Counts a call when the result is dropped.
+    /// Starts a call. It is counted when the returned guard is dropped.
     pub fn begin(&self) -> OpenCall {
         OpenCall { results: self.clone(), is_answered: false }
     }
@@ -84,7 +85,7 @@ impl CallResults {
 }
 
 impl OpenCall {
-    /// Counts it as [answered](CallResults::count_answered).
+    /// Counts the call as [answered](CallResults::count_answered).
     pub fn set_answered(mut self) {
         self.is_answered = true;
     }

@@ -1,8 +1,8 @@
 //! The commit queue: messages of many callers are committed in groups, and each caller is answered after the commit.
 //!
-//! No timer delays anything: a flush begins as soon as fewer than two are running, with all that waits by then. So the
-//! message of a single caller is committed at once, and the groups grow with the number of callers. A body that belongs
-//! in the content store is uploaded first.
+//! There is no batching timer: a flush starts as soon as fewer than two are running, and takes the messages that are
+//! waiting. So a single caller's message is committed immediately, and the groups grow with the number of callers. A
+//! body that belongs in the content store is uploaded first.
 
 use std::{
     collections::VecDeque,
@@ -24,8 +24,8 @@ use crate::{
     store::{Accepted, NewMessage, Notifier, Outbox, RowContent, StoreError, encode_content},
 };
 
-/// How many flushes run at most: while one is being committed, the next is being sent to the database. More
-/// flushes help on a slow disk, but take the connections of claims and make smaller groups, which cost Postgres more.
+/// The maximum number of concurrent flushes: while one commits, the next is sent to the database. More flushes help on
+/// a slow disk, but they take connections away from claims and make the groups smaller, which costs Postgres more CPU.
 ///
 /// Measured on 2 cores with `h2load -c 4 -m 16`, 4 KB of text and 20 connections; medians of five runs, and of three
 /// for the slow disk, which had 5 ms added to each `fdatasync`:
@@ -41,22 +41,23 @@ const FLUSHES: usize = 2;
 const FLUSH_ROWS: usize = 128;
 const FLUSH_BYTES: usize = 1024 * 1024;
 
-/// Larger content is committed alone, so that it delays nobody; this many of them at once.
+/// Content above this size is committed alone, so that it delays no other message. At most `LARGE_FLUSHES` such commits
+/// run concurrently.
 const LARGE_BYTES: usize = 256 * 1024;
 const LARGE_FLUSHES: usize = 2;
 
-/// How many messages may wait at most, besides the bound on their bytes.
+/// The maximum number of waiting messages. Their total size has a separate limit.
 const WAITING_MESSAGES: usize = 20_000;
 
-/// When a caller that was refused should try again.
+/// How long a caller should wait before it retries, if the queue is full.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
-/// The result for a message, and its id.
+/// The result of committing one message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Receipt {
-    /// The id under which it was stored, if it was. It differs from the original one if the clock was wrong.
+    /// The id under which the message was stored, if it was. It differs from the original id if the clock was wrong.
     pub id: MessageId,
-    /// The result.
+    /// Whether the message was stored, is a duplicate, or reuses the idempotency key of a different request.
     pub accepted: Accepted,
 }
 
@@ -88,9 +89,9 @@ struct Queue {
 /// Where the id of a message comes from.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum IdOrigin {
-    /// This process made it, and nobody else knows it yet.
+    /// This process generated the id, and nobody else knows it yet.
     Generated,
-    /// It came with the request. It must stay, and others may store the same message.
+    /// The id came with the request. It must not change, and other processes may store the same message.
     Assigned,
 }
 
@@ -99,14 +100,15 @@ pub(super) struct PendingCommit {
     pub(super) new: NewMessage,
     pub(super) content: RowContent,
     pub(super) reserved: ReservedBytes,
-    /// It stays with the message, so that one which is stored counts even if its caller has gone.
+    /// The reservation under the per-recipient limit. The queue holds it, so that a stored message is counted even if
+    /// its caller has disconnected.
     pub(super) recipients: Option<Reservation>,
     pub(super) answer: oneshot::Sender<Result<Receipt, StoreError>>,
 }
 
 impl CommitQueue {
-    /// A queue in front of that outbox. At most `waiting_bytes` of content wait to be stored. Messages that the
-    /// dispatcher of this process can take at once go through `express`; the others are reported to `notifier`.
+    /// Creates a queue in front of `outbox`. At most `waiting_bytes` of content wait to be stored. Messages that the
+    /// dispatcher of this process can take immediately go through `express`; the others are reported to `notifier`.
     pub fn new(outbox: Outbox, waiting_bytes: usize, express: Option<ExpressPath>, notifier: Notifier) -> Self {
         let shared = Shared {
             outbox,
@@ -123,9 +125,10 @@ impl CommitQueue {
 
     /// Stores a message. When it returns a receipt, the result is committed.
     ///
-    /// If the connection is lost during the commit, this tries again until the message is known to be stored, nobody
-    /// waits for the answer any more, or 20 seconds have passed: then it may be stored or not. If the future is dropped
-    /// before the flush of the message began, nothing is stored; later it may be.
+    /// If the connection is lost during the commit, this retries until the message is known to be stored, nobody waits
+    /// for the answer, or 20 seconds have passed. In the last two cases the message may or may not be stored. If the
+    /// future is dropped before the message's flush begins, nothing is stored; if it is dropped later, the message may
+    /// be stored.
     pub async fn accept(&self, new: NewMessage) -> Result<Receipt, Error> {
         self.commit(new, IdOrigin::Generated, None).await
     }
@@ -151,14 +154,15 @@ impl CommitQueue {
         }
     }
 
-    /// What the message repeats, if anything. For one that is refused, since a repeat gets the first answer.
+    /// Looks up an earlier request with the same idempotency key. Call it before refusing a message, because a retry
+    /// must get the answer of the first request.
     pub(super) async fn find_earlier(&self, new: &NewMessage) -> Result<Option<Receipt>, StoreError> {
         let Some(key) = &new.idempotency else { return Ok(None) };
         let earlier = self.shared.outbox.find_by_key(&new.message.client, &[key]).await?.into_iter().next().flatten();
         Ok(earlier.map(|accepted| Receipt { id: new.message.id, accepted }))
     }
 
-    /// Waits until nothing is being stored any more, not even for callers that have gone. Nothing may be accepted
+    /// Waits until all commits have finished, including those whose callers have disconnected. Do not accept messages
     /// meanwhile.
     pub async fn finished(&self) {
         self.shared.tasks.close();
@@ -235,7 +239,7 @@ impl Shared {
     }
 }
 
-/// A running flush. If it panics, another one takes over the messages that wait.
+/// A guard for a running flush. If the flush panics, the guard starts another one for the waiting messages.
 struct FlushGuard {
     shared: Arc<Shared>,
     is_over: bool,
@@ -256,7 +260,7 @@ impl Drop for FlushGuard {
     }
 }
 
-/// The bytes of a message. They count as waiting until it is answered or dropped.
+/// A guard that counts a message's bytes as waiting until the message is answered or dropped.
 pub(super) struct ReservedBytes {
     of_all: Arc<AtomicUsize>,
     bytes: usize,

@@ -1,8 +1,8 @@
 //! Accepts a copy of a stored message: a separate message of the same client, under that client's present policy,
 //! routes and quota. The limit of emails to one address does not apply.
 //!
-//! A copy keeps correlation ID and the policy for unknown outcomes, and is routed by the priority of the first message.
-//! It is due immediately, and respects the suppression list.
+//! A copy keeps the correlation ID and the policy for unknown outcomes of the first message (the one that is copied),
+//! and is routed by that message's priority. It is due immediately, and respects the suppression list.
 
 use std::{iter, sync::Arc};
 
@@ -25,7 +25,7 @@ use crate::{
 pub(crate) struct CopyOptions {
     pub recipients: CopyRecipients,
     pub not_through: Option<NotThrough>,
-    /// The priority of the lane that it waits in.
+    /// The priority of the lane in which the copy waits.
     pub priority: Priority,
     pub expire_at: Option<OffsetDateTime>,
 }
@@ -44,14 +44,14 @@ pub(crate) enum CopyRecipients {
 pub(crate) enum NotThrough {
     /// The copy is refused if no other provider of its chain can carry it.
     Required(ProviderName),
-    /// It applies only if another provider of its chain can carry the copy.
+    /// The provider is avoided only if another provider of the chain is known to be able to carry the copy.
     IfPossible(ProviderName),
-    /// The first message avoids it. That applies unless no other provider of the chain can carry the copy.
+    /// The first message avoids this provider. So does the copy, unless no other provider of the chain can carry it.
     Inherited(ProviderName),
 }
 
-/// The idempotency key of a copy. Requests for a copy of the same message with the same `key` get the same one, and are
-/// equal if they name the same recipient. An empty `key` gives another one each time.
+/// Derives the idempotency key of a copy from the first message and `key`. Two requests with the same key are
+/// duplicates if they name the same recipient. An empty `key` gives a random key each time.
 pub(crate) fn copy_key(first: MessageId, key: &str, to: Option<&EmailAddress>) -> IdempotencyKey {
     let key = if key.is_empty() { rand::random::<u128>().to_string() } else { key.to_owned() };
     let key = format!("copy:{}", hex::encode(&of_copy_key(first, &key)[1..17]));
@@ -109,7 +109,7 @@ impl RequestParser {
             None => self.message(EmailRequest { email: Some(draft(email)), ..request }, None)?,
         };
         let not_through = self.provider_to_avoid(&new, options.not_through)?;
-        // Not in the past, since claims seldom read that part of a lane.
+        // An expiry in the past is moved to the present, because claims seldom scan the past part of a lane.
         new.expire_at = options.expire_at.map(|at| at.max(self.now).truncate_to_microsecond());
         let message = Arc::make_mut(&mut new.message);
         message.expire_at = new.expire_at;
@@ -152,7 +152,7 @@ impl RequestParser {
         let id = MessageId::new_at(self.now);
         let mut draft = eml::read_submitted(&submitted, id, self.now, &self.policy)?;
         drop(submitted);
-        // The original does not have the headers that these came in.
+        // Tags and document type came in headers that the stored original does not have.
         draft.email.tags.clone_from(&email.tags);
         draft.email.document_type.clone_from(&email.document_type);
         self.policy.check_mime(&draft, self.now)?;
@@ -161,7 +161,8 @@ impl RequestParser {
     }
 }
 
-/// Returns the only recipient, if the headers of a submitted email are to name nobody else.
+/// Replaces the recipients of the email. For `Only`, returns that recipient, because the headers of a MIME email must
+/// then name nobody else.
 fn set_recipients(email: &mut Email, recipients: CopyRecipients) -> Option<Mailbox> {
     match recipients {
         CopyRecipients::All => None,
@@ -175,7 +176,7 @@ fn set_recipients(email: &mut Email, recipients: CopyRecipients) -> Option<Mailb
             for list in [&mut email.to, &mut email.cc, &mut email.bcc] {
                 list.retain(|_| indexes.next().is_some_and(|index| kept.contains(&index)));
             }
-            // Some providers carry no email without To.
+            // Some providers cannot send an email without To.
             if email.to.is_empty() {
                 let is_one_in_bcc = email.cc.is_empty() && email.bcc.len() == 1;
                 email.to = std::mem::take(if is_one_in_bcc { &mut email.bcc } else { &mut email.cc });
@@ -185,14 +186,14 @@ fn set_recipients(email: &mut Email, recipients: CopyRecipients) -> Option<Mailb
     }
 }
 
-/// A recipient of the email keeps its display name.
+/// The mailbox for an address, with its display name if the address is a recipient of the email.
 fn mailbox_of(email: &Email, address: EmailAddress) -> Mailbox {
     let wanted = address.key();
     let own = email.recipients().find(|(_, mailbox)| mailbox.address.key() == wanted);
     own.map_or(Mailbox { name: None, address }, |(_, mailbox)| mailbox.clone())
 }
 
-/// The email as a caller would write it.
+/// Converts a stored email back into a draft, so that it can be checked like a caller's request.
 fn draft(email: Email) -> Draft {
     let mailbox = |mailbox: Mailbox| DraftMailbox {
         address: mailbox.address.as_str().to_owned(),

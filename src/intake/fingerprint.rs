@@ -6,11 +6,11 @@
 //! two versions of Postrider agree on it. Any other change to this format needs another [`VERSION`].
 //!
 //! Left out on purpose: `idempotency_key` (stored beside the fingerprint), `validate_only` (nothing is stored), and
-//! `correlation_id` (a repeat may come from another part of the caller's work). Times count as given, whether they have
-//! passed or not.
+//! `correlation_id` (a retry may come from another part of the caller's work). Times are hashed as given, even if they
+//! have passed.
 //!
-//! The fields of a submitted email have numbers from 100 and those of a copy from 200, so neither equals a request of
-//! the API.
+//! The fields of a MIME email are numbered from 100 and those of a copy from 200, so neither can have the fingerprint
+//! of an API request.
 //!
 //! A sensitive email has a second, redacted fingerprint. It covers only what stays stored after its body is removed.
 
@@ -86,8 +86,9 @@ fn of_request(request: &EmailRequest, email: Option<&Draft>) -> Vec<u8> {
     form.finish()
 }
 
-/// The fingerprint of a submitted email with a key. Libraries write other boundaries, dates, IDs and signatures for
-/// each try, so it covers only sender, recipients, subject, the decoded parts, and whether it is sensitive.
+/// The fingerprint of a MIME email with an idempotency key. Mail libraries generate different boundaries, dates, IDs
+/// and signatures on each retry, so it covers only the sender, the recipients, the subject, the decoded parts, and
+/// whether the email is sensitive.
 pub(super) fn of_parts(draft: &MimeDraft) -> Vec<u8> {
     let mut form = with_addresses(&draft.email);
     form.bytes(102, draft.email.subject.as_bytes());
@@ -114,22 +115,22 @@ pub(super) fn redacted_of_parts(draft: &MimeDraft) -> Option<Vec<u8>> {
     })
 }
 
-/// The fingerprint of a submitted email without a key: its data as it came, its recipients, and its sender, which may
-/// be that of `MAIL FROM`.
+/// The fingerprint of a MIME email without an idempotency key. It covers the raw data, the recipients and the sender,
+/// which may come from `MAIL FROM`.
 pub(super) fn of_bytes(email: &Email, data: &[u8]) -> Vec<u8> {
     let mut form = with_addresses(email);
     form.bytes(104, data);
     form.finish()
 }
 
-/// The fingerprint of a copy: its only recipient, if it does not have those of the first message.
+/// The fingerprint of a copy. It covers only the single recipient, or "all" if the copy has none of its own.
 pub(super) fn of_copy(to: Option<&EmailAddress>) -> Vec<u8> {
     let mut form = FieldHasher::default();
     form.bytes(200, to.map_or("all".to_owned(), EmailAddress::key).as_bytes());
     form.finish()
 }
 
-/// What the idempotency key of a copy is made of: the first message, and the operator's key.
+/// Hashes the id of the first message and the operator's key. The idempotency key of a copy is derived from this hash.
 pub(super) fn of_copy_key(first: MessageId, key: &str) -> Vec<u8> {
     let mut form = FieldHasher::default();
     form.bytes(201, first.as_uuid().as_bytes());
@@ -189,7 +190,8 @@ fn write_email(form: &mut FieldHasher, email: &Draft) {
 /// Hashes fields. Groups end with a number that no field has, so that a field cannot move into the next group
 /// unnoticed.
 struct FieldHasher {
-    /// That of `ring`: it uses vector instructions on processors that have none for SHA, and `sha2` does not.
+    /// This uses `ring`, because `ring` uses vector instructions on processors without SHA extensions and `sha2` does
+    /// not.
     hash: Context,
 }
 

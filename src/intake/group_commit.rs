@@ -19,14 +19,14 @@ use crate::{
     telemetry,
 };
 
-/// How often a message gets another id, or the owner of its key is looked up again.
+/// The maximum number of times that a message is stored again because of a wrong clock or a changing idempotency key.
 const TRIES: u32 = 3;
 
 const SHORTEST_PAUSE: Duration = Duration::from_millis(20);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
-/// How long to try in all: while another server becomes the primary, and while it is unknown whether the messages are
-/// stored.
+/// How long a commit is retried in total, such as during a database failover. The longer limit below applies if it is
+/// unknown whether the messages were stored.
 const RETRY_FOR: Duration = Duration::from_secs(5);
 const RETRY_FOR_IN_DOUBT: Duration = Duration::from_secs(20);
 
@@ -45,7 +45,7 @@ struct ExpressClaim {
 }
 
 impl Shared {
-    /// Stores a group, answers its callers, and passes on what can be sent at once.
+    /// Stores a group, answers its callers, and hands the messages that can be sent immediately to the dispatcher.
     pub(super) async fn flush(self: &Arc<Self>, group: Vec<PendingCommit>) {
         // Messages whose callers have gone are not stored.
         let group: Vec<PendingCommit> = group.into_iter().filter(|entry| !entry.answer.is_closed()).collect();
@@ -57,7 +57,7 @@ impl Shared {
         }
     }
 
-    /// Reserves send slots for messages that the dispatcher of this process can take at once.
+    /// Reserves send slots for messages that the dispatcher of this process can take immediately.
     fn members(&self, group: Vec<PendingCommit>, lanes: &[LaneId]) -> Vec<GroupMember> {
         let now = self.outbox.clock().now();
         let claim = |lane: LaneId, new: &NewMessage| {
@@ -74,7 +74,7 @@ impl Shared {
         group.into_iter().zip(lanes).map(member).collect()
     }
 
-    /// Stores the members together. If they are refused, halves are tried, until the bad message is alone.
+    /// Stores the members in one commit. If the database rejects it, bisects the group until the bad message is alone.
     async fn store_all(&self, members: Vec<GroupMember>) {
         let mut groups = vec![members];
         while let Some(mut members) = groups.pop() {
@@ -94,13 +94,14 @@ impl Shared {
         }
     }
 
-    /// Answers the callers of messages that may be stored.
+    /// Returns an error to the callers of messages that may or may not have been stored.
     fn fail_in_doubt(&self, members: Vec<GroupMember>, error: &StoreError, began: time::OffsetDateTime) {
         self.release_unconfirmed(&members, began);
         fail_all(members.into_iter().map(|member| member.entry), error);
     }
 
-    /// Has the dispatcher release the leases under which these messages may be stored, since it does not know of them.
+    /// Asks the dispatcher to release the leases that these messages may have been stored with, since nobody will send
+    /// under those leases.
     fn release_unconfirmed(&self, members: &[GroupMember], began: time::OffsetDateTime) {
         let claimed = members.iter().filter_map(|member| Some((member.lane.as_i32(), member.claim.as_ref()?.token)));
         let (lanes, tokens): (Vec<i32>, Vec<i64>) = claimed.unzip();
@@ -110,8 +111,9 @@ impl Shared {
         self.notifier.rescan();
     }
 
-    /// Stores the members, and returns the ids of those that are new. Tries again with the same ids and tokens if that
-    /// may succeed soon and a caller still waits: for longer if it is unknown whether the members are stored.
+    /// Stores the members, and returns the ids of those that are new. Retries with the same ids and tokens while a
+    /// retry may succeed soon and a caller still waits. It retries for longer if it is unknown whether the members were
+    /// stored.
     async fn store_with_retries(&self, members: &[GroupMember]) -> Result<StoredMessages, CommitError> {
         let rows: Vec<NewRow<'_>> = members.iter().map(GroupMember::row).collect();
         let (began, mut pause, mut is_in_doubt) = (Instant::now(), SHORTEST_PAUSE, false);
@@ -170,8 +172,8 @@ impl Shared {
         }
     }
 
-    /// Answers for messages whose assigned ids were stored before: by a try whose answer was lost, or by another
-    /// process. That one may have sent them, so they must not take the express path.
+    /// Answers the callers of messages whose assigned ids were already stored, either by a commit whose reply was lost
+    /// or by another process. That process may have sent them, so they must not take the express path.
     fn answer_replayed(&self, members: Vec<GroupMember>, began: time::OffsetDateTime) {
         self.release_unconfirmed(&members, began);
         for GroupMember { entry, .. } in members {
@@ -180,12 +182,12 @@ impl Shared {
         }
     }
 
-    /// Answers the caller of a stored message. A claimed message goes to the dispatcher of this process; of others the
-    /// dispatchers are notified.
+    /// Answers the caller of a stored message. A claimed message goes to the dispatcher of this process. For any other
+    /// message, the dispatchers are notified.
     async fn answer(&self, member: GroupMember, suppressed: Option<SuppressedRecipients>, began: time::OffsetDateTime) {
         let GroupMember { entry, lane, claim, .. } = member;
         let PendingCommit { new, answer, content, reserved, recipients, .. } = entry;
-        // Before the caller can send the next one.
+        // Free the bytes before answering, because the caller may then send its next message.
         drop(reserved);
         if let Some(recipients) = recipients {
             recipients.confirm(new.message.id);
@@ -196,7 +198,7 @@ impl Shared {
         let Some(ExpressClaim { slot, token }) = claim else {
             return self.notifier.accepted(lane, new.send_at);
         };
-        // Counted from before the statement, so that it never ends later than the lease in the database.
+        // The lease is counted from before the statement, so that it never ends later here than in the database.
         let claimed = claimed(&new, lane, content.size_bytes, token, &slot.provider, began + self.lease());
         if let Err(lease) = slot.deliver(claimed, new.message, suppressed)
             && let Err(error) = self.outbox.release(&[lease]).await
@@ -218,7 +220,7 @@ impl Shared {
         let (mut stored, mut again) = (Vec::new(), Vec::new());
         for (member, answer) in losers.into_iter().zip(answers) {
             match answer {
-                // It owns the key itself: it had been stored, and the answer was lost.
+                // The key belongs to this very message: it was stored, but the database's reply was lost.
                 Some(Accepted::New) => stored.push(member),
                 Some(accepted) => {
                     let receipt = Receipt { id: member.entry.new.message.id, accepted };
@@ -231,8 +233,8 @@ impl Shared {
         again
     }
 
-    /// Gives the members ids of the database's time. They were not stored although nothing conflicts with them: their
-    /// ids came from a wrong clock, or their keys have just become free. An assigned id stays.
+    /// Gives the members fresh ids based on the database's clock; an assigned id is kept. These members were not stored
+    /// although nothing conflicts with them: their ids came from a wrong clock, or their keys have just become free.
     async fn with_new_ids(&self, again: Vec<GroupMember>) -> Option<Vec<GroupMember>> {
         let (mut again, given_up): (Vec<_>, Vec<_>) = again.into_iter().partition(|member| member.tries < TRIES);
         let lasting = StoreError::Unavailable("the clock or an idempotency key keeps changing; try again".into());
@@ -245,7 +247,7 @@ impl Shared {
         for member in &mut again {
             member.tries += 1;
             member.entry.new.set_accepted_at(now, member.entry.origin);
-            // It may have been due only by the wrong clock.
+            // The message may have been due only because the clock was wrong.
             if member.entry.new.send_at > now {
                 member.claim = None;
             }
@@ -253,7 +255,7 @@ impl Shared {
         self.with_content_of_their_day(again).await
     }
 
-    /// Uploads the bodies of members again whose ids have moved to another day.
+    /// Uploads a member's body again if its id has moved to another day.
     async fn with_content_of_their_day(&self, members: Vec<GroupMember>) -> Option<Vec<GroupMember>> {
         let upload = |mut member: GroupMember| async move {
             let message = &member.entry.new.message;
@@ -297,7 +299,7 @@ impl NewMessage {
         let message = Arc::make_mut(&mut self.message);
         let id = if origin == IdOrigin::Assigned { message.id } else { MessageId::new_at(now) };
         if message.correlation_id == message.id.to_string() {
-            // Without one from the caller, the correlation id is the message's id.
+            // If the caller gave no correlation id, it equals the message id and must change with it.
             message.correlation_id = id.to_string();
         }
         message.id = id;

@@ -14,12 +14,12 @@ use crate::{
     store::IdempotencyKey,
 };
 
-/// The beginning of an idempotency key that Postrider derives from the data of a submitted email. The statement
-/// `store/outbox/retention/sensitive_keys.sql` knows this form too.
+/// The prefix of an idempotency key that Postrider derives from the data of a submitted email. The statement
+/// `store/outbox/retention/sensitive_keys.sql` depends on this format too.
 pub(crate) const DERIVED_KEY_PREFIX: &str = "smtp:";
 
-/// How long a derived key counts. A mail server retries within the first hour (RFC 5321, section 4.5.4.1). Equal data
-/// after that is more likely another email, from a device whose Message-ID and Date never change.
+/// How long a derived key is used to deduplicate. A mail server retries within the first hour (RFC 5321, section
+/// 4.5.4.1). Equal data after that is more likely another email, from a device whose Message-ID and Date never change.
 const DERIVED_KEY_LIFETIME: Duration = Duration::from_secs(60 * 60);
 
 /// A submitted email after its checks.
@@ -41,7 +41,7 @@ impl Intake {
         let without_key = request.message.as_ref().ok().filter(|_| is_key_derived).cloned();
         let answer = self.answer_all(&client, vec![request], IdOrigin::Generated).await.pop();
         match (answer.ok_or(Error::Panicked)?, without_key) {
-            // The client has chosen the same text as the key of another request.
+            // The client happens to have used the derived key for another request. Accept the email without a key.
             (Err(Error::KeyReused(_)), Some(message)) => {
                 Box::pin(self.accept(message, IdOrigin::Generated, &tracing::Span::current())).await
             }
@@ -68,8 +68,8 @@ impl RequestParser {
     }
 }
 
-/// The client's key, else one that is derived from the data. Without Message-ID and Date, equal data may be a second
-/// email, such as the same warning an hour later.
+/// Returns the client's idempotency key, or else derives one from the data. No key is derived unless the email has both
+/// Message-ID and Date, because equal data could then be a second email, such as the same warning an hour later.
 fn key(draft: &MimeDraft, data: &[u8]) -> Option<IdempotencyKey> {
     match draft.request.idempotency_key.as_str() {
         _ if !draft.request.unreadable.is_empty() => None,
@@ -159,7 +159,7 @@ mod tests {
     #[test]
     fn the_format_is_that_of_stored_keys() {
         let with_key = key_of(RECIPIENTS, &format!("X-Postrider-Idempotency-Key: a\n{EMAIL}")).expect("a key");
-        // If this fails, a repeat across an upgrade is refused or sent again.
+        // If this fails, a retry across an upgrade is refused or sent again.
         assert_eq!(hex::encode(with_key.1), "011252a2f887dfb08b850f408803389df9312a1fc19ca0d2c82df006623beec31b");
         assert_eq!(
             key_of(RECIPIENTS, EMAIL).expect("a key").0,

@@ -1,10 +1,10 @@
-//! Accepts emails, whichever way they came in: checks each one, chooses its chain, counts it against the client's
-//! quota and its limit for one address, and commits it.
+//! Accepts emails, whichever way they came in: checks each one, chooses its chain, counts it against the client's quota
+//! and its per-recipient limit, and commits it.
 //!
-//! A repeated request gets the answer of the first one, even if it would be refused today.
+//! A duplicate request gets the answer of the first one, even if it would be refused today.
 //!
-//! A server calls [`Intake::submit`] with fields, or [`Intake::submit_mime`] with MIME. It checks the rate limit of the
-//! client itself, and records each refusal in [`Intake::refusals`]. `copy.rs` accepts stored messages again.
+//! A server calls [`Intake::submit`] with fields, or [`Intake::submit_mime`] with MIME. The server itself checks the
+//! client's rate limit, and records each refusal in [`Intake::refusals`]. `copy.rs` accepts copies of stored messages.
 
 mod assigned;
 mod call_results;
@@ -70,7 +70,7 @@ pub struct Intake {
     longest_wait: time::Duration,
 }
 
-/// Who submits requests, and how to find their messages.
+/// The client that submits requests, and the ids by which its messages can be traced.
 #[derive(Clone, Debug)]
 pub struct Caller {
     /// The client that the messages belong to.
@@ -81,18 +81,18 @@ pub struct Caller {
     pub trace: TraceContext,
 }
 
-/// What has become of a valid request.
+/// The result of a valid request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Submitted {
-    /// It is valid. Nothing was stored, as requested.
+    /// The request is valid. Nothing was stored, because it set `validate_only`.
     Valid,
     /// The message with this id was committed.
     New(MessageId),
-    /// An earlier request with the same idempotency key was equal.
+    /// The request is a duplicate of an earlier one with the same idempotency key.
     Duplicate {
         /// The message of the earlier request.
         id: MessageId,
-        /// Its status, if it is known.
+        /// The status of that message, if it is known.
         status: Option<Status>,
     },
 }
@@ -100,10 +100,10 @@ pub enum Submitted {
 /// Why a request was refused, or failed.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum Error {
-    /// The request is invalid.
+    /// The request cannot be read or violates the policy, or no provider of its chain can send it.
     #[error("the request is invalid")]
     Invalid(Violations),
-    /// The idempotency key was used for another request, which is this message.
+    /// The idempotency key was used for a different request, whose message has this id.
     #[error("the idempotency key was used for message {0}")]
     KeyReused(MessageId),
     /// The request needs a scope that the client lacks.
@@ -112,9 +112,9 @@ pub enum Error {
     /// The client has sent as many messages as it may in a day.
     #[error("the client has used up its quota of {} a day", counted(*.messages_per_day, "message", "messages"))]
     QuotaUsedUp {
-        /// The quota.
+        /// The client's daily quota.
         messages_per_day: u64,
-        /// When it is reset.
+        /// The time until the quota is reset, at midnight UTC.
         retry_after: Duration,
     },
     /// The client has sent as many emails to a recipient as it may in an hour.
@@ -123,7 +123,7 @@ pub enum Error {
     /// Messages arrive faster than the database can store them.
     #[error("too many messages wait to be stored")]
     Overloaded {
-        /// When to try again.
+        /// How long the caller should wait before it retries.
         retry_after: Duration,
     },
     /// The outbox has failed.
@@ -162,8 +162,8 @@ impl Intake {
         }
     }
 
-    /// Accepts all valid requests, and answers each as if it had come alone, in their order. `size_bytes` is the size of
-    /// all together.
+    /// Accepts all valid requests. Returns one answer per request, in order, as if each had been submitted alone.
+    /// `size_bytes` is their total size.
     ///
     /// A commit that has begun is finished even if the future is dropped.
     pub async fn submit(
@@ -183,7 +183,7 @@ impl Intake {
         self.queue.finished().await;
     }
 
-    /// Returns the unused part of the quotas, when the process stops.
+    /// Gives the unused quota reservations back to the outbox. Call it when the process stops.
     pub async fn return_quotas(&self) {
         self.rules.get().quotas.give_back(&self.outbox).await;
     }
@@ -203,7 +203,8 @@ impl Intake {
         &self.calls
     }
 
-    /// Fails if a reload has removed the client since it was authenticated. It must not get the general policy instead.
+    /// Creates the parser for a caller. Fails if a reload has removed the client since it was authenticated, because
+    /// that client must not fall back to the general policy.
     fn parser_of_known(&self, caller: Caller) -> Result<RequestParser, Error> {
         let rules = self.rules.get();
         match rules.knows(&caller.client) {
@@ -233,7 +234,7 @@ impl Intake {
     }
 
     async fn accept_all(&self, messages: Numbered<NewMessage>, origin: IdOrigin, answers: &mut [Option<Answer>]) {
-        // The span of a call with one email names its message.
+        // The span records the message's ids only if the call has a single email.
         let span = if answers.len() == 1 { Span::current() } else { Span::none() };
         let accept = |(nth, message)| {
             let span = &span;
@@ -254,7 +255,7 @@ impl Intake {
                 (receipt.id, Ok(Submitted::New(receipt.id)))
             }
             Accepted::Duplicate { id, status } => {
-                // A request by SQL that is read again finds its own message.
+                // An SQL request that is read a second time finds its own message. That does not count as a duplicate.
                 if id != receipt.id {
                     telemetry::count_duplicate(client.as_str());
                 }
@@ -266,7 +267,8 @@ impl Intake {
         answer
     }
 
-    /// Only a message that is stored counts against the limits. A duplicate is answered even beyond them.
+    /// Commits a message if the quota and the per-recipient limit allow it. Only stored messages count against these
+    /// limits, and a duplicate gets its answer even if they are reached.
     async fn commit_within_limits(&self, new: NewMessage, origin: IdOrigin) -> Result<Receipt, Error> {
         let client = new.message.client.clone();
         let (quotas, limit) = {
@@ -294,8 +296,8 @@ impl Intake {
         receipt
     }
 
-    /// Answers requests that are not to be stored, or that repeat a stored one. Returns those whose idempotency key is
-    /// still free, because the earlier request with it was not stored after all.
+    /// Answers requests that are not to be stored, or that are duplicates of a stored one. Returns those whose
+    /// idempotency key is still free, because the earlier request with it was not stored after all.
     async fn answer_repeats(
         &self,
         client: &ClientId,
@@ -366,8 +368,8 @@ struct RequestParser {
 
 impl RequestParser {
     fn parse(&self, request: EmailRequest, assigned: Option<MessageId>) -> ParsedRequest {
-        // A request that is refused today may repeat an accepted one: its `expire_at` has passed since, or the settings
-        // have changed. With unreadable values it cannot.
+        // Compute the key even if the request is refused: it may be a retry of an accepted request whose `expire_at`
+        // has since passed, or the settings may have changed. A request with unreadable values cannot be such a retry.
         let key = Some(&request.idempotency_key).filter(|key| !key.is_empty() && is_idempotency_key(key));
         let key = key.filter(|_| request.unreadable.is_empty());
         let key = key.map(|key| IdempotencyKey {
@@ -401,7 +403,7 @@ impl RequestParser {
         // The database stores microseconds.
         let scheduled_for = request.send_at.map(OffsetDateTime::truncate_to_microsecond);
         let send_at = scheduled_for.map_or(self.now, |at| at.max(self.now));
-        // Not in the past, since claims seldom read that part of a lane.
+        // An expiry in the past is moved to the present, because claims seldom scan the past part of a lane.
         let expire_at = request.expire_at.map(|at| at.max(self.now).truncate_to_microsecond());
         let message = Message {
             id,
@@ -429,7 +431,7 @@ impl RequestParser {
     }
 }
 
-/// Runs an iterator that parses requests of `size_bytes` in all.
+/// Collects an iterator that parses requests, on a blocking thread if their total `size_bytes` is large.
 async fn parse_requests<T: Send + 'static>(
     parsed: impl Iterator<Item = T> + Send + 'static,
     size_bytes: usize,
@@ -440,8 +442,8 @@ async fn parse_requests<T: Send + 'static>(
     }
 }
 
-/// Separates messages to accept from the other requests. Of several requests with the same
-/// idempotency key, only the first valid one is accepted; the others repeat it, or reuse the key by mistake.
+/// Separates messages to accept from the other requests. Of several requests with the same idempotency key, only the
+/// first valid one is accepted; the others are duplicates of it, or reuse the key by mistake.
 fn split_repeats(requests: Vec<ParsedRequest>) -> (Numbered<NewMessage>, Numbered<ParsedRequest>) {
     let (mut first, mut rest) = (Vec::new(), Vec::new());
     let mut keys = HashSet::new();

@@ -1,4 +1,4 @@
-//! How many messages a client may send in a day.
+//! Enforces each client's daily quota of messages.
 //!
 //! The quota applies to all processes together: the outbox has the count, and each process reserves a part in advance.
 
@@ -24,10 +24,11 @@ const LOG_TARGET: &str = "postrider::intake::clients";
 /// A reservation that is unused for this long is returned, so that other processes can use it.
 const UNUSED_FOR: Duration = Duration::from_secs(15);
 
-/// How long a quota counts as used up before the outbox is asked again: another process may return something.
+/// How long a quota counts as used up before the outbox is asked again. Another process may have returned a reservation
+/// by then.
 const USED_UP_FOR: Duration = Duration::from_secs(5);
 
-/// How long a stop waits until all reservations have been returned.
+/// How long a shutdown waits for all reservations to be returned.
 const LAST_GIVE_BACK: Duration = Duration::from_secs(2);
 
 /// The quotas of all clients that have one. Clones share them.
@@ -37,7 +38,7 @@ pub(super) struct Quotas(Arc<BTreeMap<String, Quota>>);
 #[derive(Debug)]
 struct Quota {
     per_day: u64,
-    /// Locked while more is reserved: other messages wait for the same result.
+    /// The lock is held while more quota is reserved, so that other messages wait for the same result.
     reserved: Arc<Mutex<ReservedQuota>>,
 }
 
@@ -50,7 +51,7 @@ struct ReservedQuota {
     per_day: u64,
     /// When something was last reserved or used.
     used_at: Instant,
-    /// Whether a task returns the reservation once it is unused.
+    /// Whether a task is running that will return the reservation once it is idle.
     is_watched: bool,
 }
 
@@ -61,14 +62,14 @@ impl ReservedQuota {
         self.part.is_some_and(is_usable)
     }
 
-    /// Has the reservation returned once it is unused.
+    /// Starts a task that returns the reservation once it is idle, unless one is running.
     fn watch(&mut self, shared: &Arc<Mutex<ReservedQuota>>, client: &ClientId, outbox: &Outbox) {
         if !std::mem::replace(&mut self.is_watched, true) {
             tokio::spawn(give_back_when_unused(shared.clone(), client.clone(), outbox.clone()));
         }
     }
 
-    /// Returns the reservation. If that fails, the client loses it for that day.
+    /// Gives the reservation back to the outbox. If that fails, the client loses it for that day.
     async fn give_back(&mut self, client: &ClientId, outbox: &Outbox) {
         let Some(part) = self.part.take().filter(|part| part.messages > 0) else { return };
         if let Err(error) = outbox.give_back_quota(client, part).await {
@@ -120,7 +121,6 @@ async fn give_back_when_unused(shared: Arc<Mutex<ReservedQuota>>, client: Client
 }
 
 impl Quotas {
-    /// Creates the quotas of the settings.
     pub(super) fn new(clients: &BTreeMap<String, config::Client>) -> Self {
         let quota = |(name, client): (&String, &config::Client)| {
             let per_day = client.messages_per_day?;
@@ -130,7 +130,7 @@ impl Quotas {
         Self(Arc::new(clients.iter().filter_map(quota).collect()))
     }
 
-    /// These quotas, with what was reserved under earlier settings.
+    /// Returns these quotas with the reservations of `earlier`, so that a reload keeps them.
     pub(super) fn with_reservations_of(&self, earlier: &Self) -> Self {
         let quota = |(name, quota): (&String, &Quota)| {
             let reserved = earlier.0.get(name).unwrap_or(quota).reserved.clone();
@@ -165,7 +165,7 @@ impl Quotas {
         reserved.watch(&quota.reserved, client, outbox);
     }
 
-    /// Returns all reservations, when the process stops.
+    /// Gives all reservations back to the outbox when the process stops.
     pub(super) async fn give_back(&self, outbox: &Outbox) {
         let all = self.0.iter().map(|(client, quota)| async move {
             quota.reserved.lock().await.give_back(&ClientId::new(client), outbox).await;

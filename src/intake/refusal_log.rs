@@ -24,11 +24,11 @@ const LOG_INTERVAL: Duration = Duration::from_secs(60);
 const MAX_LINES: usize = 10;
 const OTHER_DETAILS: &str = "(other)";
 
-/// How many combinations of client, protocol and reason are told apart. Without clients in the settings, callers choose
-/// their own names.
+/// How many combinations of client, protocol and reason are tracked separately. Without clients in the settings,
+/// callers choose their own names.
 const MAX_SERIES: usize = 1_000;
 
-/// Stand for the client in logs and metrics. No client can have these names.
+/// Placeholders for the client in logs and metrics. No real client can have these names.
 const UNKNOWN_CLIENT: &str = "(unknown)";
 const OTHER_CLIENTS: &str = "(other)";
 
@@ -40,7 +40,7 @@ pub struct RefusalLog {
     statistics: Option<StatisticsStore>,
 }
 
-/// The way by which an email came in.
+/// The protocol by which an email came in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Protocol {
     /// A call by gRPC.
@@ -58,7 +58,7 @@ type SeriesKey = (ClientId, Protocol, &'static str);
 /// The refusals of one client, protocol and reason.
 #[derive(Default)]
 struct Series {
-    /// The lines for the end of the current interval; `None` if there is no interval.
+    /// The lines to log at the end of the current interval; `None` if no interval is running.
     pending: Option<Vec<Line>>,
 }
 
@@ -117,7 +117,8 @@ impl RefusalLog {
         }
     }
 
-    /// Returns the series that the refusal counts for and, if it begins an interval, its line.
+    /// Adds a refusal to its series, and returns the key of that series. If the refusal begins an interval, also
+    /// returns its line, which must be logged immediately.
     fn add(&self, mut key: SeriesKey, line: Line) -> (SeriesKey, Option<Line>) {
         let mut all = self.series.lock();
         if all.len() >= MAX_SERIES && !all.contains_key(&key) {
@@ -132,7 +133,7 @@ impl RefusalLog {
         (key, None)
     }
 
-    /// Ends after an interval without refusals.
+    /// Logs the collected lines after each interval, until an interval has no refusals.
     async fn write_after_each_interval(self, key: SeriesKey) {
         loop {
             sleep(LOG_INTERVAL).await;
@@ -180,7 +181,7 @@ impl Line {
 }
 
 impl Protocol {
-    /// The word in logs and metrics.
+    /// The protocol's label in logs and metrics.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Grpc => "grpc",
@@ -191,8 +192,9 @@ impl Protocol {
     }
 }
 
-/// A refusal quotes no value, but it names an unknown field, and a caller may have put an address there. The
-/// sign itself is spelled out, so that a search of the log for addresses finds nothing.
+/// Masks email addresses in the text of a refusal. That text quotes no values, but it can name an unknown field, and a
+/// caller may have put an address there. A quoted "@" is spelled out, so that a search of the log for addresses finds
+/// nothing.
 fn mask_addresses(text: &str) -> String {
     let text = text.replace(" \"@\"", " at sign");
     text.split(' ').map(|word| if may_hold_address(word) { "…" } else { word }).collect::<Vec<_>>().join(" ")

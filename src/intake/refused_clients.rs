@@ -1,4 +1,4 @@
-//! Finds the clients whose emails are being refused: all of them, at any rate, or a large share.
+//! Finds the clients whose emails are being refused: either all of their emails, however few, or a large share.
 //!
 //! A mistyped address among accepted emails is no problem, and neither is a scanner on the SMTP port.
 
@@ -13,24 +13,26 @@ use crate::{
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
 };
 
-/// So many refusals in a row are a problem, until an email is accepted.
+/// This many refusals in a row are a problem, until an email is accepted.
 const STREAK: u32 = 3;
 
 /// The longest time between the refusals of a streak. It covers an application that sends one email a day.
 const MAX_GAP: Duration = Duration::from_secs(25 * 60 * 60);
 
-/// A streak is over when so many of its average gaps have passed without a refusal.
+/// A streak is over when there has been no refusal for this many times its average gap.
 const QUIET_GAPS: u32 = 3;
 
-/// A batch has its refusals recorded after its accepted emails. Refusals this soon after one do not extend a streak.
+/// Refusals this soon after an accepted email do not extend a streak, because the refusals of a batch are recorded
+/// after its accepted emails.
 const SAME_CALL: Duration = Duration::from_secs(1);
 
-/// So many refusals are a problem even after an accepted email: in a row, or as one in `SHARE` emails of a window.
+/// This many refusals are a problem even if an email is accepted afterwards. They must come in a row, or make up at
+/// least one in `SHARE` emails of a window.
 const MANY: u32 = 10;
 const SHARE: u32 = 10;
 const WINDOW: Duration = Duration::from_secs(10 * 60);
 
-/// Without clients in the settings, callers choose their own names.
+/// Limits memory: if the settings list no clients, callers choose their own names.
 const MAX_CLIENTS: usize = 1_000;
 const MAX_PROBLEMS: usize = 20;
 
@@ -40,7 +42,7 @@ const MAX_DETAIL_CHARS: usize = 300;
 #[derive(Default)]
 pub(super) struct RefusedClients(BTreeMap<Option<ClientId>, Results>);
 
-/// One refusal. Its detail has no address.
+/// One refusal. Email addresses in `detail` are already masked.
 pub(super) struct RefusedEmail<'a> {
     pub(super) client: Option<&'a ClientId>,
     pub(super) from: Option<IpAddr>,
@@ -54,7 +56,7 @@ struct Results {
     window: Option<Window>,
     accepted_at: Option<Instant>,
     streak: Option<Streak>,
-    /// When there last were many refusals.
+    /// When the refusals last reached the `MANY` threshold.
     many_at: Option<Instant>,
     last: Option<LastRefusal>,
     /// The start of the problem, while there is one.
@@ -100,7 +102,7 @@ impl RefusedClients {
         }
     }
 
-    /// One problem for each such client. It lasts for `linger` after many refusals.
+    /// Returns one problem for each client whose emails are being refused. After `MANY` refusals it lasts for `linger`.
     pub(super) fn problems(&mut self, now: OffsetDateTime, linger: Duration) -> Vec<Problem> {
         self.0.retain(|_, results| results.is_needed(linger));
         let problems = self.0.iter_mut().filter_map(|(client, results)| results.problem(client.as_ref(), now, linger));
@@ -117,13 +119,13 @@ impl RefusedClients {
 }
 
 impl RefusedEmail<'_> {
-    /// The limit for one address and the faults of the server have problems of their own.
+    /// Whether the refusal is temporary. The per-recipient limit and server faults are reported as separate problems.
     fn passes_with_a_retry(&self) -> bool {
         matches!(self.reason, "RATE_LIMITED" | "OVERLOADED" | "STOPPING" | "DEADLINE_PASSED")
             || self.reason.ends_with("_UNAVAILABLE")
     }
 
-    /// Strangers try logins and relaying on any SMTP port that they can reach. They do not call `SendEmail`.
+    /// Scanners try logins and relaying on any SMTP port that they can reach, but they do not call `SendEmail`.
     fn may_be_a_scanner(&self) -> bool {
         self.client.is_none() && self.protocol == Protocol::Smtp && !self.from.is_some_and(is_private)
     }
@@ -191,7 +193,8 @@ impl Results {
 }
 
 impl Streak {
-    /// The problem of an application that seldom sends does not end between its emails.
+    /// Whether the streak is long and recent enough to report. The allowed silence grows with the average gap, so that
+    /// the problem of an application that seldom sends does not end between its emails.
     fn is_problem(self, linger: Duration) -> bool {
         if self.count < STREAK {
             return false;
@@ -205,7 +208,7 @@ impl Streak {
 fn is_private(address: IpAddr) -> bool {
     match address.to_canonical() {
         IpAddr::V4(address) => {
-            // RFC 6598, which clusters and VPNs use.
+            // The shared address space of RFC 6598, which clusters and VPNs use.
             let is_shared = matches!(address.octets(), [100, 64..=127, ..]);
             address.is_private() || address.is_loopback() || address.is_link_local() || is_shared
         }

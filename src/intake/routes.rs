@@ -39,7 +39,8 @@ impl Routes {
         Self { routes: settings.iter().map(Route::new).collect(), chains: Arc::new(chains) }
     }
 
-    /// The chain of a message. Fails if none of its providers can send the email, with what each of them lacks.
+    /// The chain of a message. Fails if none of its providers can send the email; the error says what each of them
+    /// lacks.
     pub(super) fn choose_chain(
         &self,
         client: &ClientId,
@@ -53,7 +54,7 @@ impl Routes {
         }
         let mut violations = Violations::default();
         if email.original().is_some() {
-            // It has no fields to point at, and an SMTP reply has one line for all providers.
+            // A MIME email has no API fields to point at, and an SMTP reply has only one line for all providers.
             let each: Vec<String> = unfit.iter().map(|(provider, missing)| format!("{provider} ({missing})")).collect();
             violations.add("email", format!("cannot be carried by any provider of chain {name}: {}", each.join(", ")));
             return Err(violations);

@@ -1,4 +1,4 @@
-//! What the settings say about accepting emails. A reload replaces all of it at once.
+//! What the settings say about accepting emails. A reload replaces all of it atomically.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -10,7 +10,7 @@ use crate::{
     policy::Policies,
 };
 
-/// How long it may take until a problem has reached the process that sends notices, which then looks at it.
+/// The time allowed for a problem to reach the process that sends alerts, and for that process to check it.
 const NOTICE_DELAY: Duration = Duration::from_secs(10);
 
 /// The policies, routes and quotas of the settings.
@@ -19,7 +19,8 @@ pub struct IntakeRules {
     pub policies: Policies,
     pub(super) routes: Routes,
     pub(super) quotas: Quotas,
-    /// How long a problem lasts after its last email: longer than `alerts.after`, so that a short burst is told.
+    /// How long a problem lasts after its last email. It exceeds `alerts.after`, so that a short burst still raises an
+    /// alert.
     pub(super) problems_linger: Duration,
     /// The clients of the settings, each with whether it has the scope `ignore_suppression`.
     clients: BTreeMap<String, bool>,
@@ -40,7 +41,7 @@ impl IntakeRules {
         }
     }
 
-    /// The rules of other settings. Clients keep what this process has reserved of their quotas.
+    /// Builds the rules for reloaded settings. Clients keep what this process has reserved of their quotas.
     pub fn reloaded(&self, settings: &Settings, chains: Chains) -> Self {
         let rules = Self::new(settings, chains);
         Self { quotas: rules.quotas.with_reservations_of(&self.quotas), ..rules }

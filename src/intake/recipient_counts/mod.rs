@@ -24,7 +24,7 @@ use crate::{
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
 };
 
-/// So many refusals for one address within its hour are a problem.
+/// This many refusals for one address within its hour are reported as a problem.
 const MANY_REFUSALS: u32 = 3;
 
 /// The most clients whose loops are reported. Without clients in the settings, callers choose their own names.
@@ -38,11 +38,11 @@ const MAX_LOOPS: usize = 20;
     .index + 1
 )]
 pub struct RecipientLimited {
-    /// The limit.
+    /// The client's `policy.emails_per_recipient_per_hour`.
     pub emails_per_hour: u32,
     /// The position of the address among To, Cc and Bcc, from 0.
     pub index: usize,
-    /// When its hour ends.
+    /// The time until the one-hour window of that address ends.
     pub retry_after: Duration,
 }
 
@@ -73,22 +73,23 @@ struct Loop {
     is_limited: bool,
 }
 
-/// An email on its way into the outbox. It counts only if it is [confirmed](Self::confirm).
+/// A reservation for an email that is being committed. The email counts only if the reservation is
+/// [confirmed](Self::confirm).
 pub(super) struct Reservation {
     counts: RecipientCounts,
     client: ClientId,
     /// The distinct hashes of its addresses, each with its position in the email.
     keys: Vec<(u64, usize)>,
-    /// 0 if there is none.
+    /// The client's hourly limit per address, or 0 if it has none.
     limit: u32,
-    /// Whether the entries have it in `reserved`.
+    /// Whether this reservation is counted in the `reserved` field of its table entries.
     is_held: bool,
 }
 
 /// Whether the limit admits an email.
 enum Admission {
     Admitted,
-    /// It depends on emails whose commit has not ended. They may be duplicates, or fail.
+    /// The answer depends on emails that are still being committed. They may turn out to be duplicates, or fail.
     Undecided,
     Refused(RecipientLimited),
 }
@@ -120,7 +121,7 @@ impl RecipientCounts {
         Ok(Reservation { counts: self.clone(), client: client.clone(), keys, limit, is_held })
     }
 
-    /// Records that the caller gets this refusal, since the email is no duplicate.
+    /// Records a refusal. Call it only once the email is known not to be a duplicate.
     pub(super) fn record_refusal(&self, client: &ClientId, email: &Email, refusal: RecipientLimited) {
         let Some((_, mailbox)) = email.recipients().nth(refusal.index) else { return };
         let key = self.key(client, &mailbox.address.key());
@@ -157,7 +158,7 @@ impl RecipientCounts {
 
     async fn hold(&self, keys: &[(u64, usize)], limit: u32) -> Result<(), RecipientLimited> {
         loop {
-            // Created first, so that no release is missed.
+            // Create the future before checking, so that no release is missed.
             let released = self.0.released.notified();
             match self.try_hold(keys, limit) {
                 Admission::Admitted => return Ok(()),

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use crate::message::MessageId;
 
-/// A hash chooses one of the groups, and an entry is evicted only from a full one. So a lookup takes constant time, and
-/// the table has at most 131,072 entries in 8 MB.
+/// The table is set-associative: a hash selects a group, and an entry is evicted only if its group is full. So a lookup
+/// takes constant time, and the table has at most 131,072 entries in 8 MB.
 const GROUPS: usize = 16_384;
 const GROUP_ENTRIES: usize = 8;
 
@@ -14,7 +14,7 @@ const HOUR_MS: u64 = 60 * 60 * 1000;
 /// How many emails an hour to one address are ordinary, unless the client's limit is higher.
 const ORDINARY_PER_HOUR: u32 = 1_200;
 
-/// A client may be this far ahead of the ordinary rate, which is 200 emails.
+/// The burst allowance: a client may be this far ahead of the ordinary rate. That equals 200 emails.
 const BURST_MS: u64 = 10 * 60 * 1000;
 
 pub(super) struct Table {
@@ -25,9 +25,9 @@ pub(super) struct Table {
 #[derive(Default)]
 pub(super) struct Entry {
     key: u64,
-    /// The hour begins with the first email after the previous one has ended.
+    /// The end of the one-hour window. A window begins with the first email after the previous window has ended.
     hour_ends_ms: u64,
-    /// When the emails would all have come at the ordinary rate: the level of a leaky bucket.
+    /// The time at which the leaky bucket is empty, if it drains at the ordinary rate.
     drained_ms: u64,
     accepted: u32,
     refused: u32,
@@ -45,15 +45,15 @@ impl Table {
         self.group(key).iter_mut().find(|entry| entry.key == key)
     }
 
-    /// In a full group, a further entry replaces the one with the fewest emails. So many distinct addresses replace
-    /// each other, and not that of a loop.
+    /// Finds or adds an entry. In a full group, the entry with the fewest emails is evicted. A flood of distinct
+    /// addresses therefore evicts its own entries, not the entry of a mail loop.
     pub(super) fn find_or_add(&mut self, key: u64, now_ms: u64) -> &mut Entry {
         let group = self.group(key);
         if let Some(index) = group.iter().position(|entry| entry.key == key) {
             return &mut group[index];
         }
         if group.len() == GROUP_ENTRIES {
-            // Of equal ones, this is the oldest.
+            // Among entries of equal weight, this picks the oldest.
             let lightest = (0..GROUP_ENTRIES).min_by_key(|&index| group[index].weight(now_ms));
             group.remove(lightest.unwrap_or(0));
         }
@@ -77,7 +77,8 @@ impl Entry {
         Duration::from_millis(self.hour_ends_ms.saturating_sub(now_ms))
     }
 
-    /// Returns whether the address gets unusually many emails. `limit` is the client's, or 0.
+    /// Counts an accepted email, and returns whether the address gets unusually many emails. `limit` is the client's,
+    /// or 0.
     pub(super) fn add_accepted(&mut self, id: MessageId, limit: u32, now_ms: u64) -> bool {
         if now_ms >= self.hour_ends_ms {
             (self.hour_ends_ms, self.accepted, self.refused) = (now_ms + HOUR_MS, 0, 0);
@@ -90,7 +91,7 @@ impl Entry {
         level_ms == BURST_MS
     }
 
-    /// Returns how many emails were refused in the current hour.
+    /// Counts a refusal, and returns how many emails were refused in the current hour.
     pub(super) fn add_refused(&mut self) -> u32 {
         self.refused = self.refused.saturating_add(1);
         self.refused
@@ -100,7 +101,8 @@ impl Entry {
         self.drained_ms.saturating_sub(now_ms)
     }
 
-    /// The level is included, since a loop has few emails in an hour that has just begun.
+    /// The entry with the lowest weight is evicted first. The weight includes the bucket level, because a loop has few
+    /// emails in a window that has just begun.
     fn weight(&self, now_ms: u64) -> (bool, u64) {
         let in_hour = if now_ms < self.hour_ends_ms { self.accepted.saturating_add(self.refused) } else { 0 };
         let ahead = self.level_ms(now_ms) * u64::from(ORDINARY_PER_HOUR) / HOUR_MS;

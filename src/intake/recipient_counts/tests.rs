@@ -36,7 +36,7 @@ fn problems(counts: &RecipientCounts) -> Vec<Problem> {
 #[test]
 fn the_limit_is_for_one_client_and_one_address() {
     let counts = RecipientCounts::new();
-    // In this order, with the limit 2: the position of the recipient that causes a refusal.
+    // The cases run in order, with a limit of 2. Each gives the position of the recipient that causes a refusal.
     let cases = [
         ("shop", "ada ADA; ada; archive", None),
         ("shop", "bob; Ada; archive", None),
