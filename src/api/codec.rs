@@ -11,7 +11,7 @@ use tonic_prost::{ProstCodec, ProstDecoder, ProstEncoder};
 
 use super::layers::memory_limit;
 
-/// The codec of the services in the contract. Clients use it too; responses are not checked.
+/// The codec of the services in `proto/`. The generated clients use it too, but their responses are not checked.
 pub(crate) struct CheckedCodec<T, U>(PhantomData<(T, U)>);
 
 impl<T, U> Default for CheckedCodec<T, U> {

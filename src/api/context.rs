@@ -1,4 +1,4 @@
-//! What the gRPC services need, and what all of them read from a call: client, correlation id, message ids.
+//! The shared state of the gRPC services, and readers for a call's client, correlation ID and message IDs.
 //!
 //! Nothing is authenticated here. If the settings have clients, [`super::layers`] has set `x-client-id` to the
 //! authenticated one; otherwise callers name themselves.
@@ -28,10 +28,9 @@ pub const CLIENT_ID: &str = "x-client-id";
 
 const CORRELATION_IDS: [&str; 2] = ["x-correlation-id", "x-request-id"];
 
-/// What a call returns.
 pub(super) type Reply<T> = Result<Response<T>, Status>;
 
-/// An answer whose memory stays reserved until it is sent.
+/// Builds a response whose memory stays reserved until it is sent.
 pub(super) fn with_memory<T>(answer: T, memory: Option<AnswerMemory>) -> Response<T> {
     let mut response = Response::new(answer);
     if let Some(memory) = memory {
@@ -40,13 +39,13 @@ pub(super) fn with_memory<T>(answer: T, memory: Option<AnswerMemory>) -> Respons
     response
 }
 
-/// The client that calls, and its request.
+/// Splits a request into the calling client and the message.
 pub(super) fn of_client<T>(request: Request<T>) -> Result<(ClientId, T), Status> {
     Ok((client_id(request.metadata().as_ref())?, request.into_inner()))
 }
 
-/// The client that calls. An invalid name is refused, not replaced: messages must not be stored for another client than
-/// the caller thinks.
+/// Reads the calling client from `x-client-id`. An invalid name is refused, not replaced by the default: messages must
+/// not be stored under a different client than the caller expects.
 pub(super) fn client_id(headers: &HeaderMap) -> Result<ClientId, Status> {
     let mut named = headers.get_all(CLIENT_ID).iter();
     match (named.next(), named.next()) {
@@ -62,7 +61,7 @@ pub(super) fn client_id(headers: &HeaderMap) -> Result<ClientId, Status> {
     }
 }
 
-/// Who calls, and how to find the messages of the call.
+/// Reads the client, the correlation ID and the trace context of a call.
 pub(super) fn caller(headers: &HeaderMap) -> Result<Caller, Status> {
     let client = client_id(headers)?;
     let trace = telemetry::accept_context(headers);
@@ -92,10 +91,10 @@ pub(super) fn check_count(field: &str, count: usize) -> Result<(), Status> {
     }
 }
 
-/// What the gRPC services need.
+/// The state that all gRPC services share.
 #[derive(Clone)]
 pub struct ApiContext {
-    /// The tables.
+    /// Gives access to the database.
     pub store: Store,
     /// Accepts emails.
     pub intake: Intake,
@@ -103,16 +102,17 @@ pub struct ApiContext {
     pub statuses: StatusLookup,
     /// Carries out the requests of operators.
     pub operator: Operator,
-    /// How many calls may watch messages at once.
+    /// How many `WatchStatus` calls may be open concurrently. `StreamEvents` calls are counted separately against it.
     pub max_watchers: usize,
-    /// The memory of all requests and answers.
+    /// The memory budget that all requests and responses share.
     pub memory: MemoryBudget,
 }
 
 impl ApiContext {
-    /// The answer to a call that has only read. A large one counts against the memory until it is sent, or is refused.
+    /// Builds the response to a read-only call. A large response counts against the memory budget until it is sent, and
+    /// is refused if it does not fit.
     pub(super) fn counted<T: prost::Message>(&self, answer: T) -> Reply<T> {
-        // As a message, and encoded.
+        // The response is in memory twice: as a struct, and encoded.
         let memory = self.memory.reserve_answer(2 * answer.encoded_len());
         Ok(with_memory(answer, memory.map_err(|_| errors::requests_too_large_together())?))
     }

@@ -27,7 +27,6 @@ use crate::{
 /// How much of an invalid message ID an answer quotes.
 const QUOTED_ID_BYTES: usize = 255;
 
-/// The implementation of `EmailService`.
 #[derive(Clone)]
 pub(super) struct EmailApi {
     pub(super) context: ApiContext,
@@ -157,7 +156,7 @@ impl EmailApi {
     }
 }
 
-/// Parses the ids, and leaves out repeated ones.
+/// Parses the IDs and removes duplicates.
 fn distinct(message_ids: Vec<String>) -> Vec<(String, Result<MessageId, Status>)> {
     let mut seen = HashSet::new();
     let parsed = message_ids.into_iter().filter_map(|text| {

@@ -55,7 +55,7 @@ const CALL_NOT_IMPLEMENTED: ErrorReason = ErrorReason("CALL_NOT_IMPLEMENTED", Co
 const INTERNAL_ERROR: ErrorReason = ErrorReason(reason::INTERNAL_ERROR, Code::Internal);
 
 impl ErrorReason {
-    /// All reasons.
+    /// Lists every reason that the API can return.
     pub const ALL: [ErrorReason; 25] = [
         INVALID_REQUEST,
         REQUEST_TOO_LARGE,
@@ -180,7 +180,7 @@ pub(super) fn metadata_too_large(limit_bytes: usize) -> Status {
     REQUEST_TOO_LARGE.with_details(&message, ErrorDetails::new(), Some(("limit_bytes", limit_bytes.to_string())))
 }
 
-/// A request that takes more memory once decoded than all requests together may.
+/// The error for a request that, once decoded, would need more memory than a single request may reserve.
 pub(super) fn request_takes_too_much(limit_bytes: usize) -> Status {
     let message =
         format!("the lists of the request take more memory than the limit of {limit_bytes} bytes; send fewer entries");
@@ -330,12 +330,12 @@ fn over_quota(reason: ErrorReason, message: String, limit: (&str, String), retry
     reason.with_details(&message, details, Some(limit))
 }
 
-/// A request that does not fit into the memory that other requests leave.
+/// The error for a request that does not fit into the free part of the memory budget.
 pub(super) fn requests_too_large_together() -> Status {
     Refusal::MemoryFull.into()
 }
 
-/// The reason of an error. One that tonic has made itself has none, and gets the first reason with its code.
+/// Returns the reason of an error. tonic's own errors have none, so they get the first reason with the same code.
 pub(super) fn reason_of(error: &Status) -> &'static str {
     let named = error.get_details_error_info().map(|info| info.reason).unwrap_or_default();
     let by_name = ErrorReason::ALL.into_iter().find(|reason| reason.as_str() == named);
@@ -369,8 +369,8 @@ pub(super) fn connection_replaced() -> Status {
     STOPPING.retryable("the connection has reached its maximum age; watch again")
 }
 
-/// The most bytes of violations for one item of a batch, so that the answer to a whole batch of invalid requests stays
-/// below the 4 MB that clients accept.
+/// The maximum size of the violations of one batch item. It keeps the response to a batch of invalid requests below the
+/// 4 MB that clients accept.
 const ITEM_VIOLATIONS_LIMIT: usize = 2_000;
 
 /// The most bytes that tags and lengths add to a violation on the wire.

@@ -11,7 +11,7 @@ use crate::{message::ClientId, store::StreamPosition};
 /// The first byte of the cursor of a stream without status events.
 const DELIVERY_ONLY: u8 = 1;
 
-/// The same with status events. A version of Postrider that would leave them out refuses such a cursor.
+/// The first byte of a cursor with status events. Older versions, which would skip those events, refuse such a cursor.
 const WITH_STATUS: u8 = 2;
 
 pub(super) fn write_cursor(client: &ClientId, position: StreamPosition) -> String {

@@ -1,4 +1,4 @@
-//! The answers of `grpc.health.v1`: for the process, for its services, and for conditions that need attention.
+//! The statuses of `grpc.health.v1`: for the process, for its services, and for conditions that need attention.
 
 use tonic::server::NamedService as _;
 use tonic_health::{
@@ -13,7 +13,7 @@ use crate::{
     readiness::{DatabaseState, Readiness},
 };
 
-/// The names that can be asked about. The empty one stands for the process.
+/// The service names that a health check can ask for. The empty name stands for the whole process.
 const PROCESS: &str = "";
 const EMAIL: &str = EmailServiceServer::<EmailApi>::NAME;
 const OPERATOR: &str = OperatorServiceServer::<OperatorApi>::NAME;
@@ -26,7 +26,7 @@ const PROVIDERS: &str = "postrider.providers";
 /// Another warning: NOT_SERVING while a source of the SQL intake has a problem.
 const SQL_INTAKE: &str = "postrider.sql_intake";
 
-/// Sets the answers of `grpc.health.v1`. Clones share them.
+/// Sets the statuses that `grpc.health.v1` reports. Clones share them.
 #[derive(Clone, Debug)]
 pub struct GrpcHealth {
     reporter: HealthReporter,
@@ -34,17 +34,17 @@ pub struct GrpcHealth {
 }
 
 impl GrpcHealth {
-    /// A process that serves only health checks has `answers_calls` false.
+    /// `answers_calls` is false in a process that serves only health checks.
     pub(super) fn new(answers_calls: bool) -> Self {
         Self { reporter: HealthReporter::default(), answers_calls }
     }
 
-    /// Sets every answer to SERVING.
+    /// Sets every status to SERVING.
     pub async fn set_serving(&self) {
         self.set_all(DatabaseState::Healthy, true).await;
     }
 
-    /// Sets every answer to NOT_SERVING, so that clients use another process.
+    /// Sets every status to NOT_SERVING, so that clients use another process.
     pub async fn set_not_serving(&self) {
         self.set_all(DatabaseState::Unreachable, false).await;
     }
@@ -62,7 +62,7 @@ impl GrpcHealth {
         .await;
     }
 
-    /// Sets each answer to SERVING if what it depends on works.
+    /// Sets each status to SERVING if what it depends on works, and to NOT_SERVING otherwise.
     pub async fn set(&self, readiness: Readiness) {
         let Readiness { database, has_partition, has_partitions_ahead, providers, sql_intake, .. } = readiness;
         for name in self.names() {
@@ -71,7 +71,7 @@ impl GrpcHealth {
                 DAYS_AHEAD => has_partitions_ahead,
                 PROVIDERS => providers,
                 SQL_INTAKE => sql_intake.is_none(),
-                // Most of its calls only read, and operators need them to find the cause.
+                // Most operator calls only read, and operators need them to diagnose the database's fault.
                 OPERATOR => database.answers(),
                 _ => database == DatabaseState::Healthy,
             };

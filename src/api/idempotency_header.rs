@@ -1,4 +1,4 @@
-//! The header `Idempotency-Key`, which is the key of each email that has none in its request.
+//! Applies the `Idempotency-Key` header to each email whose request has no idempotency key of its own.
 
 use http::HeaderMap;
 use tonic::Status;
@@ -11,12 +11,12 @@ use crate::{
 
 const HEADER: &str = "idempotency-key";
 
-/// Gives the request of `SendEmail` the header as its key, unless it has one.
+/// Uses the header as the key of a `SendEmail` request that has none.
 pub(super) fn apply(headers: &HeaderMap, request: &mut pb::SendEmailRequest) -> Result<(), Status> {
     apply_with_suffix(headers, request, "")
 }
 
-/// Gives each request without a key the header and its index as the key, such as `order-1[0]`.
+/// Gives each request without a key one made of the header and the request's index, such as `order-1[0]`.
 pub(super) fn apply_to_batch(headers: &HeaderMap, requests: &mut [pb::SendEmailRequest]) -> Result<(), Status> {
     if !headers.contains_key(HEADER) {
         return Ok(());
@@ -27,7 +27,7 @@ pub(super) fn apply_to_batch(headers: &HeaderMap, requests: &mut [pb::SendEmailR
     Ok(())
 }
 
-/// An invalid header is refused, not ignored: its caller would retry in the belief that this is safe.
+/// An invalid header is refused, not ignored: otherwise the caller would wrongly believe that a retry is safe.
 fn apply_with_suffix(headers: &HeaderMap, request: &mut pb::SendEmailRequest, suffix: &str) -> Result<(), Status> {
     if !request.idempotency_key.is_empty() {
         return Ok(());

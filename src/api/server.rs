@@ -34,7 +34,7 @@ use crate::{
     proto::v1::{email_service_server::EmailServiceServer, operator_service_server::OperatorServiceServer},
 };
 
-/// The largest request for health or reflection. They contain only a name, and unauthenticated clients may send them.
+/// The size limit for health and reflection requests. They hold only a name, and unauthenticated clients may send them.
 pub(super) const OPEN_REQUEST_BYTES: usize = 4 * 1024;
 
 /// Why the server could not serve.
@@ -73,18 +73,18 @@ impl Api {
         Self { email: None, readiness: GrpcHealth::new(false), problems: ProblemSources::default() }
     }
 
-    /// Makes the server report a certificate that expires.
+    /// Registers the server's TLS certificate with `problems`, so that its expiry is reported.
     pub fn with_problem_sources(self, problems: ProblemSources) -> Self {
         Self { problems, ..self }
     }
 
-    /// Sets the answers of `grpc.health.v1`.
+    /// Returns the handle that sets the statuses of `grpc.health.v1`.
     pub fn readiness(&self) -> GrpcHealth {
         self.readiness.clone()
     }
 
-    /// Serves until `shutdown` completes. Returns when every call has been answered and every commit has finished, or
-    /// `call_timeout` later.
+    /// Serves until `shutdown` completes. It then returns once every call is answered and every commit has finished,
+    /// but after `call_timeout` at the latest.
     ///
     /// The caller sets the health status to SERVING. At `shutdown`, the server sets it to NOT_SERVING, ends all watches
     /// of health and of messages, and accepts no more connections or calls.
@@ -104,7 +104,7 @@ impl Api {
         let refusals = email.as_ref().map(|email| email.context.intake.refusals().clone()).unwrap_or_default();
         let calls = email.as_ref().map(|email| email.context.intake.calls().clone()).unwrap_or_default();
         let service = ServiceBuilder::new()
-            // Outermost, where an answer has the form in which it is sent.
+            // Outermost, so that it wraps the response body in its final form.
             .map_response(hold_memory)
             // Outside the following layers, so that it sees their refusals.
             .layer_fn(|inner| RecordRefusals {
@@ -193,7 +193,7 @@ fn reflection() -> tonic_reflection::server::Builder<'static> {
         .register_encoded_file_descriptor_set(tonic_types::pb::FILE_DESCRIPTOR_SET)
 }
 
-/// Keeps the memory that a service has reserved for its answer until that is sent.
+/// Keeps the memory that a service reserved for its response until the body has been sent.
 fn hold_memory(mut response: Response<Body>) -> Response<Body> {
     match response.extensions_mut().remove::<AnswerMemory>() {
         Some(memory) => response.map(|body| Body::new(memory.hold_until_sent(body))),
@@ -205,8 +205,8 @@ fn hold_memory(mut response: Response<Body>) -> Response<Body> {
 ///
 /// For a request that is too large, tonic answers OUT_OF_RANGE or RESOURCE_EXHAUSTED, depending on compression, and
 /// callers retry the latter. For an unreadable request it answers INTERNAL, as if the server were at fault. For an
-/// unknown call it answers UNIMPLEMENTED without a message; with one, the error is about something else, such as an
-/// unknown compression.
+/// unknown method it answers UNIMPLEMENTED without a message. UNIMPLEMENTED with a message means something else, such
+/// as an unknown compression, and is left alone.
 fn add_error_details(max_request_bytes: usize) -> impl Fn(Response<Body>) -> Response<Body> + Clone {
     move |response| {
         let refusal = Status::from_header_map(response.headers()).filter(|refusal| refusal.details().is_empty());

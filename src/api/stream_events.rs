@@ -38,7 +38,7 @@ const BATCH: u32 = 200;
 /// The most streams of a process, whatever `server.max_watchers` allows: each may hold a response in memory.
 const MAX_STREAMS: usize = 1_000;
 
-/// How many streams read events at once, so that connections to the database remain for other calls.
+/// How many streams read events concurrently. The limit leaves database connections for other calls.
 const CONCURRENT_READS: usize = 2;
 
 /// The `StreamEvents` calls of this process, and the poller that they share.
@@ -59,8 +59,8 @@ struct EventStream {
     selection: StreamSelection,
     /// The position up to which events were sent.
     sent: StreamPosition,
-    /// The cursor of a caller that has stopped asking for status events. Its cursors keep their place among those, so
-    /// that none is repeated if it asks again.
+    /// The caller's cursor, if it has a status position but this call does not ask for status events. Later cursors
+    /// keep that position, so that the caller gets no duplicates if it asks for status events again.
     asked_until: Option<StreamPosition>,
     /// The newest position that this stream knows of.
     known: StreamPosition,
@@ -80,7 +80,7 @@ impl EventStreams {
         })
     }
 
-    /// Opens a stream. Returns once it is known where it begins.
+    /// Opens a stream. Returns once its start position is known.
     pub(super) async fn open(
         self: &Arc<Self>,
         client: ClientId,
@@ -116,7 +116,7 @@ impl EventStreams {
         Ok(stream::iter([Ok(first)]).chain(rest).boxed())
     }
 
-    /// `None` if the limit is reached.
+    /// Registers a stream with the poller. Returns `None` if the limit of streams is reached.
     fn subscribe(&self, selection: &StreamSelection) -> Option<watch::Receiver<StreamPosition>> {
         let mut newest = self.newest.lock();
         let all = newest.values().map(watch::Sender::receiver_count).sum();
@@ -144,14 +144,14 @@ impl EventStreams {
         self.stop.run_until_cancelled(work).await;
     }
 
-    /// The selections that have a stream. The others are forgotten.
+    /// Returns the selections that still have a stream, and removes the others.
     fn selections(&self) -> Vec<StreamSelection> {
         let mut newest = self.newest.lock();
         newest.retain(|_, position| !position.is_closed());
         newest.keys().cloned().collect()
     }
 
-    /// Polls once for all streams, and returns the pause before the next poll.
+    /// Polls once for all streams, and returns the delay before the next poll.
     async fn poll(&self, selections: &[StreamSelection]) -> Duration {
         let found = self.events.poll_streams(selections).await;
         let found = found.inspect_err(|error| tracing::debug!(%error, "events could not be polled; trying again"));
@@ -191,10 +191,11 @@ impl EventStream {
         }
     }
 
-    /// The next events. While the database is unavailable, a stream without an end gets none and stays open.
+    /// Reads the next events. While the database is unavailable, a stream without `until_caught_up` gets none and stays
+    /// open.
     async fn read(&self) -> Result<Vec<ClientEvent>, Status> {
-        // In a task, because a stream is not polled while its caller takes nothing. It would keep its permit and its
-        // connection to the database for that long.
+        // Read in a separate task: a stream is not polled while its caller stalls, and would hold its permit and its
+        // database connection all that time.
         let read = AbortOnDropHandle::new(tokio::spawn(self.streams.clone().read(self.selection.clone(), self.sent)));
         match read.await.map_err(|_| errors::panicked())? {
             Ok(events) => events.ok_or_else(errors::cursor_expired),
@@ -203,7 +204,7 @@ impl EventStream {
         }
     }
 
-    /// Moves past these events.
+    /// Builds the response for these events, and advances the cursor past them.
     fn response(&mut self, events: Vec<ClientEvent>) -> pb::StreamEventsResponse {
         let events = events.into_iter().map(|stored| {
             self.sent.advance(&stored);

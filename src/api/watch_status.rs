@@ -38,7 +38,7 @@ pub(super) type StatusUpdate = Result<pb::WatchStatusResponse, Status>;
 /// The state of one `WatchStatus` call.
 struct StatusStream {
     context: ApiContext,
-    /// The id of the request, which may be an alias of the watched message.
+    /// The ID in the request, which may be an alias of the watched message.
     asked: MessageId,
     until_failed: bool,
     until_reported: bool,
@@ -78,7 +78,7 @@ pub(super) async fn watch(
 }
 
 impl StatusStream {
-    /// The next response, and the stream unless that is its last one.
+    /// Waits for the next response. Also returns the stream, unless that response is the last.
     async fn advance(mut self) -> Result<(pb::WatchStatusResponse, Option<Self>), Status> {
         let message = Arc::unwrap_or_clone(self.next().await?);
         let has_ended = message.status.is_finished() || (self.until_failed && message.status.is_failed());
@@ -121,17 +121,17 @@ fn awaits_report(message: &pb::GetStatusResponse) -> bool {
 /// How often watched messages are polled.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The longest pause after a failed poll.
+/// The longest backoff after a failed poll.
 pub(super) const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 
 /// How often a message is read even if it has not changed, to detect that it is gone.
 const REREAD_INTERVAL: Duration = Duration::from_secs(60);
 
-/// One in this many watches is reserved for clients that have only a few: a client that watches everything it ever sent
-/// must not keep others from watching.
+/// This fraction (one in eight) of the watch limit is reserved for clients with few watches, so that a client that
+/// watches everything it ever sent cannot lock out the others.
 const KEPT_FOR_OTHERS: usize = 8;
 
-/// Whether a client that has `own` of `all` open calls may begin another.
+/// Whether a client may open another watch or stream. `all` counts the open ones of all clients, `own` its own.
 pub(super) fn may_watch(all: usize, own: usize, limit: usize) -> bool {
     let kept = limit / KEPT_FOR_OTHERS;
     all < if own < kept { limit } else { limit - kept }
@@ -149,7 +149,7 @@ enum PollResult {
     Failed(StoreError),
 }
 
-/// The result of a poll. Polls are numbered, since a watch needs the result of one that began after it.
+/// The latest poll's number and result. A watch uses the number to ignore polls that began before it did.
 type Observation = Option<(u64, PollResult)>;
 
 /// Polls the messages that clients of this process watch.
@@ -177,7 +177,7 @@ struct WatchedMessage {
     seen: watch::Sender<Observation>,
     /// The version that was last published; `None` if a watch still waits for its first result.
     version: Option<StatusVersion>,
-    /// The poll that the latest watch waits for.
+    /// The number of the first poll that the newest watch accepts.
     awaited: u64,
     read_at: Instant,
 }
@@ -186,14 +186,14 @@ struct WatchedMessage {
 struct Subscription {
     client: ClientId,
     id: MessageId,
-    /// The first poll whose result counts.
+    /// The number of the first poll that began after this watch. Earlier results are ignored.
     from: u64,
     seen: watch::Receiver<Observation>,
     poller: Arc<StatusPoller>,
 }
 
 impl StatusPoller {
-    /// Allows at most `limit` watches at once.
+    /// Allows at most `limit` concurrent watches.
     pub(super) fn new(outbox: Outbox, limit: usize) -> Arc<Self> {
         Arc::new(Self {
             outbox,
@@ -324,7 +324,8 @@ impl Watched {
             unseen.remove(&id);
             let Some(entry) = self.messages.get_mut(&id) else { continue };
             entry.read_at = Instant::now();
-            // Watches that have begun since wait for the next poll.
+            // If a watch began during this poll, leave the version unset, so that the next poll reads the message
+            // again.
             entry.version = Some(version.clone()).filter(|_| poll >= entry.awaited);
             let found = match status {
                 Ok(message) => PollResult::Message(Arc::new(message), version),

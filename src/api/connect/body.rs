@@ -1,7 +1,7 @@
 //! Reads the body of a call within its limits, and passes it on as the body of a gRPC call.
 //!
-//! gRPC has the length before the message, so the body is read to its end first. Its memory is reserved here until it
-//! is converted; from then on it counts like any gRPC request.
+//! gRPC puts the length before the message, so the whole body is read first. This module reserves the body's memory
+//! until it is converted; from then on it counts like any gRPC request.
 
 use std::{
     future::poll_fn,
@@ -23,24 +23,24 @@ use crate::{api::errors, net::ReservedMemory};
 /// How many bytes are decompressed between two checks of the limits.
 const GZIP_STEP_BYTES: u64 = 32 * 1024;
 
-/// The body of a call, of which nothing is read yet.
+/// The unread body of a call.
 pub(super) struct Upload {
     pub(super) body: Body,
-    /// Its `Content-Length`.
+    /// The value of `Content-Length`, if the request has one.
     pub(super) length: Option<usize>,
     pub(super) is_gzip: bool,
     pub(super) limits: Limits,
 }
 
-/// What a body may take.
+/// The size limit of a body, and its memory reservation.
 pub(super) struct Limits {
     pub(super) bytes: usize,
-    /// `None` for calls that need no client: their callers must not be able to use the budget up.
+    /// `None` for calls that need no authentication: anonymous callers must not be able to exhaust the memory budget.
     pub(super) memory: Option<ReservedMemory>,
 }
 
 impl Upload {
-    /// A body with one gRPC message. If the request is refused, the body ends with the error that answers the call.
+    /// Converts this to a body with one gRPC message. If the request is refused, that body yields the error instead.
     pub(super) fn into_grpc(self, message: MessageDescriptor, codec: Codec) -> Body {
         Body::new(OneFrame(Some(Box::pin(self.translate(message, codec)))))
     }
@@ -52,7 +52,7 @@ impl Upload {
             Codec::Json => {
                 let (json, limits) = self.read(Vec::new()).await?;
                 let bytes = json.len();
-                // The conversion owns the reservation, since it goes on after a deadline.
+                // The closure owns the reservation, because it keeps running after the call's deadline.
                 let conversion = move || {
                     let request = JsonRequest::new(json, message)?;
                     limits.reserve(request.memory())?;
@@ -73,13 +73,13 @@ impl Upload {
         }
         let compressed = self.receive(Vec::new()).await?;
         let limits = self.limits;
-        // Even a small body can take long.
+        // Even a small body can take long to decompress.
         on_blocking_thread(move || Ok((decompress(&compressed, buffer, &limits)?, limits))).await
     }
 
-    /// Appends the body to the buffer, as it is sent.
+    /// Appends the body to the buffer, without decompressing it.
     async fn receive(&mut self, mut buffer: Vec<u8>) -> Result<Vec<u8>, Status> {
-        // Before the first read, at which a client that expects `100 Continue` is told to send.
+        // Check before the first read, which tells a client that expects `100 Continue` to send the body.
         self.limits.check_size(self.length.unwrap_or(0))?;
         let mut received = 0;
         while let Some(frame) = poll_fn(|context| Pin::new(&mut self.body).poll_frame(context)).await {
@@ -98,7 +98,7 @@ impl Limits {
         if bytes > self.bytes { Err(errors::request_too_large(self.bytes)) } else { Ok(()) }
     }
 
-    /// Reserves that many bytes in all.
+    /// Grows the reservation to a total of `bytes`.
     fn reserve(&self, bytes: usize) -> Result<(), Status> {
         let Some(memory) = &self.memory else { return Ok(()) };
         let max = memory.budget().max_for_one();
@@ -109,7 +109,7 @@ impl Limits {
     }
 }
 
-/// Appends the content of gzip to the buffer. The protocol allows an empty body for an empty message.
+/// Appends the decompressed gzip data to the buffer. The protocol allows an empty body for an empty message.
 fn decompress(compressed: &[u8], mut buffer: Vec<u8>, limits: &Limits) -> Result<Vec<u8>, Status> {
     if compressed.is_empty() {
         return Ok(buffer);
@@ -126,7 +126,7 @@ fn decompress(compressed: &[u8], mut buffer: Vec<u8>, limits: &Limits) -> Result
     }
 }
 
-/// Replaces an error of the connection, which has no details.
+/// Turns a transport error, which has no details, into an error of the API. Other errors pass unchanged.
 fn explain(error: Status) -> Status {
     if error.details().is_empty() {
         return errors::invalid_field("request", "has an incomplete body, or an invalid chunk");

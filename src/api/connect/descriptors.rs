@@ -1,4 +1,4 @@
-//! The descriptors of all calls on the port, and of the details of errors.
+//! The protobuf descriptors of all methods on the API port, and of the error details.
 
 use std::sync::LazyLock;
 
@@ -20,15 +20,15 @@ static POOL: LazyLock<DescriptorPool> = LazyLock::new(|| {
     pool
 });
 
-/// The call at a path such as `/postrider.v1.EmailService/SendEmail`.
+/// Finds the method for a path such as `/postrider.v1.EmailService/SendEmail`.
 pub(super) fn method(path: &str) -> Option<MethodDescriptor> {
     let (service_name, method_name) = path.strip_prefix('/')?.split_once('/')?;
-    // The pool also finds a name with a dot before it, but the layers and the router do not.
+    // The pool also accepts a name with a leading dot, but the layers and the router do not.
     let service = POOL.get_service_by_name(service_name).filter(|service| service.full_name() == service_name)?;
     service.methods().find(|method| method.name() == method_name)
 }
 
-/// The message with a name such as `google.rpc.ErrorInfo`.
+/// Finds a message type by its full name, such as `google.rpc.ErrorInfo`.
 pub(super) fn message(name: &str) -> Option<MessageDescriptor> {
     POOL.get_message_by_name(name)
 }

@@ -23,14 +23,14 @@ use crate::{
 const SEND_EMAIL: &str = "postrider.v1.SendEmailRequest";
 const SEND_EMAIL_BATCH: &str = "postrider.v1.SendEmailBatchRequest";
 
-/// The most values in a batch. A thousand emails to a hundred recipients with names have 300,000.
+/// The maximum number of JSON values in a batch. 1,000 emails to 100 named recipients each have 300,000.
 const MAX_BATCH_VALUES: usize = 500_000;
 
-/// What is reserved for each value while a request is decoded. An empty object has 2 bytes of text, and becomes a
-/// struct, or a node of a tree.
+/// The memory reserved for each JSON value while a request is decoded. An empty object is only 2 bytes of text, but
+/// becomes a struct or a tree node.
 const VALUE_BYTES: usize = 256;
 
-/// Some editors and shells of Windows write it. A parser may ignore it (RFC 8259, section 8.1).
+/// Some Windows editors and shells start a file with it. A parser may ignore it (RFC 8259, section 8.1).
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// A request whose values are counted, but not decoded yet.
@@ -65,7 +65,7 @@ impl JsonRequest {
         let Self { text, message, .. } = self;
         let json = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&text);
         let json = if json.is_empty() { "{}" } else { json };
-        // `json_request` does the same for an email.
+        // For a single email, `json_request` makes this check itself.
         if message.full_name() != SEND_EMAIL {
             check_shortened(json, &message)?;
         }
@@ -77,7 +77,7 @@ impl JsonRequest {
     }
 }
 
-/// Finds the errors that would quote a long string, without that string.
+/// Parses a copy whose long strings are shortened, so that an error cannot quote a long string in full.
 fn check_shortened(json: &str, message: &MessageDescriptor) -> Result<(), Violations> {
     let Some(short) = json_text::shortened(json.as_bytes()) else { return Ok(()) };
     let short = String::from_utf8_lossy(&short);
@@ -88,7 +88,7 @@ fn check_shortened(json: &str, message: &MessageDescriptor) -> Result<(), Violat
     checked.map_err(|violations| json_text::syntax_error(json.as_bytes()).map_or(violations, not_json))
 }
 
-/// Frees the text first, so that only two forms of a request are in memory at once.
+/// Frees the text first, so that at most two forms of a request are in memory at the same time.
 fn encode(request: impl Message, text: String, mut buffer: Vec<u8>) -> Vec<u8> {
     drop(text);
     buffer.reserve_exact(request.encoded_len());
@@ -100,7 +100,7 @@ fn read_email(json: &str) -> Result<pb::SendEmailRequest, Violations> {
     Ok(json_request::read(json.as_bytes(), None)?)
 }
 
-/// A `SendEmailBatchRequest` with the text of each request.
+/// A `SendEmailBatchRequest` whose requests are still raw JSON.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, expecting = "an object with \"requests\"")]
 struct Batch<'a> {
@@ -128,7 +128,7 @@ fn read_batch(json: &str) -> Result<pb::SendEmailBatchRequest, Status> {
     Ok(pb::SendEmailBatchRequest { requests: texts.into_iter().enumerate().map(read).collect::<Result<_, _>>()? })
 }
 
-/// The violations of one request, with their paths in the batch.
+/// Prefixes the violations of one request with its position in the batch.
 fn in_batch(nth: usize, violations: &Violations) -> Violations {
     let mut all = Violations::default();
     for violation in violations.listed() {
@@ -155,7 +155,7 @@ fn not_json(error: serde_json::Error) -> Violations {
     JsonError::Syntax(error).into()
 }
 
-/// Names the field and says what it takes. prost-reflect tells the causes apart only by its text.
+/// Builds a violation that names the field and the type it expects. prost-reflect's errors differ only in their text.
 fn wrong_value(request: &MessageDescriptor, path: &Path, error: &serde_json::Error) -> Violations {
     let text = error.to_string();
     let is_top = path.iter().len() == 0;
@@ -175,7 +175,7 @@ fn wrong_value(request: &MessageDescriptor, path: &Path, error: &serde_json::Err
     Violations::one(if is_top { "request".to_owned() } else { path.to_string() }, cause)
 }
 
-/// The last field in the path.
+/// Returns the descriptor of the last field in the path.
 fn field_at(request: &MessageDescriptor, path: &Path) -> Option<FieldDescriptor> {
     let (mut message, mut found) = (Some(request.clone()), None);
     for segment in path {

@@ -1,7 +1,7 @@
-//! Discards the rest of an HTTP/2 request that was answered before its end.
+//! Drains the rest of an HTTP/2 request body when the response is sent before the body has ended.
 //!
-//! Otherwise h2 resets the stream after the response. RFC 9113 allows that (section 8.1), but curl 7.88 then reports
-//! an error of the stream instead of the refusal. An HTTP/1.1 connection discards such a rest by itself.
+//! Otherwise h2 resets the stream after the response. RFC 9113 allows that (section 8.1), but curl 7.88 then reports a
+//! stream error instead of the refusal. HTTP/1.1 connections drain such a body in their own code.
 
 use std::{
     future::poll_fn,
@@ -18,10 +18,10 @@ use tonic::{Status, body::Body};
 
 use crate::api::connections::connection::LINGER;
 
-/// The most requests that are discarded at once. Anybody can send them, so further ones are reset.
+/// The most bodies that are drained concurrently. Anyone can send them, so further streams are reset.
 const MAX_REQUESTS: usize = 1_000;
 
-/// Has a permit for each request that may be discarded.
+/// Limits how many request bodies are drained concurrently.
 pub(super) struct Linger(Arc<Semaphore>);
 
 impl Linger {
@@ -29,7 +29,7 @@ impl Linger {
         Self(Arc::new(Semaphore::new(MAX_REQUESTS)))
     }
 
-    /// The request with a body whose rest is discarded when it is dropped.
+    /// Wraps the body of an HTTP/2 request, so that its unread part is drained when it is dropped.
     pub(super) fn around(&self, request: Request<Body>) -> Request<Body> {
         if request.version() != Version::HTTP_2 {
             return request;
@@ -39,7 +39,7 @@ impl Linger {
 }
 
 struct LingeringBody {
-    /// `None` after the end, or an error.
+    /// `None` once the body has ended or failed.
     rest: Option<Body>,
     permits: Arc<Semaphore>,
 }

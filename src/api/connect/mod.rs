@@ -1,8 +1,8 @@
 //! The unary calls of the [Connect protocol](https://connectrpc.com/docs/protocol): JSON or protobuf in a plain HTTP
 //! request.
 //!
-//! Each call is translated to gRPC, passes the same layers and services as any other, and its response is translated
-//! back. The calls come from the descriptors of the contract, so a further call needs no code here.
+//! Each call is translated to gRPC and passes the same layers and services as any other; its response is translated
+//! back. The methods come from the protobuf descriptors, so adding one needs no code here.
 
 mod body;
 mod descriptors;
@@ -36,13 +36,13 @@ use crate::{clients::ClientDirectory, config::Reloadable, net::MemoryBudget};
 const TIMEOUT: &str = "connect-timeout-ms";
 const PROTOCOL_VERSION: &str = "connect-protocol-version";
 
-/// The largest number in `grpc-timeout`. In milliseconds it is more than `server.call_timeout` can be.
+/// The largest number that `grpc-timeout` allows. In milliseconds, it exceeds any valid `server.call_timeout`.
 const LONGEST_TIMEOUT_MS: u64 = 99_999_999;
 
-/// What precedes a message in gRPC: a flag for compression, and the length.
+/// The size of the prefix of a gRPC message: a compression flag and the length.
 const PREFIX_BYTES: usize = 5;
 
-/// A larger message is converted on a thread for blocking work, so that it does not delay other calls.
+/// Larger messages are converted on a blocking thread, so that they do not delay other calls.
 const INLINE_BYTES: usize = 64 * 1024;
 
 /// Passes gRPC calls on as they are, and translates all other requests.
@@ -52,7 +52,7 @@ pub(super) struct Connect<S> {
     pub(super) translator: Arc<Translator>,
 }
 
-/// What the translation needs.
+/// Validates Connect requests and translates them to gRPC.
 pub(super) struct Translator {
     clients: Reloadable<ClientDirectory>,
     max_request_bytes: usize,
@@ -64,7 +64,7 @@ pub(super) struct Translator {
 #[derive(Clone, Copy)]
 pub(super) struct Translated;
 
-/// How the messages of a call are written.
+/// The encoding of a call's messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Codec {
     Json,
@@ -79,11 +79,11 @@ struct Call {
     timeout_ms: Option<u64>,
 }
 
-/// Why a request is not a call.
+/// Why a request is not a valid Connect call.
 enum Rejection {
     Method,
     ContentType,
-    /// The request is a stream of Connect, whose errors have a form of their own.
+    /// The request is a Connect streaming call, which has its own error format.
     Stream(Status, Codec),
     Other(Status),
 }
@@ -117,7 +117,7 @@ where
 }
 
 impl Translator {
-    /// A process without the API has no `memory` for requests.
+    /// `memory` is `None` in a process that does not serve the API.
     pub(super) fn new(
         clients: Reloadable<ClientDirectory>,
         max_request_bytes: usize,
@@ -126,10 +126,11 @@ impl Translator {
         Self { clients, max_request_bytes, memory, linger: Linger::new() }
     }
 
-    /// Checks what makes a request a call. Who may make it is checked later, as for gRPC.
+    /// Checks the HTTP method, the path and the headers. Authentication comes later, as for gRPC.
     fn check<B>(&self, request: &Request<B>) -> Result<Call, Rejection> {
         let headers = request.headers();
-        // Browsers send the header with every POST, also after a page has pointed its own host name to this address.
+        // Without configured clients, refuse web pages. Browsers send `Origin` with every POST, even after DNS
+        // rebinding.
         if headers.contains_key(ORIGIN) && self.clients.get().is_empty() {
             return Err(errors::origin_not_allowed().into());
         }
@@ -153,7 +154,7 @@ impl Translator {
         Ok(Call { method, codec, is_gzip, timeout_ms: timeout_ms(headers)? })
     }
 
-    /// Reads nothing: the body is read and converted when the service asks for it.
+    /// Builds the gRPC request. Its body is read and converted lazily, when the service polls it.
     fn to_grpc(&self, request: Request<Body>, call: &Call) -> Request<Body> {
         let (mut parts, body) = request.into_parts();
         let limits = match RequiredAccess::of(parts.uri.path()) {
@@ -176,7 +177,8 @@ impl Translator {
 }
 
 impl Codec {
-    /// Parameters are ignored: JSON is UTF-8, and `charset` has no effect on it (RFC 8259, sections 8.1 and 11).
+    /// Finds the codec by `Content-Type`. Parameters are ignored: JSON is UTF-8, and `charset` has no effect on it (RFC
+    /// 8259, sections 8.1 and 11).
     fn of(headers: &HeaderMap, type_of: fn(Self) -> &'static str) -> Option<Self> {
         let media_type = headers.get(CONTENT_TYPE)?.to_str().ok()?.split(';').next()?.trim();
         [Self::Json, Self::Proto].into_iter().find(|codec| media_type.eq_ignore_ascii_case(type_of(*codec)))
@@ -203,7 +205,7 @@ impl From<Status> for Rejection {
     }
 }
 
-/// Whether it is HTTP/2 with the type `application/grpc` or `application/grpc+proto`, and not gRPC-Web.
+/// Whether the request is gRPC: HTTP/2 with `application/grpc` or a subtype such as `+proto`. gRPC-Web is not.
 fn is_grpc<B>(request: &Request<B>) -> bool {
     let rest = request.headers().get(CONTENT_TYPE).and_then(|value| value.as_bytes().strip_prefix(b"application/grpc"));
     request.version() == Version::HTTP_2 && matches!(rest, Some([] | [b'+' | b';', ..]))
@@ -229,7 +231,7 @@ fn timeout_ms(headers: &HeaderMap) -> Result<Option<u64>, Status> {
     }
 }
 
-/// Runs the conversion of a message of that size.
+/// Runs a conversion inline if the message is small, and on a blocking thread otherwise.
 async fn convert<T: Send + 'static>(
     bytes: usize,
     conversion: impl FnOnce() -> Result<T, Status> + Send + 'static,

@@ -18,18 +18,18 @@ use tonic_types::StatusExt as _;
 use super::{Codec, PREFIX_BYTES, Rejection, convert, descriptors};
 use crate::{api::errors, net::AnswerMemory, operator};
 
-/// Scripts can then read every field without a test for its presence.
+/// Fields with default values are written too, so that scripts need not test whether a field is present.
 const WITH_DEFAULTS: SerializeOptions = SerializeOptions::new().skip_default_fields(false);
 
 /// The flag of the last message of a stream.
 const END_OF_STREAM: u8 = 0b10;
 
-/// The response to a call whose answer is a `message`.
+/// Translates a gRPC response to Connect. `message` is the method's response type.
 pub(super) async fn from_grpc(response: Response<Body>, message: MessageDescriptor, codec: Codec) -> Response<Body> {
     let memory = response.extensions().get::<AnswerMemory>().cloned();
     let content = match (read_message(response).await, codec) {
         (Ok(encoded), Codec::Json) => {
-            // The conversion holds the reservation too, since it goes on after the client has left.
+            // The closure holds the reservation too, because it keeps running after the client disconnects.
             let memory = memory.clone();
             convert(encoded.len(), move || {
                 let _memory = memory;
@@ -49,7 +49,7 @@ pub(super) async fn from_grpc(response: Response<Body>, message: MessageDescript
     response
 }
 
-/// The response to a request that is not a call.
+/// Builds the response to a request that is not a valid Connect call.
 pub(super) fn rejected(rejection: Rejection) -> Response<Body> {
     let (error, status, name, value) = match rejection {
         Rejection::Method => (errors::method_not_allowed(), StatusCode::METHOD_NOT_ALLOWED, "allow", "POST"),
@@ -90,7 +90,7 @@ fn to_json(encoded: Bytes, message: MessageDescriptor) -> Result<Bytes, Status> 
         tracing::error!(error, response = message.full_name(), "a response could not be written as JSON");
         Status::from(operator::Error::Internal("the response could not be written as JSON".into()))
     };
-    // Most of a large message is base64.
+    // Base64 makes up most of a large message, so leave room for its overhead.
     let mut json = Vec::with_capacity(encoded.len() / 2 * 3);
     let decoded = DynamicMessage::decode(message.clone(), encoded).map_err(|error| unwritable(error.to_string()))?;
     let written = decoded.serialize_with_options(&mut serde_json::Serializer::new(&mut json), &WITH_DEFAULTS);
@@ -105,7 +105,7 @@ fn with_content(content: Bytes, media_type: &'static str) -> Response<Body> {
     response
 }
 
-/// An error as Connect writes it, whatever the codec of the call.
+/// The body of a Connect error. It is always JSON, whatever the codec of the call.
 #[derive(Serialize)]
 struct ErrorBody<'a> {
     code: &'static str,
@@ -130,9 +130,9 @@ struct EndOfStream<'a> {
 #[derive(Serialize)]
 struct Detail {
     r#type: String,
-    /// The message as protobuf, which Connect's libraries read.
+    /// The detail as protobuf in base64. Connect libraries read this field.
     value: String,
-    /// The same as JSON.
+    /// The same detail as JSON.
     debug: Option<DynamicMessage>,
 }
 
@@ -144,7 +144,8 @@ impl From<prost_types::Any> for Detail {
     }
 }
 
-/// A stream has status 200, and its error in the last message. Clients show status 501 as `unknown`.
+/// Builds the error response for a stream: HTTP status 200, with the error in the last message. Clients would show
+/// status 501 as `unknown`.
 fn failed_stream(status: &Status, codec: Codec) -> Response<Body> {
     let end = EndOfStream { error: status.into() };
     let json = serde_json::to_vec(&end).expect("details have only strings and valid durations");
@@ -158,12 +159,12 @@ fn failed(status: &Status) -> Response<Body> {
     json.push(b'\n');
     let mut response = with_content(json.into(), Codec::Json.media_type());
     *response.status_mut() = StatusCode::from_u16(http_status).expect("the statuses have three digits");
-    // For the layer that records refusals.
+    // The layer that records refusals reads this extension.
     response.extensions_mut().insert(status.clone());
     if let Some(delay) = status.get_details_retry_info().and_then(|info| info.retry_delay) {
         response.headers_mut().insert(RETRY_AFTER, seconds_rounded_up(delay).into());
     }
-    // RFC 9110, section 15.5.2.
+    // A 401 response must have this header (RFC 9110, section 15.5.2).
     if status.code() == Code::Unauthenticated {
         response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
     }
@@ -174,7 +175,7 @@ fn seconds_rounded_up(delay: Duration) -> u64 {
     delay.as_secs() + u64::from(delay.subsec_nanos() > 0)
 }
 
-/// The table "Error Codes" of the protocol.
+/// Maps a gRPC code to Connect's code and HTTP status, by the protocol's table "Error Codes".
 fn code_and_status(code: Code) -> (&'static str, u16) {
     match code {
         Code::Cancelled => ("canceled", 499),

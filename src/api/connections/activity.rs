@@ -22,7 +22,7 @@ use crate::api::errors;
 /// How long a connection must be quiet to count as idle. Long enough for a distant client to read the last response.
 pub(super) const QUIET: Duration = Duration::from_secs(1);
 
-/// Counts what happens on one connection. Clones share the counts.
+/// Counts the open calls and the written bytes of one connection. Clones share the counts.
 #[derive(Clone, Debug, Default)]
 pub(in crate::api) struct Activity(Arc<Counts>);
 
@@ -45,13 +45,12 @@ impl Activity {
         self.0.calls.load(Ordering::Relaxed) > 0
     }
 
-    /// Counts bytes written to the client.
     pub(in crate::api) fn count_written(&self, bytes: usize) {
         self.0.written.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
-    /// Returns once no call is open and nothing was written to the client for that time, at most twice the time after
-    /// the last write.
+    /// Returns once no call is open and nothing has been written to the client for `time`. It polls, so it can take up
+    /// to twice `time` after the last write to notice.
     pub(in crate::api) async fn quiet_for(&self, time: Duration) {
         let mut before = None;
         loop {
@@ -73,11 +72,11 @@ impl Drop for OpenCall {
     }
 }
 
-/// A request body without its trailers. It fails if it is still incomplete when the server stops waiting for it.
+/// A request body that drops its trailers, and fails if it is still incomplete when the server stops waiting for it.
 pub(in crate::api) struct Awaited {
     body: Body,
     given_up: CancellationToken,
-    /// Created when the body has to be waited for.
+    /// Created the first time that the body is pending.
     wait: Option<Pin<Box<WaitForCancellationFutureOwned>>>,
 }
 
@@ -94,7 +93,8 @@ impl http_body::Body for Awaited {
     fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         let this = &mut *self;
         if let Poll::Ready(frame) = Pin::new(&mut this.body).poll_frame(context) {
-            // tonic would let trailers replace the metadata, in which the auth layer has named the client.
+            // Drop trailers: tonic would let them overwrite the metadata, where the auth layer has put the client's
+            // name.
             return Poll::Ready(frame.filter(|frame| !frame.as_ref().is_ok_and(Frame::is_trailers)));
         }
         let wait = this.wait.get_or_insert_with(|| Box::pin(this.given_up.clone().cancelled_owned()));

@@ -1,10 +1,10 @@
 //! Rewrites the `:authority` of each request so that the h2 library accepts it.
 //!
-//! A gRPC client that balances over several addresses itself sends them all as the authority
+//! A gRPC client that load-balances over several addresses sends them all as the authority
 //! (`10.0.0.1:50051,10.0.0.2:50051`), and one that connects to a Unix socket sends its path. Neither is valid by RFC
 //! 3986: h2 resets the call, and the caller sees INTERNAL without a reason. Postrider does not use the authority, so
-//! characters that no host name has are replaced by dots before h2 reads them. The length stays the same, because
-//! header compression depends on it (RFC 7541, section 4.1).
+//! characters that are invalid in a host name are replaced by dots before h2 reads them. The length stays the same,
+//! because header compression (HPACK) depends on it (RFC 7541, section 4.1).
 
 use std::ops::ControlFlow;
 
@@ -23,7 +23,7 @@ const NAME: &[u8] = b":authority";
 /// The index of `:authority` in the static table (RFC 7541, appendix A).
 const NAME_INDEX: usize = 1;
 
-/// Parses what a client sends, in pieces of any size.
+/// An incremental parser of a client's HTTP/2 frames that rewrites `:authority`. It takes chunks of any size.
 #[derive(Debug)]
 pub(in crate::api) struct Authorities {
     /// Bytes still to skip.
@@ -35,7 +35,7 @@ pub(in crate::api) struct Authorities {
     field: Field,
     /// Whether the headers of a call continue in another frame.
     goes_on: bool,
-    /// Whether the current frame is the last of several with the headers of one call.
+    /// Whether the current frame ends a header block that spans several frames.
     is_last: bool,
 }
 
@@ -54,7 +54,7 @@ impl Authorities {
         }
     }
 
-    /// Whether h2 holds headers of which a part is still missing. Headers in a single frame are read at once.
+    /// Whether h2 is buffering an incomplete header block that spans several frames. A single frame does not count.
     pub(in crate::api) fn are_headers_unfinished(&self) -> bool {
         self.goes_on || (self.is_last && self.skipped > 0)
     }
@@ -100,11 +100,11 @@ impl Authorities {
     }
 }
 
-/// One field of a header block (RFC 7541, section 6), as far as it has been read.
+/// The parser's state within one field of a header block (RFC 7541, section 6).
 #[derive(Debug, Default)]
 struct Field {
     part: Part,
-    /// An integer that continues in the next byte, and by how many bits that byte is shifted.
+    /// A partly read HPACK integer: its value so far, and the bit shift for the next byte.
     number: Option<(usize, u32)>,
     /// Bytes left of a name or a value.
     left: usize,
@@ -127,8 +127,8 @@ enum Part {
 }
 
 impl Field {
-    /// Reads one byte, and replaces it if no host name has it and it belongs to the authority. Breaks at the end of the
-    /// authority.
+    /// Reads one byte. If it is part of the authority and invalid in a host name, replaces it with a dot. Returns
+    /// `Break` at the end of the authority.
     fn read(&mut self, byte: &mut u8) -> ControlFlow<()> {
         if let Some((number, shift)) = self.number.take() {
             let number = number.saturating_add(usize::from(*byte & 0x7f) << shift);

@@ -1,8 +1,7 @@
-//! What a connection has in both versions of HTTP: its client, its calls, its maximum age, and its end at a stop.
+//! The parts of a connection that HTTP/1.1 and HTTP/2 share: its peer, open calls, maximum age and graceful shutdown.
 //!
-//! tonic's own server can close connections at a maximum age, but at the same age for all, so that clients which
-//! connected together reconnect together. It also either waits for the last watch forever, or cuts off calls that have
-//! just begun.
+//! tonic's own server is not used. Its maximum age is the same for all connections, so clients that connected together
+//! reconnect together. It also either waits forever for the last watch, or cuts off calls that have just begun.
 
 use std::{convert::Infallible, net::SocketAddr, pin::pin, sync::Arc, time::Duration};
 
@@ -50,7 +49,8 @@ pub(in crate::api) struct Peer {
     pub(in crate::api) certificate_names: Option<Arc<[String]>>,
     /// Cancelled when the connection is about to be closed.
     pub(in crate::api) closing: CancellationToken,
-    /// Marked when a call is authenticated. Has the permits for calls that need no client.
+    /// Counts the connection as unauthenticated until one of its calls is authenticated. It also gives out the permits
+    /// for calls that need no authentication.
     pub(in crate::api) unauthenticated: Arc<UnauthenticatedConnection>,
 }
 
@@ -69,17 +69,17 @@ impl Peer {
     }
 }
 
-/// A connection whose calls that service answers.
+/// One client connection, and the service that answers its calls.
 pub(super) struct Connection<S> {
     service: S,
     pub(super) peer: Peer,
     pub(super) activity: Activity,
-    /// Until the connection accepts no more calls.
+    /// How long the connection accepts calls; `None` means no limit.
     age: Option<Duration>,
-    /// After that, until all calls except watches have been answered.
+    /// How long open calls get to finish after `age`. Only watches take longer, and they are then told to end.
     call_timeout: Duration,
     stopping: CancellationToken,
-    /// Cancelled when incomplete requests are not waited for any longer.
+    /// Cancelled when the stopping server gives up on incomplete requests.
     given_up: CancellationToken,
 }
 
@@ -105,7 +105,7 @@ impl<S> Connection<S> {
         }
     }
 
-    /// Returns when the last calls of a retired connection have had their time.
+    /// Returns when a retired connection may be closed: its last calls have had time to finish.
     pub(super) async fn drained(&self) {
         let aged = pin!(async {
             sleep(self.call_timeout).await;
@@ -124,7 +124,7 @@ impl<S> Connection<S> {
         select(aged, stopped).await;
     }
 
-    /// Returns that long after the server has begun to stop.
+    /// Returns `time` after the server has begun to stop.
     pub(super) async fn stopped_for(&self, time: Duration) {
         self.stopping.cancelled().await;
         sleep(time).await;
@@ -136,8 +136,8 @@ where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
     S::Future: Send + 'static,
 {
-    /// Answers calls until the client closes the connection, it reaches its maximum age, or the server stops. Unless
-    /// TLS has agreed on HTTP/2, the first bytes decide the version.
+    /// Answers calls until the client closes the connection, it reaches its maximum age, or the server stops. `agreed`
+    /// is the HTTP version from ALPN; without one, the first bytes decide.
     pub(super) async fn serve(
         self,
         mut stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,

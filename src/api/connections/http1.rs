@@ -1,7 +1,7 @@
 //! Serves one HTTP/1.1 connection, which carries calls of the Connect protocol.
 //!
-//! Until a call is authenticated, a connection gets one request. So only its first headers need the time limit of the
-//! handshake, and count as unfinished.
+//! A connection is closed after its first request unless that request is authenticated. So only the first headers need
+//! the handshake timeout, and only they count toward the limit on unfinished headers.
 
 use std::{
     convert::Infallible,
@@ -30,14 +30,14 @@ use tower::Service;
 
 use super::connection::{Connection, LAST_REQUESTS, LINGER, READ_METADATA_BYTES};
 
-/// A connection without a call is closed after one to two times this. Load balancers keep theirs for up to 10 minutes,
-/// and a request fails if the server closes first. HTTP/1.1 has no pings, so this also detects a client that is gone.
+/// An idle connection is closed after one to two times this duration. Load balancers keep idle connections for up to 10
+/// minutes, and a request fails if the server closes first. HTTP/1.1 has no pings, so this also detects dead clients.
 const IDLE: Duration = Duration::from_secs(11 * 60);
 
 /// The most bytes that hyper buffers for each direction.
 const BUFFER_BYTES: usize = 128 * 1024;
 
-/// How far the requests of a connection have come.
+/// Tracks how much of a connection's requests has been read.
 #[derive(Default)]
 struct Progress {
     /// Cancelled when the first headers are complete.
@@ -66,7 +66,7 @@ pub(super) async fn serve<S>(
         result = &mut served => result,
         () = abandoned(&connection, &progress, handshake_end) => return,
         () = connection.retired() => {
-            // This closes an idle connection at once.
+            // This closes an idle connection immediately.
             Pin::new(&mut served).graceful_shutdown();
             tokio::select! {
                 biased;
@@ -86,7 +86,7 @@ pub(super) async fn serve<S>(
 
 fn protocol() -> http1::Builder {
     let mut protocol = http1::Builder::new();
-    // hyper's time limit for headers also runs between requests.
+    // hyper's header timeout is off, because it also runs between requests and would close idle connections.
     protocol.header_read_timeout(None).max_header_size(READ_METADATA_BYTES as usize).max_buf_size(BUFFER_BYTES);
     protocol
 }
@@ -106,7 +106,8 @@ where
     let (progress, unauthenticated) = (progress.clone(), connection.peer.unauthenticated.clone());
     Box::pin(async move {
         let mut response = answer.await?;
-        // After an unread body hyper may close the connection, but without telling the client.
+        // hyper may close the connection after an unread body without telling the client, so announce it. An
+        // unauthenticated connection gets only one request.
         if !progress.is_read.load(Ordering::Relaxed) || !unauthenticated.is_authenticated() {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
@@ -114,7 +115,7 @@ where
     })
 }
 
-/// Returns when the first headers are late, or when the client has long neither called nor read.
+/// Returns when the first headers are overdue, or when the connection has been idle for `IDLE`.
 async fn abandoned<S>(connection: &Connection<S>, progress: &Progress, handshake_end: Instant) {
     if !progress.has_begun.is_cancelled() {
         let _unfinished = connection.peer.unauthenticated.begin_headers();

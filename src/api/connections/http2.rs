@@ -17,7 +17,7 @@ const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(30);
 
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Answers calls until the connection ends, up to `max_calls` at once.
+/// Answers calls until the connection ends, up to `max_calls` concurrently.
 pub(super) async fn serve<S>(
     connection: Arc<Connection<S>>,
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,

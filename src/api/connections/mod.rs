@@ -26,7 +26,7 @@ use crate::{
     problem::ProblemSources,
 };
 
-/// The names of the protocols in ALPN.
+/// The ALPN protocol IDs.
 const HTTP2: &str = "h2";
 const HTTP1: &str = "http/1.1";
 
@@ -35,7 +35,7 @@ pub(super) struct Listener {
     handshake: Arc<Handshake>,
 }
 
-/// The port, with the service that answers its calls.
+/// The API's `Protocol` for the accept loop: the handshake, and the service that answers calls.
 struct ApiPort<S> {
     handshake: Arc<Handshake>,
     service: S,
@@ -49,7 +49,8 @@ struct Handshake {
 }
 
 impl Listener {
-    /// Accepts connections until `stopping` is cancelled. Its certificate is added to `problems`; SMTP serves the same.
+    /// Creates a listener that accepts connections until `stopping` is cancelled. It registers the TLS certificate with
+    /// `problems`, which also covers SMTP: that uses the same certificate.
     pub(super) fn new(
         socket: TcpListener,
         settings: &config::Server,
@@ -64,7 +65,7 @@ impl Listener {
         Ok(Self { socket, handshake: Arc::new(handshake) })
     }
 
-    /// Answers every call with that service. Returns when the last connection has ended.
+    /// Answers every call with `service`. Returns when the last connection has ended.
     pub(super) async fn serve<S>(self, service: S)
     where
         S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,

@@ -1,5 +1,5 @@
-//! The byte stream of a connection. Its first bytes tell the version of HTTP. It counts written bytes, and lets
-//! responses share a write.
+//! Wraps the byte stream of a connection: detects the HTTP version from the first bytes, counts written bytes, and
+//! coalesces responses into one write.
 //!
 //! For HTTP/2, it also enforces the time limit for the preface, rewrites authorities, and reports unfinished headers.
 //! After the preface, pings detect a client that is gone.
@@ -23,17 +23,16 @@ use super::{
 };
 use crate::net::{UnauthenticatedConnection, UnfinishedHeaders};
 
-/// How the preface of HTTP/2 begins. No request of HTTP/1.1 has this method (RFC 9113, section 3.4).
+/// The start of the HTTP/2 preface. No HTTP/1.1 request has this method (RFC 9113, section 3.4).
 const PREFACE_START: &[u8; 4] = b"PRI ";
 
-/// The version of HTTP on a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Version {
     Http1,
     Http2,
 }
 
-/// Reads the first bytes of a connection. Returns the version that they belong to, and the bytes.
+/// Reads the first bytes of a connection. Returns the HTTP version that they indicate, and the bytes.
 pub(super) async fn read_version(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<(Version, Bytes)> {
     let mut first = [0; PREFACE_START.len()];
     stream.read_exact(&mut first).await?;
@@ -43,15 +42,15 @@ pub(super) async fn read_version(stream: &mut (impl AsyncRead + Unpin)) -> io::R
 
 pub(super) struct Observed<S> {
     stream: S,
-    /// What was read to find the version, and is not passed on yet.
+    /// The bytes that were read to detect the version. They are replayed before the rest of the stream.
     first_bytes: Bytes,
     activity: Activity,
     http2: Option<Http2Input>,
-    /// Whether other tasks have had their turn since the last flush.
+    /// Whether this task has yielded since the last flush.
     has_yielded: bool,
 }
 
-/// Follows what a client of HTTP/2 sends.
+/// The state for inspecting what an HTTP/2 client sends.
 struct Http2Input {
     /// Until the preface is complete: how many bytes are missing, and the timeout.
     awaited: Option<(usize, Pin<Box<Sleep>>)>,
@@ -66,15 +65,15 @@ impl<S> Observed<S> {
         Self { stream, first_bytes, activity, http2: None, has_yielded: false }
     }
 
-    /// The same for HTTP/2. Reading fails if the preface is not complete at `handshake_end`.
+    /// Turns on the inspection of HTTP/2 input. Reading fails if the preface is not complete by `handshake_end`.
     pub(super) fn with_http2(self, unauthenticated: Arc<UnauthenticatedConnection>, handshake_end: Instant) -> Self {
         let awaited = Some((PREFACE_BYTES, Box::pin(sleep_until(handshake_end))));
         let input = Http2Input { awaited, authorities: Authorities::new(), unauthenticated, unfinished: None };
         Self { http2: Some(input), ..self }
     }
 
-    /// Lets other tasks run once before a write, if other calls are open. A group commit answers many calls at once:
-    /// this way their responses need one system call together, not one each.
+    /// Yields once before a write if other calls are open. A group commit completes many calls together, and yielding
+    /// lets their responses share one system call.
     fn poll_more_responses(&mut self, context: &mut Context<'_>) -> Poll<()> {
         if self.has_yielded || !self.activity.has_open_calls() {
             return Poll::Ready(());

@@ -16,7 +16,7 @@ fn many(count: usize) -> Violations {
     violations(count, |i| (format!("email.to[{i}].address"), "has no \"@\"".into()))
 }
 
-/// Longer than what fits into an answer.
+/// A violation that is too long to fit into a response.
 fn wordy(i: usize) -> (String, String) {
     (format!("email.metadata[{i}]"), "я".repeat(5_000))
 }

@@ -77,13 +77,13 @@ where
 }
 
 impl<S> Auth<S> {
-    /// Checks a call, and sets `x-client-id` to the authenticated client for the services. A call that needs no client
-    /// gets a permit instead, which it holds until it ends.
+    /// Authenticates and authorizes a call, and sets `x-client-id` to the authenticated client for the services. A call
+    /// that needs no authentication gets a permit instead, which it holds until it ends.
     fn authenticate<B>(&self, request: &mut Request<B>) -> Result<Option<OwnedSemaphorePermit>, Status> {
         let metadata_bytes = metadata_bytes(request)?;
         let clients = self.clients.get();
         if clients.is_empty() {
-            // A reload may add the first client.
+            // A reload may add the first client, and open streams must then be checked.
             self.grant_stream(request);
             return Ok(None);
         }
@@ -95,7 +95,7 @@ impl<S> Auth<S> {
         let client = Credential::of(request).client(&clients)?;
         check_name(request.headers(), client)?;
         check_scope(client, needs)?;
-        // Whether `support` is enough depends on the request. The service reads it, and must ask `may_operate`.
+        // Whether `support` is enough depends on the request body, so the service must check `may_operate`.
         if needs == RequiredAccess::Scope(ClientScope::Support) {
             request.extensions_mut().insert(MayOperate(client.has(ClientScope::Operate)));
         }
@@ -107,12 +107,12 @@ impl<S> Auth<S> {
             HeaderValue::from_str(&client.name).expect("the settings only allow names that are valid in a header");
         request.headers_mut().insert(CLIENT_ID, name);
         self.grant_stream(request);
-        // The services do not need it.
+        // The services do not need the API key.
         request.headers_mut().remove(AUTHORIZATION);
         Ok(None)
     }
 
-    /// Gives a stream what it needs to end when its client loses access.
+    /// Attaches a `Grant` to a streaming call, so that the stream ends when its client loses access.
     fn grant_stream<B>(&self, request: &mut Request<B>) {
         // The service refuses an invalid client name.
         if is_stream(request.uri().path())
@@ -131,15 +131,16 @@ impl<S> Auth<S> {
     }
 }
 
-/// Marks a call of a client that may monitor, but not inspect.
+/// Marks a call whose client has the scope `monitor` but not `inspect`. Its response must hide email addresses.
 #[derive(Clone, Copy)]
 pub(in crate::api) struct SeesNoAddresses;
 
-/// Whether the client has the scope `operate`, in a call that `support` may make too.
+/// Whether the client has the scope `operate`. It is set only on calls that the scope `support` allows too.
 #[derive(Clone, Copy)]
 struct MayOperate(bool);
 
-/// Whether a client that may make this call may make it with any request. Without clients in the settings, all may.
+/// Whether the caller has the scope `operate`, for calls that `support` allows only in part. Always true if the
+/// settings have no clients.
 pub(in crate::api) fn may_operate<T>(request: &tonic::Request<T>) -> bool {
     request.extensions().get::<MayOperate>().is_none_or(|may| may.0)
 }
@@ -149,8 +150,8 @@ fn is_stream(path: &str) -> bool {
     matches!(path, "/postrider.v1.EmailService/WatchStatus" | "/postrider.v1.EmailService/StreamEvents")
 }
 
-/// The most bytes of metadata in one call, counted as HTTP/2 does. More than any proxy adds, and small enough for many
-/// calls at once.
+/// The maximum size of a call's metadata, counted as HTTP/2 does. It is more than any proxy adds, and small enough for
+/// many concurrent calls.
 const METADATA_BYTES: usize = 16 * 1024;
 
 /// What HTTP/2 adds to the name and value of each field (RFC 9113, section 6.5.2).
@@ -196,7 +197,7 @@ impl http_body::Body for PermitBody {
 /// What a call requires of its client. A call that is not listed requires a known client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::api) enum RequiredAccess {
-    /// Nothing. Probes of load balancers have no key, and reflection only returns the contract, which is public.
+    /// No authentication. Load balancer probes have no key, and reflection only returns the contract, which is public.
     Nothing,
     /// A known client.
     Client,

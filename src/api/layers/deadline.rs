@@ -1,7 +1,7 @@
 //! Answers a call that takes too long with DEADLINE_EXCEEDED. Work that the call has started in its own task continues.
 //!
-//! Client libraries end a call at its deadline themselves, and ignore a later answer. So the server answers slightly
-//! earlier.
+//! Client libraries enforce the deadline themselves and ignore a later response, so the server responds slightly before
+//! the deadline.
 
 use std::{
     task::{Context, Poll},

@@ -1,4 +1,4 @@
-//! Who makes a call, and whether the clients of the settings allow it. A stream is checked again after each reload.
+//! Identifies the caller and checks its scope. Open streams are checked again after each reload of the settings.
 
 use http::{HeaderValue, Request, header::AUTHORIZATION};
 use tonic::Status;
@@ -12,8 +12,8 @@ use crate::{
 };
 
 impl Credential {
-    /// The key or, without a key, the certificate. A certificate does not make up for an unknown key: the call would
-    /// belong to another client than the caller thinks.
+    /// Reads the API key or, if there is none, the client certificate. An unknown key does not fall back to the
+    /// certificate: the call would run as a different client than the caller expects.
     pub(super) fn of<B>(request: &Request<B>) -> Self {
         let mut given = request.headers().get_all(AUTHORIZATION).iter();
         match (given.next(), given.next()) {
@@ -40,13 +40,14 @@ fn bearer(value: &HeaderValue) -> Option<&[u8]> {
     scheme.eq_ignore_ascii_case(b"Bearer ").then(|| key.trim_ascii())
 }
 
-/// A refusal names the least scope that allows the call.
+/// Checks that the client has the required scope. The error names the lowest scope that allows the call.
 pub(super) fn check_scope(client: &KnownClient, needs: RequiredAccess) -> Result<(), Status> {
     let RequiredAccess::Scope(needed) = needs else { return Ok(()) };
     if client.has(needed) { Ok(()) } else { Err(errors::scope_missing(needed)) }
 }
 
-/// Why a stream was allowed. Its call has it as an extension.
+/// The credential and scope that authorized a stream, kept to check them again after a reload. It is a request
+/// extension.
 #[derive(Clone)]
 pub(in crate::api) struct Grant {
     pub(super) clients: Reloadable<ClientDirectory>,

@@ -1,9 +1,9 @@
-//! Limits the memory that all requests take together. Bytes are reserved as frames arrive, and again for the decoded
-//! message, before it is decoded.
+//! Limits the total memory of all requests. Bytes are reserved as frames arrive, and the reservation grows to the size
+//! of the decoded message before it is decoded.
 //!
 //! tonic reads a whole request before it calls a service, so the limit has to wrap request bodies. A call's memory is
-//! released when it ends. Only Postrider's own services have the limit: others are open to unauthenticated clients, who
-//! must not be able to use the budget up.
+//! released when it ends. Only Postrider's own services count: health and reflection are open to unauthenticated
+//! clients, who must not be able to exhaust the budget.
 
 use std::{
     collections::VecDeque,
@@ -54,7 +54,7 @@ impl MemoryLimit {
         Self { budget, max_request_bytes, requests: Arc::new(requests), rules }
     }
 
-    /// A service whose requests count.
+    /// Wraps a service, so that its requests count against the budget.
     pub(in crate::api) fn around<S>(&self, inner: S) -> MemoryLimited<S> {
         MemoryLimited { inner, limit: self.clone() }
     }
@@ -112,22 +112,22 @@ struct Call {
     limits: ListLimits,
 }
 
-/// Reserves what the request of the current call needs once it is decoded. Until then only its frames were counted,
-/// which may have been compressed.
+/// Reserves the memory that the current call's request will take once it is decoded. Until here, only its frames were
+/// counted, and they may have been compressed.
 pub(in crate::api) fn take_for_request(request: &[u8]) -> Result<(), Status> {
     let take = |Call { share, message, limits }: &Call| {
         let needed = match message {
             Some(message) => wire_check::memory(request, message, limits)?,
             None => request.len(),
         };
-        // With such long lists the request never fits, so the caller must not retry it.
+        // The lists are so long that the request can never fit, so return an error that the caller does not retry.
         let max = share.budget().max_for_one();
         if request.len() <= max && needed > max {
             return Err(errors::request_takes_too_much(max));
         }
         share.grow_to(needed).map_err(|_| errors::requests_too_large_together())
     };
-    // Outside of a call, a client decodes a response.
+    // Without a current call, the codec is decoding a response in a client, and nothing is reserved.
     CALL.try_with(take).unwrap_or(Ok(()))
 }
 
@@ -155,8 +155,8 @@ impl http_body::Body for CountedBody {
 /// Passes a compressed request on only when it is complete.
 ///
 /// tonic decompresses a message as soon as its last byte has arrived, and then waits for the end of the body. A client
-/// that never ends the body could make the server hold the decompressed message, a thousand times the size, until the
-/// deadline, and do so with each call of a connection.
+/// that never ends the body could make the server hold the decompressed message, which can be a thousand times larger,
+/// until the deadline, and could do so with every call of a connection.
 pub(in crate::api) struct BufferedBody {
     body: Body,
     frames: VecDeque<Frame<Bytes>>,

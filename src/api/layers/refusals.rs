@@ -1,4 +1,4 @@
-//! Records each refused call that sends emails in the [`RefusalLog`], whichever layer or service has refused it.
+//! Records every refused send call in the [`RefusalLog`], whichever layer or service refused it.
 
 use std::{
     net::IpAddr,
@@ -31,11 +31,11 @@ pub(in crate::api) struct RecordRefusals<S> {
     pub(in crate::api) inner: S,
     pub(in crate::api) clients: Reloadable<ClientDirectory>,
     pub(in crate::api) log: RefusalLog,
-    /// Counts all these calls, also those that succeed or are canceled.
+    /// Counts all send calls, including those that succeed or are canceled.
     pub(in crate::api) calls: CallResults,
 }
 
-/// Says that a call only asks for a check, so its error is no lost email.
+/// Marks a call as `validate_only`, so that its error is not recorded as a refused email.
 pub(in crate::api) fn mark_validate_only(extensions: &Extensions) {
     if let Some(ValidateOnly(flag)) = extensions.get() {
         flag.store(true, Relaxed);
@@ -47,7 +47,7 @@ pub(in crate::api) fn caller_ip(extensions: &Extensions) -> Option<IpAddr> {
     extensions.get::<Peer>().map(|peer| peer.address.ip())
 }
 
-/// An extension of the request. Only the service decodes the request, and so knows the value.
+/// A request extension that the service sets, because only the service decodes the request and sees `validate_only`.
 #[derive(Clone, Default)]
 struct ValidateOnly(Arc<AtomicBool>);
 
@@ -89,7 +89,7 @@ where
     }
 }
 
-/// The client that makes a call, whether it may or not.
+/// Identifies the calling client, whether or not it is authorized.
 fn client_of<B>(request: &Request<B>, clients: &ClientDirectory) -> Option<ClientId> {
     if clients.is_empty() {
         return client_id(request.headers()).ok();
@@ -97,7 +97,7 @@ fn client_of<B>(request: &Request<B>, clients: &ClientDirectory) -> Option<Clien
     clients.identify(&Credential::of(request)).map(|client| ClientId::new(&client.name))
 }
 
-/// An error of gRPC is in the headers. One that was translated for HTTP is an extension.
+/// Returns the error of a response and its protocol. A gRPC error is in the headers; a Connect error is an extension.
 fn error_of<C>(response: &Response<C>) -> Option<(Protocol, Status)> {
     let error = match Status::from_header_map(response.headers()) {
         Some(status) => (Protocol::Grpc, status),

@@ -1,4 +1,4 @@
-//! Calculates from its bytes how much memory a request takes, before it is decoded.
+//! Calculates from the protobuf wire format how much memory a request will take, before it is decoded.
 //!
 //! An empty list entry has two bytes on the wire and up to a thousand once decoded, so the size of a request says
 //! little. Entries are counted against the limits of the contract and of the client's policy. A list that is slightly
@@ -192,7 +192,8 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
-    /// Counts a message, or a part of one: if a field that is not a list occurs twice, protobuf merges the two.
+    /// Counts the list entries of a message. `counts` carries over, because protobuf merges a singular field that
+    /// occurs twice.
     fn read(&mut self, mut bytes: &[u8], message: &Message, counts: &mut Counts) -> Result<(), Refusal> {
         while !bytes.is_empty() {
             let (number, wire_type) = decode_key(&mut bytes)?;
@@ -208,7 +209,7 @@ impl Check<'_> {
             let length = usize::try_from(decode_varint(&mut bytes)?).map_err(|_| Refusal::Unreadable)?;
             let (content, rest) = bytes.split_at_checked(length).ok_or(Refusal::Unreadable)?;
             bytes = rest;
-            // Only the last byte of each number is below 128.
+            // In a packed field, each varint ends with its only byte below 128.
             let entries = if field.is_packable { content.iter().filter(|byte| **byte < 0x80).count() } else { 1 };
             self.count(field, entries, counts)?;
             let Some(message) = &field.message else { continue };
@@ -238,7 +239,7 @@ impl Check<'_> {
 }
 
 impl Refusal {
-    /// Adds the name of the field that contains the refused one.
+    /// Prefixes the path of the refused field with the name of its parent field.
     fn below(self, outer: &Field, counts: &Counts) -> Self {
         let Self::TooMany { field, entries } = self else { return self };
         let nth = outer.list.map(|list| format!("[{}]", counts[list.entries as usize] - 1)).unwrap_or_default();

@@ -52,7 +52,7 @@ pub(super) fn summary(message: Summary) -> pb::MessageSummary {
     }
 }
 
-/// A request that would have the same message accepted again.
+/// Rebuilds the `SendEmailRequest` that would submit the same message again.
 pub(super) fn original_request(message: Message) -> pb::SendEmailRequest {
     pb::SendEmailRequest {
         email: Some(email(message.email)),
@@ -135,7 +135,7 @@ pub(super) fn read_query(request: &pb::ListMessagesRequest) -> Result<ListQuery,
     if violations.is_empty() { Ok(ListQuery { filter, search }) } else { Err(violations.into()) }
 }
 
-/// Reads a filter. Violations are named as fields of `at`.
+/// Reads a filter. `at` is the path of the filter, which prefixes the field names in violations.
 fn read_filter(at: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, Status> {
     let filter = filter.unwrap_or_default();
     if !filter.statuses.is_empty() {
@@ -200,14 +200,14 @@ fn read_cause(value: i32) -> Option<EventCause> {
     EventCause::ALL.into_iter().find(|&each| to_proto::event_cause(each) as i32 == value)
 }
 
-/// The first byte of a page token, which says its phase.
+/// The first byte of a page token is its `Phase`: this value or `EXACT`.
 const REST: u8 = 1;
 const EXACT: u8 = 2;
 
-/// How many bytes of the list's hash a page token has.
+/// The length of the hash that binds a page token to its query.
 const BINDING: usize = 8;
 
-/// The page token for the rest of a list. It is valid for the same filter, search and delivery only.
+/// Builds the token for the next page. It is valid only with the same `filter`, `search` and `delivery`.
 pub(super) fn write_token(list: &pb::ListMessagesRequest, cursor: PageCursor) -> String {
     let (phase, below) = cursor.into_parts();
     let first = if phase == Phase::Exact { EXACT } else { REST };
@@ -234,12 +234,12 @@ pub(super) fn read_token(list: &pb::ListMessagesRequest, token: &str) -> Result<
     Ok(Some(PageCursor::from_parts(phase, below)))
 }
 
-/// A missing filter and an empty one are the same. Without a search and a delivery, only the filter's bytes are hashed,
-/// as in a version that has neither.
+/// Hashes the query that a page token is bound to. A missing filter equals an empty one. Without `search` and
+/// `delivery`, only the filter is hashed, so the token matches that of older versions without those fields.
 fn binding(list: &pb::ListMessagesRequest) -> [u8; BINDING] {
     let filter = list.filter.as_ref().map(|filter| filter.encode_to_vec()).unwrap_or_default();
     let search = pb::ListMessagesRequest { search: list.search.clone(), delivery: list.delivery, ..Default::default() };
-    // The filter has fields with the same numbers, so their hash and not their bytes is added.
+    // The filter uses the same field numbers, so appending the raw bytes would be ambiguous. Append their hash.
     let search = (search.encoded_len() > 0).then(|| Sha256::digest(search.encode_to_vec()).to_vec());
     let hash: [u8; 32] = Sha256::digest([filter, search.unwrap_or_default()].concat()).into();
     std::array::from_fn(|nth| hash[nth])

@@ -35,10 +35,10 @@ use crate::{
     suppression_csv::Import,
 };
 
-/// How long `ListLanes` waits for its counts. Operators need the lanes most when there are millions of messages to count.
+/// How long `ListLanes` waits for its counts before it answers without them. Counting millions of messages is slow, and
+/// that is when operators need the lanes most.
 const LANE_COUNT_WAIT: Duration = Duration::from_secs(5);
 
-/// The implementation of `OperatorService`.
 #[derive(Clone)]
 pub(super) struct OperatorApi {
     pub(super) context: ApiContext,
@@ -305,7 +305,7 @@ impl OperatorService for OperatorApi {
 
     async fn list_lanes(&self, _: Request<pb::ListLanesRequest>) -> Reply<pb::ListLanesResponse> {
         let seen = self.context.store.outbox.list_lanes().await?;
-        // Without counts, the lanes can still be paused.
+        // If counting fails or times out, list the lanes anyway, so that an operator can still pause them.
         let backlog = timeout(LANE_COUNT_WAIT, self.operator().backlog.get()).await.ok().and_then(Result::ok);
         let lanes = to_proto::lanes(seen, backlog.as_deref(), self.context.store.outbox.clock().now());
         Ok(Response::new(pb::ListLanesResponse { lanes }))
@@ -320,8 +320,8 @@ impl OperatorService for OperatorApi {
     }
 }
 
-/// Who makes a call, and its request. Without `[clients]`, callers name themselves; an invalid name is recorded as
-/// `default`.
+/// Splits a request into the actor for the audit log and the message. Without `[clients]`, callers name themselves; an
+/// invalid name is recorded as `default`.
 fn of_actor<T>(request: Request<T>) -> (Actor, T) {
     let client = client_id(request.metadata().as_ref()).unwrap_or_else(|_| ClientId::new(DEFAULT_CLIENT));
     (Actor { client, source: AuditSource::Grpc }, request.into_inner())

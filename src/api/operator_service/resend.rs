@@ -48,7 +48,7 @@ pub(super) fn bulk_response(request: &pb::ResendMessagesRequest, page: BulkResen
     }
 }
 
-/// The list of the same messages. A page token is valid for that list only.
+/// Builds the `ListMessages` request with the same filter. Page tokens are bound to it.
 fn list_of(request: &pb::ResendMessagesRequest) -> pb::ListMessagesRequest {
     pb::ListMessagesRequest { filter: request.filter.clone(), ..Default::default() }
 }

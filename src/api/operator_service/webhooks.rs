@@ -18,7 +18,7 @@ pub(super) fn read_retry(request: &pb::RetryWebhooksRequest) -> Result<(ClientId
     Ok((client, event.transpose()?))
 }
 
-/// The released text of its error differs from that of the filters.
+/// Reads an optional client name. The filters have their own reader, because the released error texts differ.
 pub(super) fn read_client(name: &str) -> Result<Option<ClientId>, Status> {
     match name {
         "" => Ok(None),

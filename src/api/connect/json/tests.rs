@@ -116,7 +116,7 @@ fn wide_and_deep_requests_are_refused() {
     }
 }
 
-/// Another request with emails would have to be added to [`JsonRequest::encode`].
+/// If another request type gains emails, it must be added to [`JsonRequest::encode`].
 #[test]
 fn only_the_requests_that_send_have_emails() {
     fn has_email(message: &MessageDescriptor) -> bool {
