@@ -46,7 +46,7 @@ pub(super) struct LeasedAttemptLog {
     /// The provider whose attempt is already recorded as started, so that calling it needs no further statement.
     pub(super) on_record: Option<ProviderName>,
     /// The rejection of suppressed recipients, which counts as the first attempt. It is recorded before a provider is
-    /// called, so that a request that is repeated after a crash has the same recipients.
+    /// called, so that a request that is retried after a crash has the same recipients.
     pub(super) rejection: Option<Attempt>,
     pub(super) slots: SendSlots,
     pub(super) stop: CancellationToken,

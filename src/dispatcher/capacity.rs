@@ -20,7 +20,7 @@ use crate::{
     telemetry,
 };
 
-/// The unit of the semaphore, whose permits are 32 bits: too few to count bytes.
+/// The bytes per semaphore permit. Permits are acquired as a `u32`, which is too small to count single bytes.
 const UNIT_BYTES: u64 = 1024;
 
 /// The memory of a message besides its content: data structures and a task.
@@ -28,7 +28,8 @@ const OVERHEAD_BYTES: u64 = 4096;
 
 /// Limits the memory for message content. Clones share the limit.
 ///
-/// One of several chains may use three quarters of it, so that a provider that stops answering leaves some to the others.
+/// If there are several chains, each may use at most three quarters of the memory, so that a provider that stops
+/// answering leaves some for the other chains.
 #[derive(Clone)]
 pub(super) struct ContentMemory {
     units: Arc<Semaphore>,
@@ -42,7 +43,7 @@ struct ChainLimits {
     per_chain: u32,
 }
 
-/// Memory reserved for one message until this is dropped: of its chain's limit, and of the total.
+/// Memory reserved for one message until this is dropped: one permit of its chain's limit, and one of the total limit.
 pub(super) type ContentMemoryPermit = [OwnedSemaphorePermit; 2];
 
 impl ContentMemory {
@@ -54,7 +55,7 @@ impl ContentMemory {
         memory
     }
 
-    /// Gives each of these chains its limit. The total stays, with what is reserved of it.
+    /// Gives each of these chains its limit. The total limit and its reservations do not change.
     pub(super) fn set_chains(&self, chains: Vec<String>) {
         let per_chain = if chains.len() > 1 { self.all - self.all / 4 } else { self.all };
         let before = self.chains.get();
@@ -89,14 +90,16 @@ impl ContentMemory {
     }
 }
 
-/// The send slots: how many messages this process sends at once. Clones share them.
+/// The send slots: how many messages this process sends concurrently. Clones share them.
 ///
-/// Copies in `BULK` lanes may hold three quarters of them. A copy that avoids a provider does not count against that
-/// provider's capacity, so nothing else would stop copies from filling all slots while they wait for a slow backup.
+/// Message copies in `BULK` lanes may hold at most three quarters of the slots. A copy that avoids a provider does not
+/// count against that provider's capacity, so nothing else would stop copies from filling all slots while they wait for
+/// a slow backup.
 #[derive(Clone)]
 pub(super) struct SendSlots {
     permits: Arc<Semaphore>,
-    /// Each message that is claimed from a `BULK` lane has one, until its content shows that it avoids no provider.
+    /// Each message claimed from a `BULK` lane holds one of these permits until its content shows that it avoids no
+    /// provider.
     copy_permits: Arc<Semaphore>,
     /// How many slots have a message. Others may be reserved by a claim.
     occupied: Arc<AtomicUsize>,
@@ -210,7 +213,7 @@ impl ChainCapacities {
         self.open.values().map(|chain| chain.free).sum()
     }
 
-    /// How many messages they accept when idle.
+    /// How many messages all chains accept when they are idle.
     pub(super) fn when_idle(&self) -> usize {
         self.open.values().map(|chain| chain.capacity).sum()
     }

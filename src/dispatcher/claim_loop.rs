@@ -27,7 +27,7 @@ use crate::{
 /// After a claim that found nothing, the minimum time until the next one that is triggered only by a due time.
 const MIN_IDLE_PAUSE: Duration = Duration::from_millis(5);
 
-/// When a connection is lost, its statement has usually ended after this time, and released its locks.
+/// How long the statement of a lost connection usually takes to end and release its locks.
 const LOST_STATEMENT_ENDS: Duration = Duration::from_secs(1);
 
 const MAX_RETRY_PAUSE: Duration = Duration::from_secs(2);
@@ -38,7 +38,8 @@ pub(super) struct ClaimLoop<'a> {
     chains: Arc<Chains>,
     sender: Arc<Sender>,
     outage: DatabaseOutage,
-    /// After an outage: when this process starts to reclaim messages, so that others can renew their leases first.
+    /// When this process may reclaim messages again after an outage. The delay lets other processes renew their leases
+    /// first.
     reclaim_from: Option<Instant>,
     lane_index: SharedLaneIndex,
     obstacles: ObstacleTracker,
@@ -111,7 +112,7 @@ impl<'a> ClaimLoop<'a> {
             self.poll_schedule.scan_within(Duration::ZERO);
         }
         self.read_notifications();
-        // Again, since the notification of a reload may just have been read.
+        // Check the chains again, because one of the notifications just read may have announced a reload.
         self.follow_chains();
         if self.poll_schedule.scan_at <= Instant::now() {
             self.scan_lanes().await?;
@@ -168,8 +169,8 @@ impl<'a> ClaimLoop<'a> {
         Err(StoreError::Unavailable("outcomes from before the outage are not written yet".into()))
     }
 
-    /// Whether messages with expired leases are reclaimed. Not while one of our own leases has expired, since its
-    /// message would be reclaimed too.
+    /// Whether a claim may take over messages with expired leases. It may not shortly after an outage, nor while one of
+    /// our own leases has expired, since that message would be reclaimed too.
     fn may_reclaim(&self) -> bool {
         self.reclaim_from.is_none_or(|until| until <= Instant::now()) && !self.sender.leases.has_expired_lease()
     }
@@ -283,7 +284,7 @@ impl ClaimLoop<'_> {
     async fn scan_lanes(&mut self) -> Result<(), StoreError> {
         let (began, now) = (Instant::now(), self.now());
         let seen = self.dispatcher.outbox.list_lanes().await?;
-        // Blocked messages have a due time like all others, so without due times there are no obstacles.
+        // Blocked messages have a due time too, so if no lane has one, no message is blocked.
         if seen.iter().any(|lane| lane.earliest.is_some()) {
             self.obstacles.learn(self.dispatcher.outbox.obstacles().await?);
             self.content_wait.note_scan();
@@ -293,8 +294,8 @@ impl ClaimLoop<'_> {
         Ok(())
     }
 
-    /// Makes messages due whose obstacle is gone, as many as there is capacity for. They are then claimed like any
-    /// others.
+    /// Unblocks messages whose block reason has cleared, as many as there is capacity for. They become due and are
+    /// claimed like any others.
     async fn unblock_messages(&mut self) -> Result<(), StoreError> {
         let at_most = self.dispatcher.settings.claim_size.min(self.sender.slots.free());
         if at_most == 0 {
@@ -319,7 +320,7 @@ impl ClaimLoop<'_> {
     }
 
     async fn expire_unclaimed(&mut self, capacities: &ChainCapacities) -> Result<(), StoreError> {
-        // Without capacity no lane is claimed from.
+        // Without free capacity nothing is claimed, so all lanes count as closed.
         let nothing = BTreeMap::new();
         let is_full = self.sender.slots.free() == 0 || capacities.free() == 0;
         let open = if is_full { &nothing } else { &capacities.open };
@@ -361,10 +362,11 @@ impl ClaimLoop<'_> {
 /// would cost a statement.
 const BATCH_WAIT: Duration = Duration::from_millis(5);
 
-/// Prefetched messages keep their provider busy, so a claim can wait longer: until half of them are sent too.
+/// Replaces `BATCH_WAIT` if messages are prefetched. They keep their provider busy, so a claim can wait longer, until
+/// half of them have been sent too.
 const PREFETCH_BATCH_WAIT: Duration = Duration::from_millis(20);
 
-/// The maximum time between checks whether an unavailable chain is available again.
+/// The maximum time between checks of an unavailable chain or of blocked messages.
 const MAX_CHECK_PAUSE: Duration = Duration::from_secs(1);
 
 impl ClaimLoop<'_> {

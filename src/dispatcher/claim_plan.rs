@@ -79,8 +79,9 @@ impl LaneIndex {
         plan
     }
 
-    /// Whether the next claim would begin with this lane, ahead of the backlog of other lanes of its chain. If so, one
-    /// message is counted against the lane's share. For the express path, while that backlog takes all capacity.
+    /// Returns whether the next claim would serve this lane first, ahead of the backlog in the other lanes of its
+    /// chain. If so, charges one message to the lane's share. The express path calls this while that backlog takes all
+    /// capacity.
     pub(super) fn take_turn(&mut self, id: LaneId) -> bool {
         let Some(own) = self.lanes.get(&id) else { return false };
         let has_backlog =
@@ -88,14 +89,15 @@ impl LaneIndex {
         let others = self.lanes.values().filter(has_backlog);
         let lowest = others.clone().map(|other| other.pass).min();
         let Some(pass) = lowest.filter(|lowest| own.pass <= *lowest) else { return false };
-        // As much as a message costs the lanes of its priority that have a backlog, if there are any.
+        // Charge the same stride as the backlogged lanes of this priority, if there are any.
         let stride = strides(others.map(|other| &other.lane)).remove(&own.lane.priority);
         let stride = stride.unwrap_or_else(|| strides([&own.lane])[&own.lane.priority]);
         self.lanes.entry(id).and_modify(|own| own.pass = pass + stride);
         true
     }
 
-    /// Keeps the `BULK` lanes level with the others while they get nothing, so that they cannot catch up on that time.
+    /// Advances the `pass` of the `BULK` lanes with the others while they get no messages, so that they do not build up
+    /// credit.
     fn advance_bulk_lanes(&mut self, lanes: &[Lane]) {
         let others = lanes.iter().filter(|lane| lane.priority != Priority::Bulk);
         let Some(lowest) = others.map(|lane| self.lanes[&lane.id].pass).min() else { return };
@@ -104,7 +106,7 @@ impl LaneIndex {
         }
     }
 
-    /// The lanes for the probes, one entry for each probe: those of the lowest waiting priority.
+    /// Chooses a lane for each probe, among the waiting lanes with the lowest priority.
     fn probe_lanes(&self, lanes: &[Lane], capacities: &BTreeMap<String, ReadyChain>) -> Vec<LaneId> {
         let mut chosen = Vec::new();
         for (chain, capacity) in capacities.iter().filter(|(_, chain)| chain.probes > 0) {
@@ -162,7 +164,7 @@ pub(super) struct PlanBuilder<'a> {
     /// The remaining capacity of each chain.
     left: BTreeMap<&'a str, usize>,
     shares: BTreeMap<LaneId, usize>,
-    /// The lanes that got messages, in the order in which they got the first.
+    /// The lanes that got messages, ordered by when each got its first.
     pub(super) order: Vec<LaneId>,
 }
 

@@ -1,4 +1,4 @@
-//! When messages whose content could not be read are tried again.
+//! Decides when to retry messages whose content could not be read.
 //!
 //! While reads from the content store are suspended, its messages are blocked in the outbox, so that they are not
 //! claimed again and again. They are unblocked as soon as the store can be read.
@@ -15,7 +15,7 @@ use tokio::time::Instant;
 
 use crate::store::{ContentFault, Outbox, StoreError, Unblocked};
 
-/// When a blocked message is due even if no process unblocks it.
+/// After this long, a blocked message is due even if no process unblocks it.
 const BLOCKED_FOR: Duration = Duration::from_secs(60 * 60);
 
 /// The delay after the first failed read of an object.
@@ -28,7 +28,7 @@ const UNBLOCK_SIZE: usize = 1_000;
 /// postponed messages growing.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How often the claim loop asks whether the store can be read. That takes no request.
+/// How often the claim loop asks whether the store can be read. The check sends no request to the store.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Why a message is postponed, and for how long.
@@ -39,8 +39,9 @@ pub(super) struct Postponement {
 }
 
 impl Postponement {
-    /// After a read from the store whose object has failed for this long; `None` if reads are suspended. The delay
-    /// doubles up to `max_delay`. It is in whole seconds, so that one statement postpones many messages.
+    /// The postponement after a failed read. `failing_for` is how long reads of the object have been failing, or `None`
+    /// if all reads are suspended. The delay equals that time, so it doubles with each retry, up to `max_delay`. It is
+    /// rounded down to whole seconds, so that one statement postpones many messages.
     pub(super) fn after_read(failing_for: Option<Duration>, max_delay: Duration) -> Self {
         let Some(failing_for) = failing_for else {
             return Self { fault: ContentFault::StoreUnavailable, delay: BLOCKED_FOR };
@@ -55,7 +56,7 @@ impl Postponement {
 pub(super) struct BlockedByStore(Arc<AtomicBool>);
 
 impl BlockedByStore {
-    /// Call this after the messages were written.
+    /// Notes that messages may be blocked. Call it only after they were written to the outbox.
     pub(super) fn note(&self) {
         self.0.store(true, SeqCst);
     }
@@ -73,7 +74,8 @@ impl ContentWait {
         Self { outbox, blocked, probe_at: Instant::now() }
     }
 
-    /// After a scan of the lanes, the next step looks for messages that another process has blocked.
+    /// Call this after a scan of the lanes. The next `unblock` then looks for messages that another process has
+    /// blocked.
     pub(super) fn note_scan(&self) {
         self.blocked.note();
     }
@@ -101,7 +103,7 @@ impl ContentWait {
         Some(Instant::now() + delay)
     }
 
-    /// `None` if no message waits for it, or the process has no store.
+    /// Returns `None` if no message waits for the content store, or the process has none.
     fn is_store_readable(&self) -> Option<bool> {
         self.outbox.content_store().filter(|_| self.blocked.0.load(SeqCst)).map(|store| store.is_readable())
     }

@@ -1,8 +1,8 @@
 //! The express path: messages that are stored already claimed for this dispatcher, and sent directly from memory.
 //!
 //! It is used only if no message has been waiting in the lane for long, and both a provider and this process have
-//! capacity. If the backlog of other lanes takes all capacity of the provider, a few messages may exceed it, each when
-//! it is the turn of its lane.
+//! capacity. If the backlog of other lanes takes all of the provider's capacity, a few express messages may exceed that
+//! capacity, each when it is its lane's turn.
 
 use std::{sync::Arc, time::Duration};
 
@@ -26,15 +26,15 @@ use crate::{
     store::{ClaimedMessage, LaneDue, LaneId, Lease, NewMessage, Notifier},
 };
 
-/// How long other messages of the lane may have been waiting for an express message to overtake them. More recent ones
-/// are about to be claimed. If they blocked the express path, the next message would have to be claimed as well, and
-/// under a steady load the path would never open again. Unread notifications of any lane count too.
+/// An express message may overtake messages of its lane that have waited less than this, since those are about to be
+/// claimed. If they blocked the express path, the next message would have to be claimed as well, and under a steady
+/// load the path would never open again. The same limit applies to unread notifications for any lane.
 const MAX_OVERTAKEN_WAIT: Duration = Duration::from_millis(50);
 
-/// How many messages at once may exceed the capacity of their chains.
+/// How many express messages may exceed the capacity of their chains concurrently.
 pub(super) const MAX_OVER_CAPACITY: usize = 8;
 
-/// The end of the express path for the dispatcher.
+/// The receiving end of the express path, which the dispatcher runs.
 pub struct ExpressReceiver {
     pub(super) slots: SendSlots,
     pub(super) content_memory: ContentMemory,
@@ -44,9 +44,9 @@ pub struct ExpressReceiver {
 
 /// A message that was stored already claimed. It has its send slot until it is dropped.
 pub struct Delivery {
-    /// The claim.
+    /// The lease and delivery state that the message was stored with.
     pub claimed: ClaimedMessage,
-    /// The message.
+    /// The content, which saves reading it back from the outbox.
     pub message: Arc<Message>,
     /// Its suppressed recipients; `None` if they still have to be looked up.
     pub suppressed: Option<SuppressedRecipients>,
@@ -60,7 +60,7 @@ struct ExpressPermits {
     over_capacity: Option<OwnedSemaphorePermit>,
 }
 
-/// The end of the express path for those who store messages.
+/// The sending end of the express path, which intake uses when it stores messages.
 pub struct ExpressPath {
     is_on: bool,
     lease: Duration,
@@ -101,8 +101,8 @@ impl ExpressPath {
         self.lease
     }
 
-    /// Reserves a send slot if a message of that lane can be sent at once; `None` if others have waited too long, or a
-    /// provider, slot or memory is missing.
+    /// Reserves a send slot if a message of that lane can be sent immediately. Returns `None` if other messages have
+    /// waited too long, or if no provider, slot or memory is available.
     pub fn reserve(&self, lane: LaneId, new: &NewMessage) -> Option<ExpressSlot> {
         if !self.is_on || self.stop.is_cancelled() {
             return None;
@@ -172,7 +172,7 @@ impl ExpressReceiver {
         self.lane_index.lock().refresh(lanes, now);
     }
 
-    /// The next stored message; `None` once nobody can store any more.
+    /// Receives the next stored message. Returns `None` once the channel is closed and empty.
     pub async fn next(&mut self) -> Option<Delivery> {
         self.delivered.recv().await
     }

@@ -176,13 +176,14 @@ impl LaneIndex {
     }
 }
 
-/// How far before its position a lane is read, to find messages that were committed late.
+/// How far before its position a claim starts to read a lane, to find messages that were committed late.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum LookBack {
-    /// As long as a commit may take: finds a message that was committed after others with a later due time.
+    /// Covers the time that a commit may take, so it finds a message that was committed after others with a later due
+    /// time.
     Long,
-    /// Shorter, for claims in quick succession. While vacuum is held back, each of them reads again what was claimed in
-    /// this time.
+    /// Used for claims in quick succession. It is short because, while vacuum is held back, each claim rereads the rows
+    /// that were claimed during this time.
     Short,
 }
 
@@ -201,7 +202,7 @@ pub(super) struct LaneState {
     pub(super) position: Option<OffsetDateTime>,
     /// When it was last read with [`LookBack::Long`].
     looked_back_at: Option<OffsetDateTime>,
-    /// Whether messages may be due: accepted, or left behind, since a claim last emptied the lane.
+    /// Whether messages may be due, because some were accepted or left behind since a claim last emptied the lane.
     marked: bool,
     /// Since when a message is known to be due that no claim has looked for yet.
     due_since: Option<OffsetDateTime>,
@@ -222,7 +223,7 @@ enum NextDue {
     /// It must be queried.
     Unknown,
     At(OffsetDateTime),
-    /// None, except those reported to this process.
+    /// The lane has no due times besides those in `later`.
     Nothing,
 }
 
@@ -271,8 +272,8 @@ impl LaneState {
         }
     }
 
-    /// Nothing due up to `at` is left, except messages committed late. After a short look-back, another claim is
-    /// scheduled to find those.
+    /// Records that the lane has no more messages due up to `at`, except messages committed late. After a short
+    /// look-back, another claim is scheduled to find those.
     fn note_nothing_left(&mut self, at: OffsetDateTime, looked_back: LookBack) {
         self.marked = false;
         self.due_since = None;

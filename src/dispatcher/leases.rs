@@ -1,5 +1,5 @@
-//! The leases that this process holds, and their renewal during sends. The database decides whether a lease is valid.
-//! Their length is `dispatch.lease`.
+//! The leases that this process holds, and their renewal during sends. The database decides whether a lease is valid. A
+//! lease lasts for `dispatch.lease`.
 
 use std::{
     collections::HashMap,
@@ -99,8 +99,8 @@ impl Leases {
         RenewalGuard { leases: self.clone(), held }
     }
 
-    /// Whether enough time is left to start a send: a third of the lease's length, which allows for a late renewal.
-    /// Otherwise tries to renew it first.
+    /// Returns whether the lease has enough time left to start a send, and first tries to renew it if it has not.
+    /// Enough is more than a third of the lease's length, which allows for a late renewal.
     pub(super) async fn ensure_time_left(&self, held: &LeaseState) -> bool {
         let enough = |held: &LeaseState| held.until() - self.outbox.clock().now() > self.length / 3;
         if enough(held) {

@@ -58,11 +58,11 @@ pub struct Dispatcher {
     pub suppressions: SuppressionList,
     /// Where attempts are counted.
     pub statistics: StatisticsStore,
-    /// Where the trials of demoted providers are claimed.
+    /// Decides which message is the trial of a demoted provider.
     pub trials: Trials,
     /// The chains. After replacing them, notify the dispatcher.
     pub chains: Reloadable<Chains>,
-    /// The policies, whose lists of recipients apply to each round.
+    /// The clients' policies. `policy.recipients` is checked again in each round.
     pub policies: Reloadable<Policies>,
     /// How messages are claimed and sent.
     pub settings: config::Dispatch,
@@ -74,7 +74,7 @@ pub struct Dispatcher {
     pub suppresses_refusals: bool,
     /// Notifies the dispatcher of accepted messages, so that it need not poll for them.
     pub notifier: Notifier,
-    /// Where messages whose bodies cannot be read are noted.
+    /// Reports the messages whose bodies cannot be read as a problem.
     pub unread: UnreadContent,
     /// The error that prevents claiming, while there is one.
     pub fault: watch::Sender<Option<StoreError>>,
@@ -89,8 +89,8 @@ impl Dispatcher {
         let outage = DatabaseOutage::default();
         let leases = Leases::new(self.outbox.clone(), outage.clone(), self.settings.lease);
         let renewal = leases.clone().spawn_renewal(self.settings.lease_renewal);
-        // Also stops when the settler ends: without it all outcomes would be lost, and sent messages would be sent
-        // again.
+        // Sending also stops if the settler ends: without it all outcomes would be lost, and sent messages would be
+        // sent again.
         let stop_sending = stop.child_token();
         let (outbox, notifier) = (self.outbox.clone(), self.notifier.clone());
         let obstacles = ObstacleTracker::default();

@@ -1,5 +1,5 @@
-//! The known obstacles, and when the messages blocked by them are made due again: only when the chain accepts some, and
-//! not repeatedly if they are blocked again. Which messages are blocked is stored in the outbox.
+//! Tracks the known block reasons (`Obstacle`), and decides when to unblock their messages: only when the chain accepts
+//! some, and not in a tight loop if they are blocked again. The outbox stores which messages are blocked.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -14,11 +14,11 @@ use crate::{
 /// How long to wait for the result of the last unblocked messages before more are unblocked.
 const RESULT_WAIT: Duration = Duration::from_secs(1);
 
-/// The known obstacles. Clones share them.
+/// The known block reasons. Clones share them.
 #[derive(Clone, Default)]
 pub(super) struct ObstacleTracker(Arc<Mutex<BTreeMap<Obstacle, BlockedMessages>>>);
 
-/// What is known about the messages blocked by an obstacle.
+/// What is known about the messages with one block reason.
 #[derive(Default)]
 struct BlockedMessages {
     /// When some were last unblocked.
@@ -51,7 +51,7 @@ impl ObstacleTracker {
         self.0.lock().is_empty()
     }
 
-    /// How many messages to unblock for each obstacle, at most `at_most` for one.
+    /// Returns how many messages to unblock for each block reason, up to `at_most` each.
     pub(super) fn take_unblocked(&self, chains: &BTreeMap<String, Chain>, at_most: usize) -> Vec<UnblockedMessages> {
         let now = Instant::now();
         let mut known = self.0.lock();
@@ -75,7 +75,8 @@ impl ObstacleTracker {
         unblocked.collect()
     }
 
-    /// Removes an obstacle that blocks no more messages, unless another was reported since.
+    /// Forgets a block reason that has no messages left, unless another message was reported as blocked by it
+    /// meanwhile.
     pub(super) fn forget(&self, unblocked: &UnblockedMessages) {
         let mut known = self.0.lock();
         if known.get(&unblocked.obstacle).is_some_and(|blocked| blocked.reported == unblocked.reported) {

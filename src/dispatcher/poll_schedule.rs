@@ -1,4 +1,4 @@
-//! When lanes are scanned (their earliest due times are read) and polled (claimed from without a notification).
+//! Schedules scans and polls of the lanes. A scan reads their earliest due times; a poll claims without a notification.
 
 use std::time::Duration;
 
@@ -6,14 +6,14 @@ use tokio::time::Instant;
 
 use crate::config;
 
-/// The minimum pause after a scan, or after expiring messages, as a multiple of the time that it took. This limits the
+/// The minimum delay after a scan, or after expiring messages, as a multiple of the time that it took. This limits the
 /// load on the database to one percent.
 const PAUSE_FACTOR: u32 = 100;
 
-/// The upper limit of that pause, since a scan may have been slow only because it waited for a connection.
+/// The upper limit of that delay after a scan, since a scan may have been slow only because it waited for a connection.
 const MAX_LOAD_PAUSE: Duration = Duration::from_secs(30);
 
-/// The same multiple for a scan that has a reason.
+/// Replaces `PAUSE_FACTOR` for a scan that is requested with `scan_soon`.
 const REQUESTED_SCAN_PAUSE_FACTOR: u32 = 2;
 
 /// How often messages are expired in lanes that are not claimed from.
@@ -26,7 +26,7 @@ pub(super) struct PollSchedule {
     poll_longest: Duration,
     /// When all lanes are scanned from their beginning.
     pub(super) scan_at: Instant,
-    /// The earliest time for a scan that has a reason.
+    /// The earliest time for a scan that is requested with `scan_soon`.
     may_scan_at: Instant,
     /// When all lanes are claimed from, in case a notification is missing.
     pub(super) poll_at: Instant,
@@ -49,8 +49,8 @@ impl PollSchedule {
         }
     }
 
-    /// Schedules the next scan after one that took this long. The pause grows with the number of processes and is
-    /// random, so that together they scan about as often as one alone. That is enough, because any process can claim
+    /// Schedules the next scan after one that took this long. The delay grows with the number of processes and has
+    /// jitter, so that together they scan about as often as one alone. That is enough, because any process can claim
     /// what a scan finds.
     pub(super) fn scanned(&mut self, took: Duration, processes: usize) {
         let now = Instant::now();
@@ -62,23 +62,23 @@ impl PollSchedule {
         self.poll_at = now + self.poll_pause;
     }
 
-    /// Schedules a scan as soon as the minimum pause allows.
+    /// Schedules a scan as soon as the minimum delay allows.
     pub(super) fn scan_soon(&mut self) {
         self.scan_at = self.scan_at.min(self.may_scan_at);
     }
 
-    /// Schedules a scan after this pause at the latest, regardless of the minimum pause.
+    /// Schedules a scan after `pause` at the latest, regardless of the minimum delay.
     pub(super) fn scan_within(&mut self, pause: Duration) {
         self.scan_at = self.scan_at.min(Instant::now() + pause);
     }
 
-    /// Schedules the next poll. The pause doubles until a claim finds something.
+    /// Schedules the next poll. The delay doubles until a claim finds something.
     pub(super) fn polled(&mut self) {
         self.poll_pause = (self.poll_pause * 2).min(self.poll_longest);
         self.poll_at = Instant::now() + self.poll_pause;
     }
 
-    /// Resets the pause between polls, since more messages may follow.
+    /// Resets the delay between polls, since more messages may follow.
     pub(super) fn found_something(&mut self) {
         self.poll_pause = self.poll_shortest;
         self.poll_at = Instant::now() + self.poll_pause;

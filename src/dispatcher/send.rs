@@ -70,8 +70,8 @@ impl Sender {
     /// Creates the job for a claimed message, and reserves capacity of its first provider.
     pub(super) fn job(&self, claimed: ClaimedMessage, priority: Priority, slot: SendSlot) -> SendJob {
         let reservation = self.chains.get().get(&claimed.chain).and_then(|chain| {
-            // The claim names the chain's first provider. If several share its position, each message has its own first
-            // one.
+            // The claim names the chain's first provider. If several providers share that position in the chain, the
+            // message's id decides which is first.
             let own = if claimed.ask_first { None } else { chain.first_for(claimed.lease.id) };
             chain.reserve(own.as_ref().unwrap_or(&claimed.provider), priority)
         });
@@ -207,12 +207,12 @@ impl Sender {
         // From here on the chain counts the message itself.
         drop(reservation);
         let Some(round) = self.run_round(chain, offer, &attempt_log.progress).await else {
-            // As if it had never been claimed. If the lease really is lost, this has no effect.
+            // Release the message as if it had never been claimed. If the lease really is lost, this has no effect.
             return self.settler.release(claimed.lease, claimed.lane).await;
         };
-        // Before the caller can see the refusal, and write to the address again.
+        // Suppress before settling, so that the caller cannot see the refusal and send to the address again first.
         self.suppress_refused(&message, &round).await;
-        // Canceled messages are not claimed, so the request can only have arrived during the send.
+        // Canceled messages are not claimed, so a cancel request can only have arrived during the send.
         let state = DeliveryState { cancel_requested: renewal.lease().cancel_requested(), ..claimed.state };
         let now = self.outbox.clock().now();
         let next = delivery::next(&state, &recipients.allowed, &round, &self.retry, now, rand::random());
@@ -222,8 +222,8 @@ impl Sender {
         self.settler.settle(settlement, claimed.lane, Some(timing)).await;
     }
 
-    /// Whether the message must not be duplicated, and the provider that may have it has another account by now. That
-    /// one does not know the idempotency key.
+    /// Whether the message must not be duplicated, and the provider that may have it has since been given a different
+    /// account. That account does not know the idempotency key.
     async fn is_account_replaced(&self, chain: &Chain, claimed: &ClaimedMessage) -> Result<bool, StoreError> {
         if !may_not_duplicate(claimed) {
             return Ok(false);
@@ -304,7 +304,7 @@ impl Sender {
                 let has_store = self.outbox.content_store().is_some();
                 Postponement { fault: if has_store { ContentFault::Missing } else { ContentFault::Other }, delay }
             }
-            // The store logs its failures, and not once for each message.
+            // Only at debug level: the store logs its own failures, without a line for each message.
             StoreError::ContentStoreUnavailable(failure) => {
                 telemetry::count_content_missed("postponed");
                 tracing::debug!(%message_id, %error, "the content of a message was not read; it is postponed");

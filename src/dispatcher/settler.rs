@@ -172,7 +172,7 @@ impl Worker {
             self.release(releases).await;
             self.postpone(postponed).await;
             self.unwritten.fetch_sub(count, Ordering::SeqCst);
-            // Only after the write: before it, the outbox has no message with this obstacle.
+            // Only after the write: before it, the outbox has no message with this block reason.
             obstacles.into_iter().for_each(|obstacle| self.obstacles.note(obstacle));
             for (lane, due_at) in again {
                 self.notifier.add_due(lane, due_at);
@@ -235,7 +235,7 @@ impl Worker {
             let postpone = || self.outbox.postpone(&leases, delay, fault);
             if let Err(error) = self.retry_while_unavailable("postpone", postpone).await {
                 for lease in &leases {
-                    // The target is the released one.
+                    // The log target keeps its released name, which log filters may use.
                     tracing::warn!(
                         target: "postrider::dispatcher::send", message_id = %lease.id, %error,
                         "the message cannot be postponed; it is reclaimed when its lease expires"

@@ -1,5 +1,5 @@
-//! Applies the suppression list and `policy.recipients` to a round: keeps the recipients that they exclude from all
-//! providers, and suppresses addresses that a provider refuses as unknown.
+//! Applies the suppression list and `policy.recipients` to a round, so that no provider is offered an excluded
+//! recipient. Also suppresses addresses that a provider refuses as unknown.
 
 use super::send::Sender;
 use crate::{
@@ -15,14 +15,14 @@ use crate::{
 
 /// The recipients of a round, after they were checked against the policy and the suppression list.
 pub(super) struct CheckedRecipients {
-    /// All that were open before the round.
+    /// All recipients that were open before the round.
     pub(super) open: Vec<RecipientIndex>,
-    /// Those that may be offered to a provider.
+    /// The recipients that may be offered to a provider.
     pub(super) allowed: Vec<RecipientIndex>,
-    /// Rejects the others in the history, if there are any.
+    /// The history entry that rejects the other recipients, if there are any.
     pub(super) rejection: Option<Attempt>,
     suppressed: SuppressedRecipients,
-    /// Whether the policy forbids any.
+    /// Whether `policy.recipients` forbids any of the recipients.
     has_forbidden: bool,
 }
 
@@ -31,8 +31,8 @@ impl CheckedRecipients {
     pub(super) fn add_rejection(self, settlement: &mut Settlement) {
         let Some(rejection) = self.rejection else { return };
         match &mut settlement.next {
-            // The message only waits for a provider, and the next round checks it again. An attempt would replace what
-            // is stored about the provider that deferred the message or may have it.
+            // The message only waits for a provider, and the next round checks it again. Recording the rejection as an
+            // attempt would replace what is stored about the provider that deferred the message or may have it.
             Next::Retry { open, .. } if settlement.attempts.is_empty() => {
                 *open = self.open;
                 return;
@@ -48,8 +48,8 @@ impl CheckedRecipients {
 }
 
 impl Sender {
-    /// Checks the open recipients. `known` is what the statement that read or stored the message has found; without it
-    /// they are looked up. `None` if that fails.
+    /// Checks the open recipients. `known` holds the suppressed recipients if the statement that read or stored the
+    /// message already found them; otherwise they are looked up. Returns `None` if the lookup fails.
     pub(super) async fn check_recipients(
         &self,
         claimed: &ClaimedMessage,
@@ -90,8 +90,9 @@ impl Sender {
         forbidden.map(|(index, _)| index).filter(|index| open.contains(index)).collect()
     }
 
-    /// Leaves a message to an operator that a provider may have, and that must not be sent twice. The same request
-    /// could reach the rejected recipient, and the provider would not recognize one without it as a retry.
+    /// Fails a message with an unknown outcome, so that an operator decides. A provider may have the message, and it
+    /// must not be sent twice. Retrying the same request could reach the rejected recipient, and the provider would not
+    /// deduplicate a request without that recipient.
     pub(super) async fn hold_for_operator(&self, claimed: &ClaimedMessage, recipients: CheckedRecipients) {
         let cause = if recipients.has_forbidden { "is not in policy.recipients" } else { "is on the suppression list" };
         let reason = format!("the request cannot be repeated: a recipient {cause}");

@@ -1,4 +1,4 @@
-//! Claims the trials of demoted providers for clients' messages.
+//! Lets a client's message become the trial that tests whether a demoted provider delivers again.
 
 use crate::{
     config::{Reloadable, Settings},
@@ -18,7 +18,8 @@ pub struct Trials {
 }
 
 impl Trials {
-    /// Whether the message has become the trial. Where a test email can be the trial, no client's message is risked.
+    /// Tries to make this message the trial, and returns whether it is. If a test email can be the trial, no client's
+    /// message is risked.
     pub(super) async fn claim(&self, provider: &ProviderName, scope: &DemotionScope, message_id: MessageId) -> bool {
         if scope.is_all() && self.settings.get().checks.to.is_some() {
             return false;

@@ -12,7 +12,7 @@ use crate::{
     store::ContentFault,
 };
 
-/// How long after its next try a message counts as waiting. A read that fails again may take that long.
+/// How long a message still counts as waiting after its next retry is due. A read may take that long to fail again.
 const GRACE: Duration = Duration::from_secs(30);
 
 /// With this many waiting messages, the problem is critical even if other objects can be read.
@@ -27,7 +27,7 @@ pub struct UnreadContent(Arc<Mutex<Option<Waiting>>>);
 
 struct Waiting {
     since: OffsetDateTime,
-    /// Until when each message counts. There are at most [`MANY_MESSAGES`]: those that count longest.
+    /// Until when each message counts as waiting. Only the [`MANY_MESSAGES`] with the latest times are kept.
     messages: HashMap<MessageId, OffsetDateTime>,
     /// The last message, with its error.
     last: (MessageId, String),
@@ -64,7 +64,7 @@ impl ProblemSource for UnreadContent {
 }
 
 impl Waiting {
-    /// It has the key of the store's own problem, so that one cause makes one entry.
+    /// The problem has the same key as the one that the content store reports, so that one cause shows as one entry.
     fn problem(&self) -> Problem {
         let is_critical = self.is_suspended || self.messages.len() >= MANY_MESSAGES;
         let severity = if is_critical { Severity::Critical } else { Severity::Warning };

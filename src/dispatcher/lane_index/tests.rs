@@ -37,7 +37,7 @@ impl TestLanes {
         assert!(self.lane_index.add_due(LaneId::new(lane), self.now, self.now));
     }
 
-    /// Claims up to `messages` at once. Returns how many came from each lane.
+    /// Claims up to `messages` in one claim. Returns how many came from each lane.
     fn claim(&mut self, messages: usize) -> BTreeMap<i32, usize> {
         let plan = self.lane_index.plan(messages, usize::MAX, &chains(1000, 0), self.now);
         let (mut lanes, mut taken, mut left) = (Vec::new(), BTreeMap::new(), plan.messages);
@@ -325,7 +325,7 @@ fn since_of(lane_index: &mut LaneIndex, now: OffsetDateTime) -> OffsetDateTime {
 #[test]
 fn a_future_due_time_does_not_hide_a_message_that_is_due_now() {
     let mut lane_index = LaneIndex::default();
-    // A lease or a scheduled message is all there is.
+    // The lane holds only a leased or a scheduled message.
     lane_index.refresh(vec![LaneDue { lane: lane(1, "default", Priority::Normal), earliest: Some(at(30)) }], at(0));
     assert!(lane_index.add_due(LaneId::new(1), at(1), at(1)));
     assert!(since_of(&mut lane_index, at(1)) <= at(1));
@@ -340,7 +340,7 @@ fn a_message_committed_long_after_it_was_due_is_found_if_reported() {
     let found = LaneResult { lane: LaneId::new(1), found: 0, rest: Remaining::Nothing };
     lane_index
         .apply_claim(&plan, &ClaimResult { messages: Vec::new(), lanes: vec![found], at: at(10), was_repeated: false });
-    // It waited in a queue, or was stored again after a lost connection.
+    // The message is committed late: it waited in a queue, or was stored again after a lost connection.
     assert!(lane_index.add_due(LaneId::new(1), at(6), at(11)));
     assert!(since_of(&mut lane_index, at(11)) <= at(6));
 }
