@@ -1,4 +1,4 @@
-//! How many messages may be claimed for a chain now.
+//! Calculates how many messages may currently be claimed for a chain.
 
 use tokio::time::Instant;
 
@@ -16,7 +16,7 @@ use crate::{
 /// Whether a chain takes messages, and how many.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ChainCapacity {
-    /// It takes messages.
+    /// At least one provider is available.
     Ready(ReadyChain),
     /// No provider is available. Ask again at this time.
     UnavailableUntil(Instant),
@@ -27,11 +27,11 @@ pub enum ChainCapacity {
 pub struct ReadyChain {
     /// The first available provider; of several at one position, the one with the highest weight.
     pub provider: ProviderName,
-    /// How many more messages it takes now.
+    /// How many more messages the chain currently takes.
     pub free: usize,
-    /// How many of these probe a provider that may have recovered. Use messages of the lowest priority for them.
+    /// How many of the `free` messages probe a provider that may have recovered. Use the lowest priority for them.
     pub probes: usize,
-    /// How many it takes when idle.
+    /// How many messages the chain takes when it is idle.
     pub capacity: usize,
 }
 
@@ -66,8 +66,8 @@ impl Chain {
         }
     }
 
-    /// Whether a message beyond the capacity would wait for the first available provider. It would not if that is being
-    /// probed, or passes messages on while it is busy.
+    /// Whether a message beyond the capacity would queue for the first available provider. It would not if that
+    /// provider is being probed, or passes messages to the next one while it is busy.
     pub fn queues_messages(&self) -> bool {
         self.providers().find(|provider| self.claims_for(provider)).is_some_and(|provider| !provider.overflows())
     }
@@ -82,7 +82,7 @@ impl Chain {
         }
     }
 
-    /// Undoes [`Chain::allow_prefetch`] for its providers, also where another chain has allowed it.
+    /// Undoes [`Chain::allow_prefetch`] for the chain's providers, even if another chain has allowed it.
     pub fn forbid_prefetch(&self) {
         self.providers().for_each(|provider| provider.admission.forbid_prefetch());
     }
@@ -147,7 +147,7 @@ impl<'a> PositionCapacity<'a> {
 }
 
 impl ManagedProvider {
-    /// How many messages are claimed for it at most.
+    /// The maximum number of messages to claim for this provider.
     fn capacity(&self) -> usize {
         let capacity = self.admission.capacity();
         match self.health.calls_left() {
@@ -158,7 +158,7 @@ impl ManagedProvider {
         }
     }
 
-    /// How many more messages it takes now.
+    /// How many more messages can currently be claimed.
     pub(super) fn free(&self) -> usize {
         match self.health.calls_left() {
             Some(calls) => self.unreserved(calls),
@@ -166,7 +166,7 @@ impl ManagedProvider {
         }
     }
 
-    /// How many of these calls are left after the messages that are about to be offered.
+    /// How many of `calls` remain after subtracting the claimed messages that are about to be offered.
     fn unreserved(&self, calls: usize) -> usize {
         let admission = &self.admission;
         let free = admission.capacity().saturating_sub(admission.load());

@@ -23,7 +23,8 @@ impl ClockPair {
         }
     }
 
-    /// A time that an [`Instant`] cannot represent, such as one before this machine started, becomes now.
+    /// Converts a database time. If an [`Instant`] cannot represent it, as with a time before this machine booted, the
+    /// result is the present.
     pub(super) fn moment_of(&self, time: OffsetDateTime) -> Instant {
         let away = time - self.time;
         let moment = match away.is_negative() {

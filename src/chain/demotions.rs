@@ -1,4 +1,4 @@
-//! What demotions change in a round: the order of the providers, trials, and the entries in the history.
+//! Applies demotions to a round: reorders the providers, runs trials, and explains both in the history.
 //!
 //! A demoted provider is asked after the others and is never left out. So a chain whose other providers are down or
 //! demoted too works as it does without demotions.
@@ -14,7 +14,7 @@ use crate::{
     provider_health::{Demotion, registry::rfc3339_rounded_up},
 };
 
-/// Of this many emails that a demotion moves, at most one is a trial.
+/// At most one in this many emails that a demotion diverts is used as a trial.
 const EMAILS_PER_TRIAL: u32 = 10;
 
 /// The providers that are demoted for one message, each with its demotion.
@@ -41,7 +41,7 @@ impl DemotedProviders {
 }
 
 impl Chain {
-    /// Whether another provider gets all the messages that this one would get.
+    /// Whether this provider is demoted for all emails, and another one is available to take them.
     pub(super) fn bypasses(&self, provider: &ManagedProvider) -> bool {
         let takes_over = |other: &Arc<ManagedProvider>| {
             other.is_ready() && !other.health.is_demoted_for_all() && !self.excludes(other)
@@ -103,8 +103,8 @@ impl FailoverRound {
 
     /// Records the demoted providers that would have been asked before this one.
     ///
-    /// These entries only explain the order. They have no end, since one would make the message wait for a provider
-    /// that may yet decline it in this round.
+    /// These entries only explain the order, so they use `SkipEnd::Never`. Any other end would make the message wait
+    /// for a provider that may yet decline it in this round.
     pub(super) fn note_demotions_before(&mut self, next: &ProviderName) {
         if self.demoted.is_empty() {
             return;
@@ -120,7 +120,8 @@ impl FailoverRound {
     }
 }
 
-/// Whether the message may be delayed or lost for a trial. A copy that avoids a provider was hit once already.
+/// Whether a trial may risk delaying or losing this message. A copy that avoids a provider is not risked, because its
+/// email has been affected once already.
 fn tolerates_trial(offer: &Offer) -> bool {
     let message = &offer.message;
     message.priority != Priority::High && !message.sensitive && !offer.expires && message.not_through.is_none()

@@ -27,8 +27,8 @@ use crate::{
     telemetry,
 };
 
-/// How often a provider is asked again in a round after it refused the message because of too many connections. It is
-/// not down: it still takes messages over the connections that are open.
+/// The maximum number of attempts at one provider in a round while it refuses the message because of too many
+/// connections. Such a provider is not down: it still takes messages over the connections that are open.
 const TRIES_AT_CONNECTION_LIMIT: usize = 3;
 
 impl Service<Offer> for Chain {
@@ -66,7 +66,7 @@ pub(super) struct FailoverRound {
 
 /// How the round goes on after a provider.
 enum NextStep {
-    /// Asks it again, for the recipients that it refused only because of another one.
+    /// Asks the same provider again, for the recipients that it refused only because of another recipient.
     SameProvider,
     NextProvider,
     EndRound,
@@ -151,9 +151,9 @@ impl FailoverRound {
         }
     }
 
-    /// Whether the message goes to the next provider while this one is busy. Not if this one deferred the message or
-    /// may have it: our own limit is no reason to offer it to another. Nor if the message is its trial, or the next
-    /// one is demoted.
+    /// Whether the message goes to the next provider while this one is busy. It waits instead if this provider deferred
+    /// the message or may have it, because our own limit is no reason to offer it to another. It also waits if it is
+    /// this provider's trial, or if the next provider is demoted.
     fn skips_when_busy(&self, provider: &ManagedProvider) -> bool {
         let name = provider.name();
         let is_kept = self.offer.ask_first.as_ref() == Some(name) || self.trial_of.as_ref() == Some(name);
@@ -223,7 +223,7 @@ impl FailoverRound {
             true => Vec::new(),
             false => verdicts.iter().filter(|(_, v)| v.class.asks_next()).map(|(recipient, _)| *recipient).collect(),
         };
-        // Each attempt settles at least one recipient, so this ends.
+        // This cannot loop forever: each such attempt settles at least one recipient.
         let asks_again =
             attempt.left_any(OutcomeClass::RecipientRejected) && verdicts.iter().any(|(_, v)| v.refused_with_another());
         if attempt.left_any(OutcomeClass::Accepted)
@@ -248,8 +248,8 @@ impl FailoverRound {
     }
 
     /// The earliest time at which a provider is available that can carry the message to the open recipients. Leaves out
-    /// providers that were asked in this round and are available now: a message that they declined would come back
-    /// without a pause.
+    /// providers that were asked in this round and are available now: a message that they declined would otherwise be
+    /// retried without backoff.
     fn ready_at(&self) -> Option<time::OffsetDateTime> {
         let open = self.round.still_open(&self.offer.open);
         let others = self.others(&open);
@@ -305,7 +305,7 @@ impl FailoverRound {
         NextStep::NextProvider
     }
 
-    /// Waits for all busy providers at once. Those that become unavailable are skipped.
+    /// Waits for all busy providers concurrently. Those that become unavailable are skipped.
     async fn first_available(&mut self) -> Option<(Arc<ManagedProvider>, Permits)> {
         let (message, deadline) = (self.offer.message.clone(), self.offer.deadline);
         let busy = std::mem::take(&mut self.busy).into_iter().filter(|provider| self.can_carry(provider));
@@ -369,7 +369,7 @@ impl FailoverRound {
 }
 
 /// The order in which the providers are asked, each at most once: `ask_first`, then the chain's order for this message
-/// with the demoted providers at its end. With `ask_last` that order starts behind this provider, so that every
+/// with the demoted providers at its end. With `ask_last` that order starts after the named provider, so that every
 /// provider is asked in some round even if two of them keep failing.
 fn provider_order(chain: &Chain, offer: &Offer, demoted: &DemotedProviders) -> Vec<Arc<ManagedProvider>> {
     let mut order: Vec<Arc<ManagedProvider>> = chain.provider_order(offer.message.id).cloned().collect();

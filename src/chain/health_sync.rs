@@ -48,7 +48,7 @@ impl ManagedProviders {
         changes.filter(|(_, changes)| !changes.is_empty()).collect()
     }
 
-    /// Returns changes that could not be shared. They will be taken again.
+    /// Puts back changes that could not be shared, so that `take_unshared` yields them again.
     pub fn restore_unshared(&self, provider: &ProviderName, changes: HealthChange) {
         let times = ClockPair::now(&self.context.clock);
         if let Some(provider) = self.get(provider) {
@@ -74,8 +74,8 @@ impl ManagedProviders {
         }
     }
 
-    /// Notes a check that was made elsewhere. It shows whether the account is a sandbox. It can end another
-    /// misconfiguration or correct its cause, and never begins or extends one.
+    /// Applies the result of a check that was made elsewhere, which shows whether the account is a sandbox. The check
+    /// can also end any other misconfiguration or correct its cause, but it never starts or extends one.
     pub fn note_check(&self, adapter: &Arc<dyn Provider>, check: &Check) {
         let Some(provider) = self.with_adapter(adapter) else { return };
         let is_sandbox = check.cause == Some(HealthCause::SANDBOX);
@@ -102,7 +102,7 @@ const CHECKS_PER_PROBE: u32 = 5;
 const MIN_CHECK_PAUSE: Duration = Duration::from_millis(10);
 
 impl ManagedProviders {
-    /// Regularly checks each misconfigured account at a provider with its own API.
+    /// Periodically checks each misconfigured account whose provider has its own API. Never returns.
     pub async fn check_accounts(&self) {
         loop {
             let providers = self.providers.get();

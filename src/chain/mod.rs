@@ -40,8 +40,8 @@ pub type Chains = BTreeMap<String, Chain>;
 
 /// A named, ordered list of providers that messages are offered to. Clones are the same chain.
 ///
-/// Providers that share a position are ordered by weight, for each message anew. Those that are demoted for a message
-/// come behind the others.
+/// Providers that share a position are ordered by weight, separately for each message. Those that are demoted for a
+/// message come behind the others.
 ///
 /// An unavailable provider is skipped. A provider at one of our own limits is waited for until the deadline of the
 /// offer: the limit says nothing against the provider, and operators do not expect it to cause failover. With
@@ -60,9 +60,9 @@ pub struct Chain {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("chain {chain} names the provider {provider}, which is not configured")]
 pub struct UnknownProvider {
-    /// The chain.
+    /// The name of the chain that cannot be built.
     pub chain: String,
-    /// The provider.
+    /// The name for which the settings have no provider.
     pub provider: ProviderName,
 }
 
@@ -90,7 +90,7 @@ impl Chain {
         Ok(chain)
     }
 
-    /// Its name.
+    /// The chain's name in the settings.
     pub fn name(&self) -> &str {
         &self.name
     }
@@ -140,7 +140,7 @@ impl Chain {
 /// A message that is offered to a chain.
 #[derive(Clone)]
 pub struct Offer {
-    /// The message.
+    /// The content and options of the message to send.
     pub message: Arc<Message>,
     /// The recipients without a final outcome, at least one.
     pub open: Vec<RecipientIndex>,
@@ -150,7 +150,7 @@ pub struct Offer {
     /// busy, it is waited for, whatever its settings say.
     pub ask_first: Option<ProviderName>,
     /// The provider to ask after the others: it may have the message and did not say so when it was asked again, or it
-    /// deferred the message repeatedly. The order starts with the provider behind it.
+    /// deferred the message repeatedly. The order starts with the provider after it.
     pub ask_last: Option<ProviderName>,
     /// Whether only `ask_first` may be asked: it may have the message, and the client does not want to risk a
     /// duplicate.
@@ -196,7 +196,8 @@ pub trait AttemptLog: Send + Sync {
 pub enum Proceed {
     /// The next provider may be asked.
     Continue,
-    /// It may not be asked: the lease is lost, the message expired or was canceled, or the process is stopping.
+    /// The round ends without the attempt: the lease is lost, the message expired or was canceled, the process is
+    /// stopping, or the start of the attempt could not be recorded.
     Stop,
 }
 
@@ -262,7 +263,7 @@ mod order_tests {
         }
         let share =
             |first: &str, second: &str| f64::from(counts[&vec![first.to_owned(), second.to_owned()]]) / 20_000.0;
-        // The second by its weight among those that are left.
+        // The second provider is chosen by its weight among the remaining ones.
         for (first, second, expected) in [
             ("a", "b", 0.6 * 0.75),
             ("a", "c", 0.6 * 0.25),

@@ -1,4 +1,4 @@
-//! Obstacles: what keeps a message from every provider, and the check whether an obstacle still exists.
+//! Finds the block reason (`Obstacle`) that keeps a message from every provider, and checks whether it still applies.
 
 use std::sync::Arc;
 
@@ -15,19 +15,19 @@ use crate::{
     provider_health::UnavailableReason,
 };
 
-/// How many of the messages behind an obstacle a chain takes now.
+/// How many of the messages with one block reason a chain currently takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ObstacleState {
-    /// None.
+    /// The chain takes none of them.
     Blocked,
-    /// This many, to probe whether the obstacle is gone.
+    /// The chain takes this many, to probe whether the block reason has cleared.
     Probe(usize),
-    /// This many, and more as soon as they are sent.
+    /// The chain takes this many, and more as soon as they are sent.
     Clear(usize),
 }
 
 impl Chain {
-    /// How many of the messages behind this obstacle the chain takes now.
+    /// How many of the messages with this block reason the chain currently takes.
     pub fn check_obstacle(&self, obstacle: &Obstacle) -> ObstacleState {
         let is_bound_elsewhere =
             |provider: &ManagedProvider| obstacle.bound_to.as_ref().is_some_and(|bound_to| bound_to != provider.name());
@@ -65,9 +65,9 @@ impl Chain {
 }
 
 impl FailoverRound {
-    /// Sets the obstacle of the round if the providers that can carry the message are unavailable. This includes what
-    /// the attempts of this round showed: a cooldown, a provider that fails for every message, or one that declined
-    /// this message. While the message waits, it is not offered again to a provider that declined it.
+    /// Sets the block reason of the round if the providers that can carry the message are unavailable. This includes
+    /// what the attempts of this round showed: a cooldown, a provider that fails for every message, or one that
+    /// declined this message. While the message waits, it is not offered again to a provider that declined it.
     pub(super) fn find_obstacle(&mut self) {
         let (declined, asked): (Vec<_>, Vec<_>) = self.round.attempts.iter().partition(|attempt| declines(attempt));
         if self.offered.is_empty() || !asked.iter().all(|attempt| self.was_held_up(attempt)) {
@@ -81,7 +81,7 @@ impl FailoverRound {
             !declined.contains(provider.name()) && self.unfit_reason(provider, &self.offered, others).is_none()
         };
         let (fit, unfit): (Vec<_>, Vec<_>) = self.provider_order.iter().cloned().partition(can_carry);
-        // A provider that is down may take another probe already, but this message was the last one.
+        // A provider that is down may already admit another probe, but this message has just failed there.
         let can_be_asked = |provider: &Arc<ManagedProvider>| {
             provider.admission.has_slots()
                 && !self.chain.excludes(provider)
@@ -95,8 +95,8 @@ impl FailoverRound {
         unfit.sort();
         let domain = email.from.address.domain();
         let is_about_domain = fit.iter().any(|provider| provider.health.is_misconfigured_for(domain));
-        // Messages are still claimed for a chain with an excluded sandbox. So they must wait behind a narrower obstacle
-        // than the whole chain, and one that the sandbox can end too.
+        // Messages are still claimed for a chain with an excluded sandbox. So their block reason must be narrower than
+        // the whole chain, and it must also clear when the account stops being a sandbox.
         let has_sandbox = fit.iter().any(|provider| self.chain.excludes(provider));
         self.round.obstacle = Some(Obstacle {
             chain: self.chain.name().to_owned(),

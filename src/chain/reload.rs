@@ -13,19 +13,20 @@ use crate::{
 
 /// A provider of the settings.
 pub struct ConfiguredProvider {
-    /// If this is the adapter in use, the provider stays as it is.
+    /// The adapter to use. If it is the one already in use, the provider is left unchanged.
     pub adapter: Arc<dyn Provider>,
-    /// Its settings.
+    /// The provider's settings. They are applied only if the provider is added or its adapter is replaced.
     pub settings: config::Provider,
     /// The mode that an operator has set. It counts only for a provider that this process does not have yet.
     pub mode: ProviderMode,
 }
 
 impl ManagedProviders {
-    /// Replaces all providers, and returns the chains of them. After an error nothing has changed.
+    /// Replaces all providers, and returns the chains built from them. After an error nothing has changed.
     ///
-    /// A provider with another adapter is tried at once, and shares its limits with the sends of the previous adapter.
-    /// Rounds under way finish with the providers that they began with.
+    /// A provider whose adapter is replaced is probed immediately if its circuit is open or it is misconfigured, and
+    /// shares its limits with the sends of the previous adapter. Rounds under way finish with the providers that they
+    /// began with.
     pub fn replace(
         &self,
         providers: Vec<ConfiguredProvider>,

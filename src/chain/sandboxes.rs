@@ -1,7 +1,7 @@
-//! Keeps emails from a provider that accepts them and delivers none.
+//! Keeps emails away from a sandbox account, which accepts them and delivers none.
 //!
-//! Such an account counts as misconfigured, but is not in a cooldown: an email cannot probe it, and a chain that has
-//! only such providers belongs to a test system and still uses them.
+//! Such an account counts as misconfigured, but is not in a cooldown, because an email cannot probe it. A chain that
+//! has only such providers belongs to a test system, and still uses them.
 
 use std::sync::Arc;
 

@@ -44,7 +44,7 @@ fn asked(round: &Round) -> String {
     round.attempts.iter().map(|attempt| attempt.provider.as_ref().unwrap().as_str()).collect()
 }
 
-/// An offer that becomes a trial if the chain asks for that.
+/// An offer whose attempt log grants every trial that the chain claims.
 fn granting_trials(offer: Offer) -> Offer {
     Offer { attempt_log: Arc::new(MockAttemptLog::granting_trials()), ..offer }
 }

@@ -55,7 +55,8 @@ async fn only_recipients_that_may_be_retried_go_to_the_next_provider() {
     let nobody: [Vec<u16>; 0] = [];
     let table = [
         (vec![RecipientRejected, Deferred, Unavailable], " b:ACCEPTED", &[vec![2]][..]),
-        // Not for the other recipient either: the row can name only one provider that may have the message.
+        // There is no failover for the other recipient either: the row can name only one provider that may have the
+        // message.
         (vec![OutcomeUnknown, Unavailable], "", &nobody[..]),
         (vec![Unavailable, MessageRejected], "", &nobody[..]),
     ];
@@ -126,7 +127,7 @@ async fn a_provider_that_cannot_carry_the_message_is_skipped_without_a_time() {
     );
 }
 
-/// The answer of a provider that takes all recipients or none, with one that it refuses.
+/// The answer of an all-or-nothing provider that refuses the recipient `bad`.
 fn refuses(bad: u16, of: &[u16]) -> MockAnswer {
     let class = |recipient| if recipient == bad { RecipientRejected } else { UnfitHere };
     let verdict = |&nth: &u16| (RecipientIndex(nth), Verdict::new(class(nth), OutcomeScope::Recipient, "400", ""));
@@ -292,7 +293,7 @@ async fn a_shared_position_takes_no_more_than_its_weights_allow() {
         ChainCapacity::Ready(ready) => (ready.free, ready.capacity),
         ChainCapacity::UnavailableUntil(_) => panic!("no provider is available"),
     };
-    // Four messages for `a` are three quarters of those for the position.
+    // `a` takes four messages, and its weight makes them three quarters of the position's total.
     let shared = sharing(&test, vec![config::Position::new([("a", 3), ("b", 1)])]);
     assert_eq!(capacity_of(&shared), (5, 68));
     let _one = shared.reserve(&ProviderName::new("a"), crate::message::Priority::Normal).unwrap();
@@ -569,7 +570,7 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
     advance(Duration::from_secs(10)).await;
     assert_eq!(test.chain.check_obstacle(&obstacle), ObstacleState::Probe(2));
 
-    // The same if the round itself finds it out.
+    // The result is the same if the round itself discovers it.
     let test = TestChain::of(["a", "b"]);
     test.mock("a").will([answer(QuotaUsedUp, ProviderSignal::Resting { retry_after: None })]);
     test.mock("b").will([answer(UnfitHere, HEALTHY)]);

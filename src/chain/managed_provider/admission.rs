@@ -27,7 +27,7 @@ use crate::{
     provider_health::{LimitShare, UnavailableReason},
 };
 
-/// With a rate limit, messages are claimed this far ahead. Other processes may send the rest.
+/// With a rate limit, messages are claimed only for this much time ahead. Other processes may send the rest.
 const CLAIM_AHEAD: Duration = Duration::from_secs(2);
 
 /// The permits for one call. Permits that are dropped unused say nothing about the provider.
@@ -51,7 +51,7 @@ pub(in crate::chain) struct Admission {
     prefetch: Mutex<Prefetch>,
 }
 
-/// For each client and priority, one permit to wait for a slot.
+/// A semaphore with one permit for each client and priority. Only its holder may wait for a slot.
 type LaneQueues = HashMap<(Option<ClientId>, Priority), Arc<Semaphore>>;
 
 impl Admission {
@@ -70,8 +70,8 @@ impl Admission {
         }
     }
 
-    /// The admission for the same provider with other settings. Both use the same slots and the same rate, so the
-    /// calls of both together stay within the limits.
+    /// Creates the admission for the same provider with reloaded settings. It shares slots and rate limit with this
+    /// one, so the calls of both together stay within the limits.
     pub(super) fn successor(&self, health: HealthTracker, settings: &config::Provider) -> Self {
         let concurrency = settings.concurrency.max(1);
         self.concurrency.set_allowed(concurrency);
@@ -99,7 +99,7 @@ impl Admission {
         }
     }
 
-    /// How many messages to claim for it: twice its concurrency and the prefetch, but no more than the rate allows in
+    /// How many messages to claim for it: twice its concurrency plus the prefetch, but no more than the rate allows in
     /// [`CLAIM_AHEAD`].
     pub(in crate::chain) fn capacity(&self) -> usize {
         let wanted = self.concurrency.own() * 2 + self.prefetch();
@@ -167,7 +167,7 @@ impl Admission {
         queues.entry((call.client.cloned(), call.priority)).or_insert_with(|| Arc::new(Semaphore::new(1))).clone()
     }
 
-    /// Waits for one of our limits, while the provider is available.
+    /// Waits for one of our own limits. Fails at the deadline, or as soon as the provider becomes unavailable.
     async fn wait_for<T>(
         &self,
         limit: impl Future<Output = T>,

@@ -133,8 +133,8 @@ impl CircuitBreaker {
         }
     }
 
-    /// Whether the provider fails for every message: the circuit is not closed, and no call succeeds. A message that
-    /// fails then is not the cause.
+    /// Whether the provider fails for every message: the circuit is not closed, and no call succeeds. A failure is then
+    /// not the fault of the message.
     pub(super) fn is_down(&self) -> bool {
         !matches!(self.state, State::Closed { .. }) && self.fails_for_all
     }
@@ -252,14 +252,14 @@ impl CircuitBreaker {
                 *until = remote.until.max(*until);
                 self.reopened = self.reopened.max(remote.reopened);
             }
-            // Others closed it: a reason to probe the provider, not to trust it.
+            // Another process closed the circuit. That is a reason to probe the provider, but not to trust it.
             (State::Open { until }, None) => *until = now.min(*until),
             (State::Closed { .. } | State::HalfOpen { .. }, None) => {}
         }
     }
 
-    /// A wait that the provider asked for replaces the backoff, even if it is shorter. Adding both would turn minutes
-    /// into hours.
+    /// Opens the circuit. The provider's Retry-After replaces the backoff, even if it is shorter. Adding both would
+    /// turn minutes into hours.
     fn open(&mut self, retry_after: Option<Duration>, now: Instant) {
         let pause = retry_after.unwrap_or_else(|| self.back_off());
         self.note_opening(now);
@@ -292,7 +292,7 @@ impl CircuitBreaker {
         self.settings.open_for.saturating_mul(factor).min(self.settings.open_longest)
     }
 
-    /// At least one, or an open circuit would never close.
+    /// The number of probes that must succeed. It is at least one, or an open circuit would never close.
     fn probes(&self) -> u32 {
         self.settings.probes.max(1)
     }
@@ -316,7 +316,7 @@ fn end_one(in_flight: &mut BTreeMap<Instant, u32>, started_at: Instant) {
     }
 }
 
-/// How many calls in progress have taken at least three quarters of this time.
+/// How many calls in progress have taken at least three quarters of `took`.
 fn waited_as_long(in_flight: &BTreeMap<Instant, u32>, took: Duration, now: Instant) -> u32 {
     if took < LONG {
         return 0;

@@ -1,5 +1,5 @@
-//! Limits how many calls a provider gets at once: the configured number, until it refuses a call for too many
-//! connections.
+//! Limits the concurrent calls to a provider. The configured limit applies until the provider refuses a call because of
+//! too many connections.
 //!
 //! Then the limit falls to the number that the provider took. Later it grows by one, two, four and so on, while the
 //! provider takes the calls and they are needed.
@@ -17,7 +17,7 @@ use crate::{delivery::ProviderName, provider_health::LimitShare};
 /// How long a lower limit is kept before more calls are tried.
 const GROW_EVERY: Duration = Duration::from_secs(30);
 
-/// How many calls at once a provider takes from all processes together.
+/// How many concurrent calls a provider takes from all processes together.
 #[derive(Debug)]
 struct AccountLimit {
     allowed: usize,
@@ -47,8 +47,8 @@ impl AccountLimit {
         self.lowered.is_some()
     }
 
-    /// Lowers the limit after a refused call. `others` is the number of other calls of this process, which has this
-    /// share.
+    /// Lowers the limit after a refused call. `others` is the number of other calls of this process, and `share` is its
+    /// share of the account.
     ///
     /// The limit falls by the slots that this process could not use. If the process has other calls, it also falls to
     /// at most their number times the number of processes. A single process without other calls changes nothing: other
@@ -108,7 +108,7 @@ pub(super) struct ConcurrencyPermit {
 }
 
 impl ConcurrencyLimit {
-    /// This many slots, at least one, until a share is set.
+    /// Starts with `allowed` slots, but at least one, until a share is set.
     pub(super) fn new(provider: ProviderName, allowed: usize) -> Self {
         let slots = bounded(allowed);
         let size = Size { limit: AccountLimit::new(slots), share: LimitShare::WHOLE, slots, excess: 0 };
@@ -147,7 +147,7 @@ impl ConcurrencyLimit {
         self.resize(&mut size);
     }
 
-    /// Applies the limit of reloaded settings, in the same way.
+    /// Applies the limit of reloaded settings. As with `set_share`, calls in progress keep their slots.
     pub(super) fn set_allowed(&self, allowed: usize) {
         let mut size = self.0.size.lock();
         if size.limit.allowed != bounded(allowed) {
@@ -160,7 +160,8 @@ impl ConcurrencyLimit {
         (size.slots + size.excess).saturating_sub(self.0.permits.available_permits())
     }
 
-    /// If all slots are in use, tries whether the provider takes more calls again.
+    /// Raises a lowered limit if that is due and all slots are in use, to test whether the provider takes more calls
+    /// again.
     fn grow_if_due(&self) {
         let mut size = self.0.size.lock();
         if size.limit.is_lowered() && self.taken_of(&size) >= size.slots && size.limit.grow(Instant::now()) {
@@ -197,8 +198,9 @@ impl Size {
 }
 
 impl ConcurrencyPermit {
-    /// Ends a call that the provider refused for too many connections, and lowers the limit. This process has that many
-    /// other `connections`. Returns whether it has any, or another call: if not, other users of the account have all.
+    /// Ends a call that the provider refused for too many connections, and lowers the limit. `connections` is the
+    /// number of other connections that this process has. Returns whether this process has any other connection or
+    /// call. If it has none, other users of the account hold all connections.
     pub(super) fn refused(self, connections: usize) -> bool {
         let mut size = self.slots.0.size.lock();
         let others = self.slots.taken_of(&size).saturating_sub(1).max(connections);
@@ -235,7 +237,7 @@ mod tests {
     use super::*;
     use futures_util::FutureExt;
 
-    /// Uses the whole limit at a provider that takes `takes` calls at once. Returns how many it refused.
+    /// Uses the whole limit at a provider that takes `takes` concurrent calls. Returns how many it refused.
     fn meet(limit: &mut AccountLimit, takes: usize, now: Instant) -> usize {
         let mut refused = 0;
         while limit.now() > takes {

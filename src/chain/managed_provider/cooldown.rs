@@ -17,7 +17,7 @@ use crate::{
     provider_health::{Cooldown, ProviderHealth, UnavailableReason},
 };
 
-/// Jitter that is added to a cooldown: at most this part of it, and at most [`MAX_JITTER`].
+/// Jitter that is added to a cooldown: at most this fraction of it, and at most [`MAX_JITTER`].
 const JITTER: f64 = 0.1;
 
 const MAX_JITTER: Duration = Duration::from_secs(30);
@@ -33,7 +33,8 @@ pub(in crate::chain) const WORTH_SHARING: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(super) struct Cooldowns {
-    /// When this process read its settings. They may have fixed what others found misconfigured before.
+    /// When this process read its settings. These settings may fix a misconfiguration that other processes found
+    /// earlier.
     started_at: Instant,
     /// How long a misconfigured account or domain is unavailable.
     account_rest: Duration,
@@ -60,9 +61,9 @@ pub(super) struct Cooldowns {
 #[derive(Debug)]
 struct ActiveCooldown {
     reason: UnavailableReason,
-    /// As the provider said.
+    /// The end of the cooldown, without jitter.
     until: Instant,
-    /// With jitter, so that not all processes come back at once.
+    /// The end with jitter, so that the processes do not all resume at the same moment.
     resume_at: Instant,
 }
 
@@ -72,7 +73,7 @@ pub(super) struct CooldownCall {
     generation: u64,
     probes_account: bool,
     probes_domain: bool,
-    /// The slow start that it counts in.
+    /// The ID of the slow start that the call counts against.
     slow_start: Option<u64>,
 }
 
@@ -84,7 +85,7 @@ pub(super) enum CallReport {
     /// The provider takes no messages for a while.
     Cooldown {
         reason: UnavailableReason,
-        /// As the provider said, or as configured.
+        /// The provider's Retry-After, or else the configured cooldown.
         duration: Duration,
         /// The jitter of this process.
         jitter: Duration,
@@ -313,8 +314,8 @@ impl Cooldowns {
         self.reenabled_in = self.generation;
     }
 
-    /// Until when to accept that others found something misconfigured. Now, if it may work with our settings: they are
-    /// newer than the finding, or worked a short while ago.
+    /// Until when to trust another process's finding of a misconfiguration. Returns `now` if the provider may work with
+    /// our settings, because they are newer than the finding or worked a short while ago.
     fn accepted_until(&self, until: Instant, now: Instant) -> Instant {
         let is_older = until <= self.started_at + self.account_rest;
         let works_here = self.worked_at.is_some_and(|at| now < at + self.account_rest);
@@ -334,7 +335,8 @@ impl Cooldowns {
         self.slow_start.take_if(|slow_start| slow_start.is_over());
     }
 
-    /// Only a probe can end a misconfiguration: earlier calls say nothing about the current state.
+    /// Ends the misconfigurations that this successful call probed. Only a probe can end one, because earlier calls say
+    /// nothing about the current state.
     fn confirm(&mut self, call: CooldownCall, domain: &str) {
         if call.probes_account && self.account.take().is_some() {
             self.account_check_is_wrong = false;
@@ -390,7 +392,7 @@ impl Misconfiguration {
 }
 
 /// Merges what others found. What is misconfigured for them is unavailable here until that time, and what works for
-/// them is probed at once. A probe that is already due here is not postponed.
+/// them is probed immediately. A probe that is already due here is not postponed.
 fn merge(ours: &mut Option<Misconfiguration>, remote: Option<Instant>, now: Instant) {
     match (&mut *ours, remote) {
         (None, Some(until)) => *ours = Some(Misconfiguration { until, probing: false }),
@@ -430,7 +432,7 @@ fn longest<const N: usize>(reasons: [Option<Unavailable>; N], now: Instant) -> O
     reasons.into_iter().flatten().filter(|reason| reason.until > now).max_by_key(|reason| reason.until)
 }
 
-/// The wait that a provider asked for. 0 seconds means none.
+/// The provider's Retry-After, capped at `MAX_RETRY_AFTER`. Zero counts as none.
 pub(super) fn usable_retry_after(retry_after: Option<Duration>) -> Option<Duration> {
     retry_after.filter(|pause| !pause.is_zero()).map(|pause| pause.min(MAX_RETRY_AFTER))
 }

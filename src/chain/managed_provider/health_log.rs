@@ -22,7 +22,7 @@ pub(super) struct LoggedHealth {
     pub(super) mode: ProviderMode,
     /// Why the account is misconfigured, if it is.
     pub(super) account_cause: Option<HealthCause>,
-    /// Whether that was found before the start or a reload, and not again since.
+    /// Whether the misconfiguration was found before the start or a reload, and has not been confirmed since.
     pub(super) is_unconfirmed: bool,
     /// Why the circuit is not closed, if it is not.
     pub(super) circuit_cause: Option<HealthCause>,
@@ -53,7 +53,7 @@ impl LoggedHealth {
 }
 
 /// Logs what has changed. A misconfigured account is an error, since only a person can fix it; while it lasts, it is
-/// logged again only with another cause.
+/// logged again only if its cause changes or it is confirmed after a start or reload.
 pub(super) fn log_changes(
     name: &ProviderName,
     before: &LoggedHealth,

@@ -65,7 +65,7 @@ pub(in crate::chain) struct HealthTracker {
 #[derive(Clone)]
 pub(in crate::chain) struct TrackerContext {
     pub(in crate::chain) registry: ProviderRegistry,
-    /// Gives database time.
+    /// The clock that tells the database's time.
     pub(in crate::chain) clock: Clock,
     /// Notified when there are health changes to share.
     pub(in crate::chain) changed: Arc<Notify>,
@@ -99,8 +99,8 @@ impl HealthTracker {
         self.shared.state.lock().is_retired = true;
     }
 
-    /// The tracker for the same provider with other settings. Mode, cooldown and demotions stay. The settings may have
-    /// repaired an open circuit or a misconfiguration, so these are probed at once.
+    /// Creates the tracker for the same provider with reloaded settings. It keeps the mode, cooldown and demotions. The
+    /// settings may have repaired an open circuit or a misconfiguration, so these are probed immediately.
     pub(super) fn successor(&self, settings: config::Provider) -> Self {
         let now = Instant::now();
         let TrackerInner { provider, context, state, .. } = &*self.shared;
@@ -147,8 +147,8 @@ impl HealthTracker {
         self.shared.state.lock().probe_capacity()
     }
 
-    /// Admits a call. Probes are left to messages of lower priority if enough of them (`less_urgent`) are about to be
-    /// offered.
+    /// Admits a call. `less_urgent` is the number of messages of lower priority that are about to be offered. If they
+    /// are enough for all probes, this call is refused, so that they take the risk.
     pub(super) fn start_call(&self, call: CallContext<'_>, less_urgent: usize) -> Result<HealthPermit, Unavailable> {
         let now = Instant::now();
         let domain = call.domain.unwrap_or_default();
@@ -182,8 +182,8 @@ impl HealthTracker {
         self.shared.state.lock().causes.get(reason).cloned()
     }
 
-    /// Records that a message was sent through another provider. Returns whether it was the first since this one was
-    /// healthy.
+    /// Records that a message was sent through another provider. Returns whether it is the first such message since
+    /// this provider was last healthy.
     pub(in crate::chain) fn note_failover(&self) -> bool {
         self.shared.state.lock().failed_over.replace(Instant::now()).is_none()
     }
@@ -232,7 +232,7 @@ impl HealthTracker {
         HealthChange { known_version: Some(state.version), ..std::mem::take(&mut state.unshared) }
     }
 
-    /// Returns changes that could not be shared.
+    /// Puts back changes that could not be shared.
     pub(in crate::chain) fn restore_unshared(&self, mut changes: HealthChange<Instant>) {
         let mut state = self.shared.state.lock();
         changes.extend(std::mem::take(&mut state.unshared));
@@ -285,7 +285,7 @@ impl HealthTracker {
 }
 
 impl TrackerInner {
-    /// Changes the state by what this process found, and signals changes to share.
+    /// Applies a finding of this process to the state, and signals if there are changes to share.
     fn change<T>(&self, now: Instant, change: impl FnOnce(&mut TrackerState) -> T) -> T {
         let mut state = self.state.lock();
         let result = change(&mut state);
@@ -320,7 +320,8 @@ impl TrackerInner {
 
     fn register(&self, state: &TrackerState) {
         let mut health = state.health();
-        // Readers want to know when this process calls again, which is a little later than the provider said.
+        // Publish when this process will call again. Because of jitter, that is a little later than the provider asked
+        // for.
         if let Some((cooldown, active)) = health.rest.as_mut().zip(state.cooldowns.active()) {
             cooldown.until = active.until;
         }

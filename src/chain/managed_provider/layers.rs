@@ -25,7 +25,7 @@ use crate::{
     telemetry,
 };
 
-/// How long a provider is left alone if other users of the account have all its connections.
+/// The cooldown of a provider when other users of the account hold all its connections.
 const NO_SLOT_PAUSE: Duration = Duration::from_secs(2);
 
 pub(super) struct Call {
@@ -121,11 +121,11 @@ where
                     running.await?
                 }
             };
-            // Before the report, which may admit the next call.
+            // Return the slot before reporting the outcome, because the report may admit the next call.
             outcome.signal = return_slot(concurrency, outcome.signal);
             let outcome = health.judge_refusal(&message, outcome);
             let defers_all = health.finish(message.id, &outcome);
-            // The message then goes to the next provider at once.
+            // If the provider defers every message, this one goes to the next provider immediately.
             Ok(if defers_all { outcome.deferred_by_outage() } else { outcome })
         })
     }

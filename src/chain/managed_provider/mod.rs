@@ -53,7 +53,7 @@ pub struct ManagedProviders {
 
 /// A provider as this process uses it.
 pub struct ProviderInUse {
-    /// Its adapter.
+    /// The adapter that calls the provider.
     pub adapter: Arc<dyn Provider>,
     /// The settings of the adapter.
     pub settings: Arc<config::Provider>,
@@ -92,7 +92,7 @@ impl ManagedProviders {
         self.providers.get().values().map(|provider| provider.adapter.clone()).collect()
     }
 
-    /// The same, with their settings.
+    /// The current adapters, each with its settings and since when it is in use.
     pub fn in_use(&self) -> Vec<ProviderInUse> {
         let in_use = |provider: &Arc<ManagedProvider>| ProviderInUse {
             adapter: provider.adapter.clone(),
@@ -106,7 +106,7 @@ impl ManagedProviders {
         self.providers.get().get(name).cloned()
     }
 
-    /// `None` if a reload has replaced the adapter.
+    /// Finds the provider that uses this adapter; `None` if a reload has replaced the adapter.
     pub(super) fn with_adapter(&self, adapter: &Arc<dyn Provider>) -> Option<Arc<ManagedProvider>> {
         self.get(adapter.name()).filter(|provider| Arc::ptr_eq(&provider.adapter, adapter))
     }
@@ -135,7 +135,7 @@ impl ManagedProvider {
         Self::with_admission(provider, &settings, admission, health, clock)
     }
 
-    /// The same provider with another adapter and other settings. This one is retired.
+    /// Creates the successor of this provider for a reloaded adapter and settings, and retires this one.
     pub(super) fn succeeded_by(&self, provider: Arc<dyn Provider>, settings: config::Provider) -> Self {
         self.retire();
         let health = self.health.successor(settings.clone());
@@ -143,7 +143,8 @@ impl ManagedProvider {
         Self::with_admission(provider, &settings, admission, health, self.clock.clone())
     }
 
-    /// It finishes the rounds that have it, but reports nothing more about the provider of its name.
+    /// Retires the provider after a reload. Rounds in progress still use it, but it stops publishing and logging health
+    /// changes under its name.
     pub(super) fn retire(&self) {
         self.health.retire();
         self.adapter.retire();
@@ -179,8 +180,8 @@ impl ManagedProvider {
         self.adapter.capabilities()
     }
 
-    /// What messages do while it is busy. If the provider takes fewer connections than are configured, they always go
-    /// to the next, which is faster for most of them.
+    /// What messages do while this provider is busy. If it takes fewer connections than are configured, they always go
+    /// to the next provider, which is faster for most of them.
     pub(super) fn when_busy(&self) -> WhenBusy {
         if self.admission.concurrency.is_lowered() { WhenBusy::Next } else { self.settings.when_busy }
     }

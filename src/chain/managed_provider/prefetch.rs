@@ -11,7 +11,7 @@ use tokio::time::Instant;
 const WINDOW: Duration = Duration::from_millis(50);
 
 pub(super) struct Prefetch {
-    /// The extra messages bring the number of claimed ones up to this at most. Without a limit there are none.
+    /// Prefetching raises the number of claimed messages to at most this. `None` turns prefetching off.
     limit: Option<usize>,
     window_began: Instant,
     /// Calls begun in the current window, and in the one before.

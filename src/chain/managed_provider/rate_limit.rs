@@ -29,7 +29,7 @@ struct Limiter {
 }
 
 impl RateLimit {
-    /// This many calls per second, and at most a tenth of them at once; `None` or 0 means no limit.
+    /// Allows this many calls per second, in bursts of at most a tenth of that; `None` or 0 means no limit.
     ///
     /// A burst of a whole second's calls would double the rate in the first second.
     pub(super) fn new(per_second: Option<u32>) -> Self {
@@ -39,13 +39,14 @@ impl RateLimit {
         }))
     }
 
-    /// The limit for reloaded settings. If both have a rate, both share this limit, and the caller sets its rate.
+    /// The limit for reloaded settings. If the old and the reloaded settings both have a rate, they share one limiter,
+    /// and the caller must set its rate.
     pub(super) fn successor(&self, per_second: Option<u32>) -> Self {
         Self(Self::new(per_second).0.map(|own| self.0.clone().unwrap_or(own)))
     }
 
-    /// Changes the rate, if there is a limit. Waiting calls use the new rate at once. It starts without a burst, which
-    /// would add to the previous one.
+    /// Changes the rate, if there is a limit. Waiting calls use the changed rate immediately. It starts without a
+    /// burst, which would add to the burst of the previous rate.
     pub(super) fn set_rate(&self, per_second: f64) {
         let Some(limited) = &self.0 else { return };
         limited.limiter.send_if_modified(|limiter| {
@@ -64,7 +65,7 @@ impl RateLimit {
         Some(calls.ceil() as usize)
     }
 
-    /// Waits until one call may start. If it does not start then, it counts all the same.
+    /// Waits until one call may start. The call counts against the rate even if it is then not made.
     pub(super) async fn acquire(&self) {
         let Some(limited) = &self.0 else { return };
         let _first = limited.head_of_line.lock().await;

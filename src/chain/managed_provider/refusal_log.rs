@@ -68,9 +68,9 @@ fn refuses_message(verdict: &Verdict) -> bool {
     is_about_message && verdict.code.starts_with(|c: char| c.is_ascii_digit())
 }
 
-/// The provider's answer without content of the email. Hides addresses, each word of a single-line value such as the
-/// subject, and from the bodies three words in a row or a word that is not just lowercase letters. The headers
-/// of an original count as a body.
+/// Removes the email's content from the provider's answer. It masks addresses, every word of a single-line value such
+/// as the subject, any three words in a row from a body, and any word from a body that is not all lowercase letters.
+/// The headers of a MIME original count as a body.
 fn without_content(said: &str, email: &Email) -> String {
     let headers = email.original().map(|original| {
         let end = memmem::find(&original.mime, b"\r\n\r\n").unwrap_or(original.mime.len());

@@ -1,13 +1,14 @@
 //! Slow start: after a cooldown a provider gets one call at a time, then more with each success.
 //!
-//! Hundreds of messages may have waited for the end of a cooldown. All at once they would cause the next one.
+//! Hundreds of messages may have waited for the end of a cooldown. Sending them all concurrently would cause the next
+//! cooldown.
 
-/// Slow start is over when this many calls at once are allowed.
+/// Slow start is over when this many concurrent calls are allowed.
 const ENOUGH: u32 = 32;
 
 #[derive(Debug)]
 pub(super) struct SlowStart {
-    /// Calls of an earlier slow start do not count.
+    /// Identifies this slow start, so that calls from an earlier one do not count.
     id: u64,
     allowed: u32,
     in_flight: u32,

@@ -1,5 +1,5 @@
-//! Refusals that may be about our account or about the message, such as "relay access denied". What the provider does
-//! with other messages shows which.
+//! Classifies ambiguous refusals, such as "relay access denied", which may be about our account or about the message.
+//! How the provider treats other messages shows which it is.
 
 use std::{
     collections::VecDeque,
@@ -24,7 +24,7 @@ pub(super) struct UnclearRefusals {
     undecided: VecDeque<MessageId>,
     /// The different emails among them that count against our account.
     in_a_row: VecDeque<Refused>,
-    /// The provider accepted others after it had refused these: the reason lies in them.
+    /// Messages that the provider refused before it accepted others, so the cause lies in these messages.
     alone: VecDeque<MessageId>,
 }
 
@@ -36,8 +36,9 @@ struct Refused {
 }
 
 impl UnclearRefusals {
-    /// Completes the outcome of a call. After enough refusals in a row our account is misconfigured. If the provider
-    /// accepts others, the refusal is about this message only.
+    /// Classifies an ambiguous refusal, and returns the adjusted outcome. After enough refusals in a row, our account
+    /// counts as misconfigured. If the provider has accepted other messages meanwhile, the refusal is about this
+    /// message only.
     pub(super) fn judge(&mut self, message: &Message, outcome: Outcome) -> Outcome {
         if outcome.verdicts.iter().any(|(_, verdict)| verdict.class == OutcomeClass::Accepted) {
             self.in_a_row.clear();
@@ -65,7 +66,7 @@ impl UnclearRefusals {
         outcome
     }
 
-    /// Forgets the current row: an operator has re-enabled the provider.
+    /// Forgets the current streak of refusals, because an operator has re-enabled the provider.
     pub(super) fn start_again(&mut self) {
         self.undecided.clear();
         self.in_a_row.clear();
@@ -74,8 +75,8 @@ impl UnclearRefusals {
     /// Adds a refused email. Returns whether the refusals in a row are about our account.
     fn is_about_account(&mut self, fingerprint: u64) -> bool {
         match self.in_a_row.iter_mut().find(|refused| refused.fingerprint == fingerprint) {
-            // The messages that were refused first are the first to be tried after a cooldown. They must not cause the
-            // next one before others had their turn.
+            // The messages that were refused first are the first to be tried after a cooldown. They must not trigger
+            // the next cooldown before other messages have had their turn.
             Some(refused) if !refused.again => {
                 refused.again = true;
                 return false;
@@ -94,10 +95,12 @@ impl UnclearRefusals {
     }
 }
 
-/// Equal for emails that are probably refused for the same reason of their own: the refusal names the same recipients,
-/// or else they have the same sender, recipients and subject. Copies often differ by a time in the body.
+/// A hash that is equal for emails that are probably refused for the same reason of their own. It covers the recipients
+/// that the refusal names, or else the sender, recipients and subject. It leaves out the body, because copies often
+/// differ by a timestamp there.
 ///
-/// Refusals that name different recipients do count, since a relay that refuses everything names each of them.
+/// Refusals that name different recipients count as different emails, since a relay that refuses everything names each
+/// of them.
 fn fingerprint(email: &Email, outcome: &Outcome) -> u64 {
     let mut recipients: Vec<String> = email.recipients().map(|(_, mailbox)| mailbox.address.key()).collect();
     recipients.sort_unstable();

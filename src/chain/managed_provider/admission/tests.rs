@@ -516,6 +516,6 @@ async fn lanes_take_turns_for_slots() {
     let mut single = message(2);
     single.client = ClientId::new("another");
     tokio::join!(send_at_once(&test, 10), test.send(offer_of(single)));
-    // It follows the call in progress, and the first one that waited.
+    // The single message is third: it follows the call in progress and the first call that waited.
     assert_eq!(test.mock("a").offered().iter().position(|recipients| recipients.len() == 2), Some(2));
 }

@@ -40,7 +40,7 @@ impl CooldownTest {
         self.cooldowns.merge(remote, Duration::ZERO, self.now);
     }
 
-    /// In how many seconds a call for this domain would be admitted, and why not now.
+    /// Why a call for this domain is not admitted, and in how many seconds it would be.
     fn wait(&self, domain: &str) -> Option<(UnavailableReason, u64)> {
         let wait = self.cooldowns.admits(Some(domain), self.now).err()?;
         Some((wait.reason, (wait.until - self.now).as_secs()))

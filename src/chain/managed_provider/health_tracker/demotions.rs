@@ -22,7 +22,7 @@ pub(super) struct TrialPacing {
 }
 
 impl HealthTracker {
-    /// The demotion that applies to one of the open recipients; of several, the one for all emails.
+    /// The demotion that applies to any of the open recipients. If several apply, the one that covers all emails wins.
     pub(in crate::chain) fn demotion_for(&self, email: &Email, open: &[RecipientIndex]) -> Option<Demotion> {
         let applies = |demotion: &&Demotion| {
             let mut recipients = open.iter().filter_map(|index| email.recipient(*index));

@@ -38,7 +38,7 @@ impl HealthPermit {
         self.report(CallResult::Failure { retry_after: None }, None, Some(HealthCause::SLOW));
     }
 
-    /// Decides whether a refusal that may be about our account or about the message is about the account.
+    /// Decides whether an ambiguous refusal is about our account or only about this message.
     pub(in crate::chain::managed_provider) fn judge_refusal(&self, message: &Message, outcome: Outcome) -> Outcome {
         self.health.shared.state.lock().unclear_refusals.judge(message, outcome)
     }
@@ -55,7 +55,8 @@ impl HealthPermit {
         defers_all
     }
 
-    /// The breaker gets only the first report of a call, the cooldowns only the one with a [`CallReport`].
+    /// Reports to the breaker and the cooldowns. A slow call reports twice: the breaker takes only the first report,
+    /// and the cooldowns only the one with a [`CallReport`].
     fn report(&mut self, result: CallResult, report: Option<CallReport>, cause: Option<HealthCause>) {
         let now = Instant::now();
         let Self { health, domain, breaker, cooldowns } = self;

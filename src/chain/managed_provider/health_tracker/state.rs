@@ -35,7 +35,8 @@ pub(super) struct TrackerState {
     pub(super) trial_pacing: BTreeMap<DemotionScope, TrialPacing>,
     /// The cause of each reason why the provider is unavailable.
     pub(super) causes: BTreeMap<UnavailableReason, HealthCause>,
-    /// Whether the account is misconfigured only by what was found before this process read the provider's settings.
+    /// Whether the only evidence of a misconfigured account dates from before this process read the provider's
+    /// settings.
     pub(super) is_unconfirmed: bool,
     pub(super) logged: LoggedHealth,
     /// When a message was last sent through another provider in the current outage.
@@ -75,10 +76,10 @@ impl TrackerState {
         }
     }
 
-    /// Merges a health that was found elsewhere, and that needs no sharing.
+    /// Merges health that was found elsewhere, without marking it as a change to share.
     pub(super) fn adopt(&mut self, remote: ProviderHealth<Instant>, random: f64, now: Instant) {
         let cooldown = remote.rest.as_ref().map_or(Duration::ZERO, |rest| rest.until.saturating_duration_since(now));
-        // Causes that others do not report stay.
+        // Keep our causes only for the reasons that the remote health does not report.
         self.causes.retain(|reason, _| !remote.is_unavailable_for(reason));
         self.causes.extend(remote.causes.clone());
         self.breaker.merge(remote.circuit, now);
@@ -120,7 +121,8 @@ impl TrackerState {
         }
     }
 
-    /// Differs after each change to share, so that the health need not be compared after each call.
+    /// A token that changes whenever there is something to share, so that the whole health need not be compared after
+    /// each call.
     fn changed_at(&self) -> (Generation, u64) {
         (self.breaker.generation(), self.cooldowns.revision())
     }
@@ -178,8 +180,8 @@ impl TrackerState {
 pub(super) struct Deferrals(Vec<MessageId>);
 
 impl Deferrals {
-    /// Records how a call ended. Returns whether the message was deferred, and at least `enough` different ones in a
-    /// row.
+    /// Records how a call ended. Returns whether this message was deferred and at least `enough` different messages
+    /// have been deferred in a row.
     pub(super) fn note(&mut self, message: MessageId, signal: ProviderSignal, enough: u32) -> bool {
         let enough = usize::try_from(enough).unwrap_or(usize::MAX);
         match signal {
