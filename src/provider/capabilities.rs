@@ -1,4 +1,4 @@
-//! What a provider can carry, and whether that is enough for an email.
+//! The limits and features of a provider, and the check whether it can send a given email.
 
 use std::{collections::HashSet, time::Duration};
 
@@ -6,7 +6,7 @@ use crate::message::{ConversionError, Email, EmailHeader, Mailbox, RecipientInde
 
 mod size;
 
-/// What a provider can carry. `None` means no limit.
+/// The limits and features of a provider. `None` in a `max_` field means no limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Capabilities {
     /// The largest message, in bytes as the adapter encodes it.
@@ -15,8 +15,8 @@ pub struct Capabilities {
     pub encoding: Encoding,
     /// The most recipients of one message.
     pub max_recipients: Option<usize>,
-    /// Whether the envelope is separate from the headers, so that any part of the recipients can be offered. Otherwise
-    /// the headers name only the recipients that are offered.
+    /// Whether the envelope is separate from the headers, so that the email can be sent to any subset of its
+    /// recipients. Otherwise the headers name only the recipients that are offered to the provider.
     pub envelope_apart: bool,
     /// Whether it supports images inside the HTML.
     pub inline_images: bool,
@@ -32,7 +32,7 @@ pub struct Capabilities {
     pub max_header: Option<usize>,
     /// Whether custom headers may have non-ASCII values. Most adapters encode them (RFC 2047).
     pub non_ascii_headers: bool,
-    /// Which headers may occur twice.
+    /// Which headers may occur more than once.
     pub repeated_headers: RepeatedHeaders,
     /// Whether a message may have no recipient in To.
     pub without_to: bool,
@@ -40,37 +40,38 @@ pub struct Capabilities {
     pub without_subject: bool,
     /// Whether it supports non-ASCII local parts (RFC 6531).
     pub smtputf8: bool,
-    /// The most that the original of a submitted email may require; `None` if it takes no originals. The others
-    /// are repaired or converted. Originals need a separate envelope, since their headers may name anybody.
+    /// The highest requirement (7-bit, 8-bit body, UTF-8 headers) of an original MIME email that the provider accepts;
+    /// `None` if it accepts no originals. An original that requires more is repaired or converted. Originals need a
+    /// separate envelope, since their headers may name anybody.
     pub originals: Option<Requirement>,
     /// How long it remembers an idempotency key; `None` if it has none.
     pub idempotency: Option<Duration>,
 }
 
-/// The form of a message that a provider's limit of size applies to.
+/// The encoding in which a message is measured against the provider's size limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Encoding {
     /// Fields in JSON, with attachments in base64.
     Json,
-    /// MIME.
+    /// The rendered MIME message.
     Mime,
 }
 
 /// Which headers may occur more than once in a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RepeatedHeaders {
-    /// Any.
+    /// Every header may occur more than once.
     Any,
-    /// None.
+    /// No header may occur more than once.
     None,
-    /// Any except these names, in lowercase.
+    /// Every header may occur more than once, except those with these lowercase names.
     AllBut(&'static [&'static str]),
 }
 
 /// Which attachments a provider accepts, by file extension (lowercase, without the dot).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AttachmentNames {
-    /// Any.
+    /// Every extension is accepted.
     Any,
     /// Only these extensions.
     Only(&'static [&'static str]),
@@ -78,7 +79,7 @@ pub enum AttachmentNames {
     AllBut(&'static [&'static str]),
 }
 
-/// What happened to the recipients of an email that are not offered.
+/// What happened to the recipients that are not offered to the provider in this attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OtherRecipients {
     /// There are none, or each was rejected. Nobody else has the email, so its headers may name only the recipients
@@ -142,7 +143,7 @@ impl From<ConversionError> for MissingCapability {
 }
 
 impl Capabilities {
-    /// No limits, but no originals and no idempotency key.
+    /// Capabilities without any limit, and without support for original MIME emails or idempotency keys.
     pub fn unlimited() -> Self {
         Self {
             max_bytes: None,
@@ -165,8 +166,8 @@ impl Capabilities {
         }
     }
 
-    /// The first capability that is missing to carry the email to the offered recipients. The email must be in the form
-    /// that the provider gets.
+    /// Returns the first capability that the provider lacks to send the email to the offered recipients. The email must
+    /// already be in the form that the provider gets.
     pub fn missing(
         &self,
         email: &Email,
@@ -230,8 +231,9 @@ impl Capabilities {
         if self.envelope_apart { end > 0 } else { offered.iter().any(|recipient| usize::from(recipient.0) < end) }
     }
 
-    /// The index below which offered recipients are named in To. If all of To were rejected and the provider needs one,
-    /// those of Cc take their place, or else a single one of Bcc. Several of Bcc must not see each other.
+    /// Returns the index below which offered recipients go into To. If all To recipients were rejected and the provider
+    /// requires one, the Cc recipients move to To, or else a single Bcc recipient. Several Bcc recipients never move,
+    /// since they must not see each other.
     pub(super) fn end_of_to(&self, email: &Email, offered: &[RecipientIndex]) -> usize {
         let keeps_to = offered.iter().any(|recipient| usize::from(recipient.0) < email.to.len());
         match offered {
@@ -242,8 +244,8 @@ impl Capabilities {
         }
     }
 
-    /// Whether each offered recipient gets a request of its own, as its To. This is for a submitted email whose headers
-    /// name none of them, at a provider that requires To.
+    /// Whether each offered recipient gets a separate request that names it in To. This happens if the provider
+    /// requires To, and the headers of a submitted email name none of the offered recipients.
     pub(super) fn sends_separately(&self, email: &Email, offered: &[RecipientIndex]) -> bool {
         let is_blind = |recipient: &RecipientIndex| usize::from(recipient.0) >= email.to.len() + email.cc.len();
         !self.without_to && email.converted().is_some() && offered.iter().all(is_blind)
@@ -303,7 +305,7 @@ impl AttachmentNames {
 }
 
 impl RepeatedHeaders {
-    /// `name` is in lowercase.
+    /// Whether the header may occur more than once. `name` must be in lowercase.
     pub(super) fn carries(self, name: &str) -> bool {
         match self {
             Self::Any => true,

@@ -7,7 +7,7 @@ use crate::delivery::{Check, CheckStep, HealthCause, ProviderSignal, StepResult,
 /// The longest wait for the result of a check. Shorter timeouts in the settings apply too.
 pub(super) const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// How many consecutive bytes of a secret are recognized. A reply may be cut, or may escape some characters.
+/// A run of this many bytes of a secret is redacted too, since a reply may truncate the secret or escape parts of it.
 const RECOGNIZED_PART: usize = 12;
 
 /// The result of the last step of a check.
@@ -43,12 +43,12 @@ impl Finding {
         Self { result: StepResult::Failed, signal, cause, ..Self::passed(detail) }
     }
 
-    /// Our account is not set up, for this reason.
+    /// The check failed because our account is misconfigured.
     pub(super) fn misconfigured(cause: HealthCause) -> Self {
         Self::failed(cause.as_str(), ProviderSignal::Misconfigured, Some(cause.clone()))
     }
 
-    /// Our account is for trials. That starts no cooldown, since a test system may use it on purpose.
+    /// The account is a sandbox. This starts no cooldown, since a test system may use one on purpose.
     pub(super) fn sandbox(detail: &str) -> Self {
         Self::failed(detail, ProviderSignal::Refusing, Some(HealthCause::SANDBOX))
     }
@@ -62,8 +62,8 @@ impl Finding {
         Self { detail: format!("{} ({note})", self.detail), ..self }
     }
 
-    /// The check that ends with this finding in the step `name`. `steps` has the names of all steps in their order,
-    /// each with its detail if it passes.
+    /// Builds a check that ends with this finding at the step `name`. `steps` lists the steps in order, each with the
+    /// detail to show if it passed. Those before `name` are reported as passed.
     pub(super) fn ends(self, name: &'static str, steps: Vec<(&'static str, String)>) -> Check {
         let earlier = steps.into_iter().take_while(|(step, _)| *step != name);
         let passed = earlier.map(|(name, detail)| CheckStep::new(name, StepResult::Passed, detail));
@@ -77,7 +77,7 @@ pub(super) fn reply_line(verdict: &Verdict) -> String {
     format!("{} {}", verdict.code, verdict.detail.trim()).trim_end().to_owned()
 }
 
-/// Replaces each of the secrets in a text, and each long part of one.
+/// Redacts each of the secrets in a text, and any long part of one.
 pub(super) fn without_secrets(text: &str, secrets: &[String]) -> String {
     let mut is_secret = vec![false; text.len()];
     for secret in secrets.iter().filter(|secret| !secret.is_empty()) {

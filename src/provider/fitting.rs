@@ -1,5 +1,5 @@
-//! Repairs the converted form of a submitted email where it is past a provider's limits. Emails of `SendEmail` are
-//! never changed, since their callers read a refusal.
+//! Repairs the converted form of a submitted email where it exceeds a provider's limits. Emails from `SendEmail` are
+//! never changed, since their callers can handle a refusal.
 
 use std::collections::HashMap;
 
@@ -10,7 +10,8 @@ use crate::message::{Attachment, Email, EmailHeader, HeaderKind, Mailbox, Repair
 
 const NO_SUBJECT: &str = "(no subject)";
 
-/// The longest value that repeated headers are joined to, in bytes, as for a header of `SendEmail`.
+/// The longest value, in bytes, that results from joining headers of the same name. It mirrors the limit for a header
+/// in `SendEmail`.
 const MAX_JOINED_BYTES: usize = 2_000;
 
 /// Media types, and the extension that a file of that type gets if the provider refuses its own.
@@ -100,7 +101,7 @@ fn fit_file(file: &mut Attachment, can: &Capabilities, repairs: &mut Repairs) {
     }
 }
 
-/// Appends an extension that says what the file is. A file that has none of these is put into an archive.
+/// Appends an accepted extension that matches the file's type. If there is none, puts the file into a ZIP archive.
 fn rename(file: &mut Attachment, taken: AttachmentNames) -> Option<Repair> {
     let essence = file.content_type.split(';').next().unwrap_or_default();
     let with = |extension: &str| Some(format!("{}.{extension}", file.filename)).filter(|name| taken.take(name));
@@ -124,7 +125,8 @@ fn zipped(name: &str, content: &[u8]) -> Option<Bytes> {
     let mut crc = flate2::Crc::new();
     crc.update(content);
     let size = u32::try_from(content.len()).ok()?;
-    // What both headers have: version 2.0, a name in UTF-8, no compression, midnight of 1 January 1980.
+    // The fields that the local and the central header share: version 2.0, a name in UTF-8, no compression, midnight of
+    // 1 January 1980.
     let mut entry = b"\x14\0\0\x08\0\0\0\0\x21\0".to_vec();
     [crc.sum(), size, size].into_iter().for_each(|number| entry.put_u32_le(number));
     entry.put_u16_le(name.len().try_into().ok()?);

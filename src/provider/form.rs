@@ -1,5 +1,5 @@
-//! Chooses the form in which a provider gets a submitted email: the original if it can carry that, else the original
-//! with repaired headers, else the converted form with the repairs that this provider needs. Other emails have only one
+//! Chooses the form in which a provider gets a submitted email. In order of preference: the original, the original with
+//! repaired headers, or the converted form with the repairs that this provider needs. Emails from the API have only one
 //! form.
 
 use std::sync::{Arc, OnceLock};
@@ -27,7 +27,7 @@ pub struct ConversionCache(Arc<Forms>);
 
 #[derive(Default)]
 struct Forms {
-    /// What they are made of.
+    /// The submitted message that the forms are made from.
     submitted: OnceLock<Arc<Message>>,
     /// The converted form without the repairs for any provider.
     converted: OnceLock<Result<Form, ConversionError>>,
@@ -46,7 +46,7 @@ impl ConversionCache {
     /// Makes the form of the message for a provider with these capabilities.
     pub async fn prepare(&self, message: &Arc<Message>, capabilities: &Capabilities) {
         if needs_form(&message.email, capabilities) {
-            // `missing` reports an error.
+            // An error is cached, and `missing` reports it later.
             drop(self.get_or_make(message, capabilities).await);
         }
     }
@@ -117,8 +117,8 @@ impl Form {
 }
 
 impl Submission {
-    /// Replaces a submitted email by its form for a provider with these capabilities, and returns the repairs of that
-    /// form. Every adapter calls this before it reads the email, and again if it learns that it carries less.
+    /// Replaces a submitted email with its form for a provider with these capabilities, and returns the repairs of that
+    /// form. Every adapter calls this before it reads the email, and again if it learns that the server supports less.
     pub(super) async fn choose_form(&mut self, can: &Capabilities) -> Result<Repairs, ConversionError> {
         let message = self.conversion.0.submitted.get().unwrap_or(&self.message).clone();
         let mut repairs = message.email.original().map(eml::repairs_at_intake).unwrap_or_default();
@@ -132,7 +132,7 @@ impl Submission {
     }
 }
 
-/// Names the repairs after the provider's text in each acceptance, which the history keeps.
+/// Appends the list of repairs to the provider's text in each accepted verdict, so that the history records them.
 pub(super) fn with_repairs(mut outcome: Outcome, repairs: &Repairs) -> Outcome {
     if repairs.is_empty() {
         return outcome;
@@ -146,8 +146,8 @@ pub(super) fn with_repairs(mut outcome: Outcome, repairs: &Repairs) -> Outcome {
     outcome
 }
 
-/// What each of these providers lacks to carry an email to all of its recipients, in their order; `None` if one of them
-/// lacks nothing. Makes other forms, on this thread, only if none of them carries the email as it is.
+/// Returns, in order, what each provider lacks to send the email to all of its recipients; `None` if any provider can
+/// send it. Converts the email, on the calling thread, only if no provider can send it unchanged.
 pub fn missing_at_all<'a>(
     email: &Email,
     providers: impl Iterator<Item = &'a Capabilities> + Clone,
@@ -171,13 +171,13 @@ pub fn missing_at_all<'a>(
     providers.map(missing_for_its_form).collect()
 }
 
-/// Whether the email was submitted, and the provider may not carry its original as it is.
+/// Whether this is a submitted email whose original may need repair or conversion for the provider.
 pub(super) fn needs_form(email: &Email, can: &Capabilities) -> bool {
     let has_rules = can.repeated_headers != RepeatedHeaders::Any || can.attachments != AttachmentNames::Any;
     email.original().is_some_and(|original| has_rules || can.originals.is_none_or(|max| original.requirement > max))
 }
 
-/// The original with the headers that the provider carries; `None` if it needs the converted form.
+/// The original with its headers repaired for the provider; `None` if the provider needs the converted form.
 fn repaired_original(message: &Message, can: &Capabilities) -> Option<Form> {
     let (original, repairs) =
         eml::repair_headers(&message.email, can.originals?, |name| can.repeated_headers.carries(name))?;
@@ -186,7 +186,7 @@ fn repaired_original(message: &Message, can: &Capabilities) -> Option<Form> {
         return None;
     }
     let mut email = Email { origin: Origin::Submitted(Box::new(original)), ..message.email.clone() };
-    // Its header has lost these addresses.
+    // The repair removed these addresses from the Reply-To header.
     email.reply_to.retain(|mailbox| can.smtputf8 || mailbox.address.is_ascii());
     Some(Form::new(message, email, repairs))
 }

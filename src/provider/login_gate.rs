@@ -11,11 +11,11 @@ use tokio::{
     time::Instant,
 };
 
-/// For this long after an accepted login, others may run concurrently. Later the password may have expired, so one
-/// login goes first.
+/// For this long after an accepted login, other logins may run concurrently. After that the password may have expired,
+/// so one login runs first and the others wait for its result.
 const TRUSTED_FOR: Duration = Duration::from_secs(10);
 
-/// Whether an adapter may log in, and what became of its logins.
+/// Tracks the results of an adapter's logins, and decides whether it may log in.
 #[derive(Default)]
 pub struct LoginGate {
     state: Mutex<GateState>,
@@ -28,7 +28,7 @@ struct GateState {
     /// Why the gate is closed; `None` while it is open.
     closed_for: Option<String>,
     accepted_at: Option<Instant>,
-    /// The refusals that other processes do not know of yet.
+    /// How many refused logins have not been shared with other processes yet.
     unshared: u16,
 }
 
@@ -41,7 +41,7 @@ pub(super) struct LoginAttempt<'a> {
 }
 
 impl LoginGate {
-    /// Whether only a check logs in.
+    /// Whether the gate is closed, so that only a check may log in.
     pub fn is_closed(&self) -> bool {
         self.state.lock().closed_for.is_some()
     }
@@ -61,12 +61,12 @@ impl LoginGate {
         self.state.lock().unshared > 0
     }
 
-    /// Takes the number of those refusals.
+    /// Returns the number of refusals that other processes do not know of yet, and resets it.
     pub fn take_unshared(&self) -> u16 {
         std::mem::take(&mut self.state.lock().unshared)
     }
 
-    /// Returns refusals that could not be shared.
+    /// Adds back refusals from `take_unshared` that could not be shared.
     pub fn restore_unshared(&self, count: u16) {
         let mut state = self.state.lock();
         state.unshared = state.unshared.saturating_add(count);
@@ -87,7 +87,7 @@ impl LoginGate {
 }
 
 impl LoginAttempt<'_> {
-    /// Why it must not log in, if the gate is closed for it.
+    /// Why this attempt must not log in; `None` if it may.
     pub(super) fn block_reason(&self) -> Option<String> {
         if self.is_retry { None } else { self.gate.state.lock().closed_for.clone() }
     }
@@ -107,7 +107,7 @@ impl LoginAttempt<'_> {
         state.accepted_at = Some(Instant::now());
     }
 
-    /// `reply` must hold no secret.
+    /// Closes the gate. `reply` must contain no secret.
     pub(super) fn note_refused(self, reply: &str) {
         let mut state = self.gate.state.lock();
         state.closed_for = Some(format!("the last login was refused with {reply}"));

@@ -1,4 +1,4 @@
-//! Adapters for providers: the trait [`Provider`], what a provider can carry, and what an adapter is given to send.
+//! Provider adapters: the trait [`Provider`], the capabilities of a provider, and the input of a send.
 
 mod brevo;
 mod capabilities;
@@ -47,22 +47,22 @@ use crate::{
 ///
 /// An adapter has no error type: every result is an [`Outcome`], so failover covers all of them. It has its own
 /// timeouts, finishes by the deadline and reports how far it got. Its future is dropped during a send only when the
-/// process stops and the shutdown time has run out.
+/// process stops and the shutdown timeout has expired.
 pub trait Provider: Send + Sync {
     /// The provider's name in the settings.
     fn name(&self) -> &ProviderName;
 
-    /// What the provider can carry.
+    /// The provider's limits and features.
     fn capabilities(&self) -> &Capabilities;
 
-    /// Sends the message to the recipients of the submission only.
+    /// Sends the message to `submission.recipients` only.
     fn send(&self, submission: Submission) -> BoxFuture<'_, Outcome>;
 
     /// Checks whether the provider works, without sending an email and on a connection of its own. Gives up after 15
     /// seconds, whatever the server does.
     fn check(&self) -> BoxFuture<'_, Check>;
 
-    /// For a provider that may ban us after refused logins: what keeps the adapter from retrying them.
+    /// The gate that keeps the adapter from retrying refused logins, for a provider that may ban us for them.
     fn login_gate(&self) -> Option<&LoginGate> {
         None
     }
@@ -73,8 +73,8 @@ pub trait Provider: Send + Sync {
         None
     }
 
-    /// A reload has removed or replaced the adapter. It still sends, but should keep no idle connection. Dropping it
-    /// closes them too, but that waits for its last send.
+    /// Called when a reload has removed or replaced the adapter. It can still send, but should keep no idle
+    /// connections. Dropping the adapter closes them too, but that happens only after its last send.
     fn retire(&self) {}
 }
 
@@ -89,17 +89,17 @@ impl SettingsError {
     }
 }
 
-/// What an adapter is given to send.
+/// The input of one send attempt: a message, the recipients to send it to, and a deadline.
 #[derive(Clone)]
 pub struct Submission {
     /// The message. A submitted email has no bodies or attachments until `choose_form` has converted it.
     pub message: Arc<Message>,
     /// The forms of a submitted email, which the attempts of a round share.
     pub conversion: ConversionCache,
-    /// Its MIME form, which the attempts of a round share.
+    /// The rendered MIME of the message, which the attempts of a round share.
     pub mime: MimeCache,
     /// The recipients that are still open, at least one. An adapter without a separate envelope names only these in the
-    /// headers. It gets a part of the recipients only if nobody else has the email.
+    /// headers, so it gets a subset of the recipients only if nobody else has the email.
     pub recipients: Vec<RecipientIndex>,
     /// When the adapter must have finished.
     pub deadline: Instant,

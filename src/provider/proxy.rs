@@ -32,7 +32,7 @@ impl Proxy {
         Ok(Some(Self { url, authorization }))
     }
 
-    /// For an HTTP client. It applies to https:// only, for which the client opens a tunnel.
+    /// Converts the proxy for reqwest. It applies only to https:// URLs, for which the client opens a tunnel.
     pub(super) fn for_https(self) -> Result<reqwest::Proxy, SettingsError> {
         let proxy = reqwest::Proxy::https(self.url).map_err(|error| SettingsError::new("proxy.url", error))?;
         Ok(match self.authorization {
@@ -42,7 +42,8 @@ impl Proxy {
     }
 }
 
-/// Refuses a URL from the environment that would bypass the proxy. The URLs in the settings are checked with them.
+/// Refuses a URL from the environment that would bypass the proxy. URLs in the settings are checked when those are
+/// validated.
 pub(super) fn require_https(proxy: &config::Proxy, url: &Url) -> Result<(), SettingsError> {
     match proxy.url.is_some() && url.scheme() != "https" {
         true => Err(SettingsError::new("proxy", format_args!("expected an https:// URL to connect to, not {url}"))),
@@ -53,13 +54,13 @@ pub(super) fn require_https(proxy: &config::Proxy, url: &Url) -> Result<(), Sett
 /// Why the proxy opened no tunnel.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ProxyFailure {
-    /// There is no connection to it, or it gave no answer; with the reason.
+    /// The proxy could not be reached or gave no answer. Holds the reason.
     Unreachable(String),
-    /// Its own certificate was refused; with the reason.
+    /// We refused the proxy's own certificate. Holds the reason.
     Untrusted(String),
-    /// It answered with 407.
+    /// The proxy answered with 407.
     CredentialsRefused,
-    /// It does not allow the host or cannot reach it; with its status, if that is known.
+    /// The proxy does not allow the host or cannot reach it. Holds the HTTP status, if known.
     Refused(Option<u16>),
 }
 

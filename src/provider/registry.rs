@@ -77,7 +77,7 @@ fn event_source(kind: &ProviderKind, settings: &ProviderEvents) -> Result<Box<dy
             ApiService::Resend => Box::new(ResendEvents::new(settings)?),
             ApiService::Ses(_) => Box::new(SesEvents::new(api, settings)?),
             ApiService::Brevo => Box::new(BrevoEvents::new(settings)),
-            // Its bounces come as email.
+            // Graph's bounces arrive as email.
             ApiService::Graph(_) => Box::new(SmtpEvents::new(settings)?),
         },
     })

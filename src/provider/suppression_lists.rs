@@ -12,7 +12,7 @@ use crate::{delivery::ProviderName, message::EmailAddress};
 pub struct ProviderLists(pub Vec<Arc<dyn Provider>>);
 
 impl ProviderLists {
-    /// Removes an address at all providers at once. Those without a list have no result.
+    /// Removes an address at all providers concurrently. Providers without a list have no result.
     pub async fn remove(&self, address: &EmailAddress, sender_domain: Option<&str>) -> Vec<(ProviderName, Removal)> {
         let mut removals = Vec::new();
         for provider in &self.0 {

@@ -8,7 +8,7 @@ use time::OffsetDateTime;
 use super::SettingsError;
 use crate::{config, delivery::HealthCause};
 
-/// TLS that trusts the public certificate authorities, those of this machine and those in `ca_file`.
+/// TLS that trusts the public CAs, those of this machine and those in `ca_file`.
 pub(super) fn client_config(ca_file: Option<&Path>) -> Result<ClientConfig, SettingsError> {
     Ok(trusting(ca_file)?.with_no_client_auth())
 }
@@ -37,7 +37,7 @@ pub(super) fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
     Some(match refusal {
         Refused::Expired | Refused::ExpiredContext { .. } => HealthCause::CERTIFICATE_EXPIRED,
         Refused::NotValidYet | Refused::NotValidYetContext { .. } => HealthCause::CERTIFICATE_NOT_YET_VALID,
-        // A bad signature means that the issuer has the name of a trusted authority, but another key.
+        // A bad signature means that the issuer has the name of a trusted CA, but another key.
         Refused::UnknownIssuer | Refused::BadSignature => HealthCause::CERTIFICATE_ISSUER_UNKNOWN,
         Refused::NotValidForName | Refused::NotValidForNameContext { .. } => HealthCause::CERTIFICATE_FOR_ANOTHER_NAME,
         Refused::Revoked => HealthCause::CERTIFICATE_REVOKED,

@@ -36,7 +36,7 @@ impl EventSource for BrevoEvents {
         })
     }
 
-    /// Brevo discards the event after any other error.
+    /// Brevo retries only after a 429. After any other error it discards the event.
     fn retry_status(&self) -> StatusCode {
         StatusCode::TOO_MANY_REQUESTS
     }

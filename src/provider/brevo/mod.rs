@@ -116,7 +116,7 @@ impl Api for Brevo {
         Some(classification.with_text(field("code").and_then(|code| fields::plain_code(&code.into())), message))
     }
 
-    /// The account that the key belongs to. Brevo allows 100 such requests an hour.
+    /// Reads the account that the key belongs to. Brevo allows 100 such requests an hour.
     fn check_request(&self) -> Request {
         self.0.get(&["v3", "account"])
     }
@@ -168,8 +168,8 @@ fn mailboxes<'a>(list: impl IntoIterator<Item = &'a Mailbox>) -> Value {
     list.into_iter().map(mailbox).collect()
 }
 
-/// A `reply_to` mailbox without its name if that is not ASCII: Brevo would send raw bytes, for which some mail servers
-/// refuse the email.
+/// Writes a `reply_to` mailbox, and drops its name if that is not ASCII. Brevo would send the name as raw bytes, and
+/// some mail servers refuse such an email.
 fn reply_to(one: &Mailbox) -> Value {
     let name = one.name.clone().filter(|name| name.is_ascii());
     mailbox(&Mailbox { name, address: one.address.clone() })
@@ -199,7 +199,7 @@ fn ascii_filename(name: &str) -> String {
     format!("{}.{extension}", latin.trim())
 }
 
-/// Only the text names the invalid parameter: "email is not valid in to".
+/// Classifies an `invalid_parameter` error. Only its text names the parameter: "email is not valid in to".
 fn invalid(context: &RequestContext<'_>, message: &str) -> Classification {
     if fields::mentions_a_limit(message) {
         return Classification::new(OutcomeClass::UnfitHere);

@@ -5,13 +5,13 @@ use time::OffsetDateTime;
 use super::{Capabilities, Encoding};
 use crate::message::{ClientId, Email, Message, RecipientIndex, mime};
 
-/// How many times a text can grow: JSON writes a control character as `\u0001`.
+/// The largest factor by which encoding can grow a text: JSON writes a control character as `\u0001`.
 const MAX_TEXT_GROWTH: usize = 6;
 
-/// More bytes than a mailbox, a custom header or the headers of an attachment take in MIME.
+/// An upper bound for the MIME size of a mailbox, a custom header or the headers of an attachment.
 const MAX_ITEM_BYTES: usize = 16 * 1024;
 
-/// More bytes than the other headers take, lists of IDs included.
+/// An upper bound for the size of all other headers, lists of IDs included.
 const MAX_FIXED_BYTES: usize = 128 * 1024;
 
 /// Whether the email has more than `limit` bytes in the provider's encoding. This is exact for MIME. For JSON it counts
@@ -49,7 +49,8 @@ fn json_length(text: &str) -> usize {
     text.bytes().map(length).sum()
 }
 
-/// The ID and the time of a message do not change the length. The adapter reports an email that cannot be rendered.
+/// Measures the email as MIME, with a placeholder ID and time, which do not change the length. Returns 0 if the email
+/// cannot be rendered; the adapter reports that error.
 fn mime_length(can: &Capabilities, email: &Email, offered: &[RecipientIndex]) -> usize {
     let message = Message::new(ClientId::new(""), OffsetDateTime::UNIX_EPOCH, email.clone());
     let rendered = if can.envelope_apart { mime::render(&message) } else { mime::render_for(&message, offered) };

@@ -14,15 +14,15 @@ use crate::{
     provider::SettingsError,
 };
 
-/// How far the time of a signature may be from ours, if the sender signs each attempt anew.
+/// The largest difference between a signature's timestamp and our clock, for senders that sign each retry again.
 const TOLERANCE_SECONDS: u64 = 5 * 60;
 
-/// The same if a retry may carry the signature of the first attempt. Providers retry for up to a day.
+/// The same limit for senders whose retries may carry the first signature. Providers retry for up to a day.
 const RETRY_TOLERANCE_SECONDS: u64 = 48 * 3600;
 
 pub(in crate::provider) const WRONG_SIGNATURE: EventRefusal = Unauthenticated("signature: does not match");
 
-/// Checks the time of a signature that retries may repeat.
+/// Checks the timestamp of a signature that retries may reuse.
 pub(in crate::provider) fn check_age(request: &EventRequest<'_>, signed_at: Option<i64>) -> Result<(), EventRefusal> {
     match signed_at {
         Some(at) if at.abs_diff(request.received_at.unix_timestamp()) <= RETRY_TOLERANCE_SECONDS => Ok(()),
@@ -61,8 +61,8 @@ impl StandardWebhooks {
     }
 }
 
-/// For providers that do not sign: the secret is the password of Basic authentication, or a bearer token. Hashes are
-/// compared, so that the time taken does not show the length.
+/// Authenticates providers that do not sign their requests. The secret is the password of Basic authentication, or a
+/// bearer token. Hashes are compared, so that timing does not reveal the length of the secret.
 pub(in crate::provider) struct Passwords(Vec<[u8; 32]>);
 
 impl Passwords {

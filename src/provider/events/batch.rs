@@ -16,7 +16,7 @@ use crate::{
     message::{EmailAddress, MessageId},
 };
 
-/// How many unreadable events of a request are explained.
+/// The most error texts that are kept for the unreadable events of a request.
 const MAX_ERRORS: usize = 10;
 
 /// The events of an authenticated request.
@@ -24,14 +24,15 @@ const MAX_ERRORS: usize = 10;
 pub struct EventBatch {
     /// The events to record.
     pub events: Vec<IncomingEvent>,
-    /// Events from an email, which anyone can write. They are all about one message, and count only if it is stored and
-    /// has their recipient.
+    /// Events read from an email, which anyone could have written. They are all about one message, and count only if
+    /// that message is stored and has their recipient.
     pub unverified: Vec<IncomingEvent>,
     /// How many events are dropped on purpose.
     pub ignored: usize,
     /// How many events could not be read.
     pub unreadable: usize,
-    /// What is wrong with the first of them. For the sender only: the texts may quote addresses.
+    /// The errors of the first unreadable events. Only the sender of the request may see them: they may quote
+    /// addresses.
     pub errors: Vec<String>,
 }
 
@@ -51,21 +52,22 @@ pub(in crate::provider) enum Reported {
 /// Where the cause of a bounce or a delay comes from.
 #[derive(Clone, Copy)]
 pub(in crate::provider) enum CauseSource {
-    /// The event's text is the reply of a receiving server, which may show one.
+    /// The event's text is the reply of a receiving server, which may reveal a cause.
     Reply,
-    /// The provider's own category gives it.
+    /// The provider's own category gives the cause.
     Stated(EventCause),
-    /// The event has none, whatever its text says.
+    /// The event has no cause, whatever its text says.
     Never,
 }
 
 impl CauseSource {
-    /// The reply, if a receiving server has refused or deferred the email.
+    /// Returns `Reply` if a receiving server refused or deferred the email, and `Never` otherwise.
     pub(in crate::provider) fn of(kind: Reported) -> Self {
         if matches!(kind, Reported::Delayed | Reported::UnclassifiedBounce(_)) { Self::Reply } else { Self::Never }
     }
 
-    /// For an email that the provider accepted and then did not send, by its explanation.
+    /// Reads the provider's explanation for an email that it accepted and then did not send. The only cause that this
+    /// finds is a problem with our account.
     pub(in crate::provider) fn of_provider_error(text: &str) -> Self {
         const ABOUT_ACCOUNT: [&str; 7] = ["account", "sender", "quota", "credits", "key", "verified", "verification"];
         let text = text.to_ascii_lowercase();
@@ -102,13 +104,14 @@ pub(in crate::provider) struct RawEvent {
 /// The custom fields of an email that a provider returns.
 #[derive(Deserialize, Hash)]
 pub(in crate::provider) struct CustomFields {
-    // With a default, `[]` is read too, which some providers write for an empty object.
+    // The default lets serde accept `[]`, which some providers write for an empty object.
     #[serde(default)]
     pub(in crate::provider) postrider_id: Option<String>,
 }
 
 impl EventBatch {
-    /// Reads each item on its own. `convert` returns no event for a kind that is not kept.
+    /// Parses each item separately, so that a bad one does not affect the others. `convert` returns no event for a kind
+    /// that we ignore.
     pub(in crate::provider) fn of<T: DeserializeOwned, E: IntoIterator<Item = RawEvent>>(
         request: &EventRequest<'_>,
         items: &[&RawValue],
@@ -131,7 +134,7 @@ impl EventBatch {
         batch
     }
 
-    /// A request with one item that is not kept.
+    /// The batch of a request whose only item is ignored.
     pub(in crate::provider) fn ignored() -> Self {
         Self { ignored: 1, ..Self::default() }
     }
@@ -220,7 +223,7 @@ pub(in crate::provider) fn rfc3339(text: &str) -> Option<OffsetDateTime> {
     OffsetDateTime::parse(text, &Rfc3339).ok()
 }
 
-/// The time for seconds since 1970, to the millisecond.
+/// Converts a Unix timestamp in seconds, rounded to the millisecond.
 pub(in crate::provider) fn unix_time(seconds: f64) -> Option<OffsetDateTime> {
     let milliseconds = (seconds * 1000.0).round() as i64;
     OffsetDateTime::UNIX_EPOCH.checked_add(Duration::milliseconds(milliseconds))

@@ -1,8 +1,8 @@
 //! Finds the reason of a bounce from the reply of the receiving server, in the same way for all providers.
 //!
-//! A permanent `NoSuchAddress` suppresses the address for every client. So a sign of any other reason outweighs it, and
-//! a text that is not understood proves nothing, whatever the status code and the provider say.
-//! [`Evidence::reason`] has the rules, and [`phrases`] the words.
+//! A permanent `NoSuchAddress` suppresses the address for every client. So any sign of another reason takes precedence,
+//! and an unrecognized text proves nothing, whatever the status code and the provider say. [`Evidence::reason`] has the
+//! rules, and [`phrases`] the words.
 
 pub(super) mod cause;
 mod names;
@@ -28,7 +28,7 @@ use crate::{
     },
 };
 
-/// Classifies a bounce of which the provider gives no category.
+/// Classifies a bounce for which the provider gives no category.
 pub(crate) fn bounce_of_reply(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> Bounce {
     classify(Bounce { permanent: true, reason: Other }, SmtpStatus::find(code, reply), reply, recipient)
 }
@@ -44,7 +44,8 @@ pub(crate) fn is_unknown_address(code: &str, reply: &str, recipient: Option<&Ema
     status.has_class(5) && is_about_mailbox && !is_about_route && bounce_of_reply(code, reply, recipient) == unknown
 }
 
-/// Whether the text is the reply of a server, and shows success, or another cause than an unknown recipient.
+/// Whether the text is a server's reply that shows a success, a temporary failure, or a reason other than an unknown
+/// recipient.
 pub(crate) fn names_another_cause(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> bool {
     let status = SmtpStatus::find(code, reply);
     let evidence = Evidence::new(status, reply, recipient);
@@ -54,7 +55,7 @@ pub(crate) fn names_another_cause(code: &str, reply: &str, recipient: Option<&Em
     status.has_class(2) || status.has_class(4) || is_reply && is_another
 }
 
-/// The reason that a text gives, whoever it is about.
+/// The bounce reason that a text gives, regardless of which address it names.
 pub(super) fn reason_in(text: &str) -> Option<BounceReason> {
     Evidence::new(SmtpStatus::find("", text), text, None).reason()
 }
@@ -78,13 +79,13 @@ pub(super) fn classify(given: Bounce, status: SmtpStatus, reply: &str, recipient
     Bounce { permanent: given.permanent && !status.has_class(4), reason: if is_doubtful { Other } else { reason } }
 }
 
-/// What the rules look at.
+/// The parts of a reply that the rules examine.
 struct Evidence {
     /// The subject and the detail of the enhanced code.
     code: Option<(u16, u16)>,
-    /// The plain words of the text.
+    /// The whole text, as `plain_words` normalizes it.
     text: String,
-    /// The same without what a provider has put before the status code.
+    /// Like `text`, but without what a provider put before the status code.
     reply: String,
     step: Option<RefusedStep>,
     about: About,
@@ -113,7 +114,7 @@ impl Evidence {
         evidence
     }
 
-    /// Whether what is missing may be a domain or a host, and not a mailbox.
+    /// Whether the reply may be about a missing domain or host rather than a missing mailbox.
     fn is_about_domain(&self) -> bool {
         let names_no_mailbox = self.about == About::NotKnown && has(&self.reply, "exist");
         let says_so = has_any(&self.text, UNKNOWN_DOMAIN) || has_any(&self.reply, &["domain", "host"]);
@@ -154,7 +155,7 @@ impl Evidence {
         phrases.iter().any(is_stated)
     }
 
-    /// The first rule that fits counts. The text comes before the code: some servers give 5.1.1 for every refusal.
+    /// The first matching rule wins. The text outranks the code, since some servers give 5.1.1 for every refusal.
     fn reason(&self) -> Option<BounceReason> {
         let says = |phrases| has_any(&self.text, phrases);
         if self.code == Some((2, 2)) || says(FULL) {
@@ -188,7 +189,7 @@ impl Evidence {
         })
     }
 
-    /// Whether the text has a word for an address, and none that is a part of another term: "recipient count".
+    /// Whether the text has a word for an address, and uses no such word in another term such as "recipient count".
     fn speaks_of_an_address(&self) -> bool {
         let all: Vec<&str> = self.text.split(' ').collect();
         let is_other_thing = |word: &str| words(word).next().is_some_and(|word| is_among(word, OTHER_THINGS));
@@ -211,7 +212,7 @@ impl Evidence {
         self.reply.contains(phrase) && self.has_only(&[GENERAL_WORDS, &phrase.replace(':', "")])
     }
 
-    /// Whether each word of the reply is in one of these lists. Words with digits are IDs.
+    /// Whether each word of the reply is in one of these lists. Short words and IDs (words with digits) are ignored.
     fn has_only(&self, lists: &[&str]) -> bool {
         let is_listed = |word: &str| word.len() < 3 || lists.iter().any(|list| is_among(word, list));
         let words = words(&self.reply).filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
@@ -219,7 +220,7 @@ impl Evidence {
     }
 }
 
-/// The reasons that have nothing to do with the recipient, by the rules of the SMTP adapter.
+/// Finds a reason that is unrelated to the recipient, using the rules of the SMTP adapter.
 fn of_topic(enhanced: Option<(u16, u16)>, text: &str) -> Option<BounceReason> {
     match Topic::of(&Reply { code: 550, enhanced, lines: vec![text.to_owned()] })? {
         Topic::Size | Topic::Content | Topic::Form => Some(Content),

@@ -19,11 +19,11 @@ use crate::{
     provider::smtp::refusal_reason::has,
 };
 
-/// What the From header of a mail server has.
+/// Parts of a From header that identify an email as written by a mail server.
 const SERVER_NAMES: [&str; 7] =
     ["daemon", "postmaster", "post_master", "mail delivery", "mail.delivery", "system administrator", "<>"];
 
-/// How the subject of a reply begins. `Auto-Submitted` does not tell: bounces have it too.
+/// Subject prefixes of replies and forwards. `Auto-Submitted` cannot identify automatic replies: bounces have it too.
 const REPLY_SUBJECTS: [&str; 9] =
     ["re:", "fw:", "fwd:", "auto:", "autoreply", "auto reply", "auto-reply", "automatic reply", "out of"];
 
@@ -69,7 +69,8 @@ fn complaint(email: &ReportEmail, event: &RawEvent) -> Option<RawEvent> {
     Some(RawEvent { recipient: recipient.map(str::to_ascii_lowercase), code: Some(feedback_type), ..event.clone() })
 }
 
-/// A subject such as "Delivery failed" is no sign: an answer repeats the subject of our own email.
+/// Whether a mail server wrote the email. A subject such as "Delivery failed" is no evidence, since a reply repeats the
+/// subject of our own email.
 fn is_from_server(email: &ReportEmail) -> bool {
     let (from, subject) = (header(email, "from"), header(email, "subject"));
     let is_reply = REPLY_SUBJECTS.iter().any(|start| subject.starts_with(start))
@@ -94,9 +95,9 @@ fn header(email: &ReportEmail, name: &'static str) -> String {
 struct RecipientStatus<'a> {
     fields: &'a Fields,
     action: String,
-    /// The address that we wrote to.
+    /// The address that we sent the email to.
     recipient: String,
-    /// The address that the reply is about.
+    /// The final recipient, after any forwarding. The server's reply is about this address.
     last: String,
     is_forwarded: bool,
 }
@@ -111,7 +112,7 @@ impl<'a> RecipientStatus<'a> {
             original.filter(|original| !as_xtext.is_some_and(|last| last.eq_ignore_ascii_case(original.as_str())));
         let recipient = original.as_ref().or(last.as_ref())?;
         let key = last.as_ref().unwrap_or(recipient).key();
-        // A final recipient that is no address is a program or a file.
+        // A final recipient that is not an address is a program or a file.
         let is_unreadable = last.is_none() && fields.get("final-recipient").is_some();
         Some(Self {
             fields,
@@ -145,7 +146,7 @@ impl<'a> RecipientStatus<'a> {
         })
     }
 
-    /// From a field for it, or else from the notice or from the comment after the status.
+    /// Finds the server's reply: in a diagnostic field, or else in the notice, or else in the comment after the status.
     fn reply<'b>(&'b self, explanation: Option<&'b Explanation>) -> Option<&'b str> {
         let diagnostic = self.fields.without_type("diagnostic-code");
         let in_notice = || explanation.filter(|explanation| explanation.is_clear).map(|clear| clear.text.as_str());
@@ -163,8 +164,8 @@ impl<'a> RecipientStatus<'a> {
     }
 }
 
-/// A bounce or a warning without fields. If it has no address, it is stored for the only recipient of the message, but
-/// suppresses nobody: it may be about a member of an alias or a list, which it calls by a name.
+/// Reads a bounce or a delay warning that has no status fields. If it names no address, it is stored for the message's
+/// only recipient but suppresses nobody: it may be about a member of an alias or a list, mentioned only by name.
 fn free_text(email: &ReportEmail, notice: &Notice<'_>, event: &RawEvent) -> Vec<RawEvent> {
     let listed: HashSet<String> =
         email.headers.all("x-failed-recipients").flat_map(addresses).take(MAX_RECIPIENTS).collect();
@@ -197,7 +198,7 @@ fn free_text(email: &ReportEmail, notice: &Notice<'_>, event: &RawEvent) -> Vec<
 fn bounce(permanent: bool, is_about_another: bool, explanation: Option<&Explanation>) -> Reported {
     let bounce = |reason| Bounce { permanent, reason };
     if is_about_another || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some()) {
-        // The reply is about an address that ours forwards to, perhaps one of several.
+        // The reply is about an address that our recipient forwards to, perhaps one of several.
         Reported::ClassifiedBounce(bounce(BounceReason::Other))
     } else if explanation.is_some_and(|explanation| explanation.refuses_sender) {
         Reported::UnclassifiedBounce(bounce(BounceReason::Blocked))
@@ -206,7 +207,7 @@ fn bounce(permanent: bool, is_about_another: bool, explanation: Option<&Explanat
     }
 }
 
-/// A reply to a server that forwards the email is about that server, and not about our provider.
+/// A forwarded email has no cause: the reply is about the forwarding server, not about our provider.
 fn cause_source(kind: Reported, is_about_another: bool, explanation: Option<&Explanation>) -> CauseSource {
     let is_forwarded = is_about_another || explanation.is_some_and(|explanation| explanation.forwarded_by.is_some());
     if is_forwarded { CauseSource::Never } else { CauseSource::of(kind) }
@@ -216,7 +217,8 @@ fn is_permanent(reply: &str) -> bool {
     SmtpStatus::find("", reply).has_class(5) || reason_in(reply) == Some(BounceReason::NoSuchAddress)
 }
 
-/// Nothing that the writer can vary freely, or one recipient could add any number of events to a message.
+/// The key has nothing that the email's author can vary freely. Otherwise one recipient could add any number of events
+/// to a message.
 fn deduplication_key(permanent: bool) -> String {
     format!("email, permanent: {permanent}")
 }

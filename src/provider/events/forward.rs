@@ -26,7 +26,7 @@ pub struct BounceForwarder {
     secret: WebhookSecret,
 }
 
-/// Why the service did not take an email.
+/// Why a bounce could not be posted to the service.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct ForwardError(String);

@@ -1,5 +1,5 @@
-//! Reads the delivery events that providers post. An [`EventSource`] authenticates the raw request, and turns it into
-//! events of one form. Each provider has one in its own folder; this folder has what they share.
+//! Reads the delivery events that providers post. An [`EventSource`] authenticates the raw request, and converts it to
+//! a common event format. Each provider has one in its own folder; this folder has the shared code.
 //!
 //! Opens, clicks and unknown kinds are dropped. An unreadable event is reported, and does not affect the others in its
 //! request.
@@ -28,21 +28,21 @@ pub trait EventSource: Send + Sync {
     /// Authenticates the request and returns its events.
     fn read<'a>(&'a self, request: &'a EventRequest<'a>) -> BoxFuture<'a, Result<EventBatch, EventRefusal>>;
 
-    /// The status that makes the provider send the request again later.
+    /// The HTTP status that makes the provider retry the request later.
     fn retry_status(&self) -> StatusCode {
         StatusCode::SERVICE_UNAVAILABLE
     }
 }
 
-/// A request as it arrived. It may be from anyone.
+/// An event request as it arrived, not yet authenticated.
 pub struct EventRequest<'a> {
-    /// The provider that its path names.
+    /// The provider named in the request's path.
     pub provider: &'a ProviderName,
-    /// Its headers.
+    /// The HTTP headers, which carry most providers' signatures or credentials.
     pub headers: &'a HeaderMap,
-    /// Its exact body.
+    /// The unmodified body, as signatures cover it.
     pub body: &'a [u8],
-    /// When it arrived.
+    /// The time of arrival. Signature timestamps are checked against it, and events without a time get it.
     pub received_at: OffsetDateTime,
 }
 
@@ -63,16 +63,16 @@ impl<'a> EventRequest<'a> {
 /// Why a whole request is refused. The text quotes nothing from the request, so it may be logged.
 #[derive(Debug, thiserror::Error)]
 pub enum EventRefusal {
-    /// It does not prove that it is from the provider.
+    /// The request does not prove that it is from the provider.
     #[error("{0}")]
     Unauthenticated(&'static str),
-    /// Its body does not have the provider's format.
+    /// The body does not have the provider's format.
     #[error("{0}")]
     Malformed(String),
-    /// Its body has more than this many bytes.
+    /// The body has more than this many bytes.
     #[error("body: larger than {0} bytes")]
     TooLarge(usize),
-    /// It cannot be processed at the moment, and should be sent again.
+    /// The request cannot be processed at the moment, and the provider should retry it.
     #[error("{0}")]
     Unavailable(&'static str),
 }

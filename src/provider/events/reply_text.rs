@@ -1,5 +1,5 @@
-//! Finds status codes, addresses and the refused command in the text about a bounce. Servers and providers put words
-//! of their own around the reply of the receiving server, each in another way.
+//! Finds status codes, addresses and the refused command in the text of a bounce. Servers and providers wrap the
+//! receiving server's reply in their own words, each in a different way.
 
 use memchr::memmem;
 
@@ -57,7 +57,7 @@ pub(super) struct SmtpStatus {
     enhanced: Option<(u16, u16, u16)>,
 }
 
-/// Whom a server was told about when it refused.
+/// The part of the SMTP session in which the server refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RefusedStep {
     /// The connection, our greeting or our sender.
@@ -67,7 +67,7 @@ pub(super) enum RefusedStep {
 }
 
 impl SmtpStatus {
-    /// Takes the codes from the start of the reply, and else from the provider's field, which is often a general 5.0.0.
+    /// Takes the codes from the start of the reply, or else from the provider's field, which is often a generic 5.0.0.
     pub(super) fn find(code: &str, reply: &str) -> Self {
         // qmail writes the enhanced code last: "(#5.1.1)".
         let trailing = beginning(reply).split_once("(#").and_then(|(_, rest)| rest.split([')', ' ']).next());
@@ -126,12 +126,12 @@ pub(super) fn without_introduction(text: &str) -> &str {
 /// The reply of the receiving server: the text from its status code on, or all of it.
 pub(super) fn quoted_reply(text: &str) -> &str {
     let text = without_introduction(text);
-    // A reply of success may go on with any number.
+    // Numbers later in a success reply are not status codes.
     let is_success = text.trim_start_matches(|c: char| !c.is_ascii_digit()).starts_with("250");
     code_position(text).filter(|_| !is_success).map_or(text, |at| &text[at..])
 }
 
-/// Where the first status code of a refusal stands.
+/// The byte offset of the first 4xx or 5xx status code, basic or enhanced.
 pub(super) fn code_position(text: &str) -> Option<usize> {
     let is_introduced = |before: &str| {
         let words = before.trim_end_matches([' ', '\t']);
@@ -183,7 +183,7 @@ fn is_advice(word: &str) -> bool {
     ADVICE.iter().any(|advice| word.eq_ignore_ascii_case(advice))
 }
 
-/// Enough words for "smtp; 550-5.1.1".
+/// The first three words of the quoted reply, which are enough for "smtp; 550-5.1.1".
 fn leading_words(text: &str) -> impl Iterator<Item = &str> {
     quoted_reply(text).split([' ', '\'', ';', ':', ',', '-', '#', '\r', '\n']).filter(|word| !word.is_empty()).take(3)
 }

@@ -1,5 +1,5 @@
-//! Splits a bounce or a complaint into its notice for people, its parts for programs (RFC 6522), and the headers of the
-//! returned message.
+//! Splits a bounce or a complaint into its human-readable notice, its machine-readable parts (RFC 6522), and the
+//! headers of the returned message.
 //!
 //! Anyone can send such an email, and it may be cut off. So it is not parsed as a whole: the returned message is read
 //! only to the end of its headers, and nesting is followed only to a fixed depth.
@@ -21,15 +21,15 @@ pub(super) const LONGEST_EMAIL: usize = 512 * 1024;
 /// The most recipients of a report that are read.
 pub(super) const MAX_RECIPIENTS: usize = 1000;
 
-/// Gmail's notice is in three multiparts, and some gateways put the report into another.
+/// The limit on nested multiparts. Gmail nests its notice three deep, and some gateways wrap the report once more.
 const DEEPEST_NESTING: usize = 4;
 const MAX_PARTS: usize = 10;
 const MAX_FIELDS: usize = 500;
 
-/// The fields that a recipient has once in a delivery status notification.
+/// The fields that occur once for each recipient in a delivery status notification.
 const RECIPIENT_FIELDS: [&str; 5] = ["original-recipient", "final-recipient", "action", "status", "diagnostic-code"];
 
-/// The headers that the returned message may begin with, if it stands in the text.
+/// The headers that the returned message may begin with, if it is inline in the text.
 const FIRST_HEADERS: [&str; 7] = [
     "received:",
     "return-path:",
@@ -40,7 +40,7 @@ const FIRST_HEADERS: [&str; 7] = [
     "content-type: message/",
 ];
 
-/// What the line before the returned message calls it.
+/// Phrases in the line that introduces the returned message.
 const COPY_NAMES: [&str; 12] = [
     "copy of the",
     "copy of your",
@@ -59,7 +59,7 @@ const COPY_NAMES: [&str; 12] = [
 #[derive(Default)]
 pub(in crate::provider) struct ReportEmail {
     pub(in crate::provider) headers: Fields,
-    /// The text for people, without the returned message.
+    /// The human-readable text, without the returned message.
     pub(super) notice: String,
     /// The groups of fields of a delivery status notification (RFC 3464, section 2.1).
     pub(super) delivery_status: Vec<Fields>,
@@ -121,7 +121,8 @@ impl ReportEmail {
         }
     }
 
-    /// Some gateways pass a report on as an attachment.
+    /// Reads the headers of the returned message. If it is itself a report, which some gateways forward as an
+    /// attachment, reads it as the report.
     fn read_returned(&mut self, message: &str, depth: usize) {
         let headers = Fields::parse(message);
         if self.delivery_status.is_empty() && depth < DEEPEST_NESTING && headers.is_delivery_report() {
@@ -132,7 +133,7 @@ impl ReportEmail {
         }
     }
 
-    /// A text after the returned message belongs to that.
+    /// Whether the next text part is the notice. Text after the returned message belongs to that message.
     fn lacks_notice(&self) -> bool {
         self.notice.trim().is_empty() && self.returned.0.is_empty()
     }
@@ -152,7 +153,8 @@ impl Fields {
         Self::of_lines(text.trim_start().lines().take_while(|line| !line.is_empty()), MAX_FIELDS)
     }
 
-    /// A line that begins no field continues the one before, even if it is not indented.
+    /// Parses at most `limit` fields. A line that starts no field continues the previous one, even if it is not
+    /// indented.
     fn of_lines<'a>(lines: impl Iterator<Item = &'a str>, limit: usize) -> Self {
         let mut fields: Vec<(String, String)> = Vec::new();
         // Mail servers put "From SENDER DATE" before an email that they pipe to a program.

@@ -1,8 +1,8 @@
 //! The check of a gateway: an email without any recipient (`deploy/gateway/openapi.yaml`).
 //!
-//! A gateway need not know checks. The request takes the way of an email, so it reaches the code that reads the token;
-//! with another method or a smaller body, many frameworks would answer first. An error that the missing recipients or
-//! the placeholder for the sender may have caused is no failure.
+//! A gateway needs no special support for checks. The request looks like a normal email, so it reaches the code that
+//! verifies the token; with another method or a smaller body, many frameworks would answer first. An error that the
+//! missing recipients or the placeholder sender may have caused does not fail the check.
 
 use reqwest::{Url, header::HeaderMap};
 use serde_json::json;
@@ -59,7 +59,7 @@ pub(super) fn classify(response: &ApiResponse, usual: Finding) -> Finding {
         }
         _ if usual.result == StepResult::Failed && is_about_the_check => unclear(usual),
         400 | 422 if usual.result == StepResult::Inconclusive => unclear(usual),
-        // Only an email may keep the gateway out of use for a reason other than its token.
+        // Unless the token is refused, only a real email may mark the gateway as misconfigured and take it out of use.
         _ if usual.signal == ProviderSignal::Misconfigured => Finding { signal: ProviderSignal::Refusing, ..usual },
         _ => usual,
     }

@@ -108,7 +108,7 @@ impl GatewayEvent {
     }
 }
 
-/// What the gateway does not state follows from the reply.
+/// Builds a bounce. If the gateway omits `permanent` or `bounce_reason`, it is derived from the reply.
 fn bounce(permanent: &Value, reason: Value, permanent_by_code: bool) -> Result<Reported, String> {
     let permanent = match permanent {
         Value::Null => permanent_by_code,

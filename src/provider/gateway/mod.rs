@@ -31,7 +31,7 @@ pub fn provider(name: ProviderName, settings: &config::HttpProvider) -> Result<H
         headers: fields::json(authorization.transpose()?),
         capabilities: Capabilities {
             max_bytes: settings.max_bytes,
-            // `SendEmail` allows none, so a gateway may not expect one.
+            // `SendEmail` allows no empty attachments, so a gateway may not expect one.
             empty_files: false,
             idempotency: (!settings.idempotency.is_zero()).then_some(settings.idempotency),
             ..Capabilities::unlimited()
@@ -91,7 +91,7 @@ impl Api for MailGateway {
     }
 }
 
-/// The outcome of a response, with the verdicts of single recipients that it names.
+/// The outcome of a response, including its verdicts for individual recipients.
 fn outcome(context: &RequestContext<'_>, response: &ApiResponse) -> Outcome {
     let read = GatewayResponse::read(response.bytes());
     let classification = classify(context, response, read.as_ref());
@@ -129,7 +129,8 @@ fn refused(context: &RequestContext<'_>, response: &ApiResponse, refusal: &Gatew
     match refusal.class {
         Some(OutcomeClass::Misconfigured) if refusal.about_sender_domain => Classification::sender_not_verified(),
         Some(class) => Classification::new(class),
-        // Only an error in the form of the contract rejects the message. Others may come from a framework or a proxy.
+        // Only an error in the format of the OpenAPI contract rejects the message. Others may come from a framework or
+        // a proxy.
         None if matches!(response.status, 400 | 422) && refusal.is_by_contract => {
             Classification::new(OutcomeClass::MessageRejected)
         }
@@ -140,7 +141,7 @@ fn refused(context: &RequestContext<'_>, response: &ApiResponse, refusal: &Gatew
 
 /// The verdict for recipients that the response does not name.
 ///
-/// If the gateway rejects named recipients, the others are offered to it again at once. If it rejects a recipient
+/// If the gateway rejects named recipients, the others are offered to it again immediately. If it rejects a recipient
 /// without naming one, the message goes to the next provider, which may name the recipient.
 fn verdict_of_others(context: &RequestContext<'_>, report: &GatewayResponse, general: Verdict) -> Verdict {
     let names_a_rejected = report.recipients.iter().any(|result| result.class == OutcomeClass::RecipientRejected);

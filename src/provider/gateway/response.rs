@@ -16,9 +16,9 @@ use crate::{
 pub(super) struct GatewayResponse {
     /// The gateway's id of the message.
     pub(super) id: Option<String>,
-    /// The error of the whole message.
+    /// The error that applies to the whole message.
     pub(super) refusal: Option<GatewayError>,
-    /// The results of single recipients.
+    /// The results for individual recipients.
     pub(super) recipients: Vec<RecipientResult>,
 }
 
@@ -29,7 +29,7 @@ pub(super) struct GatewayError {
     pub(super) about_sender_domain: bool,
     pub(super) code: Option<String>,
     pub(super) detail: String,
-    /// Whether it has the form of the contract: an `error` with a `code` or a `detail` of text.
+    /// Whether the error has the format of the contract: an `error` object whose `code` or `detail` is a string.
     pub(super) is_by_contract: bool,
 }
 

@@ -35,13 +35,13 @@ use crate::{
 
 const GLOBAL_CLOUD: &str = "https://graph.microsoft.com";
 
-/// The mailbox that a check asks for if the settings name none. No tenant has it (RFC 2606, section 2).
+/// The mailbox that a check uses if the settings name none. It exists in no tenant (RFC 2606, section 2).
 const NO_MAILBOX: &str = "check@postrider.invalid";
 
 /// An application in a Microsoft 365 tenant.
 pub(super) struct Graph {
     url: Url,
-    /// The mailbox that sends all emails; `None` for that of each sender.
+    /// The mailbox that sends all emails; `None` to use each sender's own mailbox.
     mailbox: Option<String>,
     tokens: Arc<Renewed<TokenServer>>,
 }
@@ -63,7 +63,7 @@ impl Graph {
     }
 
     fn send_mail(&self, mailbox: &str, body: Piece) -> Request {
-        // All punctuation is escaped, since some has a meaning in the paths of OData.
+        // Punctuation other than `@*-._` is escaped, since some of it has a meaning in OData paths.
         let escaped: String = form_urlencoded::byte_serialize(mailbox.as_bytes()).collect();
         let escaped = escaped.replace('+', "%20").replace("%40", "@");
         let mut url = self.url.clone();
@@ -83,10 +83,10 @@ impl Graph {
 impl Api for Graph {
     fn capabilities(&self) -> Capabilities {
         Capabilities {
-            // In base64 this is the 4 MiB that a request may have.
+            // In base64 this is 4 MiB, the size limit of a request.
             max_bytes: Some(3 * 1024 * 1024),
             encoding: Encoding::Mime,
-            // The default of a mailbox.
+            // The default recipient limit of a mailbox.
             max_recipients: Some(500),
             envelope_apart: false,
             smtputf8: false,
@@ -116,7 +116,7 @@ impl Api for Graph {
         self.tokens.forget_all();
     }
 
-    /// A token can be revoked before its time is over.
+    /// A token can be revoked before it expires.
     fn needs_other_credentials(&self, response: &ApiResponse) -> bool {
         response.status == 401
     }
@@ -129,8 +129,8 @@ impl Api for Graph {
         }
     }
 
-    /// An email without recipients, which is refused after the token, the mailbox and the permission were checked. An
-    /// application that may only send cannot read anything.
+    /// Sends an email without recipients, which Graph refuses after it has checked the token, the mailbox and the
+    /// permission. A read request would not work for an application that may only send.
     fn check_request(&self) -> Request {
         let email = r#"{"message":{"subject":"Postrider check"},"saveToSentItems":false}"#;
         self.send_mail(self.mailbox.as_deref().unwrap_or(NO_MAILBOX), Piece::Plain(email.into()))

@@ -1,7 +1,7 @@
 //! Classifies the errors of Microsoft Graph (<https://learn.microsoft.com/graph/errors>). Most codes are those of
 //! Exchange (<https://learn.microsoft.com/exchange/client-developer/web-service-reference/responsecode>).
 //!
-//! A problem of one sender's mailbox says nothing about the provider, so that other senders go on.
+//! A problem with one sender's mailbox does not count against the provider, so other senders can continue.
 
 use crate::{
     delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal},
@@ -16,7 +16,7 @@ pub(super) const TOKEN_ACCEPTED: &str = "the token is accepted";
 const NO_PERMISSION: HealthCause = HealthCause::new("application lacks the permission Mail.Send");
 const MAILBOX_UNUSABLE: HealthCause = HealthCause::new("mailbox is unknown or may not be used");
 
-/// What decides whether a refusal is about one sender or about all.
+/// The facts that decide whether a refusal affects one sender or all.
 #[derive(Clone, Copy)]
 pub(super) struct Access {
     /// Whether all emails are sent by the mailbox in the settings.
@@ -37,17 +37,17 @@ pub(super) struct Refusal {
 enum Reason {
     /// The application may not send at all, or not from this mailbox.
     AccessDenied,
-    /// The mailbox does not exist, has no license or is blocked, or a policy keeps the application from it.
+    /// The mailbox does not exist, has no license or is blocked, or a policy denies the application access to it.
     Mailbox,
     /// The mailbox is full, or has reached its limit of emails.
     MailboxQuota,
     /// The mailbox may not use the sender's address.
     SendAs,
     Recipients,
-    /// A limit of Exchange that the email exceeds.
+    /// The email exceeds a limit of Exchange.
     Email,
     Throttled,
-    /// Only the status tells.
+    /// The error code is unknown, so the HTTP status decides.
     Other,
 }
 
@@ -72,11 +72,11 @@ impl Refusal {
         };
         let classification = match self.reason_with(access) {
             Reason::AccessDenied if access.has_one_mailbox => Classification::misconfigured(NO_PERMISSION),
-            // What happens to other emails shows whether it is about all senders.
+            // The results of other emails will show whether all senders are affected.
             Reason::AccessDenied => Classification::misconfigured(NO_PERMISSION).with_signal(ProviderSignal::Refusing),
             Reason::Mailbox if access.has_one_mailbox => Classification::misconfigured(MAILBOX_UNUSABLE),
             Reason::MailboxQuota if access.has_one_mailbox => Classification::new(OutcomeClass::QuotaUsedUp),
-            // This passes with time, so the email gets further rounds.
+            // The condition is temporary, so the email is retried in later rounds.
             Reason::MailboxQuota => of_this_email(OutcomeClass::Unavailable),
             Reason::Mailbox | Reason::SendAs | Reason::Email => of_this_email(OutcomeClass::UnfitHere),
             Reason::Recipients => match context.named_in(&self.text) {
@@ -90,7 +90,7 @@ impl Refusal {
         classification.with_text(self.code, self.text)
     }
 
-    /// What it means as the response to a check; `None` if the same as for an email.
+    /// Interprets the refusal as the response to a check; `None` if it means the same as for an email.
     pub(super) fn of_check(self, status: u16, access: Access) -> Option<Finding> {
         const UNLISTED: &str = "the token does not list the permission Mail.Send: no email is sent unless Exchange \
                                 grants it for the sender's mailbox";
@@ -103,13 +103,13 @@ impl Refusal {
             (Reason::AccessDenied, _) => {
                 Finding::inconclusive("access is denied: the permission Mail.Send may be missing")
             }
-            // It may be about the mailbox that the check has made up.
+            // The refusal may be about the check's placeholder mailbox.
             _ if status == 403 => Finding::inconclusive(format!("403 {} {}", self.code.unwrap_or_default(), self.text)),
             _ => return None,
         })
     }
 
-    /// An application that has the permission is denied only single mailboxes.
+    /// If the token has the permission, a denial can only be about this one mailbox.
     fn reason_with(&self, access: Access) -> Reason {
         match self.reason {
             Reason::AccessDenied if access.token_may_send == Some(true) => Reason::Mailbox,

@@ -95,7 +95,7 @@ pub(in crate::provider) struct RequestBody {
     begun: Begun,
 }
 
-/// Whether the connection took any byte of the body.
+/// A flag that is set when the connection first reads from the body.
 #[derive(Clone, Debug, Default)]
 pub(in crate::provider) struct Begun(Arc<AtomicBool>);
 
@@ -103,7 +103,7 @@ pub(in crate::provider) struct Begun(Arc<AtomicBool>);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::provider) enum BodyProgress {
     Nothing,
-    /// A part or all of it. How much was sent is unknown.
+    /// Part or all of the body. How much reached the server is unknown.
     Something,
 }
 
@@ -134,7 +134,7 @@ impl RequestBody {
         hex::encode(hash.finish())
     }
 
-    /// Tells whether any byte was taken, after the body was given to the client.
+    /// Returns a flag that still shows the progress after the HTTP client has taken ownership of the body.
     pub(in crate::provider) fn begun(&self) -> Begun {
         self.begun.clone()
     }
@@ -166,7 +166,7 @@ impl JsonAttachments {
         Self { mark: format!("content-{:032x}-", rand::random::<u128>()), held: Vec::new() }
     }
 
-    /// Keeps a content and returns its placeholder for the JSON.
+    /// Stores the content of an attachment and returns its placeholder for the JSON.
     pub(in crate::provider) fn hold(&mut self, content: &Bytes) -> String {
         self.held.push(content.clone());
         // Digits of a fixed length, so that no placeholder is the beginning of another.

@@ -42,7 +42,7 @@ impl HttpApiProvider {
         finding.ends(step, steps)
     }
 
-    /// The step as it is shown if it passes; `None` if the provider has no such step.
+    /// Renews temporary credentials, and returns the passed "token" step; `None` if the provider has no such step.
     async fn renew_credentials(&self, end: Instant) -> Result<Option<(&'static str, String)>, Finding> {
         let Some(renewal) = self.api.renew_credentials() else { return Ok(None) };
         let renewed = timeout_at(end, renewal).await.map_err(|_| by_failure(RequestFailure::Timeout))?;
@@ -99,7 +99,7 @@ fn by_response(api: &dyn Api, response: &ApiResponse) -> Finding {
         (_, OutcomeClass::Misconfigured) => Finding::failed(line, ProviderSignal::Misconfigured, cause),
         (_, OutcomeClass::QuotaUsedUp | OutcomeClass::Unavailable) => Finding::failed(line, signal, cause),
         _ if response.is_broken() => Finding::failed(line, signal, cause),
-        // An error of a request without an email says nothing about emails.
+        // Other errors may be caused by the check request itself, so they say nothing about emails.
         _ => Finding::inconclusive(line),
     }
 }
@@ -110,7 +110,7 @@ fn by_failure(failure: RequestFailure) -> Finding {
     Finding::failed(detail, outcome.signal, outcome.why())
 }
 
-/// The credentials in the headers of a request, in each form in which a response may repeat them.
+/// The credentials in the headers of a request, in each form in which a response may echo them.
 fn secrets_in(headers: &HeaderMap) -> Vec<String> {
     let mut secrets = Vec::new();
     for value in headers.values().filter(|value| value.is_sensitive()) {
@@ -122,7 +122,7 @@ fn secrets_in(headers: &HeaderMap) -> Vec<String> {
                 encoded
             }
             Some(("Bearer", token)) => token,
-            // The rest names the region and the signed headers, which explanations repeat.
+            // Only the signature is secret. The rest names the region and the signed headers, which error texts quote.
             Some(("AWS4-HMAC-SHA256", fields)) => fields.rsplit('=').next().unwrap_or(fields),
             _ => &value,
         };

@@ -1,8 +1,8 @@
 //! Classifies responses of HTTP APIs, as far as that does not depend on the provider. Adapters classify the provider's
 //! own error codes.
 //!
-//! To change what one status says about the provider, for example so that 500 does not count as its failure, change
-//! that status in `by_status`, not `server_error`: other statuses and several adapters use that too.
+//! To change what one status says about the provider, for example so that a 500 does not count as a provider failure,
+//! change its arm in `by_status`. Leave `server_error` alone: other statuses and several adapters use it too.
 
 use std::time::Duration;
 
@@ -52,7 +52,7 @@ impl Classification {
         Self { id, ..Self::new(OutcomeClass::Accepted) }
     }
 
-    /// Our account is not set up, for this reason.
+    /// Our account is misconfigured, for the given cause.
     pub(in crate::provider) fn misconfigured(cause: HealthCause) -> Self {
         Self { cause: Some(cause), ..Self::new(OutcomeClass::Misconfigured) }
     }
@@ -62,7 +62,7 @@ impl Classification {
         Self::new(OutcomeClass::Misconfigured).about(OutcomeScope::SenderDomain)
     }
 
-    /// The provider refuses only this email, whatever words its text has.
+    /// The provider refuses only this email. Its text is not searched for problems with our account.
     pub(in crate::provider) fn only_this_email() -> Self {
         Self::new(OutcomeClass::UnfitHere).with_signal(ProviderSignal::Healthy)
     }
@@ -72,13 +72,14 @@ impl Classification {
         Self::new(OutcomeClass::Misconfigured).about(OutcomeScope::Provider)
     }
 
-    /// The provider knows the idempotency key. It works, but only it can tell whether it has the message.
+    /// The provider has seen the idempotency key before. It is healthy, but we cannot tell whether it has the message.
     pub(in crate::provider) fn known_key() -> Self {
         Self { signal: Some(ProviderSignal::Healthy), ..Self::new(OutcomeClass::OutcomeUnknown) }
     }
 
-    /// A refusal of recipients. The named ones are rejected. The others were not sent to either, and can be offered to
-    /// the same provider again. If none of several is named, another provider may name the one that is rejected.
+    /// The provider refused the request because of recipients. The named ones are rejected. The others did not get the
+    /// email either, and can be offered to the same provider again. If it names none of several recipients, the message
+    /// goes to another provider, which may name one.
     pub(in crate::provider) fn of_recipients(context: &RequestContext<'_>, mut named: Vec<RecipientIndex>) -> Self {
         // Several errors may name the same recipient.
         named.sort_unstable();
@@ -94,8 +95,8 @@ impl Classification {
         }
     }
 
-    /// A refusal whose text names lists of recipients; `names` tells whether it names `to`, `cc` or `bcc`. `None` if it
-    /// names none, or is about a limit of the provider and not about an address.
+    /// Classifies a refusal whose text names recipient lists; `names` tells whether it names `to`, `cc` or `bcc`.
+    /// Returns `None` if it names no list, or is about a provider limit rather than an address.
     pub(in crate::provider) fn of_lists(
         context: &RequestContext<'_>,
         words: &str,
@@ -113,12 +114,12 @@ impl Classification {
         Self { scope, ..self }
     }
 
-    /// Sets what the response says about the provider, where the class would say something else.
+    /// Overrides the provider signal that the class implies.
     pub(in crate::provider) fn with_signal(self, signal: ProviderSignal) -> Self {
         Self { signal: Some(signal), ..self }
     }
 
-    /// Adds how long to pause, for providers with their own way to say it.
+    /// Sets the delay that the provider asks for, for providers that use something other than Retry-After.
     pub(in crate::provider) fn with_pause(self, retry_after: Option<Duration>) -> Self {
         Self { retry_after, ..self }
     }
@@ -133,7 +134,7 @@ impl Classification {
         Self { code, detail: Some(text.into()), ..self }
     }
 
-    /// Changes the class if the text says that our account is the reason, and neither the code nor the status did.
+    /// Changes the class if only the text, and neither the code nor the status, shows that our account is the reason.
     fn or_about_our_account(self, context: &RequestContext<'_>, response: &ApiResponse) -> Self {
         let may_be = match self.class {
             OutcomeClass::UnfitHere => {
@@ -155,8 +156,9 @@ impl Classification {
         Self { class, scope: OutcomeScope::Account, cause, ..self }
     }
 
-    /// A 403 that no rule explains may be about this email only: its sender, a recipient, or content that a firewall
-    /// dislikes. What the provider does with other emails shows whether it is about our account.
+    /// Weakens the signal of an unexplained 403 to `Refusing`. It may be about this email only: its sender, a
+    /// recipient, or content that a firewall blocks. The results of other emails will show whether it is about our
+    /// account.
     fn or_unclear(self, response: &ApiResponse) -> Self {
         let is_about_account = self.class == OutcomeClass::Misconfigured && self.scope == OutcomeScope::Account;
         if response.status == 403 && is_about_account && self.cause.is_none() && self.signal.is_none() {
@@ -185,7 +187,7 @@ impl Classification {
             OutcomeClass::Misconfigured if self.scope == OutcomeScope::SenderDomain => {
                 ProviderSignal::MisconfiguredForSenderDomain
             }
-            // Other recipients may be verified.
+            // A sandbox account can still send to verified recipients.
             OutcomeClass::Misconfigured if self.cause == Some(HealthCause::ACCOUNT_IN_SANDBOX) => {
                 ProviderSignal::Refusing
             }
@@ -197,7 +199,7 @@ impl Classification {
         }
     }
 
-    /// Why the provider does not work. `None` if only the code tells.
+    /// Why the provider does not work; `None` if the response code is all that we know.
     pub(in crate::provider) fn cause(&self, response: &ApiResponse) -> Option<HealthCause> {
         if self.cause.is_some() || self.class != OutcomeClass::Misconfigured {
             return self.cause.clone();
@@ -238,15 +240,15 @@ fn usual_scope(class: OutcomeClass) -> OutcomeScope {
     }
 }
 
-/// The outcome of a response. `own` is the classification by the provider's own errors. It is ignored if the response
-/// does not come from the provider. Without it the status decides.
+/// The outcome of a response. `own` is the adapter's classification by the provider's error codes, and is ignored if
+/// the response does not come from the provider. Without it, the HTTP status decides.
 pub(super) fn outcome(context: &RequestContext<'_>, response: &ApiResponse, own: Option<Classification>) -> Outcome {
     let classification = not_the_provider(response).or(own);
     let classification = classification.unwrap_or_else(|| by_status(context.unknown_outcome, response));
     classification.or_about_our_account(context, response).or_unclear(response).outcome(context, response)
 }
 
-/// A redirect, a web page, or an incomplete acceptance.
+/// Recognizes responses that cannot be trusted as the provider's: a redirect, a web page, or an incomplete 2xx.
 fn not_the_provider(response: &ApiResponse) -> Option<Classification> {
     match response.status {
         300..400 => Some(Classification::not_the_provider()),
@@ -276,7 +278,7 @@ pub(in crate::provider) fn by_status(unknown: UnknownOutcome, response: &ApiResp
         409 => Classification::new(OutcomeClass::OutcomeUnknown),
         425 => Classification::new(OutcomeClass::Unavailable),
         429 => Classification::new(OutcomeClass::Throttled),
-        // These are about the message, so they do not pause the provider.
+        // These are about the message, so a Retry-After on them starts no cooldown.
         400 | 413 | 422 => Classification::new(OutcomeClass::UnfitHere),
         400..500 if response.header("retry-after").is_some() => Classification::new(OutcomeClass::Throttled),
         400..500 => Classification::new(OutcomeClass::UnfitHere),
@@ -287,8 +289,8 @@ pub(in crate::provider) fn by_status(unknown: UnknownOutcome, response: &ApiResp
     }
 }
 
-/// A provider that reports an internal error has probably not sent the message, but this is not certain: the client's
-/// setting decides.
+/// Classifies an internal error of the provider. It has probably not sent the message, but this is not certain, so the
+/// client's setting for unknown outcomes decides.
 pub(in crate::provider) fn server_error(unknown: UnknownOutcome) -> Classification {
     match unknown {
         UnknownOutcome::Resend => Classification::new(OutcomeClass::Unavailable),
@@ -302,7 +304,7 @@ fn describe(response: &ApiResponse) -> String {
         300..400 => "a redirect, which is not followed".to_owned(),
         _ if response.is_broken() => "the response is incomplete".to_owned(),
         _ if response.is_page() => "a web page instead of a response".to_owned(),
-        // The text beside the id of an accepted message is of no use; a plain-text error is.
+        // The body of a 2xx has nothing useful besides the ID. The body of an error is worth keeping.
         200..300 => String::new(),
         _ => String::from_utf8_lossy(response.bytes()).into_owned(),
     }

@@ -1,7 +1,7 @@
 //! The HTTP client of an account, and the outcome when there is no response.
 //!
-//! It follows no redirects and repeats no requests. A message counts as not sent only while no byte of the body was
-//! taken.
+//! The client follows no redirects and never retries. A message counts as not sent only if the connection has read no
+//! byte of the request body.
 
 use std::{error::Error, io, path::Path, time::Duration};
 
@@ -80,7 +80,7 @@ impl Client {
             .map_err(|error| SettingsError::new("HTTP client cannot be created", error))
     }
 
-    /// Sends a request and reads the response, both until `end`. A response with an incomplete body is not an error.
+    /// Sends a request and reads the response, giving up at `end`. A response with an incomplete body is not an error.
     pub(in crate::provider) async fn exchange(
         &self,
         request: Request,
@@ -134,7 +134,7 @@ pub(crate) enum RequestFailure {
     BadCertificate { detail: String, cause: HealthCause },
     /// The proxy opened no tunnel.
     Proxy(ProxyFailure),
-    /// The timeout in the settings has run out.
+    /// The timeout in the settings has expired.
     Timeout,
     /// The deadline of the dispatcher has passed, before the timeout in the settings.
     Deadline,
@@ -167,7 +167,8 @@ impl RequestFailure {
         (outcome.signal, outcome.cause)
     }
 
-    /// Not sent if no byte of the body was taken. Otherwise unknown, since nobody can tell how much was sent.
+    /// The message counts as not sent if the connection read no byte of the body. Otherwise the outcome is unknown,
+    /// since we cannot tell how much was sent.
     pub(in crate::provider) fn outcome(self, recipients: &[RecipientIndex], progress: BodyProgress) -> Outcome {
         let failing = ProviderSignal::Failing { retry_after: None };
         let late = ("timeout", "no answer in time".to_owned(), failing, Some(HealthCause::new("no answer in time")));
@@ -205,7 +206,7 @@ fn bad_certificate(error: &(dyn Error + 'static)) -> Option<RequestFailure> {
     Some(RequestFailure::BadCertificate { detail: tls::describe(error), cause: tls::cause_of(error)? })
 }
 
-/// The error of the tunnels that reqwest opens, which has no path of its own.
+/// The error type of reqwest's proxy tunnels, which cannot be imported by name.
 type TunnelError = <Tunnel<HttpConnector> as tower::Service<http::Uri>>::Error;
 
 fn proxy_failure(error: &TunnelError) -> ProxyFailure {

@@ -43,7 +43,7 @@ fn value(setting: &'static str, secret: &SecretString, text: &str) -> Result<Hea
     Ok(value)
 }
 
-/// Sets a header, unless the text is empty or invalid in a header: an email is not delayed for its trace.
+/// Sets a header, or skips it if the text is empty or invalid in a header. A bad trace header must not delay an email.
 pub(in crate::provider) fn insert_text(headers: &mut HeaderMap, name: &'static str, text: &str) {
     if let (false, Ok(value)) = (text.is_empty(), HeaderValue::from_bytes(text.as_bytes())) {
         headers.insert(name, value);
@@ -55,7 +55,7 @@ pub(in crate::provider) fn parse_url(text: &str) -> Result<Url, SettingsError> {
     if !matches!(url.scheme(), "http" | "https") {
         return Err(SettingsError::new("url", "neither http nor https"));
     }
-    // They would be shown wherever the settings are.
+    // Credentials in a URL would be visible wherever the settings are shown.
     if !url.username().is_empty() || url.password().is_some() {
         return Err(SettingsError::new("url", "contains a user name or password, which have their own settings"));
     }
@@ -84,8 +84,8 @@ const LONGEST_ID: usize = 255;
 /// The longest label, in characters, at Resend and Amazon SES.
 const LONGEST_LABEL: usize = 256;
 
-/// A mailbox as in a header (RFC 5322, section 3.4), but not in ASCII only: `"Petrova, Anna" <a@b.example>`. The name
-/// is always quoted, so that no character can end it.
+/// Formats a mailbox as in a header (RFC 5322, section 3.4), but leaves non-ASCII text unencoded:
+/// `"Petrova, Anna" <a@b.example>`. The name is always quoted, so that no character can end it early.
 pub(in crate::provider) fn mailbox(mailbox: &Mailbox) -> String {
     let address = mailbox.address.as_str();
     match mailbox.name.as_deref().filter(|name| !name.is_empty()) {
@@ -98,14 +98,15 @@ pub(in crate::provider) fn mailboxes<'a>(list: impl IntoIterator<Item = &'a Mail
     list.into_iter().map(mailbox).collect::<Vec<_>>().join(", ")
 }
 
-/// The custom headers as an object, with values in ASCII (RFC 2047), since some providers would send others as raw
-/// bytes. Of two headers with one name only one is kept; the capabilities prevent that such a message is offered.
+/// The custom headers as a JSON object. Values are encoded to ASCII (RFC 2047), since some providers would send them as
+/// raw bytes. Only one header of each name is kept; the capabilities keep messages with duplicates away from here.
 pub(in crate::provider) fn single_headers(email: &Email) -> Map<String, Value> {
     email.headers.iter().map(|header| (header.name.clone(), mime::header_value(header).into())).collect()
 }
 
-/// Whether a text that a provider writes into a header has a control character. A line end could end the header and
-/// start another. The policy already refuses them; this is a second check, since more than one message depends on it.
+/// Whether any text that a provider writes into a header has a control character. A line break would allow header
+/// injection. The policy already refuses control characters; this is a second check, since more than one message
+/// depends on it.
 pub(in crate::provider) fn has_control_in_a_line(email: &Email) -> bool {
     lines(email).any(|line| line.chars().any(char::is_control))
 }
@@ -121,7 +122,7 @@ pub(super) fn lines(email: &Email) -> impl Iterator<Item = &str> {
     lines.chain(email.tags.iter().map(String::as_str))
 }
 
-/// Replaces all characters except ASCII letters, digits, `_` and `-` by `_`.
+/// Replaces all characters except ASCII letters, digits, `_` and `-` with `_`, and truncates to `LONGEST_LABEL`.
 pub(in crate::provider) fn metadata_value(text: &str) -> String {
     let plain = |c: char| if c.is_ascii_alphanumeric() || c == '-' { c } else { '_' };
     text.chars().take(LONGEST_LABEL).map(plain).collect()

@@ -1,5 +1,5 @@
-//! The part of an adapter that all HTTP APIs share: one request for each message, its timeouts, and its outcome. An
-//! adapter implements [`Api`].
+//! The code that all HTTP API adapters share: one request for each message, its timeouts, and its outcome. An adapter
+//! implements [`Api`].
 
 mod account;
 pub(super) mod body;
@@ -44,7 +44,8 @@ use crate::{
     message::{EmailAddress, RecipientIndex, Repair},
 };
 
-/// The requests and responses of a provider. Knows nothing of connections and timeouts.
+/// Builds the requests of one provider and classifies its responses. `HttpApiProvider` handles connections and
+/// timeouts.
 pub(super) trait Api: Send + Sync {
     fn capabilities(&self) -> Capabilities;
 
@@ -59,7 +60,7 @@ pub(super) trait Api: Send + Sync {
     /// Called when the provider refuses our account: temporary credentials may be invalid.
     fn forget_credentials(&self) {}
 
-    /// Whether the response refuses only the temporary credentials, so that the request is repeated once with others.
+    /// Whether the response refuses only the temporary credentials. The request is then retried once with fresh ones.
     fn needs_other_credentials(&self, _response: &ApiResponse) -> bool {
         false
     }
@@ -69,10 +70,10 @@ pub(super) trait Api: Send + Sync {
         None
     }
 
-    /// Classifies a response by the provider's own errors; `None` if only the status tells.
+    /// Classifies a response by the provider's own errors; `None` leaves the decision to the HTTP status.
     fn classify(&self, context: &RequestContext<'_>, response: &ApiResponse) -> Option<Classification>;
 
-    /// The outcome of a response. Changes nothing.
+    /// The outcome of a response. It has no side effects.
     fn outcome(&self, context: &RequestContext<'_>, response: &ApiResponse) -> Outcome {
         classify::outcome(context, response, self.classify(context, response))
     }
@@ -86,7 +87,7 @@ pub(super) trait Api: Send + Sync {
         usual
     }
 
-    /// For a server that may close the connection because of a check: a request that it answers if it runs.
+    /// A request that the server answers whenever it is up. It is sent if the server closes the connection on a check.
     fn liveness_request(&self) -> Option<Request> {
         None
     }
@@ -139,7 +140,8 @@ pub(super) struct Endpoint {
 }
 
 impl Endpoint {
-    /// A JSON API at the URL in the settings, or else at the `usual` one. `credentials` is the header with the key.
+    /// A JSON API at the URL in the settings, or else at the default URL `usual`. `credentials` is the header with the
+    /// key.
     pub(super) fn new(
         settings: &ApiProvider,
         usual: &str,
@@ -158,7 +160,7 @@ impl Endpoint {
     }
 }
 
-/// Why a message cannot be sent by this provider. Nothing was requested, so this says nothing about the provider.
+/// Why this provider cannot send a message. No request was made, so this says nothing about the provider's health.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Unsupported {
     code: &'static str,
@@ -232,7 +234,7 @@ impl HttpApiProvider {
         with_repairs(self.send_together(&submission).await, &repairs)
     }
 
-    /// Sends the message to all recipients of the submission in one request.
+    /// Sends the message to all offered recipients in one request.
     async fn send_together(&self, submission: &Submission) -> Outcome {
         let recipients = &submission.recipients;
         let end_of_to = self.capabilities.end_of_to(&submission.message.email, recipients);
@@ -252,7 +254,7 @@ impl HttpApiProvider {
         outcome
     }
 
-    /// Sends one request. The error is the outcome without a response.
+    /// Sends one request. If there is no response, the error is the outcome of the attempt.
     async fn post(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<ApiResponse, Outcome> {
         let recipients = &submission.recipients;
         let request = self.prepare(context, submission).map_err(|unsupported| unsupported.outcome(recipients))?;

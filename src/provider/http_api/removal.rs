@@ -1,4 +1,4 @@
-//! Removes an address from the suppression lists that a provider keeps itself. The result does not affect its health.
+//! Removes an address from a provider's own suppression lists. The result does not affect the provider's health.
 
 use futures_util::future::join_all;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -11,7 +11,7 @@ use crate::message::EmailAddress;
 /// All but the unreserved characters (RFC 3986, section 2.3). Some servers read a "+" in a path as a space.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// The result of removing an address at a provider. Of the results for several lists, the greatest counts.
+/// The result of removing an address at a provider. With several lists, the greatest result by `Ord` is reported.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Removal {
     /// The provider did not have the address.
@@ -61,7 +61,7 @@ impl HttpApiProvider {
     }
 
     async fn remove_from_list(&self, request: Request) -> Removal {
-        // Half the time of an email, so that by default the operator gets the results before the command gives up.
+        // Use half the send timeout, so that by default the operator gets the results before the command times out.
         let end = Instant::now() + self.client.timeout / 2;
         let request = match timeout_at(end, self.api.authorize(request)).await {
             Ok(Ok(request)) => request,

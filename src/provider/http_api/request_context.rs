@@ -12,28 +12,28 @@ pub struct RequestContext<'a> {
     pub(in crate::provider) recipients: Vec<(RecipientIndex, &'a str)>,
     pub(in crate::provider) unknown_outcome: UnknownOutcome,
     pub(in crate::provider) sender: &'a str,
-    /// The single-line texts of the email, which a refusal may repeat.
+    /// The single-line texts of the email, which a refusal may quote.
     pub(super) lines: Vec<&'a str>,
     pub(super) to: usize,
     pub(super) cc: usize,
 }
 
-/// The list of a recipient.
+/// The recipient list that an address is in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::provider) enum List {
     To,
     Cc,
-    /// In no header.
+    /// These recipients appear in no header.
     Bcc,
 }
 
 impl<'a> RequestContext<'a> {
-    /// A recipient that the message does not have gets no verdict, and so stays open.
+    /// Skips an index that the message does not have. It gets no verdict, and so stays open.
     pub(super) fn new(message: &'a Message, recipients: &[RecipientIndex]) -> Self {
         let email = &message.email;
         let address = |&index| Some((index, email.recipient(index)?.address.as_str()));
         let mut recipients: Vec<_> = recipients.iter().filter_map(address).collect();
-        // A retry must be the same request, so in the same order.
+        // A retry must send an identical request, so the order is fixed.
         recipients.sort_unstable_by_key(|(index, _)| *index);
         Self {
             recipients,
@@ -45,7 +45,7 @@ impl<'a> RequestContext<'a> {
         }
     }
 
-    /// For the response to a check: one recipient, whose address is in no response.
+    /// The context for the response to a check. It has one placeholder recipient, which no response will name.
     pub(super) fn of_check() -> Self {
         let recipients = vec![(RecipientIndex(0), "nobody@postrider.invalid")];
         Self { recipients, unknown_outcome: UnknownOutcome::Resend, sender: "", lines: Vec::new(), to: 1, cc: 0 }
@@ -67,9 +67,9 @@ impl<'a> RequestContext<'a> {
         self.of(list).into_iter().filter_map(|index| email.recipient(index)).collect()
     }
 
-    /// The idempotency key for a provider without a separate envelope: the message's id, or another UUID for each part
-    /// of its recipients. A request to a part of the recipients is a different request: with the same key, the provider
-    /// would take it for a repeat or refuse it.
+    /// The idempotency key for a provider without a separate envelope: the message ID, or a derived UUID for each
+    /// subset of the recipients. A request to a subset is a different request. With the same key, the provider would
+    /// treat it as a duplicate or refuse it.
     pub(in crate::provider) fn key(&self, message: &Message) -> Uuid {
         let id = message.id.as_uuid();
         if self.recipients.len() == message.email.recipient_count() {
@@ -82,7 +82,8 @@ impl<'a> RequestContext<'a> {
         Uuid::new_v8(half)
     }
 
-    /// The recipients that a refusal of these lists means: those that the text names, or the only one in the lists.
+    /// The recipients that a refusal of these lists refers to: those that the text names, or else the only one in the
+    /// lists.
     pub(in crate::provider) fn meant(&self, lists: &[List], text: &str) -> Vec<RecipientIndex> {
         let named = self.named_in(text);
         let alone: Vec<RecipientIndex> = lists.iter().flat_map(|&list| self.of(list)).collect();

@@ -1,4 +1,4 @@
-//! Reads responses of HTTP APIs: a limited part of the body, and how long to pause.
+//! Reads responses of HTTP APIs: a limited part of the body, and the delay that the provider asks for.
 
 use std::time::{Duration, SystemTime};
 
@@ -14,9 +14,9 @@ use tokio::time::{Instant, timeout_at};
 pub struct ApiResponse {
     pub(in crate::provider) status: u16,
     pub(in crate::provider) headers: HeaderMap,
-    /// Cut at the limit; `None` if the connection broke or the time ran out before its end.
+    /// The body, truncated at `BODY_LIMIT`; `None` if the connection broke or timed out before its end.
     pub(in crate::provider) body: Option<Vec<u8>>,
-    /// By the local clock.
+    /// When the response arrived, by the local clock.
     pub(in crate::provider) received_at: SystemTime,
 }
 
@@ -55,18 +55,17 @@ impl ApiResponse {
         self.headers.get(name)?.to_str().ok().map(str::trim)
     }
 
-    /// The time of the response, by the provider's clock if there is a Date header, so that different clocks do not
-    /// matter.
+    /// The time of the response. Uses the provider's Date header if there is one, so that clock skew does not matter.
     pub(in crate::provider) fn given_at(&self) -> SystemTime {
         self.header("date").and_then(|date| httpdate::parse_http_date(date).ok()).unwrap_or(self.received_at)
     }
 
-    /// The pause that Retry-After asks for (RFC 9110, section 10.2.3): seconds, or an HTTP-date in any of its three
-    /// forms. `None` if it is missing, invalid or in the past.
+    /// The delay that Retry-After asks for (RFC 9110, section 10.2.3): seconds, or an HTTP-date in any of its three
+    /// forms. `None` if it is missing, invalid, zero or in the past.
     pub(crate) fn retry_after(&self) -> Option<Duration> {
         let text = self.header("retry-after")?;
         let pause = if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
-            // A number that is too large for the type.
+            // The text is all digits, so parsing fails only on overflow.
             Duration::from_secs(text.parse().unwrap_or(u64::MAX))
         } else {
             httpdate::parse_http_date(text).ok()?.duration_since(self.given_at()).ok()?
@@ -74,8 +73,8 @@ impl ApiResponse {
         (!pause.is_zero()).then_some(pause)
     }
 
-    /// The pause that a provider's own header asks for. Providers use seconds to wait, or the end in seconds or
-    /// milliseconds since 1970. No pause lasts for years, so the size of the number tells which.
+    /// The delay that a provider-specific header asks for. The value is either seconds to wait, or a Unix timestamp in
+    /// seconds or milliseconds. No delay lasts for years, so the size of the number tells which.
     pub(in crate::provider) fn pause_in(&self, name: &str) -> Option<Duration> {
         let number: u64 = self.header(name)?.parse().ok()?;
         let now = self.given_at().duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs();
@@ -93,7 +92,7 @@ impl ApiResponse {
         self.body.is_none()
     }
 
-    /// Whether it is a web page, which comes not from the provider but for example from a proxy or a login page.
+    /// Whether the body is a web page. That comes from a proxy or a login portal, for example, and not from the API.
     pub(in crate::provider) fn is_page(&self) -> bool {
         let starts_with = |text: &[u8], word: &str| {
             text.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word.as_bytes()))

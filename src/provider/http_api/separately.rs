@@ -8,7 +8,8 @@ use crate::{
 };
 
 impl HttpApiProvider {
-    /// Stops at the first failure that is not about its recipient. The outcome has the first ID of the provider.
+    /// Sends one request for each recipient, and stops at the first failure that is not specific to its recipient. The
+    /// outcome has the first message ID that the provider returned.
     pub(super) async fn send_separately(&self, mut submission: Submission) -> Outcome {
         let mut outcome =
             Outcome { verdicts: Vec::new(), provider_message_id: None, signal: ProviderSignal::Neutral, cause: None };

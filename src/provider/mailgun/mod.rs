@@ -83,7 +83,8 @@ impl Api for Mailgun {
         let (message, email) = (&submission.message, &submission.message.email);
         let content = submission.mime.get_or_render(message)?;
         let size = content.len() as u64;
-        // The caller learns the id only after it submitted the content, so the content cannot contain this boundary.
+        // The caller learns the ID only after it has submitted the content, so the content cannot contain this
+        // boundary.
         let form = MultipartForm::new(format!("postrider-{}", message.id.as_uuid().simple()));
         let form = context.recipients.iter().fold(form, |form, (_, address)| form.field("to", address));
         let form = form.field(&format!("v:{OUR_ID}"), &message.id.to_string());
@@ -114,7 +115,7 @@ impl Api for Mailgun {
             400 | 403 | 404 if words.contains("domain not found") || words.contains("domain is unverified") => {
                 Classification::sender_not_verified()
             }
-            // A young domain may have only a few recipients in each email.
+            // Mailgun limits a recently added domain to a few recipients in each email.
             400 | 403 if words.contains("large batches") => Classification::only_this_email(),
             // "Domain shop.example is not allowed to send: …", followed by the reason.
             400 | 403 if words.contains("not allowed to send") || words.contains("try again after") => {
@@ -135,9 +136,9 @@ impl Api for Mailgun {
         Some(classification.with_text(None, message.unwrap_or(&text)))
     }
 
-    /// A message without sender, recipient and content, in test mode: refused with 400 if the key is valid. Keys that
-    /// may only send cannot read anything. Without a configured domain there is no URL for this request, so the domains
-    /// of the account are read.
+    /// Posts a message without sender, recipient and content in test mode, which Mailgun refuses with 400 if the key is
+    /// valid. A read request would not work with a key that may only send. Without a configured domain there is no URL
+    /// to post to, so the check lists the account's domains instead.
     fn check_request(&self) -> Request {
         let Some(domain) = &self.domain else {
             let mut request = self.endpoint.get(&["v4", "domains"]);
@@ -181,7 +182,7 @@ fn is_sandbox(domain: &str) -> bool {
     domain.starts_with("sandbox") && domain.ends_with(".mailgun.org")
 }
 
-/// Mailgun's response to any unknown path.
+/// Whether this is the greeting that Mailgun returns for any unknown path.
 fn is_greeting(response: &ApiResponse) -> bool {
     String::from_utf8_lossy(response.bytes()).contains("Mailgun Magnificent API")
 }
@@ -207,7 +208,8 @@ fn refused(context: &RequestContext<'_>, words: &str) -> Classification {
     Classification::new(OutcomeClass::UnfitHere)
 }
 
-/// How long to pause: by a header in milliseconds since 1970, or by a date in the text.
+/// The delay that Mailgun asks for: in Retry-After, as a Unix timestamp in milliseconds in `X-RateLimit-Reset`, or as a
+/// date in the text.
 fn pause(response: &ApiResponse, text: &str) -> Option<Duration> {
     response
         .retry_after()

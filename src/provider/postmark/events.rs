@@ -77,7 +77,7 @@ impl PostmarkEvent {
             "Delivery" => Some(Reported::Delivered),
             "Bounce" => bounce_kind(self.r#type.as_deref()?, self.details.as_deref().unwrap_or_default()),
             "SpamComplaint" => Some(Reported::Complained),
-            // The other changes repeat a bounce or a complaint, or are made by the owner of the account.
+            // Other subscription changes duplicate a bounce or a complaint, or are made by the owner of the account.
             "SubscriptionChange" => {
                 let change = (self.suppress_sending?, self.origin.as_deref()?, self.suppression_reason.as_deref()?);
                 (change == (true, "Recipient", "ManualSuppression")).then_some(Reported::Unsubscribed)
@@ -91,7 +91,7 @@ impl PostmarkEvent {
 fn bounce_kind(bounce_type: &str, details: &str) -> Option<Reported> {
     Some(match bounce_type {
         "HardBounce" => Reported::UnclassifiedBounce(permanent(BounceReason::NoSuchAddress)),
-        // It stands both for a delay and for an email that stayed undeliverable.
+        // Postmark uses "Transient" both for a delay and for an email that expired undelivered.
         "Transient" if !details.to_ascii_lowercase().contains("expired") => Reported::Delayed,
         "Transient" | "SoftBounce" | "DnsError" | "Unknown" => {
             Reported::UnclassifiedBounce(temporary(BounceReason::Other))

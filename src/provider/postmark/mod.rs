@@ -29,7 +29,7 @@ const FORBIDDEN: &[&str] = &[
     "msc", "msi", "msp", "mst", "pcd", "pif", "reg", "scr", "sct", "shs", "vba", "vbe", "wsf", "wsh", "wsl",
 ];
 
-/// A server at Postmark, which is the part of an account that sends.
+/// A Postmark "server": the unit within an account that has its own token and sends emails.
 pub(super) struct Postmark {
     endpoint: Endpoint,
     message_stream: Option<String>,
@@ -102,7 +102,7 @@ impl Api for Postmark {
         Some(classification.with_text(code.filter(|code| *code > 0).map(|code| code.to_string()), message))
     }
 
-    /// The server that the token belongs to.
+    /// Reads the Postmark server that the token belongs to.
     fn check_request(&self) -> Request {
         self.endpoint.get(&["server"])
     }

@@ -1,7 +1,7 @@
 //! Resend's webhooks: one event a request, signed as Standard Webhooks.
 //!
 //! Each event is about one recipient, the only address in `to`
-//! (<https://resend.com/changelog/webhook-event-visibility>). What it has there for a Bcc recipient is not verified.
+//! (<https://resend.com/changelog/webhook-event-visibility>). We have not verified what `to` holds for a Bcc recipient.
 
 use futures_util::future::BoxFuture;
 use serde::Deserialize;
@@ -119,7 +119,7 @@ impl EmailData {
 }
 
 impl ResendBounce {
-    /// Resend has the categories of SES.
+    /// Resend uses the bounce categories of Amazon SES.
     fn kind(&self) -> Reported {
         match ses::events::bounce_kind(&self.r#type, &self.sub_type) {
             Reported::UnclassifiedBounce(bounce) if self.reply().is_none() => Reported::ClassifiedBounce(bounce),
@@ -135,13 +135,15 @@ impl ResendBounce {
             || texts.into_iter().flatten().any(|text| names_another_address(text, &recipient))
     }
 
-    /// If the event has no list of replies at all, it may be a real bounce whose reply is not passed on.
+    /// Whether the bounce is really an automatic reply. That needs a list of server replies that is present but empty:
+    /// without any list, it may be a real bounce whose reply Resend did not pass on.
     fn is_automatic_reply(&self) -> bool {
         let has_no_reply = self.diagnostic_code.is_array() && self.reply().is_none_or(str::is_empty);
         has_no_reply && ses::events::may_be_automatic_reply(&self.r#type, &self.sub_type)
     }
 
-    /// `message` is usually Resend's advice, whose words ("your reputation as a sender") must not be classified.
+    /// The receiving server's reply. `message` counts only if it has a status code: it is usually Resend's own advice,
+    /// whose words ("your reputation as a sender") must not be classified.
     fn reply(&self) -> Option<&str> {
         let message = self.message.as_deref().filter(|text| has_status_code(text));
         self.diagnostic_code[0].as_str().or(self.diagnostic_code.as_str()).or(message)

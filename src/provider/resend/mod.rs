@@ -25,7 +25,8 @@ use crate::{
 /// How long Resend remembers an idempotency key (<https://resend.com/docs/dashboard/emails/idempotency-keys>).
 const IDEMPOTENCY: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// The tag of an email with Cc or Bcc recipients. Its events are checked for which recipient they mean.
+/// Tags an email that has Cc or Bcc recipients. An event of such an email may be about another recipient than the one
+/// that it names, so it gets an extra check.
 const HAS_COPIES: &str = "postrider_copies";
 
 /// File extensions of texts, with their media types.
@@ -103,7 +104,8 @@ impl Api for Resend {
             "invalid_from_address" => Classification::sender_not_verified(),
             "daily_quota_exceeded" | "monthly_quota_exceeded" => Classification::new(OutcomeClass::QuotaUsedUp),
             "rate_limit_exceeded" => Classification::new(OutcomeClass::Throttled),
-            // Resend has a message with this key, or is about to have one. It works, and only it can tell.
+            // Resend has seen this idempotency key, or is processing a request with it. It is healthy, but we cannot
+            // tell whether it has the message.
             "concurrent_idempotent_requests" | "invalid_idempotent_request" => Classification::known_key(),
             "invalid_attachment" => Classification::new(OutcomeClass::UnfitHere),
             _ => invalid(context, response, &message.to_lowercase()),
@@ -111,7 +113,7 @@ impl Api for Resend {
         Some(classification.with_text(fields::plain_code(&json["name"]), message))
     }
 
-    /// The domains of the account.
+    /// Lists the domains of the account.
     fn check_request(&self) -> Request {
         self.0.get(&["domains"])
     }
@@ -135,9 +137,9 @@ fn mailboxes<'a>(list: impl IntoIterator<Item = &'a Mailbox>) -> Value {
 }
 
 fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Value {
-    // Resend drops attachments without an error if their type contradicts the file extension. It finds the type by the
-    // extension, so the type is sent only if there is no extension, or for a text, whose charset and method are
-    // parameters of the type.
+    // Resend silently drops an attachment whose type contradicts its file extension, and derives the type from the
+    // extension by itself. So we send the type only if there is no extension, or for a text file, whose charset and
+    // method are parameters of the type.
     let extension = attachment.filename.rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase());
     let essence = attachment.content_type.split(';').next().unwrap_or_default().trim_end();
     let is_declared = match extension.as_deref() {

@@ -76,7 +76,7 @@ impl SendgridEvent {
             cause: if self.is_suspension() { CauseSource::Stated(EventCause::Account) } else { CauseSource::of(kind) },
             deduplication_key: self.sg_event_id.unwrap_or_else(|| self.timestamp.unwrap_or_default().to_string()),
             message_id: self.postrider_id.or(in_header.map(|id| id.to_string())),
-            // It begins with the X-Message-Id of the response.
+            // `sg_message_id` begins with the X-Message-Id of the send response.
             provider_message_id: self.sg_message_id.and_then(|id| id.split('.').next().map(str::to_owned)),
             at: self.timestamp.and_then(unix_time),
             recipient: self.email,
@@ -85,7 +85,7 @@ impl SendgridEvent {
         })
     }
 
-    /// This event names no email.
+    /// Whether the event reports that our account is suspended. Such an event names no email.
     fn is_suspension(&self) -> bool {
         self.event == "account_status_change"
             && matches!(self.r#type.as_deref(), Some("compliance_suspend" | "compliance_deactivate" | "compliance_ban"))

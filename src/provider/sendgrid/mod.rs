@@ -105,7 +105,7 @@ impl Api for Sendgrid {
         Some(classification.with_text(errors.first().and_then(|error| error.code.clone()), message))
     }
 
-    /// The permissions of the key.
+    /// Reads the permissions of the key.
     fn check_request(&self) -> Request {
         self.0.get(&["v3", "scopes"])
     }
@@ -145,13 +145,13 @@ fn mailboxes<'a>(list: impl IntoIterator<Item = &'a Mailbox>) -> Value {
     list.into_iter().map(mailbox).collect()
 }
 
-/// The mailboxes with distinct addresses: SendGrid refuses repeated ones.
+/// The mailboxes without duplicate addresses, which SendGrid refuses.
 fn each_once(list: &[Mailbox]) -> impl Iterator<Item = &Mailbox> {
     let mut seen = HashSet::new();
     list.iter().filter(move |mailbox| seen.insert(mailbox.address.key()))
 }
 
-/// The distinct tags in ASCII: SendGrid refuses others.
+/// The tags in ASCII and without duplicates, as SendGrid requires.
 fn categories(tags: &[String]) -> Value {
     let mut seen = HashSet::new();
     tags.iter().map(|tag| fields::ascii_tag(tag)).filter(|tag| seen.insert(tag.clone())).collect()
@@ -171,16 +171,16 @@ fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Result<Value
     ]))
 }
 
-/// A file name in ASCII, without the characters that SendGrid refuses. SendGrid writes the name between quotes as it
-/// is. Mail programs also decode one encoded word (RFC 2047) there, which Gmail sends too. They differ about several
-/// words, so this is always one, however long.
+/// Encodes a file name in ASCII, without the characters that SendGrid refuses. SendGrid puts the name between quotes
+/// unchanged. Mail programs decode a single encoded word (RFC 2047) there, a form that Gmail sends too. They disagree
+/// about several encoded words, so this is always one, however long.
 fn ascii_filename(name: &str) -> String {
     let is_plain = name.is_ascii() && !name.contains([';', ',']);
     if is_plain { name.to_owned() } else { format!("=?utf-8?B?{}?=", BASE64_STANDARD.encode(name)) }
 }
 
-/// The media type without parameters, which SendGrid refuses. It accepts the method of an invitation, which mail
-/// programs need to offer a reply.
+/// Strips the parameters from a media type, since SendGrid refuses them. The exception is the `method` of a calendar
+/// invitation, which SendGrid accepts and mail programs need to offer a reply.
 fn media_type(declared: &str) -> String {
     let Ok(media) = MediaType::parse(declared) else {
         return declared.split(';').next().unwrap_or_default().trim().to_owned();

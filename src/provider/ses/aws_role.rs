@@ -41,7 +41,7 @@ const ECS: &str = "http://169.254.170.2";
 /// Hosts besides loopback from which keys may be fetched without TLS: the endpoints of ECS and EKS.
 const CONTAINERS: [&str; 3] = ["169.254.170.2", "169.254.170.23", "fd00:ec2::23"];
 
-/// Error codes that ask for a pause, as the AWS SDKs list them.
+/// Error codes for throttling, as the AWS SDKs list them.
 const THROTTLING: [&str; 9] = [
     "LimitExceededException",
     "PriorRequestNotComplete",
@@ -54,13 +54,13 @@ const THROTTLING: [&str; 9] = [
     "TooManyRequestsException",
 ];
 
-/// Error codes of failures that pass. With the first, STS could not reach the identity provider of the cluster.
+/// Error codes of transient failures. The first means that STS could not reach the cluster's identity provider.
 const TRANSIENT: [&str; 3] = ["IDPCommunicationError", "RequestTimeout", "RequestTimeoutException"];
 
 /// The longest wait for a response. A message may need three responses before it is sent.
 const LONGEST_WAIT: Duration = Duration::from_secs(5);
 
-/// The lifetime of a metadata token, in seconds. It is used at once.
+/// The lifetime of a metadata token, in seconds. It is used immediately.
 const METADATA_TOKEN_S: &str = "60";
 
 pub(super) struct RoleKeys {
@@ -99,7 +99,8 @@ impl RoleKeys {
         let source = Source::read(role, region, |name| variable(name).filter(|value| !value.is_empty()))?;
         let proxy = match (&source, options.proxy) {
             (Source::WebIdentity { url, .. }, Some(proxy)) => require_https(proxy, url).map(|()| Some(proxy))?,
-            // The other sources belong to this machine. A proxy would get the keys of its own.
+            // The other sources are local to this machine. Through a proxy, we would get the keys of the proxy's
+            // machine.
             _ => None,
         };
         let options = ClientOptions { timeout: LONGEST_WAIT.min(options.timeout / 4), proxy, ..*options };
@@ -269,7 +270,7 @@ fn header(secret: &SecretString) -> Result<HeaderValue, NotIssued> {
     Ok(value)
 }
 
-/// Whether keys from this URL cannot be read on the network.
+/// Whether keys fetched from this URL are safe from eavesdropping.
 fn is_private(url: &Url) -> bool {
     let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
     let is_loopback = host.parse().map_or(host == "localhost", |address: IpAddr| address.is_loopback());

@@ -154,7 +154,7 @@ impl AffectedRecipient {
     }
 }
 
-/// SES reports an automatic reply as a bounce of this type, without a status or a reply.
+/// Whether the bounce has the type that SES also uses for automatic replies. Those have no status and no server reply.
 pub(in crate::provider) fn may_be_automatic_reply(bounce_type: &str, sub_type: &str) -> bool {
     (bounce_type, sub_type) == ("Transient", "General")
 }

@@ -6,10 +6,10 @@
 
 use crate::provider::http_api::request_context::names;
 
-/// What stands before the identities that are not verified.
+/// The text that precedes the unverified identities in a refusal.
 const NOT_VERIFIED: &str = "identities failed the check";
 
-/// What stands before the name of an identity in its ARN.
+/// The text that precedes the name of an identity in its ARN.
 const IN_ARN: &str = ":identity/";
 
 /// The identity that a refusal names.
@@ -19,7 +19,7 @@ pub(in crate::provider) enum RefusedIdentity {
     Sender,
     /// A recipient that is not verified: the account is in the sandbox.
     UnverifiedRecipient,
-    /// Another one, which other emails of this sender need not have.
+    /// Some other identity, which other emails of this sender may not use.
     Other,
 }
 

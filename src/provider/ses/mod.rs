@@ -60,7 +60,7 @@ const CREDENTIALS: [&str; 14] = [
     "UnrecognizedClientException",
 ];
 
-/// How long to wait after a denied check. AWS logs each denied call, and many accounts raise an alarm for it.
+/// The backoff after a denied check. AWS logs each denied call, and many accounts raise an alarm for it.
 const BACKOFF_AFTER_DENIAL: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// File extensions that Amazon SES refuses (<https://docs.aws.amazon.com/ses/latest/dg/mime-types.html>).
@@ -247,7 +247,7 @@ impl Api for Ses {
         self.keys.forget();
     }
 
-    /// The state of the account.
+    /// Reads the state of the account.
     fn check_request(&self) -> Request {
         self.endpoint.get(&["v2", "email", "account"])
     }
@@ -269,8 +269,8 @@ impl Api for Ses {
     }
 }
 
-/// The envelope. The MIME already has the headers, but each recipient stays in its own list, so that SES can never show
-/// a blind copy.
+/// Builds the envelope. The MIME already has the headers, but each recipient stays in its own list, so that SES can
+/// never reveal a Bcc recipient.
 fn destination(context: &RequestContext<'_>) -> Value {
     let list = |list| -> Value {
         let of_list: Vec<RecipientIndex> = context.of(list);

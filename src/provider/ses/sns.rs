@@ -38,7 +38,7 @@ use crate::{
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::provider::events::sns";
 
-/// The time limit of a request to SNS, which itself waits 15 s for our answer.
+/// The timeout of a request to SNS. SNS itself waits 15 s for our answer.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 const CACHED_CERTIFICATES: usize = 32;
@@ -47,9 +47,10 @@ pub(super) struct SnsEndpoint {
     /// The origin of SNS for each accepted topic.
     topics: HashMap<String, Origin>,
     client: Client,
-    /// The most recent first.
+    /// The cached signing certificates, most recent first.
     certificates: Mutex<VecDeque<(Url, CertificateDer<'static>)>>,
-    /// Held during a download, so that a burst of messages causes one, and forged messages one at a time.
+    /// Held during a download, so that a burst of messages causes only one, and forged messages cause only one at a
+    /// time.
     downloading: tokio::sync::Mutex<()>,
 }
 
@@ -139,7 +140,8 @@ fn url_at(origin: &Origin, text: &str) -> Option<Url> {
     Url::parse(text).ok().filter(|url| url.origin() == *origin && url.username().is_empty() && url.password().is_none())
 }
 
-/// Other URLs of SNS are calls of its API, whose responses may repeat text that the caller chose.
+/// Whether the URL is that of a signing certificate. Other SNS URLs are API calls, whose responses may echo text that
+/// the caller chose.
 fn is_certificate_url(url: &Url) -> bool {
     let name = url.path().strip_prefix("/SimpleNotificationService-").and_then(|name| name.strip_suffix(".pem"));
     let is_plain = |name: &str| name.bytes().all(|byte| byte.is_ascii_alphanumeric());

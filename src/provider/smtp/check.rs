@@ -38,7 +38,7 @@ impl SmtpProvider {
                 ("login", finding)
             }
             Err(failure) => {
-                // Sends that wait for this check continue at once.
+                // Let the sends that wait for this check continue immediately.
                 drop(running);
                 let is_one_too_many = may_be_one_too_many(&failure)
                     && (self.pool.has_idle()

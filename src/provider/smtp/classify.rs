@@ -1,8 +1,8 @@
 //! What the failure of an SMTP session means for the message and for the provider.
 //!
 //! [`super::refusal_reason`] finds the reason of a reply; this module combines it with the stage. A server may report a
-//! problem of our account, sender, address, rate or quota in reply to any command, and another provider may accept the
-//! message then. So a refusal rejects a message or a recipient only if it says that they are the reason.
+//! problem with our account, sender, address, rate or quota in reply to any command, and another provider may then
+//! accept the message. So a refusal rejects a message or a recipient only if it names that as the reason.
 
 use super::{
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
@@ -17,9 +17,9 @@ use crate::{
 /// The meaning of a reply or a failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ReplyMeaning {
-    /// For the recipients that it is about.
+    /// The verdict for the recipients that the reply is about.
     pub(super) verdict: Verdict,
-    /// For the provider.
+    /// What the reply says about the provider's health.
     pub(super) signal: ProviderSignal,
     /// Why the provider does not work, if known.
     pub(super) cause: Option<HealthCause>,
@@ -30,7 +30,7 @@ impl ReplyMeaning {
         Self { verdict: Verdict::new(class, scope, code, detail), signal, cause: None }
     }
 
-    /// The same, if Amazon SES refuses this identity.
+    /// Reclassifies the reply as a refusal of this identity by Amazon SES.
     pub(super) fn about(self, identity: RefusedIdentity) -> Self {
         let ((class, scope, signal), cause) = match identity {
             RefusedIdentity::Sender => (SENDER_DOMAIN, Some(HealthCause::SENDER_NOT_VERIFIED)),
@@ -50,7 +50,7 @@ const RECIPIENT_REJECTED: Meaning = (OutcomeClass::RecipientRejected, OutcomeSco
 const MESSAGE_REJECTED: Meaning = (OutcomeClass::MessageRejected, OutcomeScope::Message, ProviderSignal::Healthy);
 const UNFIT_HERE: Meaning = (OutcomeClass::UnfitHere, OutcomeScope::MessageAtProvider, ProviderSignal::Healthy);
 const RECIPIENT_UNFIT: Meaning = (OutcomeClass::UnfitHere, OutcomeScope::RecipientAtProvider, ProviderSignal::Healthy);
-/// Deferred because of the recipient, or for a reason that passes by itself.
+/// Deferred because of the recipient, or for a known transient reason such as greylisting.
 const DEFERRED: Meaning = (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Healthy);
 /// Deferred for an unknown reason.
 const DEFERRING: Meaning = (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Deferring);
@@ -94,8 +94,8 @@ fn refused(stage: Stage, reply: &Reply) -> ReplyMeaning {
     }
 }
 
-/// Whether a connection may have been refused because we have too many. Many servers do not say so: they refuse or
-/// close the connection, or give a general reason such as "try again later".
+/// Whether the failure may mean that we exceeded the server's connection limit. Many servers do not say so: they refuse
+/// or close the connection, or give a generic reason such as "try again later".
 pub(super) fn may_be_one_too_many(failure: &SmtpFailure) -> bool {
     match &failure.cause {
         Cause::Reply(reply) => match classify(failure).signal {
@@ -112,7 +112,7 @@ pub(super) fn may_be_one_too_many(failure: &SmtpFailure) -> bool {
     }
 }
 
-/// The meaning of a connection that was refused because we have too many. `others` is how many are open.
+/// The meaning of a connection that was refused because of the connection limit. `others` is how many are open.
 pub(super) fn one_too_many(failure: &SmtpFailure, others: usize) -> ReplyMeaning {
     let verdict =
         Verdict { class: OutcomeClass::Throttled, scope: OutcomeScope::Provider, ..classify(failure).verdict };
@@ -126,7 +126,7 @@ pub(super) fn is_envelope_full(reply: &Reply) -> bool {
     matches!(reply.code, 452 | 552) && says_so
 }
 
-/// The priority of a signal: of several envelopes or recipients, the highest counts.
+/// The priority of a signal. If several envelopes or recipients give different signals, the highest wins.
 pub(super) fn weight(signal: ProviderSignal) -> u8 {
     match signal {
         ProviderSignal::Neutral => 0,
@@ -141,7 +141,8 @@ pub(super) fn weight(signal: ProviderSignal) -> u8 {
     }
 }
 
-/// After the final dot may have been sent, the outcome is unknown. Before, the server does not have the message.
+/// Classifies a lost connection. Once the final dot may have been sent, the outcome is unknown. Before that, the server
+/// does not have the message.
 fn lost(stage: Stage, loss: ConnectionLoss) -> Meaning {
     match (stage, loss) {
         (Stage::FinalDot, _) => UNKNOWN,
@@ -233,12 +234,13 @@ fn refused_permanently(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Mea
         // After the content, a block list may be about a link in it.
         (Some(Topic::BlockList), Stage::Body | Stage::FinalDot) => UNFIT_HERE,
         (Some(Topic::ClientAddress | Topic::BlockList), _) => REFUSING,
-        // Before the content, the server can only take us, or this sender or recipient, for a source of spam.
+        // The server has not seen the content yet, so it must regard us, this sender or this recipient as a source of
+        // spam.
         (Some(Topic::Content), Stage::Mail | Stage::Rcpt) => REFUSING,
         _ if matches!(reply.code, 530 | 534 | 535 | 538) => ACCOUNT,
         // Another connection would get the same reply: the server has a problem.
         _ if reply.code == 503 => UNAVAILABLE,
-        // What passes by itself is not about the recipient or the content.
+        // A refusal that says "try again" is transient, so it is not about the recipient or the content.
         (None, _) if own_words(reply).contains("try again") => REFUSING,
         (_, Stage::Mail) => sender_refused(reply, topic),
         (Some(Topic::Recipient | Topic::SomeAccount), Stage::Rcpt | Stage::FinalDot) => RECIPIENT_REJECTED,
@@ -249,7 +251,7 @@ fn refused_permanently(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Mea
     }
 }
 
-/// An address in the reply to MAIL can only be the sender's.
+/// Classifies a permanent refusal of MAIL. A reply that blames an address can only mean the sender's.
 fn sender_refused(reply: &Reply, topic: Option<Topic>) -> Meaning {
     const SENDER: [&str; 3] = ["sender", "mail from", "originator"];
     let text = own_words(reply);
@@ -262,8 +264,8 @@ fn sender_refused(reply: &Reply, topic: Option<Topic>) -> Meaning {
     }
 }
 
-/// Whether a refused RCPT is about the mailbox. That is what these codes mean (RFC 5321, section 4.2.3) if there is no
-/// text. An unknown sentence may be about anything, so another provider is tried.
+/// Whether a refused RCPT is about the mailbox. These codes mean that (RFC 5321, section 4.2.3) if the text has at most
+/// two words. An unrecognized sentence may be about anything, so another provider is tried.
 fn is_about_mailbox(reply: &Reply) -> bool {
     const POLICY: [&str; 8] = ["denied", "block", "polic", "prohibit", "refuse", "reject", "allowed", "banned"];
     let text = own_words(reply);

@@ -1,4 +1,4 @@
-//! Connects to an SMTP server by the settings: TLS and authentication.
+//! Opens an SMTP session as the settings describe it, including TLS and authentication.
 
 use std::sync::Arc;
 
@@ -120,7 +120,7 @@ impl SmtpServer {
         self.open_for(self.logins.attempt_for_email(), limits).await
     }
 
-    /// The same for a check, which tries a refused login again.
+    /// Opens a session for a check. Unlike `open`, it retries a refused login.
     pub(super) async fn open_for_check(&self, limits: &StageTimeouts) -> Result<Session, SmtpFailure> {
         self.open_for(self.logins.attempt_for_check(), limits).await
     }

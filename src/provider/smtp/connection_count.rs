@@ -1,4 +1,4 @@
-//! The count of the connections to an SMTP server.
+//! Counts the connections to an SMTP server.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use tokio::sync::watch;
 
 #[derive(Debug, Default)]
 pub(super) struct Connections {
-    /// The numbers of those that are open or being opened.
+    /// The sequence numbers of the connections that are open or being opened.
     pub(super) all: BTreeSet<u64>,
     pub(super) next: u64,
     /// How many have sent QUIT and wait for the reply: the server still counts them.
@@ -18,7 +18,7 @@ pub(super) struct Connections {
     pub(super) checks_ended: u64,
 }
 
-/// A connection that is counted until this is dropped.
+/// A guard that counts a connection until it is dropped.
 pub(super) struct Counted {
     pub(super) connections: watch::Sender<Connections>,
     pub(super) number: u64,
@@ -50,7 +50,7 @@ impl Drop for Counted {
     }
 }
 
-/// A check that is counted as running until this is dropped.
+/// A guard that counts a check as running until it is dropped.
 pub(super) struct RunningCheck(pub(super) watch::Sender<Connections>);
 
 impl RunningCheck {

@@ -34,10 +34,11 @@ pub(super) struct Dialer {
     tunnel: Option<Tunnel>,
 }
 
-/// Not the tunnel of hyper-util: that drops a greeting that arrives together with the proxy's response.
+/// A CONNECT tunnel through a proxy. The one in hyper-util would drop an SMTP greeting that arrives together with the
+/// proxy's response.
 struct Tunnel {
     proxy: Proxy,
-    /// For a proxy with https.
+    /// Set if the proxy's URL is https.
     tls: Option<(TlsConnector, ServerName<'static>)>,
 }
 
@@ -51,7 +52,7 @@ impl Dialer {
         self.tunnel.is_some()
     }
 
-    /// A connection on which the server has yet to greet.
+    /// Opens the connection, and leaves the server's greeting unread.
     pub(super) async fn dial(&self, until: Instant) -> Result<SmtpStream, SmtpFailure> {
         let Some(tunnel) = &self.tunnel else {
             return connect(&self.host, self.port, until).await.map_err(|loss| SmtpFailure::lost(Stage::Connect, loss));

@@ -121,8 +121,8 @@ fn relax<'a>(line: &'a [u8], relaxed: &'a mut Vec<u8>) -> &'a [u8] {
     relaxed
 }
 
-/// Fields that are listed once more than they occur, so that nobody can add another one, which mail programs might show
-/// in place of the signed one (RFC 6376, section 8.15).
+/// The fields to oversign: they are listed once more than they occur. So nobody can add another one, which mail
+/// programs might show in place of the signed one (RFC 6376, section 8.15).
 const SEALED: [&str; 6] = ["from", "to", "cc", "reply-to", "subject", "date"];
 
 /// The longest line of a list or of base64, in characters.
@@ -220,8 +220,8 @@ impl Key {
         Ok(format!("{unsigned}{}\r\n", fold_text(&signature)))
     }
 
-    /// The fields to sign by name, in the order in which they are hashed: of several with the same name, the last one
-    /// first (RFC 6376, section 5.4.2). `None` is the additional field of [`SEALED`].
+    /// The fields to sign with their names, in hashing order. Fields of the same name go from last to first (RFC 6376,
+    /// section 5.4.2). `None` is the extra entry that oversigns a field of [`SEALED`].
     fn choose<'a>(&self, fields: &'a [Field<'a>]) -> Vec<(String, Option<&'a Field<'a>>)> {
         let mut chosen = Vec::new();
         for name in &self.signed {

@@ -61,18 +61,19 @@ impl EventSource for SmtpEvents {
     }
 }
 
-/// The address that a bounce was sent to. A feedback report goes to another address, and quotes the return path.
+/// Finds our VERP return path. A bounce is sent to it; a feedback report goes to another address and quotes it.
 fn return_path(email: &ReportEmail) -> Option<ReturnPath> {
     let sent_to = ["x-original-to", "delivered-to", "envelope-to", "to"].map(|name| email.headers.all(name));
     let quoted = email.feedback.all("original-mail-from").chain(email.returned.all("return-path"));
     sent_to.into_iter().flatten().chain(quoted).find_map(ReturnPath::find)
 }
 
-/// Our ID in the returned email. A submitted one has it in a header of its own, since its Message-ID is the client's.
+/// Finds our message ID in the returned email. A submitted email has it in X-Postrider-Id, since the client chose its
+/// Message-ID.
 fn returned_id(email: &ReportEmail) -> Option<MessageId> {
     // Lines of a notice that follow the header may have been read as a part of it.
     let own = email.returned.get("x-postrider-id").and_then(|value| value.split_whitespace().next()?.parse().ok());
-    // The references before the last one are those of the returned email.
+    // Only the last reference is the returned email. The earlier ones are that email's own references.
     let reference = email.headers.get("references").and_then(|ids| ids.split_whitespace().next_back());
     let ids = email.returned.get("message-id").into_iter().chain(email.headers.all("in-reply-to"));
     own.or_else(|| ids.chain(reference).find_map(our_id))

@@ -54,7 +54,7 @@ pub(super) enum Cause {
     Reply(Reply),
     /// There was no valid reply.
     Lost(ConnectionLoss),
-    /// We stopped ourselves.
+    /// We refused to continue.
     Local(LocalRefusal),
 }
 
@@ -81,7 +81,7 @@ pub(super) enum LocalRefusal {
     /// The server's certificate or TLS version is not acceptable.
     BadTls {
         why: String,
-        /// The same for operators, if known.
+        /// The reason as a health cause for operators, if known.
         cause: Option<HealthCause>,
     },
     /// The server sent clear text after its reply to STARTTLS: an attacker may have added it.
@@ -126,8 +126,8 @@ impl SmtpFailure {
         self.stage == Stage::Auth && matches!(&self.cause, Cause::Reply(reply) if reply.code == 535)
     }
 
-    /// Whether, on a connection from the pool, this only means that the connection was closed: nothing was sent, and
-    /// another connection may work.
+    /// Whether the failure, on a pooled connection, only means that the connection had gone stale. Nothing was sent,
+    /// and another connection may work.
     pub(super) fn is_stale(&self) -> bool {
         self.stage == Stage::Mail
             && match &self.cause {
@@ -169,7 +169,7 @@ impl ConnectionLoss {
         }
     }
 
-    /// Converts an error of TLS. A server that refuses or misses our certificate says so only after the handshake (RFC
+    /// Converts a TLS error. A server that refuses or requires our certificate says so only after the handshake (RFC
     /// 8446, section 4.4.2.4). Older servers report a failed handshake.
     fn of_tls(reason: &rustls::Error) -> Self {
         use rustls::AlertDescription as Alert;

@@ -35,7 +35,7 @@ pub(super) enum Proof<'a> {
 }
 
 impl Login<'_> {
-    /// Removes the password or token from a reply that repeats it, in clear text or in base64.
+    /// Redacts the password or token in a reply that echoes it, in clear text or in base64.
     pub(super) fn hidden_in(&self, mut failure: SmtpFailure) -> SmtpFailure {
         let Cause::Reply(reply) = &mut failure.cause else { return failure };
         let (Proof::Password(secret) | Proof::Token(secret, ..)) = self.proof;

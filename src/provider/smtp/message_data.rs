@@ -1,4 +1,4 @@
-//! A message in the form that SMTP needs, checked so that no part of it can end a command or the content early.
+//! A message ready for SMTP, checked so that no part of it can end a command or the content early.
 
 use std::sync::Arc;
 
@@ -15,13 +15,13 @@ use crate::{
 pub(super) struct MessageData {
     /// The sender's address for MAIL.
     pub(super) from: Address,
-    /// The size of the content in bytes, as SIZE counts it (RFC 1870, section 5): without the additional dots.
+    /// The size of the content in bytes, as SIZE counts it (RFC 1870, section 5): before dot-stuffing.
     pub(super) size: usize,
     /// Whether the content has non-ASCII bytes.
     pub(super) has_eight_bit: bool,
     /// The DKIM-Signature headers.
     signatures: String,
-    /// All lines end with CRLF, and dots at their start are doubled.
+    /// The dot-stuffed content. All lines end with CRLF.
     content: Bytes,
     /// Whether SMTPUTF8 is needed for every recipient.
     pub(super) needs_smtputf8: bool,
@@ -35,7 +35,7 @@ impl MessageData {
     pub(super) fn new(submission: &Submission, keys: &Keys) -> Result<Self, LocalRefusal> {
         let message = &submission.message;
         let content = submission.mime.get_or_render(message).map_err(|_| LocalRefusal::UnsafeContent)?;
-        // The time of acceptance, so that each attempt sends the same bytes.
+        // Sign with the time of acceptance, so that each attempt sends the same bytes.
         let signatures = keys.sign(&message.email.from.address, message.accepted_at, &content);
         Self::of(message.clone(), signatures.map_err(|_| LocalRefusal::UnsafeContent)?, content)
     }
@@ -46,7 +46,7 @@ impl MessageData {
         }
         let from = message.email.envelope_sender();
         let has_eight_bit = !signatures.is_ascii() || !content.is_ascii();
-        // Only an original has such bytes in its body: the bodies of other emails are encoded.
+        // Only an original can have 8-bit bytes in its body: the bodies of other emails are encoded.
         let is_body_only = message.email.original().is_some_and(|it| it.requirement == Requirement::EightBitBody);
         let needs_smtputf8 = !from.is_ascii() || (has_eight_bit && !is_body_only);
         let from = path(from).ok_or(LocalRefusal::UnsafeContent)?;
@@ -80,7 +80,7 @@ impl MessageData {
     }
 }
 
-/// Doubles dots at the start of lines (RFC 5321, section 4.5.2). Only CRLF ends a line here: see [`has_bare_line_end`].
+/// Dot-stuffs the content (RFC 5321, section 4.5.2). Only CRLF ends a line here: see [`has_bare_line_end`].
 fn double_dots(content: Bytes) -> Bytes {
     if !content.starts_with(b".") && memmem::find(&content, b"\n.").is_none() {
         return content;
@@ -111,8 +111,8 @@ fn path(address: &EmailAddress) -> Option<Address> {
     is_safe.then(|| Address::new_dangerous(address.local(), address.domain()))
 }
 
-/// Whether there is a CR or LF that is not part of a CRLF. Servers disagree on whether it ends a line, so text for one
-/// server may be a second message for another.
+/// Whether there is a CR or LF that is not part of a CRLF. Servers disagree on whether it ends a line, so one server's
+/// content may be a second message for another (SMTP smuggling).
 fn has_bare_line_end(content: &[u8]) -> bool {
     let pairs = content.iter().zip(content.get(1..).unwrap_or_default());
     // Unlike `any`, `fold` does not stop early, so the compiler can use vector instructions.

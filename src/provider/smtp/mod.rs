@@ -1,9 +1,8 @@
 //! The adapter of kind `smtp`: sends messages to an SMTP server.
 //!
-//! lettre supplies addresses, commands and mechanisms, but not the transport and the pool. Its pool takes back a
-//! connection whose send was dropped halfway, after which each message gets the reply to the one before. Its errors do
-//! not tell the stage of a failure, which decides whether the message may have been sent. And it waits for each reply
-//! before the next command.
+//! We use lettre's addresses, commands and mechanisms, but not its transport or its pool. Its pool takes back a
+//! connection whose send was dropped halfway, after which each message gets the reply to the previous one. Its errors
+//! do not tell the stage of a failure, which decides whether the message may have been sent. And it has no pipelining.
 //!
 //! Here a send owns its `Session`. A session returns to the pool only if every command has its reply, so a send that
 //! is dropped closes the connection.
@@ -94,7 +93,7 @@ impl SmtpProvider {
         })
     }
 
-    /// Uses return paths that identify the message as envelope senders.
+    /// Sets the VERP return paths, which identify the message, to use as envelope senders.
     pub(super) fn with_verp(self, verp: Option<Verp>) -> Self {
         Self { verp, ..self }
     }
@@ -218,9 +217,9 @@ impl SmtpProvider {
 
     /// Opens a connection.
     ///
-    /// The server may refuse it because we have too many. If one of them belongs to a check or has just sent QUIT, wait
-    /// until it is closed and try again. Otherwise the refusal means too many connections if the server still works on
-    /// others, whatever it says, and an outage if not.
+    /// The server may refuse it because of its connection limit. If one of our connections belongs to a check or has
+    /// just sent QUIT, this waits until it is closed and tries again. After that, a refusal counts as the connection
+    /// limit if the server still works on other connections, whatever its text says, and as an outage if not.
     async fn open(&self, limits: &StageTimeouts) -> Result<Session, ReplyMeaning> {
         let (done, counted) = (self.pool.done(), self.pool.count());
         let checks_ended = self.pool.checks_ended();

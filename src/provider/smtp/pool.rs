@@ -17,14 +17,14 @@ use super::{
     session::{QUIT_TIMEOUT, Session},
 };
 
-/// The connections of one provider. Its callers limit how many are in use, and so how many are idle.
+/// The connection pool of one provider. Its callers limit how many connections are in use, and so how many are idle.
 pub(super) struct Pool {
     idle_sessions: Mutex<IdleSessions>,
     keep: Duration,
     age: Duration,
     messages: u32,
     connections: watch::Sender<Connections>,
-    /// Canceled when no session is to be kept any more.
+    /// Canceled when the pool must stop keeping sessions.
     retired: CancellationToken,
 }
 
@@ -42,7 +42,7 @@ struct Idle {
 }
 
 impl Pool {
-    /// Keeps idle sessions for `keep`, and uses a session up to `age` and for that many `messages`.
+    /// Keeps an idle session for `keep`. Closes a session once it reaches `age` or has sent `messages` messages.
     pub(super) fn new(keep: Duration, age: Duration, messages: u32) -> Arc<Self> {
         let (idle_sessions, connections, retired) = Default::default();
         Arc::new(Self { idle_sessions, keep, age, messages, connections, retired })
@@ -75,9 +75,9 @@ impl Pool {
         self.connections.borrow().done
     }
 
-    /// Whether the server still works on other connections after it refused one, which shows in a completed command. An
-    /// open connection proves nothing, since the server may just have gone down. Waits until a command completes, until
-    /// `until`, or until the other connections are closed.
+    /// Whether the server still works on other connections after it refused one. Only a completed command proves that:
+    /// a connection may look open although the server has just gone down. Waits until a command completes, the other
+    /// connections are closed, or the time `until` is reached.
     pub(super) async fn works_for_others(&self, done_before: u64, until: Instant) -> bool {
         let mut connections = self.connections.subscribe();
         let next = connections.borrow().next;
@@ -94,7 +94,7 @@ impl Pool {
         if connections.borrow_and_update().leaving == 0 {
             return false;
         }
-        // By then those present are closed, even if others have sent QUIT in the meantime.
+        // All that have sent QUIT so far are closed within `QUIT_TIMEOUT`. Do not wait for those that send it later.
         let until = deadline.min(Instant::now() + QUIT_TIMEOUT);
         drop(timeout_at(until, connections.wait_for(|connections| connections.leaving == 0)).await);
         Instant::now() < deadline
@@ -134,7 +134,8 @@ impl Pool {
         self.idle_sessions.lock().idle.iter_mut().any(|idle| idle.session.stream.is_quiet())
     }
 
-    /// The session used last, if one is still usable. Drops those that the server closed or sent something to.
+    /// Takes the most recently used session that is still usable. Drops sessions that the server closed or sent
+    /// unexpected bytes on.
     pub(super) fn take(&self) -> Option<Session> {
         let now = Instant::now();
         loop {

@@ -19,7 +19,7 @@ const LIMIT: usize = 100;
 
 /// The result of an envelope.
 pub(super) struct Transaction {
-    /// For the recipients with a verdict.
+    /// The outcome for the recipients that got a verdict.
     pub(super) outcome: Outcome,
     /// The recipients that need another envelope.
     pub(super) left: Vec<RecipientIndex>,
@@ -35,7 +35,7 @@ enum State {
     Refused(ReplyMeaning),
     /// Refused by us, without a command to the server.
     RefusedLocally(ReplyMeaning),
-    /// Refused because the envelope is full. The meaning counts if the server accepted no recipient at all.
+    /// Refused because the envelope is full. The meaning is used only if the server accepted no recipient at all.
     EnvelopeFull(ReplyMeaning),
     /// Needs another envelope, since this one has [`LIMIT`] recipients.
     Beyond,
@@ -85,13 +85,14 @@ impl Envelope {
         self.0.iter().any(|(_, state)| matches!(state, State::Accepted))
     }
 
-    /// Whether the rest needs another envelope.
+    /// Whether the server reported a full envelope after accepting a recipient, so that the others need another
+    /// envelope.
     pub(super) fn is_full(&self) -> bool {
         self.has_accepted() && self.0.iter().any(|(_, state)| matches!(state, State::EnvelopeFull(_)))
     }
 
-    /// The result if the server accepted no recipient. If the envelope was full even for the first, another one would
-    /// be too.
+    /// The result if the server accepted no recipient. An "envelope full" reply is not retried here: if the first
+    /// recipient did not fit, it would not fit into another envelope either.
     pub(super) fn settle_refused(self) -> Transaction {
         self.settle(None)
     }
@@ -99,7 +100,8 @@ impl Envelope {
     /// The result after the content: `meaning` is for all accepted recipients. Those refused by a full envelope get
     /// another one.
     ///
-    /// A server that refuses a recipient only after the content does not say which one. The next provider may.
+    /// A server that refuses a recipient only after the content does not say which one, so the message goes to the next
+    /// provider, which may name it.
     pub(super) fn settle_sent(self, mut meaning: ReplyMeaning, message_id: Option<String>) -> Transaction {
         let accepted = self.0.iter().filter(|(_, state)| matches!(state, State::Accepted)).count();
         if meaning.verdict.class == OutcomeClass::RecipientRejected && accepted > 1 {
@@ -140,7 +142,7 @@ impl Envelope {
                 _ => left.push(recipient),
             }
         }
-        // The signal of a refused recipient is ignored if there are others, unless it asks for a pause.
+        // If the server accepted other recipients, a refusal's signal counts only if it asks us to back off.
         let counts = |refusal: &&ReplyMeaning| meaning.is_none() || asks_for_pause(refusal);
         let signals = refused.iter().map(|(_, refusal)| refusal).filter(counts).chain(meaning);
         let worst = signals.max_by_key(|meaning| weight(meaning.signal));

@@ -16,7 +16,7 @@ use crate::delivery::HealthCause;
 /// The reason of a refusal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::provider) enum Topic {
-    /// We have too many connections at once.
+    /// We have too many concurrent connections.
     Connections,
     /// We send too many messages per second or minute.
     Rate,
@@ -24,13 +24,13 @@ pub(in crate::provider) enum Topic {
     Quota,
     /// Our account, or how we authenticate, with the cause for operators.
     Account(&'static str),
-    /// The server does not send for us, at least not this message. With the cause for operators.
+    /// The server refuses to send for us, at least this message. Holds the cause for operators.
     Access(&'static str),
-    /// An account: the recipient's in reply to RCPT, otherwise ours.
+    /// The reply names an account. In reply to RCPT that is the recipient's, otherwise ours.
     SomeAccount,
     /// The IP address that we connect from.
     ClientAddress,
-    /// A block list, with our IP address or a link in the message.
+    /// A block list has our IP address or a link in the message.
     BlockList,
     /// The sender's address or domain.
     Sender,
@@ -52,11 +52,11 @@ struct Rule {
     topic: Topic,
     /// Enhanced codes without their class: the subject and a range of details.
     codes: &'static [(u16, RangeInclusive<u16>)],
-    /// In lowercase. `*` matches any text between two parts, `_` one word or none.
+    /// Lowercase phrases. `*` matches any text between two parts, `_` one optional word.
     phrases: &'static [&'static str],
 }
 
-/// The first match counts, so special rules come before general ones.
+/// The first match wins, so specific rules come before general ones.
 const RULES: &[Rule] = &[
     Rule {
         topic: Topic::Greylisting,
@@ -479,8 +479,8 @@ const RULES: &[Rule] = &[
     },
 ];
 
-/// What Postfix writes before the reason of a refusal, even that of a policy service. It depends on the restriction
-/// list, and names an address that may have nothing to do with the reason.
+/// The prefixes that Postfix writes before the reason of a refusal, even that of a policy service. The prefix depends
+/// on the restriction list, and names an address that may have nothing to do with the reason.
 const RESTRICTION_LISTS: [(&str, Topic); 4] = [
     ("recipient address rejected", Topic::Recipient),
     ("sender address rejected", Topic::Sender),
@@ -531,11 +531,11 @@ impl Topic {
         })
     }
 
-    /// Whether this reason counts, and not the address that Postfix names before it.
+    /// Whether this reason takes precedence over `named`, the topic of Postfix's prefix.
     fn outweighs(self, named: Self, reply: &Reply) -> bool {
         match self {
             Topic::Greylisting | Topic::Connections | Topic::Rate | Topic::Quota | Topic::Size => true,
-            // The list for recipients may contain any restriction, and usually does.
+            // Postfix's recipient restriction list may contain any kind of restriction, and usually does.
             Topic::Account(_)
             | Topic::Access(_)
             | Topic::ClientAddress
@@ -578,7 +578,7 @@ pub(in crate::provider) fn own_words(reply: &Reply) -> String {
     own.push_str(rest);
     let own: Vec<&str> = own.split_whitespace().filter(|word| !word.contains('@') && !word.contains("://")).collect();
     let own = own.join(" ");
-    // Up to three words are no reason: "(state 14)", "for explanation visit".
+    // Up to three more words, such as "(state 14)" or "for explanation visit", do not count as a reason.
     match own.strip_prefix(TEXT_OF_550) {
         Some(reason) if reason.split_whitespace().count() > 3 => reason.trim_start().to_owned(),
         _ => own,

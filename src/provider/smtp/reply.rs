@@ -39,7 +39,7 @@ impl Reply {
         Ok(None)
     }
 
-    /// Each text may begin with an enhanced code.
+    /// Builds a reply from the text of each line, and strips a leading enhanced code from each.
     pub(super) fn new(code: u16, texts: &[String]) -> Self {
         let class = code / 100;
         let enhanced = texts.first().and_then(|text| split_enhanced(text, class)).map(|(enhanced, _)| enhanced);

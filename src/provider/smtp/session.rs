@@ -31,8 +31,8 @@ pub(super) struct Session {
     /// Whether MAIL was accepted and its transaction has not ended.
     pub(super) transaction_open: bool,
     pub(super) messages: u32,
-    /// How many replies are missing. Increased before a command is written, so that a session whose send was dropped is
-    /// never used again.
+    /// How many replies are outstanding. It is increased before a command is written, so that a session whose send was
+    /// dropped is never reused.
     pub(super) pending_replies: usize,
     /// Whether the session cannot be used any more: a reply was lost or invalid, or the server is closing the
     /// connection.
@@ -103,8 +103,8 @@ impl Session {
         self.require_success(stage, reply)
     }
 
-    /// Returns the reply if the command succeeded. A reply that is neither a success nor a refusal does not belong to
-    /// the command, and neither would the following ones.
+    /// Returns the reply if the command succeeded. A reply that is neither a success nor a refusal means that replies
+    /// and commands are out of sync, which ends the session.
     pub(super) fn require_success(&mut self, stage: Stage, reply: Reply) -> Result<Reply, SmtpFailure> {
         match reply {
             reply if reply.is_done() => Ok(reply),
@@ -127,7 +127,7 @@ impl Session {
         self.read_reply(stage, limits).await
     }
 
-    /// Writes bytes to which the server sends this many replies.
+    /// Writes bytes, and adds `replies` to the number of outstanding replies.
     pub(super) async fn write(
         &mut self,
         stage: Stage,
@@ -143,7 +143,7 @@ impl Session {
         }
     }
 
-    /// Reads the next missing reply.
+    /// Reads the next outstanding reply.
     pub(super) async fn read_reply(&mut self, stage: Stage, limits: &StageTimeouts) -> Result<Reply, SmtpFailure> {
         match timeout_at(limits.until(stage), self.stream.reply()).await {
             Ok(Ok(reply)) => {
@@ -176,7 +176,8 @@ impl Session {
         !self.is_over && self.pending_replies == 0 && !self.stream.has_unread()
     }
 
-    /// Closes the session. Sends QUIT in the background, unless replies are missing: the server may be down then.
+    /// Closes the session. Sends QUIT in the background, unless the session is out of sync: the server may be down
+    /// then.
     pub(super) fn close(mut self) {
         if self.is_in_sync() {
             self.counted.iter_mut().for_each(Counted::leave);
@@ -201,7 +202,7 @@ impl Session {
     }
 }
 
-/// The extensions that a server offers, of those that are used.
+/// The ESMTP extensions that the server offers and that we use.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Extensions {
     /// RFC 3207.
@@ -245,7 +246,7 @@ impl Extensions {
         offers
     }
 
-    /// The most that the original of a submitted email may require.
+    /// The highest requirement of an original MIME email that this server meets.
     pub(super) fn originals(&self) -> Requirement {
         match (self.eight_bit, self.smtputf8) {
             (true, true) => Requirement::Utf8Headers,

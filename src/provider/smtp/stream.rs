@@ -26,7 +26,7 @@ pub(super) struct StageTimeouts {
     pub(super) command: Duration,
     /// For the reply to the final dot.
     pub(super) data: Duration,
-    /// For the whole submission.
+    /// The deadline of the whole send attempt.
     pub(super) deadline: Instant,
 }
 
@@ -83,7 +83,7 @@ impl SmtpStream {
         Ok(Self { stream: Box::new(stream), is_private: true, ..self })
     }
 
-    /// The connection to a proxy, once it leads to the server. The way from the proxy to the server is not private.
+    /// Turns the connection to a proxy into a tunnel to the server. TLS to the proxy does not make the tunnel private.
     pub(super) fn into_tunnel(self) -> Self {
         Self { is_private: false, ..self }
     }
@@ -145,7 +145,7 @@ impl SmtpStream {
             None => return true,
             Some(Ok(0)) => self.end = Some(ConnectionLoss::Eof),
             Some(Ok(_)) => {}
-            // A socket reports an error only once.
+            // Keep the error for `reply`, since a socket reports it only once.
             Some(Err(error)) => self.end = Some(ConnectionLoss::of_io(&error)),
         }
         false

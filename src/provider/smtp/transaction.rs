@@ -58,7 +58,7 @@ impl Session {
         }
         let reply = self.reply_to(Stage::Mail, &mail, limits).await?;
         if let Err(failure) = self.require_success(Stage::Mail, reply) {
-            // A server that asks for the content now has opened another transaction. Do not use the session again.
+            // A 354 after the refusal means that the server has a transaction open after all. Do not reuse the session.
             self.is_over |= self.read_pending_replies(Stage::Mail, limits).await?.is_some_and(|last| last.code == 354);
             return Err(failure);
         }
@@ -110,7 +110,7 @@ impl Session {
         Ok(Mail::new(Some(message.from.clone()), parameters).to_string())
     }
 
-    /// The reply to a command, which is sent now unless it was pipelined.
+    /// Reads the reply to a command. Sends the command first, unless it was already pipelined.
     async fn reply_to(&mut self, stage: Stage, command: &str, limits: &StageTimeouts) -> Result<Reply, SmtpFailure> {
         if self.offers.pipelining {
             self.read_reply(stage, limits).await
@@ -171,8 +171,8 @@ impl Session {
         Err(self.lose(Stage::Data, ConnectionLoss::Garbled))
     }
 
-    /// The server replied before the final dot. That is never an acceptance, and later replies would not match. A
-    /// refusal gives the reason why the server stops or refuses the message.
+    /// Handles a reply that arrives before the final dot. It is never an acceptance, and later replies would be out of
+    /// sync, so the session ends. If it is a refusal, it becomes the reason of the failure.
     async fn interrupted(&mut self, limits: &StageTimeouts) -> SmtpFailure {
         let reply = self.read_reply(Stage::Body, limits).await;
         self.is_over = true;
@@ -183,7 +183,7 @@ impl Session {
         }
     }
 
-    /// The content could not be written. The server may have sent a reason.
+    /// After a failed write of the content, returns the server's refusal if it sent one, or else `failure`.
     async fn reason_for(&mut self, failure: SmtpFailure) -> SmtpFailure {
         match timeout(REASON_TIMEOUT, self.stream.reply()).await {
             Ok(Ok(reply)) if reply.is_refusal() => SmtpFailure::reply(Stage::Body, reply),
@@ -191,9 +191,9 @@ impl Session {
         }
     }
 
-    /// Ends a transaction without a result. Pipelined replies belong to commands by their order alone. So if the reply
-    /// to RSET belongs to another command, the earlier ones did too, which is an error. A connection that ends here
-    /// says nothing about earlier replies.
+    /// Aborts the transaction with RSET. Pipelined replies are matched to commands by order alone. So if RSET gets
+    /// another command's reply, the earlier replies were mismatched too, and this returns an error. A connection that
+    /// closes here says nothing about earlier replies.
     async fn reset(&mut self, limits: &StageTimeouts) -> Result<(), SmtpFailure> {
         self.is_over |= self.pending_replies > 0;
         if self.is_over || !self.transaction_open {
@@ -214,8 +214,8 @@ impl Session {
         Ok(())
     }
 
-    /// Whether it is unknown after a failure to which commands the earlier replies belong. With pipelining this
-    /// includes a timeout, since any reply may be that of a later command. If the connection was closed, the earlier
+    /// Whether the failure leaves it unknown which commands the earlier replies belong to. With pipelining this
+    /// includes a timeout, since any reply may have been for a later command. If the connection was closed, the earlier
     /// replies were in order.
     fn mismatches_replies(&self, failure: &SmtpFailure) -> bool {
         match failure.cause {
@@ -255,7 +255,7 @@ impl Session {
     }
 }
 
-/// Classifies a refusal of the content. Amazon SES reports a refused identity only then.
+/// Classifies a refusal of the content. Amazon SES reports a refused identity only at this stage.
 fn classify_content(message: &MessageData, failure: &SmtpFailure) -> ReplyMeaning {
     let meaning = classify(failure);
     match message.refused_identity(&meaning.verdict.detail) {

@@ -23,7 +23,7 @@ pub(in crate::provider) struct Verp {
     keys: Vec<hmac::Key>,
 }
 
-/// What a return path contains. It is not verified.
+/// The contents of a return path, not yet verified.
 pub(super) struct ReturnPath {
     pub(super) id: MessageId,
     mac: Mac,

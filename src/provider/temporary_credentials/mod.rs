@@ -1,7 +1,7 @@
 //! Temporary credentials: OAuth access tokens and the keys of AWS roles.
 //!
 //! All connections of a provider share one credential. It is renewed well before it expires, while messages still use
-//! it. Adapters get credentials by their [`Issuer`].
+//! it. Each source of credentials implements [`Issuer`].
 
 pub(super) mod oauth;
 pub(super) mod token_server;
@@ -39,7 +39,7 @@ pub struct NotIssued {
 }
 
 impl NotIssued {
-    /// Our account is not set up: repeating the request does not help.
+    /// Our account is misconfigured, so a retry does not help.
     pub(super) fn refused(why: &str) -> Self {
         Self::new(ProviderSignal::Misconfigured, why)
     }
@@ -49,7 +49,7 @@ impl NotIssued {
         Self::new(ProviderSignal::Failing { retry_after: None }, why)
     }
 
-    /// The issuer asks for a pause, without naming a time.
+    /// The issuer throttles us, without naming a delay.
     pub(super) fn throttled(why: &str) -> Self {
         Self::new(ProviderSignal::Resting { retry_after: None }, why)
     }
@@ -109,7 +109,7 @@ struct Failed {
 }
 
 impl<I: Issuer> Renewed<I> {
-    /// Requests no credential yet.
+    /// Creates an empty cache. The first credential is requested on first use.
     pub(super) fn new(provider: ProviderName, issuer: I) -> Arc<Self> {
         Arc::new(Self { provider, issuer, held: Mutex::default(), renewal: Arc::default() })
     }
@@ -127,7 +127,7 @@ impl<I: Issuer> Renewed<I> {
         if let Some((credential, _)) = self.valid() {
             return Ok(credential);
         }
-        // This failure came while the caller waited, so it applies to the caller too.
+        // A renewal failed while this caller waited for the lock, so share that failure instead of asking again.
         if let Some(failed) = last_failure.as_ref().filter(|failed| failed.at > requested_at) {
             return Err(failed.reason.clone());
         }
@@ -177,7 +177,8 @@ impl<I: Issuer> Renewed<I> {
         match self.issuer.issue().await {
             Ok(Issued { credential, lifetime }) => {
                 let (credential, now) = (Arc::new(credential), Instant::now());
-                // Not until the end: it must still be valid on arrival, by another clock.
+                // Stop using it before it expires: it must still be valid when a request arrives, by the server's
+                // clock.
                 let used = lifetime - (lifetime / 10).min(Duration::from_secs(30));
                 let held = Held { credential: credential.clone(), due: now + lifetime * 3 / 4, end: now + used };
                 *self.held.lock() = Some(held);

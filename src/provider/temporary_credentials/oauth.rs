@@ -34,7 +34,7 @@ pub(in crate::provider) struct TokenServer {
     url: Url,
     /// The fields of every request, except the grant.
     client_fields: SecretString,
-    /// The newest one: the server may replace it with each response (RFC 6749, section 6).
+    /// The latest refresh token. The server may replace it with each response (RFC 6749, section 6).
     refresh_token: Option<Mutex<SecretString>>,
 }
 

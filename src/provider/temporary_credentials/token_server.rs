@@ -53,11 +53,12 @@ impl Server {
     pub(in crate::provider) fn refuses(&self, what: &str, code: &str) -> NotIssued {
         let refusal = format!("{} refused {what}", self.name);
         let with_code = NotIssued::refused(&format!("{refusal}, {code}"));
-        // `NotIssued` drops a text that could hold an address or a secret. Leave out the code then.
+        // `NotIssued` drops a text that could hold an address or a secret. In that case, leave out the code.
         if with_code.cause.as_str().starts_with(&refusal) { with_code } else { NotIssued::refused(&refusal) }
     }
 
-    /// The response is not from a server of this kind.
+    /// The error for a response that has neither credentials nor a known error, as if it came from another kind of
+    /// server.
     pub(in crate::provider) fn unexpected(&self, response: &ApiResponse) -> NotIssued {
         NotIssued::refused(&format!("{} gave an answer without credentials, {}", self.name, response.status))
     }

@@ -1,6 +1,6 @@
 //! Finds out whether a bounce or a delay is the fault of the provider, so that another one may get the email through.
 //!
-//! A cause moves traffic and may send a copy. So a reply that leaves doubt has none.
+//! A cause shifts traffic to other providers and may resend the email. So an ambiguous reply gets no cause.
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
@@ -11,10 +11,11 @@ use crate::{
     provider::events::reply_text::{SmtpStatus, quoted_reply},
 };
 
-/// These blame the IP address, whatever else the reply says: Gmail, and SendGrid about a receiver.
+/// These phrases blame the IP address, whatever else the reply says. Gmail uses the first, and SendGrid the second when
+/// a receiver throttles it.
 const BLAMES_IP: &[&str] = &["reputation of the sending ip", "ips were throttled"];
 
-/// With one of these, another provider would fare no better.
+/// If a reply has one of these phrases, another provider would fail too.
 const NOT_THE_PROVIDER: &[&str] = &[
     // Greylisting, which every new sender meets.
     "greylist",
@@ -45,7 +46,7 @@ const NOT_THE_PROVIDER: &[&str] = &[
     "sender address*blocked",
     "dbl.",
     "rhsbl",
-    // A list of the recipient.
+    // The recipient's own block list.
     "by _ recipient",
     "by _ user",
     "personal",
@@ -88,7 +89,7 @@ pub(in crate::provider::events) fn cause_of_reply(
         evidence.reason(),
         Some(BounceReason::NoSuchAddress | BounceReason::MailboxFull | BounceReason::Content)
     );
-    // For the reason, any sign of a block outweighs an unknown mailbox. Here the two together leave doubt.
+    // `reason` lets any sign of a block outrank an unknown mailbox. Here a reply with both counts as ambiguous.
     if has_other_reason || evidence.states(UNKNOWN_MAILBOX) || has_any(text, NOT_THE_PROVIDER) {
         return None;
     }
@@ -102,7 +103,7 @@ pub(in crate::provider::events) fn cause_of_reply(
     (lacks_reverse_dns || names_server && names_block).then_some(EventCause::Ip)
 }
 
-/// The details up to 26 are from RFC 7372, the others from Exchange Online.
+/// Maps an enhanced status code to a cause. Details up to 26 are from RFC 7372, the others from Exchange Online.
 fn cause_of_code(subject_and_detail: (u16, u16)) -> Option<EventCause> {
     match subject_and_detail {
         (7, 25 | 500 | 511 | 606..=699 | 708) => Some(EventCause::Ip),

@@ -15,13 +15,13 @@ use crate::{
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum About {
     Recipient,
-    /// Ours, or one that the recipient forwards to.
+    /// Our own address, or one that the recipient forwards to.
     Another,
     NotKnown,
 }
 
 impl About {
-    /// The first address counts. Without one, the name of a mailbox can only show that it is another.
+    /// Decides by the first address in the reply. A mailbox name without a domain can only prove `Another`.
     pub(super) fn of(reply: &str, recipient: Option<&EmailAddress>) -> Self {
         let Some(recipient) = recipient.map(EmailAddress::key) else { return Self::NotKnown };
         let (mailbox, domain) = mailbox_and_domain(&recipient);
@@ -40,7 +40,7 @@ impl About {
     }
 }
 
-/// The mailbox that a reply in lowercase names without a domain, as servers do for the members of an alias:
+/// Finds a mailbox name without a domain in a lowercase reply. Servers name the members of an alias this way:
 /// `bob... user unknown`, `<bob>`, `"bob"`, `user bob not found` or `unknown user bob`.
 fn bare_name(reply: &str) -> Option<&str> {
     const NOUNS: &str = "user mailbox recipient account part";
@@ -77,7 +77,7 @@ pub(super) fn mailboxes(text: &str, recipient: Option<&EmailAddress>) -> Vec<Str
     all.map(|address| mailbox_and_domain(&address).0.to_owned()).collect()
 }
 
-/// Whether the text names any host or domain but this one, which is empty if the recipient is not known.
+/// Whether the text names a host or domain other than `domain`, which is empty if the recipient is unknown.
 pub(super) fn names_another_domain(text: &str, domain: &str) -> bool {
     let text = text.to_lowercase();
     let pieces = text.split_whitespace().filter(|word| !word.contains("://")).flat_map(words);
@@ -99,8 +99,8 @@ pub(super) fn names_another_domain(text: &str, domain: &str) -> bool {
     (0..all.len()).any(|at| all[at] != domain && is_name(at))
 }
 
-/// Whether a word is certainly a name. With a single dot, only a usual ending tells one from two sentences without a
-/// space between them.
+/// Whether a word is certainly a host name. A word with a single dot must end in a common or two-letter top-level
+/// domain, since it could also be two sentences with no space between them.
 pub(super) fn is_host(word: &str) -> bool {
     const ENDINGS: &str = "com net org edu gov info biz local example";
     let is_usual = |(name, ending): (&str, &str)| ending.len() == 2 || name.contains('.') || is_among(ending, ENDINGS);

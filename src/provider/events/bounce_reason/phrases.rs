@@ -1,8 +1,9 @@
-//! The phrases that show the reason of a bounce. They have the syntax of `refusal_reason`: in lowercase, `*` for any
-//! text, `_` for one word or none. In the phrases that suppress, that word is one of [`FILLERS`] or a mailbox's name.
+//! The phrases that show the reason of a bounce. They use the syntax of `refusal_reason`: lowercase, `*` for any text,
+//! `_` for one optional word. In phrases that suppress an address, that word must be one of [`FILLERS`] or a mailbox
+//! name.
 //!
 //! A phrase in [`UNKNOWN_MAILBOX`] or [`UNKNOWN_DOMAIN`] suppresses addresses, so it must have no other meaning. A
-//! phrase in the lists before them can only prevent that.
+//! phrase in the lists above them can only prevent a suppression.
 
 pub(super) const FULL: &[&str] = &[
     "box _ full",
@@ -24,7 +25,7 @@ pub(super) const FULL: &[&str] = &[
 /// These mean a full mailbox unless the reply is about our own limits.
 pub(super) const PROBABLY_FULL: &[&str] = &["quota", "space _ enough", "enough space", "mailbox*exceed", "is full"];
 
-/// Refusals of the sending server, or of the sender's address, which may be called unknown too.
+/// The receiver refuses the sending server or the sender's address. Such a reply may also call them "unknown".
 pub(super) const BLOCKED: &[&str] = &[
     "blocked",
     "banned",
@@ -136,8 +137,8 @@ pub(super) const UNCERTAIN: &[&str] = &[
     "directory _ unavailable",
 ];
 
-/// The phrases of `refusal_reason` for a recipient are wider on purpose, such as "no such" and "mailbox": they only
-/// decide that a refusal is not the provider's fault, and suppress nobody.
+/// The mailbox does not exist. The recipient phrases in `refusal_reason`, such as "no such" and "mailbox", are broader
+/// on purpose: they only decide that a refusal is not the provider's fault, and suppress nobody.
 pub(super) const UNKNOWN_MAILBOX: &[&str] = &[
     "user _ unknown",
     "recipient _ unknown",
@@ -233,15 +234,15 @@ pub(super) const FILLERS: &str = "is was does ist name id account address mailbo
 /// After one of these, a phrase is about something else: "invalid mailbox format".
 pub(super) const OTHER_THINGS: &str = "error format database table list lookup type family count";
 
-/// A name without a dot, such as "mailrelay", is recognized by one of these next to it.
+/// A host name without a dot, such as "mailrelay", is recognized by one of these words next to it.
 pub(super) const NEXT_TO_A_NAME: &str = "host hostname domain server name named lookup found exist unknown nxdomain mx";
 
-/// The other words that replies about a domain have next to those.
+/// Ordinary words in replies about a domain. They are not taken for host names next to a word of `NEXT_TO_A_NAME`.
 pub(super) const DOMAIN_WORDS: &str = "any such service bad invalid illegal destination system doesn't doesnt couldn't \
     could find null nullmx dns type record records that said remote please check because and with has was were its \
     nonexistent non-existent responded returned accept accepts unable permanent failure delivery";
 
-/// Receiving servers say the same about the domain of the sender.
+/// The domain does not exist. Receiving servers use the same phrases about the sender's domain.
 pub(super) const UNKNOWN_DOMAIN: &[&str] = &[
     "no such domain",
     "domain _ not found",
@@ -311,17 +312,17 @@ pub(super) const ABSENT: &[&str] = &[
     "inexist",
 ];
 
-/// What some servers say about an unknown address. Others say it about anything, and add the reason.
+/// Some servers use these phrases alone for an unknown address. Others use them for any refusal, and add the reason.
 pub(super) const AMBIGUOUS: &[&str] = &["mailbox unavailable", "address rejected", "action: failed"];
 
-/// The words of those phrases, and others around them that give no reason.
+/// The words of the `AMBIGUOUS` phrases, and other common words that give no reason.
 pub(super) const GENERAL_WORDS: &str = "smtp requested action failed not taken mailbox unavailable recipient address \
     rejected undeliverable for more information explanation see visit reply rcpt command state gsmtp sorry the this \
     here mail user error code";
 
-/// With these too, a reply that names the recipient says only that it does not exist.
+/// A reply that names the recipient and has only these and `GENERAL_WORDS` says just that the address does not exist.
 pub(super) const ABSENT_WORDS: &str = "does exist was found unknown invalid";
 
-/// Names with dots that give a reason: the errors of Exchange, and block lists. Other host names are ignored.
+/// Dotted names that do give a reason: Exchange error names and block lists. Other host names are ignored.
 pub(super) const NAMES_WITH_A_REASON: &[&str] =
     &["resolver.", "smtpsend.", "storedrv.", "queue.", "spamhaus", "spamcop", "barracudacentral", "dnsbl"];
