@@ -7,7 +7,7 @@ use rustix::param::clock_ticks_per_second;
 struct Process {
     name: String,
     parent: u32,
-    /// Seconds of CPU in user and kernel mode, with those of children that have ended.
+    /// CPU seconds in user and kernel mode, including those of children that have exited.
     seconds: f64,
 }
 
@@ -18,7 +18,7 @@ pub(super) fn seconds(pid: u32) -> Option<f64> {
     Some(read(pid)?.seconds + children)
 }
 
-/// The main process of the Postgres server that has this backend process.
+/// The PID of the postmaster that owns this backend process.
 pub(super) fn postgres_of(backend: u32) -> Option<u32> {
     read(backend).filter(|process| process.name == "postgres").map(|process| process.parent)
 }

@@ -13,10 +13,10 @@ use crate::{
     store::{Outbox, Store, StoreError},
 };
 
-/// How many days ago the day past retention was: well beyond the default retention.
+/// The age of the expired day, in days: well beyond the default retention.
 const DAYS_AGO: i64 = 9;
 
-/// One in this many messages of that day was finished only now, and has to be kept.
+/// One in this many messages of the expired day has only just finished, so retention must keep it.
 const KEPT_ONE_IN: u64 = 1000;
 
 /// How long to wait for the statistics of sessions that have ended.
@@ -41,7 +41,7 @@ impl Schema {
         outbox.set_common_version(i16::MAX);
         outbox.database().migrate().await?;
         outbox.create_partitions(config::Retention::default().days_ahead).await?;
-        // One for a long transaction, and one for everything else.
+        // One connection is for a long transaction, the other for everything else.
         let pool = outbox.database().plain_pool(&settings, 2);
         Ok(Self { settings, outbox, pool })
     }
@@ -58,7 +58,7 @@ impl Schema {
         sqlx::raw_sql(AssertSqlSafe(sql)).execute(&self.pool).await.map(drop)
     }
 
-    /// The server's version, without the addition of a distribution.
+    /// The server's version, without the distribution's suffix.
     pub(super) async fn server_version(&self) -> sqlx::Result<String> {
         sqlx::query_scalar("select split_part(current_setting('server_version'), ' ', 1)").fetch_one(&self.pool).await
     }
@@ -90,8 +90,8 @@ impl Schema {
         self.count("event where status = 'SUCCESS_SENT'").await
     }
 
-    /// Adds to the rate that `work` returns what the server writes for each of its messages: bytes of write-ahead log,
-    /// and commits. Nothing else may use the server meanwhile.
+    /// Runs `work`, and returns its rate, the WAL bytes per message and the commits per message. The counters are
+    /// server-wide, so nothing else may use the server meanwhile.
     pub(super) async fn with_cost(
         &self,
         messages: u64,
@@ -111,8 +111,8 @@ impl Schema {
         sqlx::query_as(sql).fetch_one(&self.pool).await
     }
 
-    /// How many versions of rows have become dead for each thousand messages. Sessions report that when they end, so
-    /// this waits until the deletion of that many messages from `pending` was reported.
+    /// The dead row versions per thousand messages. Sessions flush their statistics when they end, so this waits until
+    /// the statistics show `messages` deletions from `pending`.
     pub(super) async fn dead_rows(&self, messages: u64) -> sqlx::Result<Figure> {
         let sql = "select coalesce(sum(n_tup_upd + n_tup_del), 0)::bigint, \
                    coalesce(sum(n_tup_del) filter (where relname = 'pending'), 0)::bigint \
@@ -152,8 +152,8 @@ impl Schema {
         Ok(transaction)
     }
 
-    /// Adds that many messages, all of them due, in that many lanes of a chain. They have no content, so they can be
-    /// claimed but not sent.
+    /// Adds `messages` due messages, spread over `lanes` lanes of `chain`. They have no content, so they can be claimed
+    /// but not sent.
     pub(super) async fn add_waiting(&self, chain: &str, lanes: u32, messages: u64) -> sqlx::Result<()> {
         sqlx::query!(
             r#"
@@ -238,7 +238,7 @@ impl Schema {
         Ok(ExpiredDay { schema: self.clone(), start: day.midnight().assume_utc() })
     }
 
-    /// Creates a table of two columns, which stores content as the outbox does, with connections of its own.
+    /// Creates a two-column table that stores content as the outbox does, with its own connection pool.
     pub(super) async fn plain_table(&self, connections: u32) -> sqlx::Result<PlainTable> {
         self.execute(
             "create table if not exists plain (id uuid primary key, content bytea compression lz4 not null); \
@@ -250,14 +250,14 @@ impl Schema {
     }
 }
 
-/// A day past retention. Its messages cannot be sent: their content has no meaning.
+/// A day whose partitions are past retention. Its messages have filler content and cannot be sent.
 pub(super) struct ExpiredDay {
     schema: Schema,
     start: OffsetDateTime,
 }
 
 impl ExpiredDay {
-    /// Adds that many sent messages, each with an idempotency key and 1 KB of content.
+    /// Adds `messages` sent messages, each with an idempotency key and 1 KB of content.
     pub(super) async fn fill(&self, messages: u64) -> sqlx::Result<()> {
         let kept_one_in = KEPT_ONE_IN.cast_signed();
         sqlx::query_file!("src/bench/fill_day.sql", self.start, messages.cast_signed(), kept_one_in)
@@ -266,12 +266,12 @@ impl ExpiredDay {
         Ok(())
     }
 
-    /// How many of that many messages have to be kept, because they were finished just now.
+    /// How many of `messages` generated messages retention must keep, because they have only just finished.
     pub(super) fn kept_of(messages: u64) -> u64 {
         messages.div_ceil(KEPT_ONE_IN)
     }
 
-    /// Whether no more than that many messages are left. Reads no more of them than it takes.
+    /// Whether at most `messages` messages of this day are left. The query stops after one more than that.
     pub(super) async fn has_at_most(&self, messages: u64) -> sqlx::Result<bool> {
         let next_day = MessageId::new_at(self.start + time::Duration::DAY).as_uuid();
         let found = format!("(select from message where id < '{next_day}' limit {}) as found", messages + 1);

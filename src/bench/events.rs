@@ -35,7 +35,7 @@ pub(super) struct StoredMessages {
 }
 
 impl StoredMessages {
-    /// Generates as many as the scale says.
+    /// Inserts `Scale::stored` delivered messages.
     pub(super) async fn generate(testbed: &Testbed<'_>, schema: &Schema) -> Result<Self, BenchError> {
         let first = schema.outbox.clock().now() - time::Duration::DAY;
         schema.outbox.create_partitions_of(first.date()).await?;
@@ -53,7 +53,7 @@ impl StoredMessages {
         self.count - self.count.div_ceil(100)..self.count
     }
 
-    /// A body of events, of which none is a repetition.
+    /// Builds a request body of random events. Each has a unique ID, so none is deduplicated.
     fn random_body(&self) -> Bytes {
         let now = OffsetDateTime::now_utc().format(&Rfc3339).unwrap_or_default();
         let events: Vec<String> = (0..EVENTS_PER_BODY).map(|_| self.random_event(&now)).collect();
@@ -86,7 +86,7 @@ pub(super) struct EventLoad {
     bodies: Vec<Bytes>,
 }
 
-/// The events of a phase that are in the database, each with its message.
+/// The count and rate of the events that were stored, and matched to their messages, during a phase.
 pub(super) struct StoredEvents {
     pub(super) count: u64,
     pub(super) per_second: f64,
@@ -122,7 +122,8 @@ impl EventLoad {
         Ok((result, StoredEvents { count, per_second: rate(count, time) }))
     }
 
-    /// Makes at least one request. Returns their number when all are answered.
+    /// Posts requests until `done` is canceled, and at least one. Waits for all responses, and returns the number of
+    /// requests.
     async fn post_until(&mut self, done: &CancellationToken) -> Result<u32, BenchError> {
         let (began, mut running, mut requests) = (Instant::now(), JoinSet::new(), 0);
         loop {

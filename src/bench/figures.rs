@@ -12,7 +12,7 @@ pub(super) fn percentile(values: &[f64], percent: f64) -> Result<f64, BenchError
     sorted.get(rank.saturating_sub(1)).copied().ok_or_else(|| BenchError::Other("too few measurements".to_owned()))
 }
 
-/// The same percentile of several values that were measured by turns.
+/// Takes the percentile of each column of `measured`, which has one row per measurement.
 pub(super) fn percentiles<const N: usize>(measured: &[[f64; N]], percent: f64) -> Result<[f64; N], BenchError> {
     let mut percentiles = [0.0; N];
     for (nth, value) in percentiles.iter_mut().enumerate() {
@@ -22,7 +22,6 @@ pub(super) fn percentiles<const N: usize>(measured: &[[f64; N]], percent: f64) -
     Ok(percentiles)
 }
 
-/// The count per second.
 pub(super) fn rate(count: u64, time: Duration) -> f64 {
     count as f64 / time.as_secs_f64().max(1e-9)
 }
@@ -30,17 +29,17 @@ pub(super) fn rate(count: u64, time: Duration) -> f64 {
 /// The unit of a figure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unit {
-    /// Per second.
+    /// A rate, printed as `/s`.
     PerSecond,
-    /// Microseconds.
+    /// A time in microseconds, used for CPU time.
     Microseconds,
-    /// Milliseconds.
+    /// A time in milliseconds, used for latencies.
     Milliseconds,
-    /// Seconds.
+    /// A time in seconds, used for timeouts and long operations.
     Seconds,
     /// Millions of bytes.
     Megabytes,
-    /// Bytes.
+    /// A size in bytes, printed as `B`.
     Bytes,
     /// A plain count.
     Count,
@@ -77,11 +76,11 @@ impl Unit {
 /// A measured value.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Figure {
-    /// Its name in snake case.
+    /// The name in snake case. The JSON key is this name plus the unit's suffix.
     pub name: &'static str,
-    /// The value.
+    /// The measurement, expressed in `unit`.
     pub value: f64,
-    /// Its unit.
+    /// The unit, which decides the printed suffix and the suffix of the JSON key.
     pub unit: Unit,
     /// The goal: at most this value.
     pub at_most: Option<f64>,
@@ -93,13 +92,13 @@ impl Figure {
         Self { name, value, unit, at_most: None }
     }
 
-    /// The rate of consecutive steps on the same machine: their times add up.
+    /// Combines the rates of steps that run one after the other on the same machine, by adding their times per item.
     pub fn of_steps(name: &'static str, steps: &[Figure]) -> Self {
         let time: f64 = steps.iter().map(|step| 1.0 / step.value).sum();
         Self::per_second(name, 1.0 / time)
     }
 
-    /// A rate.
+    /// A rate per second, without a goal.
     pub fn per_second(name: &'static str, value: f64) -> Self {
         Self::new(name, value, Unit::PerSecond)
     }

@@ -1,4 +1,4 @@
-//! gRPC servers for comparisons: each handles all calls in the same way.
+//! Minimal gRPC servers: the handlers of the baselines, and an OTLP collector that counts spans.
 
 use std::{future::ready, net::SocketAddr, time::Duration};
 
@@ -15,7 +15,7 @@ use tonic_prost::ProstCodec;
 
 use super::{BenchError, failed};
 
-/// How long the last spans may take: the exporter collects them for 5 s, to send more at once.
+/// How long to wait for the last spans. The exporter batches them for 5 s.
 const SPANS_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A running server. Dropping it stops it.
@@ -25,7 +25,7 @@ pub(super) struct GrpcServer {
 }
 
 impl GrpcServer {
-    /// Starts it on a free port.
+    /// Serves `routes` on a free port of 127.0.0.1.
     pub(super) async fn start(routes: Router) -> Result<Self, BenchError> {
         let listener = TcpListener::bind("127.0.0.1:0").await.map_err(failed("no port for a gRPC server"))?;
         let address = listener.local_addr().map_err(failed("no port for a gRPC server"))?;
@@ -41,7 +41,7 @@ impl Drop for GrpcServer {
     }
 }
 
-/// Answers a unary call by this function.
+/// Decodes a unary call, passes it to `handle`, and encodes the reply.
 pub(super) async fn answer<Call, Reply, F>(
     request: http::Request<Body>,
     handle: impl Fn(Call) -> F,
@@ -81,7 +81,7 @@ impl TestCollector {
         };
         let routes = Router::new()
             .route("/opentelemetry.proto.collector.trace.v1.TraceService/Export", post(count))
-            // Any other request is read as a message with unknown fields only.
+            // Accept and ignore any other export, by decoding it as an empty message.
             .fallback(|request| answer(request, |(): ()| ready(Ok(()))));
         Ok(Self { server: GrpcServer::start(routes).await?, spans })
     }
@@ -90,7 +90,8 @@ impl TestCollector {
         self.server.address
     }
 
-    /// Waits until this many spans have arrived. Fewer are an error: a service that drops spans has less work.
+    /// Waits until `made` spans have arrived. Fewer is an error, because a service that drops spans does less work and
+    /// would look faster.
     pub(super) async fn expect_spans(&self, made: u64) -> Result<(), BenchError> {
         let mut spans = self.spans.subscribe();
         if let Ok(Ok(_)) = timeout(SPANS_TIMEOUT, spans.wait_for(|received| *received >= made)).await {

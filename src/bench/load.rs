@@ -30,10 +30,10 @@ const CALLERS_PER_CONNECTION: usize = 16;
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The pause after an answer that asks to retry but does not say when.
+/// The retry delay if the service asks for a retry without `RetryInfo`.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Runs these tasks at once and returns how long it takes.
+/// Runs the tasks concurrently, and returns the elapsed time.
 pub(super) async fn run_all<F>(tasks: impl IntoIterator<Item = F>) -> Result<Duration, BenchError>
 where
     F: Future<Output = Result<(), BenchError>> + Send + 'static,
@@ -46,8 +46,8 @@ where
     Ok(began.elapsed())
 }
 
-/// Divides numbered work among that many tasks. Each does a batch of this size, then the next. Returns how many are
-/// done per second.
+/// Splits `numbers` among `tasks` concurrent tasks, each of which takes `batch` numbers at a time. Returns the numbers
+/// processed per second.
 pub(super) async fn divide<F>(
     tasks: usize,
     numbers: Range<u64>,
@@ -78,7 +78,7 @@ where
 pub(super) struct Answered {
     /// The number of the email.
     pub(super) number: u64,
-    /// When the call was due, by this machine's clock.
+    /// When the call was scheduled to start, by this machine's clock.
     pub(super) called_at: OffsetDateTime,
     /// When the answer arrived.
     pub(super) at: OffsetDateTime,
@@ -100,14 +100,14 @@ impl Default for Callers {
 }
 
 impl Callers {
-    /// Connects this many callers to the service at this address.
+    /// Connects `callers` callers to the service at `address`.
     pub(super) async fn connected(address: SocketAddr, callers: usize) -> Result<Self, BenchError> {
         let mut connected = Self::default();
         connected.connect(&[address], callers).await?;
         Ok(connected)
     }
 
-    /// Connects this many callers in place of the earlier ones, spread over the services at these addresses.
+    /// Replaces the current callers with `callers` others, spread over the services at `addresses`.
     pub(super) async fn connect(&mut self, addresses: &[SocketAddr], callers: usize) -> Result<(), BenchError> {
         let mut connections = Vec::new();
         for address in addresses.iter().cycle().take(callers.div_ceil(CALLERS_PER_CONNECTION).max(addresses.len())) {
@@ -124,20 +124,20 @@ impl Callers {
         self.next.load(Ordering::Relaxed)
     }
 
-    /// Numbers for this many emails that are accepted in another way. They count as sent.
+    /// Reserves numbers for emails that bypass gRPC, such as direct inserts or SQL intake. They count as sent.
     pub(super) fn number(&self, emails: u64) -> Range<u64> {
         let first = self.next.fetch_add(emails, Ordering::Relaxed);
         first..first + emails
     }
 
-    /// Sends this many emails, each caller the next one as soon as it is answered. Returns how many are answered per
-    /// second.
+    /// Sends `emails` emails in a closed loop: each caller sends its next email as soon as it has a response. Returns
+    /// responses per second.
     pub(super) async fn send(&self, emails: u64) -> Result<f64, BenchError> {
         let end = self.sent() + emails;
         Ok(rate(emails, self.send_while(move |number| number < end).await?))
     }
 
-    /// Sends emails for this long, each caller the next one as soon as it is answered.
+    /// Like `send`, but for a duration instead of a number of emails.
     pub(super) async fn send_for(&self, time: Duration) -> Result<(), BenchError> {
         let end = Instant::now() + time;
         self.send_while(move |_| Instant::now() < end).await.map(drop)
@@ -157,8 +157,8 @@ impl Callers {
         .await
     }
 
-    /// Sends emails at a steady rate while `work` runs. A late answer delays no other call. Returns the answers and the
-    /// result of the work.
+    /// Sends emails at a steady rate while `work` runs. This is an open loop: a slow response delays no other call.
+    /// Returns the responses and the result of `work`.
     pub(super) async fn send_during<T>(
         &self,
         per_second: f64,
@@ -182,7 +182,7 @@ impl Callers {
                 Ok(Answered { number, called_at, at: OffsetDateTime::now_utc() })
             });
             due += Duration::from_secs_f64(1.0 / per_second);
-            // A failed call ends the load at once, not after all the others.
+            // Collect finished calls here, so that a failure ends the load immediately.
             while let Some(ended) = calls.try_join_next() {
                 answers.push(ended??);
             }
@@ -194,7 +194,7 @@ impl Callers {
     }
 }
 
-/// Makes the call, and repeats it when the service asks to retry later.
+/// Calls `SendEmail`, and retries while the service answers `RESOURCE_EXHAUSTED`.
 async fn call(
     client: &mut EmailServiceClient<Channel>,
     request: impl Fn() -> SendEmailRequest,

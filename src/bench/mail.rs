@@ -26,7 +26,7 @@ const SENDER: &str = "billing@shop.example";
 const RECIPIENT: &str = "customer@mail.example";
 const SUBJECT: &str = "Your invoice no. ";
 
-/// Words in a random order, the same in each run. Postgres would compress a repeated line to almost nothing.
+/// The text body: words shuffled with a fixed seed. Postgres would compress identical lines to almost nothing.
 static TEXT: LazyLock<String> = LazyLock::new(|| {
     let words = "Thank you for your order. The invoice is attached, and payable within two weeks. We will ship it on \
                  Monday to the address below. If an item does not fit, send it back at no cost.";
@@ -40,8 +40,8 @@ static TEXT: LazyLock<String> = LazyLock::new(|| {
     text
 });
 
-/// A table as shops send it, with inline styles, links and some non-ASCII characters. The words are in a random order,
-/// the same in each run: repeated rows would be unusually easy to compress and to encode.
+/// An HTML table like those in shop emails, with inline styles, links and some non-ASCII characters. The words are
+/// shuffled with a fixed seed, because identical rows would be unusually easy to compress and to encode.
 static HTML: LazyLock<String> = LazyLock::new(|| {
     let words = "Vielen Dank für Ihren Einkauf Artikel Menge Größe Preis 49,90 € Versand am Montag </td> \
                  <td style=\"padding:8px;color:#222\"> <a href=\"https://shop.example/order?id=4711\">Details</a>";
@@ -63,7 +63,7 @@ static ATTACHMENT: LazyLock<Bytes> = LazyLock::new(|| {
     content.into()
 });
 
-/// The request with this number.
+/// A plain-text request with `number` in its subject.
 pub(super) fn request(number: u64) -> pb::SendEmailRequest {
     let mailbox = |address: &str| pb::Mailbox { address: address.to_owned(), name: String::new() };
     pb::SendEmailRequest {
@@ -78,7 +78,7 @@ pub(super) fn request(number: u64) -> pb::SendEmailRequest {
     }
 }
 
-/// The same as JSON.
+/// The JSON form of `request`, for SQL intake.
 pub(super) fn json_request(number: u64) -> serde_json::Value {
     serde_json::json!({"email": {
         "from": {"address": SENDER},

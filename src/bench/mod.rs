@@ -37,7 +37,7 @@ use testbed::Testbed;
 /// The target of the log line that each statement writes at level `debug`.
 const STATEMENT_TARGET: &str = "sqlx::query";
 
-/// Receives a line about what is done next.
+/// A callback that receives each progress line.
 pub type Progress = dyn Fn(&str) + Send + Sync;
 
 /// What to measure, and on what.
@@ -59,7 +59,7 @@ pub struct Scale {
     pub messages: u64,
     /// Concurrent callers.
     pub callers: usize,
-    /// How often a rate is measured; the median counts.
+    /// How many times each rate is measured. The median is reported.
     pub repeats: u32,
     /// Calls per second while a provider fails.
     pub failover_rate: f64,
@@ -67,13 +67,13 @@ pub struct Scale {
     pub failover_phase: Duration,
     /// The timeout for a provider that stopped answering.
     pub silence: Duration,
-    /// The retry pause after an unknown outcome.
+    /// The retry backoff after an unknown outcome.
     pub pause: Duration,
     /// The window over which the circuit breaker counts.
     pub breaker_window: Duration,
     /// How long an idle process is observed.
     pub idle: Duration,
-    /// How many messages wait while a claim is timed. The comparison has 20,000, or as many if that is less.
+    /// How many messages wait while a claim is timed. The small backlog that it is compared with has at most 20,000.
     pub backlog: u64,
     /// How many claims are timed.
     pub claims: u32,
@@ -83,13 +83,13 @@ pub struct Scale {
     pub retired: u64,
     /// How long the load lasts before the day is removed, and how long a reader's transaction then stays open.
     pub retention_phase: Duration,
-    /// Waiting messages of one client while another sends single ones.
+    /// The backlog of one client while another sends single messages (scenario `fairness`).
     pub waiting: u64,
     /// How many single messages are sent.
     pub singles: u64,
     /// Messages with a large attachment.
     pub large: u64,
-    /// Stored messages that delivery events are about, or that are searched.
+    /// How many stored messages the scenarios `events` and `search` generate.
     pub stored: u64,
     /// Delivery events per second.
     pub event_rate: f64,

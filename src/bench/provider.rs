@@ -1,4 +1,4 @@
-//! Test providers: servers of the sandbox, with the settings by which Postrider uses them.
+//! Test providers: sandbox servers, and the settings that point Postrider at them.
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -67,7 +67,7 @@ impl TestProvider {
         })
     }
 
-    /// The same as environment variables, without the prefix that names the provider.
+    /// The same settings as environment variables, without the prefix that names the provider.
     pub(super) fn environment(&self) -> Vec<(&'static str, String)> {
         match self {
             Self::Smtp(server) => vec![
@@ -80,7 +80,7 @@ impl TestProvider {
         }
     }
 
-    /// Makes it wait this long for each email: by SMTP before it accepts the email, by HTTP before it answers.
+    /// Delays each email: an SMTP provider delays its reply to MAIL, and an HTTP provider its response.
     pub(super) fn slow_down(&self, by: Duration) -> Result<(), SandboxError> {
         match self {
             Self::Smtp(server) => server.set_fault(smtp::Fault::Delay { stage: Stage::Mail, by }),
@@ -88,8 +88,8 @@ impl TestProvider {
         }
     }
 
-    /// Makes it read and never answer: by SMTP from MAIL on, so that nothing can have been sent; by HTTP after the
-    /// whole request, so that the outcome is unknown.
+    /// Makes the provider read requests but never answer. An SMTP provider goes silent at MAIL, so nothing can have
+    /// been sent. An HTTP provider goes silent after the whole request, so the outcome is unknown.
     pub(super) fn stop_answering(&self) -> Result<(), SandboxError> {
         match self {
             Self::Smtp(server) => server.set_fault(smtp::Fault::Silent { stage: Stage::Mail }),

@@ -9,13 +9,13 @@ pub use super::figures::{Figure, Unit};
 /// The result of one case of a scenario.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ReportRow {
-    /// The scenario.
+    /// The name of the scenario that produced this row.
     pub name: &'static str,
-    /// The case: "64 callers", "smtp".
+    /// The variant that was measured, such as "64 callers" or "smtp".
     pub case: String,
     /// What was measured; the figure that the goal is about comes first.
     pub measured: Vec<Figure>,
-    /// What it is compared with, followed by the parts of that.
+    /// The baseline figure, followed by its components or related figures.
     pub against: Vec<Figure>,
     /// The measured figure as a multiple of the one it is compared with.
     pub ratio: Option<f64>,
@@ -23,7 +23,7 @@ pub struct ReportRow {
     pub ratio_at_least: Option<f64>,
     /// The goal: a ratio of at most this.
     pub ratio_at_most: Option<f64>,
-    /// Why there are no figures.
+    /// The error, if the scenario failed and has no figures.
     pub failure: Option<String>,
 }
 
@@ -33,7 +33,7 @@ impl ReportRow {
         Self { case: case.into(), measured: measured.into(), ..Self::default() }
     }
 
-    /// A row that compares the first measured figure with the first of the others.
+    /// A row whose ratio is the first figure of `measured` divided by the first figure of `against`.
     pub fn compare(case: impl Into<String>, measured: impl Into<Vec<Figure>>, against: impl Into<Vec<Figure>>) -> Self {
         let row = Self { against: against.into(), ..Self::new(case, measured) };
         let pair = row.measured.first().zip(row.against.first());
@@ -50,7 +50,7 @@ impl ReportRow {
         Self { ratio_at_most: Some(ratio), ..self }
     }
 
-    /// Whether every goal is met; false without figures.
+    /// Whether every goal is met. It is false if the scenario failed.
     pub fn is_met(&self) -> bool {
         let holds = |limit: Option<f64>, fits: fn(f64, f64) -> bool| {
             limit.is_none_or(|limit| self.ratio.is_some_and(|ratio| fits(ratio, limit)))

@@ -1,4 +1,4 @@
-//! Postrider as a scenario measures it: in this process, or in processes of its own as `postrider serve` starts them.
+//! Runs the service under test, either in this process or as separate `postrider serve` processes.
 
 use std::{
     collections::HashMap,
@@ -87,7 +87,7 @@ impl TestService {
         Ok(())
     }
 
-    /// Starts the service in this process and connects that many callers.
+    /// Starts the service in this process and connects `callers` callers.
     pub(super) async fn start(&mut self, callers: usize) -> Result<(), BenchError> {
         let app = App::start(&self.settings).await?;
         self.callers.connect(&[app.address()], callers).await?;
@@ -95,8 +95,8 @@ impl TestService {
         Ok(())
     }
 
-    /// Starts that many processes with the default settings and these environment variables, and connects that many
-    /// callers.
+    /// Starts `processes` service processes and connects `callers` callers. The processes do not use `self.settings`:
+    /// they get the defaults, this schema, the provider and `environment`.
     pub(super) async fn start_processes(
         &mut self,
         program: &Path,
@@ -119,8 +119,8 @@ impl TestService {
         client.set_provider_mode(request).await.map(drop).map_err(failed("a provider was not switched"))
     }
 
-    /// The CPU time that the first process and Postgres have used. A time is NaN if it is unknown, as that of a database
-    /// on another machine.
+    /// The CPU time that the first process and Postgres have used. A value is NaN if it is unknown, for example if the
+    /// database is on another machine.
     pub(super) async fn cpu_microseconds(&self) -> Result<[f64; 2], BenchError> {
         let pids = [self.processes[0].pid(), self.schema.local_backend().await?.and_then(cpu::postgres_of)];
         Ok(pids.map(|pid| pid.and_then(cpu::seconds).unwrap_or(f64::NAN) * 1e6))
@@ -143,7 +143,7 @@ impl TestService {
         self.finish_beside(0).await
     }
 
-    /// The same where `others` more messages are settled that were not sent by this service.
+    /// Like `finish`, for a schema that also holds `others` sent messages that did not come from this service.
     pub(super) async fn finish_beside(&mut self, others: u64) -> Result<(), BenchError> {
         self.stop().await?;
         let (sent, arrived) = (self.callers.sent(), self.inbox.counts());
@@ -157,8 +157,8 @@ impl TestService {
         )))
     }
 
-    /// Sends this many emails, each caller the next one as soon as it is answered. Returns the messages per second from
-    /// the first call to the last settle.
+    /// Sends `messages` emails as fast as the service answers. Returns the messages per second from the first call to
+    /// the last settle.
     pub(super) async fn send(&self, messages: u64) -> Result<f64, BenchError> {
         let began = Instant::now();
         self.callers.send(messages).await?;
@@ -173,7 +173,8 @@ impl TestService {
         Ok(self.send(batch).await? / 2.0)
     }
 
-    /// Waits until this many emails have arrived, as long as any arrive, and returns how many have.
+    /// Waits until `emails` emails have arrived, and returns the actual count. Fails only if none arrives for a whole
+    /// `SEND_TIMEOUT`.
     pub(super) async fn arrival(&self, emails: u64) -> Result<u64, BenchError> {
         loop {
             let before = self.inbox.count();
@@ -198,7 +199,7 @@ impl TestService {
         timeout(SEND_TIMEOUT, settled).await.map_err(|_| timed_out("the last settle", SEND_TIMEOUT))?
     }
 
-    /// The emails of these answers that have arrived so far. The inbox must list its emails.
+    /// The timings of those emails in `answers` that have arrived. The inbox must have `Keep::listed` set.
     pub(super) fn deliveries(&self, answers: &[Answered]) -> Vec<Delivery> {
         let answers: HashMap<u64, &Answered> = answers.iter().map(|answered| (answered.number, answered)).collect();
         let delivery = |mail: &Arc<Mail>| {
@@ -249,7 +250,7 @@ impl ServiceProcess {
             addresses.ok_or_else(|| timed_out(&format!("{name} to start"), START_TIMEOUT))?;
         let statements = Arc::<AtomicU64>::default();
         let counted = statements.clone();
-        // Read to its end, so that the service never blocks on a full pipe.
+        // Keep draining the log, so that the service never blocks on a full pipe.
         tokio::spawn(async move {
             while line_with(&mut log, |line| line["target"] == STATEMENT_TARGET).await.is_some() {
                 counted.fetch_add(1, Ordering::Relaxed);
@@ -277,7 +278,7 @@ impl ServiceProcess {
     }
 }
 
-/// The command, in an environment without the user's settings.
+/// Builds the `postrider serve` command. It clears the environment, so that the user's variables do not apply.
 fn command(program: &Path, service: &TestService) -> Command {
     let database = &service.schema.settings;
     let mut command = Command::new(program);
@@ -302,7 +303,7 @@ fn command(program: &Path, service: &TestService) -> Command {
     command
 }
 
-/// Reads until the process serves. Returns the address of its API, and that for delivery events if it has one.
+/// Reads the log up to the line "serving". Returns the address of the API, and of the event listener if there is one.
 async fn read_addresses(log: &mut Log) -> Option<(SocketAddr, Option<SocketAddr>)> {
     let mut events = None;
     loop {

@@ -14,7 +14,7 @@ pub(super) const SEND: &str = "select postrider_intake.send_email($1::jsonb)";
 /// Inserts the same request into a table, as an application with an outbox of its own would.
 pub(super) const INSERT: &str = "insert into own_outbox (request) values ($1::jsonb)";
 
-/// How many sessions call at once, at most.
+/// The maximum number of concurrent sessions.
 pub(super) const SESSIONS: usize = 16;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -35,7 +35,7 @@ impl SqlCaller {
         Ok(Self(pool))
     }
 
-    /// Waits until the function uses the log, and not the table.
+    /// Waits until `send_email` writes requests to the write-ahead log instead of the table.
     pub(super) async fn wait_for_log_reader(&self) -> Result<(), BenchError> {
         let sql = "select postrider_intake.log_is_read()";
         let active = async {

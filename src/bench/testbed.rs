@@ -20,7 +20,7 @@ use crate::sandbox::{
 /// How often a long step reports its progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
 
-/// Messages that the database generates in one statement.
+/// How many messages one statement generates.
 const GENERATED_AT_ONCE: u64 = 20_000;
 
 /// A running scenario.
@@ -39,7 +39,7 @@ pub(super) struct Testbed<'a> {
     _postgres: Option<Postgres>,
 }
 
-/// What is done at the moment.
+/// The current step, for progress messages.
 struct Step {
     scenario: &'static str,
     what: String,
@@ -110,7 +110,7 @@ impl<'a> Testbed<'a> {
         Ok(schema)
     }
 
-    /// Removes the schemas of what was measured, which must have been stopped.
+    /// Drops all schemas created so far. The services that use them must be stopped first.
     pub(super) async fn remove_schemas(&self) -> Result<(), BenchError> {
         let schemas = std::mem::take(&mut *self.schemas.lock());
         for (schema, _) in schemas {
@@ -127,8 +127,8 @@ impl<'a> Testbed<'a> {
         Ok(service)
     }
 
-    /// Warms up, then measures as often as the scale says, and returns the median of each value. Whoever compares
-    /// several things measures them by turns, so that other load on the machine affects all equally.
+    /// Warms up, runs `measure` `Scale::repeats` times, and returns the median of each value. To compare several
+    /// things, measure all of them in one call of `measure`, so that other load on the machine affects them equally.
     pub(super) async fn medians<const N: usize>(
         &self,
         what: &str,
@@ -144,7 +144,7 @@ impl<'a> Testbed<'a> {
         percentiles(&measured, 50.0)
     }
 
-    /// Generates messages in batches. `add` adds as many as its argument says.
+    /// Generates `messages` messages by calling `add` with the size of each batch.
     pub(super) async fn generate(
         &self,
         messages: u64,

@@ -22,7 +22,7 @@ use crate::{
     sandbox::{Inbox, inbox::Keep},
 };
 
-/// Callers of a handler that commits one insert of the same content for each call.
+/// Starts a gRPC server that commits one plain insert of the email per call, and connects `callers` callers to it.
 pub(super) async fn insert_callers(
     schema: &Schema,
     connections: u32,
@@ -51,7 +51,8 @@ async fn echo(testbed: &Testbed<'_>, callers: usize, messages: u64) -> Result<f6
     Ok(echo)
 }
 
-/// The rate of a bare gRPC call and the outbox's insert together, in the largest batches that these callers can fill.
+/// The combined rate of a bare gRPC call and the outbox insert, using the largest batches that `callers` concurrent
+/// callers can fill.
 pub(super) async fn call_and_insert(
     testbed: &Testbed<'_>,
     callers: usize,
@@ -65,9 +66,10 @@ pub(super) async fn call_and_insert(
     Ok(Figure::of_steps("call_and_insert", &[Figure::per_second("echo", echo), Figure::per_second("insert", insert)]))
 }
 
-/// The rate of each step of an email's way: a gRPC call, accept, claim, settle, and the send over this protocol.
+/// Measures each step of an email's path separately: the gRPC call, accept, claim, settle, and the send over
+/// `protocol`.
 pub(super) async fn steps(testbed: &Testbed<'_>, protocol: Protocol) -> Result<[Figure; 5], BenchError> {
-    // What was measured before must not take part.
+    // Drop the schemas of earlier measurements, so that they cannot affect this one.
     testbed.remove_schemas().await?;
     let scale = testbed.scale;
     let echo = echo(testbed, scale.callers, scale.messages).await?;

@@ -27,7 +27,7 @@ pub(in crate::bench) fn adapter(provider: &TestProvider) -> Result<Arc<dyn Provi
     registry::build("baseline", &provider.settings()).map_err(failed("no adapter"))
 }
 
-/// Sends emails, that many at once. Returns how many per second.
+/// Sends emails through the adapter, `at_once` of them concurrently. Returns emails per second.
 pub(in crate::bench) async fn send(
     adapter: &Arc<dyn Provider>,
     at_once: usize,
@@ -56,8 +56,8 @@ async fn send_one(adapter: Arc<dyn Provider>, number: u64) -> Result<(), BenchEr
     }
 }
 
-/// What the minimal SMTP client writes for every message. It renders nothing and only checks that no reply is a
-/// refusal. It relies on the sandbox answering each command with one line.
+/// The bytes that the minimal SMTP client writes for every message. The client renders the email only once, and only
+/// checks that no reply is an error. It relies on the sandbox answering each command with one line.
 struct FixedSession {
     /// MAIL, RCPT and DATA.
     commands: Vec<u8>,
@@ -65,7 +65,8 @@ struct FixedSession {
     content: Vec<u8>,
 }
 
-/// Sends emails as fixed bytes over that many connections, all open before timing starts. Returns how many per second.
+/// Sends emails as fixed bytes over `connections` connections, which are opened before timing starts. Returns emails
+/// per second.
 pub(in crate::bench) async fn send_bytes(
     address: SocketAddr,
     connections: usize,
@@ -113,13 +114,13 @@ async fn connect(address: SocketAddr) -> io::Result<BufReader<TcpStream>> {
     socket.set_nodelay(true)?;
     let mut stream = BufReader::new(socket);
     read_replies(&mut stream, 1).await?;
-    // Unlike EHLO, it is answered with one line.
+    // Use HELO because, unlike EHLO, its reply is a single line.
     stream.write_all(b"HELO bench.example\r\n").await?;
     read_replies(&mut stream, 1).await?;
     Ok(stream)
 }
 
-/// Reads this many reply lines. A refusal is an error.
+/// Reads `lines` reply lines. Fails on any code other than 2xx or 3xx.
 async fn read_replies(stream: &mut BufReader<TcpStream>, lines: usize) -> io::Result<()> {
     let mut line = Vec::with_capacity(128);
     for _ in 0..lines {

@@ -23,8 +23,8 @@ pub(in crate::bench) const STATEMENT_BATCH: usize = 100;
 /// Concurrent clients: enough to keep both Postgres and the client busy.
 pub(in crate::bench) const CLIENTS: usize = 2;
 
-/// Accepts, claims and settles this many messages in an empty outbox, one step after the other. Claiming includes the
-/// time to read their contents; they are settled as sent. Returns the messages per second of each step.
+/// Accepts, claims and settles `messages` messages in an empty outbox, one step after the other. The claim step
+/// includes reading the contents, and all are settled as sent. Returns the messages per second of each step.
 pub(in crate::bench) async fn measure_statements(outbox: &Outbox, messages: u64) -> Result<[f64; 3], BenchError> {
     let accept = accept(outbox, 0..messages).await?;
     let claimed: Arc<Mutex<Vec<ClaimedMessage>>> = Arc::default();
@@ -52,7 +52,7 @@ pub(in crate::bench) async fn accept(outbox: &Outbox, numbers: Range<u64>) -> Re
     accept_in_batches(outbox, numbers, CLIENTS, STATEMENT_BATCH).await
 }
 
-/// The same with that many clients, and that many messages per statement.
+/// Like `accept`, with `clients` concurrent clients and `batch` messages per statement.
 pub(super) async fn accept_in_batches(
     outbox: &Outbox,
     numbers: Range<u64>,
@@ -144,7 +144,7 @@ pub(in crate::bench) enum WriteKind {
     Rows,
 }
 
-/// Writes this many contents, each as long as an email, with concurrent clients. Returns how many per second.
+/// Writes `contents` email-sized values with `clients` concurrent clients. Returns values per second.
 pub(in crate::bench) async fn write(
     table: &Arc<PlainTable>,
     kind: WriteKind,

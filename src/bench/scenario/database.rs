@@ -1,5 +1,5 @@
-//! Scenarios of what burdens the database: many waiting messages, a long transaction, statistics of empty tables, and
-//! the removal of a day.
+//! Scenarios that stress the database: a large backlog, a long transaction, planner statistics of empty tables, and the
+//! removal of an expired day.
 
 use std::time::Duration;
 
@@ -124,7 +124,7 @@ pub(super) async fn planner(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
     Ok(vec![ReportRow::compare("smtp", [rate], [before]).at_least(0.9)])
 }
 
-/// The pause before a postponed removal is tried again.
+/// The delay before a postponed removal is retried.
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// The longest that removing the day may take.
@@ -135,7 +135,8 @@ const YEAR: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 /// How long calls take while an expired day is removed and another transaction reads, compared with the same load
 /// before.
 ///
-/// The reader has read every table and stays open for a while. What has to wait for it must not block anything else.
+/// The reader's transaction has read every table and stays open for a while. Statements that wait for it must not block
+/// anything else.
 pub(super) async fn retention(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let mut service = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
@@ -178,7 +179,7 @@ async fn remove_day(testbed: &Testbed<'_>, schema: &Schema, day: &ExpiredDay) ->
     let mut reader = Some(schema.read_everything().await?);
     let began = Instant::now();
     while began.elapsed() < REMOVAL_TIMEOUT {
-        // As the service does periodically.
+        // Run the job that the service runs periodically.
         RetentionJob::new(schema.outbox.clone(), Retention::default()).run_once().await?;
         let is_removed = day.has_at_most(ExpiredDay::kept_of(testbed.scale.retired)).await?;
         if began.elapsed() >= testbed.scale.retention_phase

@@ -1,4 +1,4 @@
-//! The scenario of what delivery events cost, and how much they slow accepting and sending.
+//! Measures what delivery events cost, and how much they slow accepting and sending.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ use crate::{
 /// The goal at half load: with events, at least this share of the rate without them.
 const HALF_LOAD_GOAL: f64 = 0.9;
 
-/// The goal at full load. The default rate of events needs half a core, so that two cores have 0.75 left for emails.
+/// The goal at full load. The default event rate takes half a core, which leaves 75 % of two cores for emails.
 const FULL_LOAD_GOAL: f64 = 0.7;
 
 /// The goal is missed too if the rate of stored events falls short by more than this share.

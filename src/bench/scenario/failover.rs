@@ -1,8 +1,8 @@
 //! A provider stops answering under load. Measures how long until no message waits for it, and how much longer messages
 //! take while its circuit is open.
 //!
-//! The SMTP provider stops before it could have accepted anything, so the next provider is tried at once. The HTTP
-//! provider stops after it received the whole request, so the outcome is unknown and a retry pause comes first.
+//! The SMTP provider stops before it could have accepted anything, so the next provider is tried immediately. The HTTP
+//! provider stops after it received the whole request, so the outcome is unknown and a retry backoff comes first.
 
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ const BACKUP: &str = "backup";
 /// What the goal allows for the sending itself, beyond one timeout.
 const ALLOWANCE: Duration = Duration::from_millis(250);
 
-/// The longest wait for the circuit to open, and how often its state is checked.
+/// The longest wait for the circuit to open.
 const CIRCUIT_TIMEOUT: Duration = Duration::from_secs(90);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
@@ -69,7 +69,7 @@ async fn measure(testbed: &Testbed<'_>, protocol: Protocol) -> Result<ReportRow,
     service.finish().await?;
 
     let outage = service.deliveries(&outage);
-    // When the last message arrived that was accepted before the circuit opened.
+    // Of the messages accepted before the circuit opened, find when the last one arrived.
     let waited = outage.iter().filter(|delivery| delivery.answered_at <= times.opened);
     let last = waited.map(|delivery| delivery.arrived_at).max().unwrap_or(times.opened);
     let delays = |deliveries: &[Delivery], after: OffsetDateTime| -> Vec<f64> {
@@ -90,7 +90,8 @@ async fn measure(testbed: &Testbed<'_>, protocol: Protocol) -> Result<ReportRow,
     Ok(ReportRow { against, ..ReportRow::new(format!("{} silent", protocol.as_str()), measured) })
 }
 
-/// Sets the timeouts of the scale, and a circuit that stays open: the cost of its probes is not measured.
+/// Applies the timeouts of the scale. The circuit stays open for the rest of the run, so that half-open probes do not
+/// affect the figures.
 fn shorten_timeouts(settings: &mut Settings, scale: &Scale) {
     settings.retry.pause = scale.pause;
     settings.retry.jitter = 0.0;

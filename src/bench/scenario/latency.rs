@@ -1,5 +1,5 @@
-//! Scenarios of how long an email takes from the call to the provider. An email has arrived when the provider has
-//! received all of it.
+//! Scenarios that measure how long an email takes from the call to the provider. An email has arrived when the provider
+//! has received all of it.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ use crate::{
 /// The number of processes in the case with several.
 const PROCESSES: usize = 4;
 
-/// Every email can be looked up, but no content is kept.
+/// Inbox limits that keep the subject and arrival time of each email, but no content.
 pub(super) const LISTED: Keep = Keep { mails: 1_000_000, bytes: 0, listed: true };
 
 /// The time from the answer to SendEmail to the arrival at the provider, at half of the maximum rate, with the service
@@ -59,7 +59,7 @@ pub(super) async fn latency(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
     Ok(rows)
 }
 
-/// The pause between single messages.
+/// The interval between single messages.
 const INTERVAL: Duration = Duration::from_millis(50);
 
 const WARM_UP_MESSAGES: u64 = 1000;
@@ -67,16 +67,16 @@ const WARM_UP_MESSAGES: u64 = 1000;
 /// How long the slow provider takes per message.
 const SLOW: Duration = Duration::from_millis(50);
 
-/// How often to check whether the last single message has arrived, and for how long.
+/// How often to check whether the last single message has arrived.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// How long a client's single message takes while another client has many waiting in the same priority, compared with
 /// the same without the other client.
 ///
-/// The waiting messages belong to a named client; the callers give no client name. With a provider that answers at once
-/// the cores are the bottleneck, with a slow one it is the provider. No order of messages helps against busy cores. So
-/// the goal is twice the time that the message takes while a separate service on the same cores sends that backlog.
+/// The backlog belongs to a named client, and the callers give no client name. With a fast provider the CPU is the
+/// bottleneck; with a slow one, the provider is. Fair scheduling cannot help against a busy CPU. So the goal is at most
+/// twice the time that the message takes while a separate service sends the same backlog on the same cores.
 pub(super) async fn fairness(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let mut rows = Vec::new();

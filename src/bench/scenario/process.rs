@@ -1,4 +1,4 @@
-//! Scenarios of what a service process takes: memory, statements, and the cost of traces.
+//! Scenarios that measure the resource use of a service process: memory, SQL statements, and the cost of tracing.
 
 use std::time::Duration;
 
@@ -53,7 +53,7 @@ pub(super) async fn idle(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchE
     Ok(vec![ReportRow::new("1 process", measured)])
 }
 
-/// At least the call, the round and the attempt.
+/// Each message has at least three spans: the call, the round and the attempt.
 const SPANS_PER_MESSAGE: u64 = 3;
 
 /// Messages per second from the call to SUCCESS_SENT by a service that exports every span, and by one whose collector
@@ -61,7 +61,7 @@ const SPANS_PER_MESSAGE: u64 = 3;
 pub(super) async fn telemetry(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let collector = TestCollector::start().await?;
-    // Nobody accepts its connections.
+    // This listener never accepts a connection, so it acts as a collector that hangs.
     let hanging = TcpListener::bind("127.0.0.1:0").await.map_err(failed("no port for a collector"))?;
     let hanging_address = hanging.local_addr().map_err(failed("no port for a collector"))?;
     let mut services = Vec::new();

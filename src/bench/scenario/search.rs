@@ -13,17 +13,18 @@ use crate::{
 /// The time over which the messages are spread, in milliseconds: nearly the 7 days for which they are kept.
 const SPREAD_MS: u64 = 600_000_000;
 
-/// The messages to each address.
+/// How many messages go to each address.
 const PER_ADDRESS: u64 = 5;
 
 /// How many different texts of each kind are searched for, so that none is answered from a cache.
 const SEARCHES: u64 = 9;
 
-/// A kind of text: its name, the most milliseconds for a first page, and the text that finds message `nth`.
+/// A kind of search: its name, the goal in milliseconds for the first page, and a function that builds the search text
+/// for an index.
 type Case<'a> = (&'a str, f64, &'a dyn Fn(u64) -> String);
 
-/// The time of the first call of a search. Those that an index answers look for messages of the oldest days, the others
-/// for recent ones.
+/// Times the first page of each kind of search. Indexed searches look for messages of the oldest days. The subject
+/// search, which scans, looks for recent ones.
 pub(super) async fn search(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let count = testbed.scale.stored;
     let mut service = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
@@ -40,7 +41,7 @@ pub(super) async fn search(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
     let client = OperatorServiceClient::connect(format!("http://{}", service.processes[0].address)).await;
     let mut client = client.map_err(failed("no connection to gRPC"))?;
 
-    // A multiple of ten, so that it has a second recipient.
+    // Pick message numbers that are multiples of ten, because those messages have a second recipient.
     let old = |nth: u64| nth * (count / PER_ADDRESS / SEARCHES / 10) * 10;
     let cases: [Case<'_>; 7] = [
         ("address", 1_000.0, &|nth| format!("Customer.{}@mail.example", old(nth))),

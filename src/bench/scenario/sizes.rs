@@ -1,4 +1,4 @@
-//! The scenario of what emails of different sizes cost to accept and to send.
+//! Measures what it costs to accept and to send emails of different sizes.
 
 use tokio::time::Instant;
 
@@ -16,7 +16,7 @@ struct Size {
     request: fn(u64) -> SendEmailRequest,
     /// The number of messages in a measurement is divided by this, so that all sizes take about as long.
     divisor: u64,
-    /// The goal: the most microseconds of the service's CPU to send one.
+    /// The goal: the maximum service CPU time to send one email, in microseconds.
     goal: Option<f64>,
 }
 
@@ -26,7 +26,7 @@ const SIZES: [Size; 3] = [
     Size { name: "1 MB PDF", request: mail::pdf_request, divisor: 40, goal: None },
 ];
 
-/// The memory for requests in progress holds this many of the largest size, so that no call has to be repeated.
+/// The service's memory budget for requests in progress fits this many of the largest size, so no call is retried.
 const MAX_CALLERS: usize = 32;
 
 /// Messages per second and CPU per message of a service process: while it accepts emails with its provider switched

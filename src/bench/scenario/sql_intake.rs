@@ -1,4 +1,4 @@
-//! The scenario of sending by SQL: what each reader takes, what the caller pays, and how long an email needs.
+//! Measures SQL intake: the throughput of each reader, the cost to the caller's transaction, and the latency.
 
 use std::time::Duration;
 
@@ -20,10 +20,11 @@ use crate::{
     sql_intake,
 };
 
-/// The longest pause before a single transaction. Pauses are random, so that calls are not in step with polls.
+/// The maximum delay before a single transaction. The delay is random, so that calls do not synchronize with polls.
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);
 
-/// The source is always a private server: a given one may have real requests, or no logical replication.
+/// Measures the table reader and the log reader. The source is always a private Postgres, because the user's server may
+/// hold real requests or lack logical replication.
 pub(super) async fn readers(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let postgres = Postgres::start(PostgresOptions::default().with_logical_replication()).await?;
     let mut rows = Vec::new();
@@ -63,8 +64,8 @@ pub(super) async fn readers(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
     Ok(rows)
 }
 
-/// Requests per second until all are SUCCESS_SENT: from one commit of all of them, and from the first call of sessions
-/// that commit one at a time.
+/// Returns two rates, in requests per second until all are SUCCESS_SENT. The first is timed from a single commit of all
+/// requests. The second is timed from the first call of concurrent sessions that commit one request at a time.
 async fn rates(service: &TestService, caller: &SqlCaller, messages: u64) -> Result<[f64; 2], BenchError> {
     caller.send_together(service.callers.number(messages)).await?;
     let committed = Instant::now();
@@ -81,7 +82,8 @@ async fn rates(service: &TestService, caller: &SqlCaller, messages: u64) -> Resu
     Ok([backlog, rate(messages, began.elapsed())])
 }
 
-/// Sends and inserts by turns. Returns the answers to the sends, and the median milliseconds of a send and an insert.
+/// Alternates `send_email` calls with plain inserts. Returns the answers to the sends, and the median milliseconds of a
+/// send and of an insert.
 async fn send_singles(
     service: &TestService,
     caller: &SqlCaller,

@@ -1,4 +1,4 @@
-//! Scenarios of rates, compared with what the machine does without Postrider.
+//! Throughput scenarios, each compared with what the machine does without Postrider.
 
 use std::sync::Arc;
 
@@ -22,8 +22,8 @@ use crate::{
 /// Connections that a Postgres with default settings can spare.
 const MOST_CONNECTIONS: usize = 48;
 
-/// The goal for accepting is at most this share of the rate of the bare call and the bare insert together.
-/// It is a little below what the service reaches on two cores.
+/// Caps the goal for accepting at this share of the combined rate of a bare call and a bare insert. The share is a
+/// little below what the service reaches on two cores.
 const SHARE_OF_BEST: f64 = 0.62;
 
 /// The goal for a backlog, as a share of the baseline. It is a little below what the service reaches on two cores.
@@ -34,8 +34,8 @@ fn count(number: usize, what: &str) -> String {
     format!("{number} {what}{}", if number == 1 { "" } else { "s" })
 }
 
-/// The most that the database does on this machine, with any client. There is no goal: other goals are relative to
-/// these figures.
+/// Measures the maximum write rates of the database on this machine, with any client. There is no goal: other goals are
+/// relative to these figures.
 pub(super) async fn floors(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let schema = testbed.schema(&Inbox::new(Keep::COUNTS)).await?;
@@ -61,8 +61,9 @@ pub(super) async fn floors(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
     Ok(rows)
 }
 
-/// SendEmail calls answered per second, compared with a handler that commits one plain insert per call. It has as many
-/// connections as the service; its rate with more connections is reported as well. Without a provider nothing is sent.
+/// SendEmail calls answered per second, compared with a handler that commits one plain insert per call. That handler
+/// has as many database connections as the service; its rate with more is reported too. The service has no provider, so
+/// it sends nothing.
 pub(super) async fn accept(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let inbox = Inbox::new(Keep::COUNTS);
@@ -83,7 +84,7 @@ pub(super) async fn accept(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
         };
         let [rate, wal, commits, floor, floor_with_more] = testbed.medians(&case, messages, calls).await?;
         service.stop().await?;
-        // On a fast disk the plain handler loses little time in commits, and no service could reach the ratio.
+        // Cap the goal: on a fast disk, commits cost the plain handler so little that no service could reach the ratio.
         let best = baseline::call_and_insert(testbed, callers, messages).await?;
         let at_least = f64::min(at_least, (SHARE_OF_BEST * best.value / floor * 100.0).round() / 100.0);
         let against = [
@@ -156,7 +157,7 @@ pub(super) async fn drain(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Bench
     let mut service = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
     sql::accept(&service.schema.outbox, service.callers.number(backlog)).await?;
     service.start(1).await?;
-    // Leaves out the start of the service.
+    // Start timing after the first tenth has arrived, to exclude the service's startup.
     let counted_from = service.arrival(backlog / 10).await?;
     let began = Instant::now();
     service.all_sent().await?;
