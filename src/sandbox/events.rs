@@ -1,5 +1,5 @@
-//! Delivery events of the test providers: the address of a recipient decides what is reported. Events are posted as a
-//! gateway posts them, signed as in Standard Webhooks.
+//! Delivery events of the test providers. The recipient's address decides what is reported. Events are posted in the
+//! HTTP gateway's format, with a Standard Webhooks signature.
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 
@@ -15,17 +15,17 @@ use uuid::Uuid;
 use super::{SandboxError, inbox::Mail};
 use crate::config::WebhookSecret;
 
-/// The most events that wait to be posted. Further ones are dropped.
+/// The capacity of the event queue. Events that do not fit are dropped.
 const MAX_WAITING: usize = 20_000;
 
 const MAX_PER_REQUEST: usize = 500;
 
-/// The pause after a request, in which the events of the next one are collected.
+/// The delay after a request, during which events accumulate for the next batch.
 const COLLECT_FOR: Duration = Duration::from_millis(100);
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A failed request is repeated this often. The pause doubles each time, so this takes about 100 seconds.
+/// How many times a failed request is retried. The backoff doubles each time, so all retries take about 100 seconds.
 const RETRIES: u32 = 10;
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 
@@ -60,7 +60,7 @@ impl EventEndpoint {
         })
     }
 
-    /// Posts a JSON body, and repeats the request with growing pauses until it succeeds or the retries are used up.
+    /// Posts a JSON body, and retries with exponential backoff until it succeeds or the retries are used up.
     pub async fn post(&self, body: Bytes) -> Result<(), SandboxError> {
         let id = Uuid::now_v7().to_string();
         for retry in 0..RETRIES {
@@ -101,7 +101,7 @@ impl EventReporter {
         Self { waiting, _posting: AbortOnDropHandle::new(tokio::spawn(post_all(endpoint, events))) }
     }
 
-    /// Reports on each recipient. The events of a repeated email have the same IDs as the first time.
+    /// Queues the events for each recipient. A duplicate email gets the same event IDs as the original.
     pub(super) fn report(&self, mail: &Mail) {
         for recipient in &mail.recipients {
             self.enqueue(mail.id(), recipient, events_of(recipient));
@@ -147,7 +147,8 @@ fn events_of(address: &str) -> Vec<Value> {
     match address.split(['@', '+']).next().unwrap_or_default().to_ascii_lowercase().as_str() {
         "bounce" => vec![bounce("NO_SUCH_ADDRESS", "550 5.1.1", "no such mailbox")],
         "full" => vec![bounce("MAILBOX_FULL", "452 4.2.2", "the mailbox is full")],
-        // The reply has no cause, so that an application's test of this bounce moves no traffic.
+        // This reply blames neither the IP address, authentication nor the account, so an application that tests this
+        // bounce does not get the provider demoted.
         "blocked" => vec![bounce("BLOCKED", "554 5.7.1", "the recipient has blocked this sender")],
         "complaint" => vec![delivered, json!({ "kind": "COMPLAINED" })],
         "delay" => vec![json!({ "kind": "DELAYED", "code": "451 4.7.1", "detail": "greylisted, try again later" })],

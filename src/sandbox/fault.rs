@@ -1,4 +1,4 @@
-//! How faults are written, and the interface by which the inbox page switches them.
+//! The faults that both test providers share, and the interface through which the inbox page switches faults.
 
 use std::fmt;
 
@@ -6,23 +6,24 @@ use super::SandboxError;
 
 /// A provider of the sandbox, as the inbox page uses it.
 pub trait FaultSwitch: Send + Sync {
-    /// Its name.
+    /// The provider's name, as used in the path `/faults/{provider}/{fault}`.
     fn name(&self) -> &str;
 
-    /// Where it listens.
+    /// The URL at which the provider accepts emails.
     fn url(&self) -> &str;
 
     /// The faults that get a button, as [`FaultSwitch::switch_to`] takes them.
     fn offered(&self) -> &'static [&'static str];
 
-    /// The active fault.
+    /// The active fault, in the text form that `switch_to` accepts.
     fn current(&self) -> String;
 
     /// Switches to the fault with this name.
     fn switch_to(&self, fault: &str) -> Result<(), SandboxError>;
 }
 
-/// A fault that shows only after a provider has accepted an email. Both kinds of provider have these.
+/// A fault that takes effect only after a provider has accepted an email. The HTTP and the SMTP provider both have
+/// these.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DeliveryFault {
     /// Emails are neither delivered nor reported on until the fault is switched.

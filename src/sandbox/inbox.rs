@@ -1,4 +1,4 @@
-//! The emails that the sandbox's providers received, within limits on their number and size, and without repeats.
+//! Stores the emails that the test providers received, deduplicated and within limits on their number and size.
 
 use std::{
     collections::{HashMap, VecDeque},
@@ -62,21 +62,21 @@ impl Inbox {
         store.stored[store.index(number)?].mail.clone()
     }
 
-    /// How much arrived.
+    /// The totals since the inbox was created, including emails that it has evicted.
     pub fn counts(&self) -> Counts {
         self.shared.store.lock().counts
     }
 
-    /// How many emails arrived, without repeats.
+    /// How many emails arrived, not counting duplicates.
     pub fn count(&self) -> u64 {
         self.counts().mails
     }
 
-    /// Waits until the condition holds. It is checked at once and after every arrival.
+    /// Waits up to `longest` until the condition holds. It is checked immediately and after every arrival.
     pub async fn wait_until(&self, condition: impl Fn(&Inbox) -> bool, longest: Duration) -> Result<(), Elapsed> {
         let holds = async {
             loop {
-                // Created before the check, so that no arrival between the two is missed.
+                // Subscribe before the check, so that an arrival in between is not missed.
                 let arrived = self.shared.arrived.notified();
                 if condition(self) {
                     return;
@@ -87,8 +87,9 @@ impl Inbox {
         timeout(longest, holds).await
     }
 
-    /// Takes an email and returns its number; for a repeat, the number of the first one. Repeats have the same
-    /// `identity`: the idempotency key, X-Postrider-Id, or else the Message-ID. It is empty if there is none.
+    /// Stores an email and returns its number; for a duplicate, the number of the original. Duplicates have the same
+    /// `identity`: the idempotency key, X-Postrider-Id, or else the Message-ID. An empty `identity` turns deduplication
+    /// off.
     pub(super) fn receive(&self, mail: Mail, identity: &str) -> u64 {
         let number = self.shared.store.lock().receive(mail, identity, self.shared.keep);
         self.shared.arrived.notify_waiters();
@@ -110,21 +111,21 @@ pub struct Mail {
     pub provider: Arc<str>,
     /// The envelope sender.
     pub sender: String,
-    /// The envelope recipients, without those that had this email before: that is a repeat.
+    /// The envelope recipients, except those that already received this email, for whom it counts as a duplicate.
     pub recipients: Vec<String>,
     /// Its Message-ID without the angle brackets, or the id that a gateway gets in its place; empty if it had none.
     pub message_id: String,
     /// Postrider's ID, if it came in the header X-Postrider-Id or in a gateway's `message_id`; else empty.
     pub postrider_id: String,
-    /// Its subject.
+    /// The decoded subject; empty if the email has none.
     pub subject: String,
     /// When it arrived, by this machine's clock.
     pub received_at: OffsetDateTime,
-    /// How often it arrived again.
+    /// How many duplicates of this email arrived.
     pub repeats: u32,
     /// The headers of the HTTP request, names in lower case, without credentials. Empty for SMTP.
     pub properties: Vec<(String, String)>,
-    /// Its content.
+    /// The email as it was received, unless it was dropped to stay within `Keep::bytes`.
     pub content: Content,
 }
 
@@ -146,7 +147,8 @@ impl Mail {
         }
     }
 
-    /// The ID of its message, if Postrider sent it. The Message-ID is `ID@DOMAIN`, unless a client has written it.
+    /// Postrider's message ID, if Postrider sent the email. Without `postrider_id`, it is taken from the Message-ID,
+    /// which is `ID@DOMAIN` unless the client set its own.
     pub fn id(&self) -> &str {
         match self.postrider_id.as_str() {
             "" => self.message_id.split('@').next().unwrap_or_default(),
@@ -179,7 +181,7 @@ pub enum Content {
     Mime(Bytes),
     /// The bytes of the JSON document.
     Json(Bytes),
-    /// It was not kept.
+    /// The content was dropped to stay within the inbox's byte limit.
     Dropped,
 }
 
@@ -205,29 +207,29 @@ pub(super) fn bare_message_id(message_id: &str) -> &str {
 /// How much of the received emails is kept. All of them are counted in any case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Keep {
-    /// How many emails are remembered. Older ones are not recognized when they arrive again.
+    /// How many emails are remembered. Duplicates of older ones are not detected.
     pub mails: usize,
     /// How many bytes of content are kept, of the newest emails.
     pub bytes: usize,
-    /// Whether emails can be looked at; otherwise they are only counted and recognized.
+    /// Whether emails can be listed and read. Otherwise they are only counted and deduplicated.
     pub listed: bool,
 }
 
 impl Keep {
     /// For looking at emails: the last 10,000, with 256 MB of content.
     pub const CONTENT: Keep = Keep { mails: 10_000, bytes: 256 * 1024 * 1024, listed: true };
-    /// For load tests: only counts, with a million emails recognized.
+    /// For load tests: keeps only counts, and detects duplicates among the last million emails.
     pub const COUNTS: Keep = Keep { mails: 1_000_000, bytes: 0, listed: false };
 }
 
 /// How much arrived in total.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Emails, without repeats.
+    /// Emails, not counting duplicates.
     pub mails: u64,
     /// Recipients, each counted once per email.
     pub recipients: u64,
-    /// Repeated arrivals.
+    /// Arrivals that were a duplicate for at least one recipient.
     pub repeats: u64,
 }
 
@@ -250,8 +252,8 @@ struct StoredMail {
 }
 
 impl InboxStore {
-    /// Takes an email for the recipients that have not had it. Returns its number; if all have had it, the number of
-    /// the first one.
+    /// Stores an email for the recipients that have not received it yet, and returns its number. If all have received
+    /// it, returns the number of the original.
     fn receive(&mut self, mut mail: Mail, identity: &str, keep: Keep) -> u64 {
         let mut earlier = None;
         let mut keys = Vec::with_capacity(mail.recipients.len());

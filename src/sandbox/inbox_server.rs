@@ -41,7 +41,8 @@ struct Shared {
 }
 
 impl InboxServer {
-    /// Starts it at the address, or at a free port of 127.0.0.1. `sign_in` is the link that signs in to the console.
+    /// Starts the server at `address`, or on a free port of 127.0.0.1. `sign_in` is the link that signs in to the
+    /// console.
     pub async fn start(
         address: Option<SocketAddr>,
         inbox: Inbox,
@@ -60,7 +61,7 @@ impl InboxServer {
         Ok(Self { address: listener.address(), _accepting: AcceptLoop::start(&listener, serve_http(router)) })
     }
 
-    /// Where it listens.
+    /// The bound address, with the actual port.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
@@ -91,7 +92,7 @@ async fn list(State(shared): State<Arc<Shared>>) -> Json<Vec<Value>> {
 
 async fn show(State(shared): State<Arc<Shared>>, Path(number): Path<u64>) -> Response {
     let Some(mail) = shared.inbox.get(number) else { return StatusCode::NOT_FOUND.into_response() };
-    // An email must never become a page of this server, so it is served as plain text.
+    // Serve MIME as plain text, so that a browser never renders an email's HTML in this server's origin.
     match &mail.content {
         Content::Mime(bytes) => ([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], bytes.clone()).into_response(),
         Content::Json(bytes) => ([(header::CONTENT_TYPE, "application/json")], bytes.clone()).into_response(),
@@ -117,8 +118,8 @@ fn received_at(mail: &Mail) -> String {
     mail.received_at.truncate_to_millisecond().format(&Rfc3339).unwrap_or_default()
 }
 
-/// Rejects requests that a foreign web page makes in the user's browser: those with a foreign host name for this
-/// machine, and those from a page of another origin.
+/// Rejects requests that another site makes through the user's browser: those whose `Host` is not a loopback name (DNS
+/// rebinding), and those with another `Origin` (CSRF).
 async fn only_this_machine(request: Request, next: Next) -> Response {
     let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default().to_owned();
     if !is_loopback(&host) || !is_own_origin(request.headers(), &host) {

@@ -31,10 +31,10 @@ use super::SandboxError;
 /// How many connections may wait to be accepted.
 const BACKLOG: u32 = 1024;
 
-/// The pause after the system could not provide a connection (no file descriptor left).
+/// The delay after `accept` fails, for example because no file descriptor is left.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Accepts connections. Dropping it closes the port for good and cuts the open connections.
+/// The task that accepts connections. Dropping it closes the port permanently and cuts the open connections.
 pub(super) struct AcceptLoop {
     listener: Arc<FaultyListener>,
     task: AbortHandle,
@@ -98,7 +98,7 @@ pub(super) struct FaultyListener {
 struct ListenerState {
     is_closed_for_good: bool,
     listener: Option<TcpListener>,
-    /// The task that accepts connections.
+    /// Wakes the accept loop when the port is reopened.
     accepting: Option<Waker>,
     /// Cuts the open connections.
     connections: CancellationToken,
@@ -145,7 +145,7 @@ impl FaultyListener {
         self.close();
     }
 
-    /// Accepts connections.
+    /// Starts listening. Does nothing if the port is already open, or closed permanently.
     pub(super) fn open(&self) -> Result<(), SandboxError> {
         let mut state = self.state.lock();
         if state.is_closed_for_good || state.listener.is_some() {
@@ -177,8 +177,8 @@ impl FaultyListener {
             match poll_fn(|context| self.poll_accept(context)).await {
                 Ok((stream, cut)) => {
                     self.accepted.fetch_add(1, Ordering::Relaxed);
-                    // Otherwise small replies wait for the peer's delayed acknowledgment. It fails only on a connection
-                    // that is already closed.
+                    // Without `TCP_NODELAY`, small replies wait for the peer's delayed ACK. Setting it fails only on a
+                    // connection that is already closed.
                     let _gone = stream.set_nodelay(true);
                     return (stream, cut);
                 }
@@ -196,7 +196,8 @@ impl FaultyListener {
     }
 }
 
-/// Binds a socket to the address, next to our other sockets that are bound to it and do not listen.
+/// Binds a socket with `SO_REUSEADDR`, so that the listener can share its address with the socket that reserves the
+/// port.
 fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     socket.set_reuseaddr(true)?;
@@ -204,8 +205,8 @@ fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
     Ok(socket)
 }
 
-/// Closes the port at once. Dropping the listener is not enough: a child process that is being started has a copy of
-/// it.
+/// Closes the port immediately. Dropping the listener is not enough, because a child process holds a copy of the file
+/// descriptor between fork and exec.
 fn stop_listening(listener: TcpListener) {
     // Only Linux can shut a listener down. Elsewhere the port closes with the last copy.
     let _unsupported = listener

@@ -1,7 +1,8 @@
-//! A private Postgres, and an HTTP and an SMTP provider that keep what they receive and have faults to switch on.
-//! The providers can post delivery events. Everything listens on loopback only.
+//! A private Postgres, and HTTP and SMTP test providers that store what they receive and support fault injection. The
+//! providers can post delivery events. Everything listens on loopback, unless the inbox server is given another
+//! address.
 //!
-//! Each part stops when it is dropped; Postgres also stops when the program is killed.
+//! Each part stops when it is dropped. If `setpriv` is installed, Postgres also stops when the program is killed.
 
 pub mod events;
 mod fault;
@@ -23,7 +24,7 @@ pub use test_server::{ProviderFault, TestServer};
 /// Why a part of the sandbox could not start, or switch to a fault.
 #[derive(Debug, thiserror::Error)]
 pub enum SandboxError {
-    /// Postgres is missing or too old; with what was found instead.
+    /// Postgres is missing or too old. The text says what was found instead.
     #[error("PostgreSQL 15 or newer is needed but {0}; on Debian and Ubuntu: apt-get install postgresql")]
     PostgresMissing(String),
     /// The data was created by another major version of Postgres.
@@ -41,7 +42,7 @@ pub enum SandboxError {
     /// A file or folder cannot be read or written.
     #[error("cannot use {0}")]
     Folder(PathBuf, #[source] io::Error),
-    /// A Postgres program failed or could not be run; with its output.
+    /// A Postgres program failed or could not be run. The fields are its name and its output.
     #[error("{0} failed: {1}")]
     Program(&'static str, String),
     /// Postgres did not start.
@@ -59,7 +60,7 @@ pub enum SandboxError {
     /// Delivery events cannot be posted.
     #[error("cannot post delivery events: {0}")]
     Events(String),
-    /// A text names no fault.
+    /// The text is not a known fault. The second field lists the known ones.
     #[error("no such fault: {0:?}; known faults are {1}")]
     NoSuchFault(String, &'static str),
 }

@@ -15,7 +15,7 @@ use super::{
     listener::{AcceptLoop, FaultyListener},
 };
 
-/// The most emails that a stalled provider keeps. It loses the oldest ones.
+/// The maximum number of emails that a stalled provider holds. Beyond that, it drops the oldest.
 const MAX_STALLED: usize = 10_000;
 
 /// The faults of a kind of provider. The default is none.
@@ -57,7 +57,7 @@ impl<F: ProviderFault> TestServer<F> {
         Self { state, _accepting: accepting }
     }
 
-    /// Where it listens.
+    /// The provider's address on 127.0.0.1. It stays the same when the port is closed and reopened.
     pub fn address(&self) -> SocketAddr {
         self.state.listener.address()
     }
@@ -82,8 +82,8 @@ impl<F: ProviderFault> TestServer<F> {
         F::clone(&self.state.fault())
     }
 
-    /// Switches to this fault. It applies to connections at once, and to what they do from the next request or stage of
-    /// the session on.
+    /// Switches to this fault. The port is closed or reopened immediately. Open connections see any other fault from
+    /// their next request or SMTP stage on.
     pub fn set_fault(&self, fault: F) -> Result<(), SandboxError> {
         self.state.set_fault(fault)
     }
@@ -123,7 +123,7 @@ impl<F: ProviderFault> ServerState<F> {
 
     /// Takes an email that was accepted, and returns the provider's ID for it. [`Inbox::receive`] explains `identity`.
     pub(super) fn receive(&self, mail: Mail, identity: &str) -> String {
-        // The fault stays locked, so that no email is stalled after the stall has ended.
+        // Hold the read lock during delivery, so that no email is stalled after the stall has ended.
         let fault = self.fault.read();
         match self.deliver(mail, identity, &fault) {
             Some(number) => format!("{}-{number}", self.name),
@@ -173,8 +173,8 @@ impl<F: ProviderFault> ServerState<F> {
     }
 
     fn set_fault(&self, fault: F) -> Result<(), SandboxError> {
-        // Locked until the port fits the fault: a request that arrived before must not be answered afterwards, and two
-        // calls may switch at once.
+        // Hold the write lock until the port is closed or reopened. A request in flight must not be answered after the
+        // port closes, and two calls may switch concurrently.
         let mut active = self.fault.write();
         let refuses = fault == F::REFUSE;
         *active = Arc::new(fault);

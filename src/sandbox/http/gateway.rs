@@ -1,4 +1,5 @@
-//! How the HTTP gateway answers emails, checks, repeated and invalid requests, depending on the active fault.
+//! The request handler of the HTTP test provider. It answers emails, provider checks, retries and invalid requests
+//! according to the active fault.
 
 use std::{
     collections::{HashMap, VecDeque},
@@ -23,10 +24,10 @@ use crate::sandbox::{
     test_server::ServerState,
 };
 
-/// Headers that are not kept.
+/// Headers with credentials, which are not stored in the inbox.
 const CREDENTIALS: [header::HeaderName; 3] = [header::AUTHORIZATION, header::COOKIE, header::PROXY_AUTHORIZATION];
 
-/// The provider with its memory of earlier answers.
+/// The state of the HTTP provider, including its earlier answers by idempotency key.
 pub(super) struct Gateway {
     server: Arc<ServerState<Fault>>,
     token: Option<String>,
@@ -62,7 +63,7 @@ impl Gateway {
         Self { server, token, answers: Mutex::default() }
     }
 
-    /// The answer to a request that is not an email of a known client.
+    /// Answers a provider check, or a request with a wrong token, method or content type. Returns `None` for an email.
     fn answer_to_other(&self, method: &Method, headers: &HeaderMap) -> Option<Answer> {
         let text = |name| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let token = text(header::AUTHORIZATION).strip_prefix("Bearer ");
@@ -78,7 +79,8 @@ impl Gateway {
         headers.contains_key("postrider-check").then(|| (StatusCode::OK, Json(json!({}))))
     }
 
-    /// Keeps the email for the recipients that have no final answer under this key yet, and answers for all.
+    /// Decides the answer for each recipient, and stores the email for the accepted ones. A recipient that already has
+    /// a final answer under this idempotency key gets that answer again.
     fn receive(&self, headers: &HeaderMap, body: Bytes, fault: &Fault) -> Answer {
         let email: Submitted = match serde_json::from_slice(&body) {
             Ok(email) => email,
@@ -88,7 +90,7 @@ impl Gateway {
             return refusal(StatusCode::BAD_REQUEST, "NO_RECIPIENTS", "there are no recipients");
         }
         let key = headers.get("idempotency-key").and_then(|key| key.to_str().ok()).unwrap_or_default();
-        // One lock for reading and writing: the same key can arrive twice at the same time.
+        // Hold the lock from lookup to update, because two requests with the same key can arrive concurrently.
         let mut store = self.answers.lock();
         let earlier = if key.is_empty() { &mut Entry::default() } else { store.entry(key) };
         let answer = |Recipient { address, .. }: &Recipient| {
@@ -106,7 +108,7 @@ impl Gateway {
         report(id, &email.recipients, &answers)
     }
 
-    /// Takes the email for the accepted recipients, and returns the provider's ID for it.
+    /// Stores the email for the accepted recipients, and returns the provider's ID for it.
     fn keep(
         &self,
         email: &Submitted,
@@ -142,15 +144,15 @@ pub(super) async fn answer(
 ) -> Response {
     let body = match body {
         Ok(body) => body,
-        // A request that was broken off says nothing about the email, so it gets no error.
+        // A truncated body says nothing about the email, so hang up instead of returning an error status.
         Err(rejection) if rejection.status() == StatusCode::BAD_REQUEST => return hang_up(&connection).await,
         Err(rejection) => return rejection.into_response(),
     };
-    // Created before the fault is read, so that no switch between the two is missed.
+    // Subscribe before reading the fault, so that a switch in between is not missed.
     let switched = gateway.server.switched.notified();
     let fault = gateway.server.fault();
     match *fault {
-        // The listener is being closed: requests that arrived before get no answer.
+        // The listener is closing, so requests that are already in flight get no answer.
         Fault::Refuse => return hang_up(&connection).await,
         Fault::Silent => return std::future::pending().await,
         Fault::Throttle => return faulty(429, Some(1)),
@@ -223,9 +225,9 @@ const REMEMBERED: usize = 1_000_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum RecipientAnswer {
     Accepted,
-    /// Refused for good.
+    /// Permanently rejected.
     Rejected,
-    /// To be sent again later.
+    /// Temporarily rejected: the client should retry.
     Deferred,
 }
 
@@ -238,7 +240,7 @@ impl RecipientAnswer {
         }
     }
 
-    /// How it is reported for a recipient that does not get the email.
+    /// The recipient's entry in the response. Accepted recipients have none.
     fn report(self, recipient: &Recipient) -> Option<Value> {
         let (status, code, detail) = match self {
             Self::Accepted => return None,
@@ -249,7 +251,7 @@ impl RecipientAnswer {
     }
 }
 
-/// Remembers the answers by idempotency key, so that a repeated request gets the same answer.
+/// Remembers the answers by idempotency key, so that a retry gets the same answer.
 #[derive(Default)]
 struct IdempotencyStore {
     by_key: HashMap<String, Entry>,

@@ -1,5 +1,5 @@
-//! An HTTP provider: a mail gateway that keeps what it receives, recognizes repeats by their `Idempotency-Key`, and has
-//! faults to switch on.
+//! The HTTP test provider: a mail gateway that stores what it receives, deduplicates by `Idempotency-Key`, and supports
+//! fault injection.
 
 mod gateway;
 
@@ -20,7 +20,7 @@ const LARGEST: usize = 128 * 1024 * 1024;
 /// The options of an HTTP provider.
 #[derive(Clone)]
 pub struct HttpOptions {
-    /// Its name in the inbox.
+    /// The provider name that the inbox shows for its emails.
     pub name: String,
     /// Where received emails are kept. Several providers can share an inbox.
     pub inbox: Inbox,
@@ -38,7 +38,7 @@ impl Default for HttpOptions {
 pub type HttpServer = TestServer<Fault>;
 
 impl HttpServer {
-    /// Starts it; it accepts connections when this returns.
+    /// Starts the provider on a free port of 127.0.0.1. It accepts connections when this returns.
     pub async fn start(options: HttpOptions) -> Result<Self, SandboxError> {
         let state = ServerState::open(&options.name, options.inbox, "http", "/v1/emails")?;
         let router = Router::new()
@@ -67,9 +67,9 @@ pub enum Fault {
     },
     /// Every request gets 429 and a `Retry-After` of one second; nothing is kept.
     Throttle,
-    /// Emails are kept at once and answered after this delay.
+    /// Emails are kept immediately and answered after this delay.
     Delay(Duration),
-    /// Emails are kept at once and answered when the fault is switched.
+    /// Emails are kept immediately and answered when the fault is switched.
     Hold,
     /// Requests are read and never answered; nothing is kept.
     Silent,

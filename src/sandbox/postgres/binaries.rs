@@ -58,7 +58,6 @@ impl Binaries {
         folders.into_iter().filter_map(|folder| Some(Self { major: major_version(&folder)?, folder })).collect()
     }
 
-    /// The path of a program.
     pub(super) fn path(&self, program: &str) -> PathBuf {
         self.folder.join(program)
     }
@@ -116,7 +115,7 @@ fn parse_version(line: &str) -> Option<u32> {
     number.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
 }
 
-/// The account that Postgres runs as when this program runs as root, which Postgres refuses.
+/// The account that Postgres runs as if this program runs as root, since Postgres refuses to run as root.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Account {
     pub(super) name: String,
@@ -125,7 +124,8 @@ pub(super) struct Account {
 }
 
 impl Account {
-    /// The account to switch to: none unless this program runs as root, else `postgres` or `nobody`.
+    /// Returns `None` unless this program runs as root. As root, picks the first of `postgres`, `_postgres` and
+    /// `nobody` that exists.
     pub(super) fn choose() -> Result<Option<Self>, SandboxError> {
         if !rustix::process::geteuid().is_root() {
             return Ok(None);

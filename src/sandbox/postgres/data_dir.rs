@@ -19,7 +19,7 @@ const PREFIX: &str = "postrider-postgres-";
 /// Another program may still be creating a temporary folder whose lock is younger than this.
 const BEING_MADE: Duration = Duration::from_secs(60);
 
-/// How often the lock of a given folder is tried, and the pause after each try.
+/// How many times a folder's lock is tried before the folder counts as in use.
 const LOCK_TRIES: u32 = 10;
 const LOCK_PAUSE: Duration = Duration::from_millis(10);
 
@@ -139,8 +139,8 @@ fn failed(path: &Path) -> impl FnOnce(io::Error) -> SandboxError {
 
 /// Locks the folder; `None` if another process holds the lock.
 ///
-/// A child process shares our open files until it runs its program, so a lock that was released may still seem to be
-/// held for a moment.
+/// It retries because a child process shares our file descriptors between fork and exec, so a released lock may still
+/// appear held for a moment.
 fn lock(folder: &Path, tries: u32) -> io::Result<Option<File>> {
     let file = OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(folder.join("lock"))?;
     for _ in 0..tries {
@@ -170,7 +170,8 @@ fn set_owner(path: &Path, account: Option<&Account>) -> io::Result<()> {
 fn remove_leftovers() {
     let entries = fs::read_dir(env::temp_dir()).into_iter().flatten().flatten();
     for entry in entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(PREFIX)) {
-        // Only real folders of our own that nobody else may write to: others could have prepared the content.
+        // Remove only real folders that we own and nobody else can write to. In any other, another user could have
+        // planted the content.
         let ours = entry.metadata().is_ok_and(|found| {
             found.is_dir()
                 && found.uid() == rustix::process::geteuid().as_raw()

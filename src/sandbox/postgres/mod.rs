@@ -42,7 +42,7 @@ impl PostgresOptions {
 pub enum Mode {
     /// Closes connections and writes a checkpoint.
     Fast,
-    /// Stops at once, as in a crash: the next start recovers.
+    /// Stops immediately, as in a crash. The next start runs crash recovery.
     Immediate,
 }
 
@@ -59,7 +59,8 @@ pub struct Postgres {
 impl Postgres {
     /// Creates the cluster if there is none yet and starts it; it accepts connections when this returns.
     pub async fn start(options: PostgresOptions) -> Result<Self, SandboxError> {
-        // If the caller is canceled, the started server is dropped there, which stops it.
+        // If this future is dropped, the blocking task still finishes. Its result is then dropped, which stops the
+        // server.
         let server = blocking(move || Server::start(&options)).await?;
         Ok(Self { server: Arc::new(server) })
     }

@@ -27,7 +27,7 @@ const LONGEST_START: Duration = Duration::from_secs(60);
 /// The longest wait for a stop before a harder signal is sent.
 const LONGEST_STOP: Duration = Duration::from_secs(30);
 
-/// How often the server's state file is checked during the start.
+/// How often `postmaster.pid` is checked during startup.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How many ports are tried: another process can take a free one before the server does.
@@ -40,7 +40,7 @@ pub(super) struct Server {
     pub(super) password: String,
     settings: Vec<(String, String)>,
     running: Mutex<Running>,
-    /// The last field: the server must have ended before a temporary folder is removed.
+    /// Declared last, so that it is dropped last: the server must have exited before a temporary folder is removed.
     folder: DataDir,
 }
 
@@ -142,7 +142,7 @@ impl Server {
         self.check_access()?;
         let mut command = self.program("initdb");
         command.arg("--pgdata").arg(self.folder.unfinished()).arg("--pwfile").arg(self.folder.password_file());
-        // Over loopback the password itself is sent: the SCRAM proof takes a debug build 0.2 s per connection.
+        // Use cleartext password authentication over loopback, because SCRAM takes a debug build 0.2 s per connection.
         command.args(["--username=postgres", "--auth-local=scram-sha-256", "--auth-host=password"]);
         command.args(["--encoding=UTF8", "--locale=C"]);
         if !fsync {
@@ -165,11 +165,10 @@ impl Server {
         }
     }
 
-    /// Cleans up after a program that was killed: stops a server that still runs, or removes its state file.
+    /// Cleans up after a killed program: stops a server that still runs, or removes its stale `postmaster.pid`.
     ///
-    /// We hold the folder's lock, so the program that started the server has ended. The process id in the file may
-    /// belong to another process by now; where the system shows it, a server of this cluster is recognized by its
-    /// working directory.
+    /// We hold the folder's lock, so the program that started the server has exited. The PID in the file may have been
+    /// reused. Where `/proc` exists, a server of this cluster is recognized by its working directory.
     fn end_leftover(&self) -> Result<(), SandboxError> {
         let file = self.folder.data().join("postmaster.pid");
         let Ok(state) = fs::read_to_string(&file) else { return Ok(()) };
@@ -207,8 +206,8 @@ impl Server {
         }
     }
 
-    /// The server in a process group of its own: Ctrl-C in the terminal reaches only this program, and Postgres stays
-    /// available while the program finishes its work.
+    /// Builds the command that runs the server in its own process group. Ctrl-C in the terminal then reaches only this
+    /// program, and Postgres stays available while the program finishes its work.
     fn server_command(&self, port: u16) -> Result<Command, SandboxError> {
         let postgres = self.binaries.path("postgres");
         let mut command = if has_setpriv() {
@@ -229,7 +228,8 @@ impl Server {
         Ok(prepare(command, self.account.as_ref(), &self.folder.data()))
     }
 
-    /// The data folder, or nothing if the path of the socket would be too long.
+    /// The folder for the Unix socket: the data folder. It is empty, which disables the socket, if the path is too long
+    /// or contains a comma or a double quote.
     fn socket_folder(&self) -> String {
         let folder = self.folder.data().to_string_lossy().into_owned();
         // sun_path holds 104 bytes on some systems; the name of the socket's lock file is the longest.
@@ -282,7 +282,7 @@ fn settings(options: &PostgresOptions) -> Vec<(String, String)> {
     own.iter().chain(unsafe_but_fast).map(owned).chain(options.settings.iter().cloned()).collect()
 }
 
-/// A free port, if possible below those that outgoing connections take, so that it is still free for a restart.
+/// Finds a free port, if possible below the ephemeral range, so that no outgoing connection takes it during a restart.
 fn free_port() -> Result<u16, SandboxError> {
     let any = ([127, 0, 0, 1], 0).into();
     let below = (0..PORTS).find_map(|_| TcpListener::bind(("127.0.0.1", rand::random_range(10_240..32_768))).ok());
@@ -296,7 +296,7 @@ fn has_setpriv() -> bool {
     probe.is_ok_and(|status| status.success())
 }
 
-/// A child process whose parent is a thread of its own.
+/// A child process that is spawned and waited for by a dedicated thread.
 ///
 /// Linux sends the parent-death signal when the thread that created the child ends, not the process. A thread of an
 /// async runtime may end at any time; this one waits until the child has ended.
@@ -335,8 +335,8 @@ impl ChildProcess {
     fn signal(&self, signal: Signal) {
         let end = self.end.lock();
         if end.is_none() {
-            // The process id cannot belong to another process yet: it is released only under this lock. Sending fails
-            // only if the process has just ended.
+            // The PID cannot have been reused, because the child is reaped only under this lock. Sending fails only if
+            // the process has just exited.
             kill_process(self.pid, signal).unwrap_or_default();
         }
     }

@@ -1,4 +1,4 @@
-//! The faults of an SMTP provider, and how they are written.
+//! The faults of the SMTP test provider, and their text form.
 
 use std::{fmt, str::FromStr, time::Duration};
 
@@ -14,15 +14,15 @@ pub enum Stage {
     Banner,
     /// EHLO or HELO.
     Hello,
-    /// STARTTLS.
+    /// The reply to STARTTLS, before the TLS handshake.
     StartTls,
-    /// AUTH.
+    /// The first reply to AUTH.
     Auth,
-    /// MAIL.
+    /// The reply to MAIL FROM.
     Mail,
-    /// RCPT.
+    /// The reply to each RCPT TO.
     Rcpt,
-    /// DATA.
+    /// The reply to the DATA command, before the content is sent.
     Data,
     /// The dot that ends the data.
     Dot,
@@ -109,21 +109,21 @@ pub enum Fault {
     /// The server always gives this reply at this stage; after 421 it closes the connection. At [`Stage::Dot`] the
     /// email is read first and not kept.
     Status {
-        /// The stage.
+        /// The stage whose reply is replaced.
         stage: Stage,
-        /// The reply.
+        /// The reply that replaces the normal one.
         reply: Reply,
     },
-    /// The reply at this stage is delayed; at [`Stage::Dot`] the email is kept at once.
+    /// The reply at this stage is delayed. At [`Stage::Dot`] the email is kept immediately.
     Delay {
-        /// The stage.
+        /// The stage whose reply is delayed.
         stage: Stage,
-        /// The delay.
+        /// How long the server waits before it replies.
         by: Duration,
     },
     /// The connection is closed instead of a reply at this stage.
     Drop {
-        /// The stage.
+        /// The stage at which the connection is closed.
         stage: Stage,
     },
     /// The connection is closed instead of a reply to the final dot.

@@ -1,5 +1,5 @@
-//! An SMTP provider: a strict server (RFC 5321) that keeps what it receives, delivers nothing, and has faults to switch
-//! on.
+//! The SMTP test provider: a strict server (RFC 5321) that stores what it receives, relays nothing, and supports fault
+//! injection.
 
 mod fault;
 mod session;
@@ -23,18 +23,18 @@ use super::{
 /// The options of an SMTP provider.
 #[derive(Clone)]
 pub struct SmtpOptions {
-    /// Its name in the inbox.
+    /// The provider name that the inbox shows for its emails. It is also the host name in the greeting.
     pub name: String,
     /// Where received emails are kept. Several providers can share an inbox.
     pub inbox: Inbox,
-    /// Its certificate; without one it has no TLS.
+    /// The server's certificate. Without one, the server offers no TLS.
     pub tls: Option<SmtpTls>,
     /// The credentials that clients must use; without them anybody may send. With a certificate they are accepted only
     /// over TLS.
     pub credentials: Option<SmtpCredentials>,
     /// The largest email, in bytes.
     pub max_bytes: usize,
-    /// The most recipients per email.
+    /// The maximum number of recipients per email. Further ones get 452.
     pub max_recipients: usize,
 }
 
@@ -65,9 +65,9 @@ pub struct SmtpTls {
 /// A user name and its password.
 #[derive(Clone)]
 pub struct SmtpCredentials {
-    /// The user name.
+    /// The user name that AUTH must present.
     pub username: String,
-    /// The password.
+    /// The password that AUTH must present.
     pub password: String,
 }
 
@@ -75,7 +75,7 @@ pub struct SmtpCredentials {
 pub type SmtpServer = TestServer<Fault>;
 
 impl SmtpServer {
-    /// Starts it; it accepts connections when this returns.
+    /// Starts the provider on a free port of 127.0.0.1. It accepts connections when this returns.
     pub async fn start(options: SmtpOptions) -> Result<Self, SandboxError> {
         let scheme = if options.is_implicit_tls() { "smtps" } else { "smtp" };
         let server = ServerState::open(&options.name, options.inbox.clone(), scheme, "")?;
@@ -120,14 +120,14 @@ impl SmtpOptions {
 }
 
 impl Shared {
-    /// Takes an email, and returns the provider's ID for it.
+    /// Stores an email, and returns the provider's ID for it.
     fn keep(&self, envelope: Envelope, data: Bytes) -> String {
         let headers = self.headers.parse_headers(&data);
         let message_id = headers.as_ref().and_then(|headers| headers.message_id()).unwrap_or_default().to_owned();
         let subject = headers.as_ref().and_then(|headers| headers.subject()).unwrap_or_default().to_owned();
         let postrider_id =
             headers.as_ref().and_then(|headers| headers.header_raw(POSTRIDER_ID)).unwrap_or_default().trim();
-        // Clients may give several emails the same Message-ID.
+        // Deduplicate by Postrider's ID if there is one, because clients may give several emails the same Message-ID.
         let identity = if postrider_id.is_empty() { &message_id } else { postrider_id };
         let mail = Mail {
             sender: envelope.sender,

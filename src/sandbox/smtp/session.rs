@@ -66,7 +66,7 @@ impl Session {
         if next.is_none() {
             self.stream.reply(format_args!("220 {} ESMTP postrider sandbox", self.shared.server.name));
         }
-        // After a greeting other than 220 a client may only send QUIT (RFC 5321, section 3.1).
+        // A greeting other than 220 ends the session, since the client could only send QUIT (RFC 5321, section 3.1).
         Ok(!matches!(next, Some(Next::End)))
     }
 
@@ -166,7 +166,8 @@ impl Session {
         self.reply(if self.authenticated { "235 2.7.0 welcome" } else { "535 5.7.8 wrong user name or password" })
     }
 
-    /// Applies the active fault. Returns how to continue if the server is not to reply as usual.
+    /// Applies the active fault at this stage. Returns `None` if the server should reply as usual, or else how the
+    /// session continues.
     async fn apply_fault(&mut self, at: Stage) -> io::Result<Option<Next>> {
         let fault = self.shared.server.fault();
         match &*fault {
@@ -177,7 +178,7 @@ impl Session {
             }
             Fault::Drop { stage } if *stage == at => Ok(Some(Next::End)),
             Fault::Delay { stage, by } if *stage == at => {
-                // Earlier replies are not delayed.
+                // Flush first, so that the replies to earlier pipelined commands are not delayed.
                 self.stream.flush().await?;
                 sleep(*by).await;
                 Ok(None)
@@ -271,7 +272,7 @@ impl Session {
         }
         let envelope = match self.envelope.take() {
             Some(envelope) if !envelope.recipients.is_empty() => envelope,
-            // Without a recipient the client may still send RCPT.
+            // Keep the envelope, since the client may still send RCPT.
             envelope => {
                 self.envelope = envelope;
                 return self.reply("503 5.5.1 RCPT first");
@@ -319,7 +320,7 @@ impl Session {
     }
 }
 
-/// Only CRLF ends a line.
+/// Whether any line exceeds `LONGEST_DATA_LINE`. Only CRLF ends a line, not a bare LF.
 fn has_long_line(data: &[u8]) -> bool {
     let mut start = 0;
     memchr::memmem::find_iter(data, b"\r\n").any(|end| end - std::mem::replace(&mut start, end + 2) > LONGEST_DATA_LINE)
