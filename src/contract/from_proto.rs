@@ -13,7 +13,7 @@ use crate::{
     proto::v1 as pb,
 };
 
-/// Reads a `SendEmail` request. Values without a meaning are left out and listed.
+/// Converts a `SendEmail` request. Invalid times and enum values get their defaults, and are listed in `unreadable`.
 pub(crate) fn email_request(request: pb::SendEmailRequest) -> EmailRequest {
     let mut unreadable = Violations::default();
     EmailRequest {
@@ -104,7 +104,7 @@ pub(crate) fn has_recipient_filter(filter: &pb::MessageFilter) -> bool {
     !filter.recipient_domain.is_empty() || filter.delivery != 0 || filter.cause != 0
 }
 
-/// An enum field with an unknown value.
+/// The violation for an enum field with an unknown value.
 pub(crate) fn no_value(field: &str, value: i32) -> Violation {
     violation(field, &format!("has no value {value}"))
 }

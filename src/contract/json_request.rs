@@ -28,13 +28,14 @@ use crate::{
     proto::v1,
 };
 
-/// The most values in a request. A decoded value takes far more memory than its shortest text.
+/// The maximum number of JSON values in a request. A decoded value takes far more memory than its shortest text.
 pub(crate) const MAX_VALUES: usize = 50_000;
 
 /// How much of a value an error quotes.
 const QUOTED_BYTES: usize = 255;
 
-/// Why a text is not a request. Its `Display` may quote the request; converted to [`Violations`] it quotes no value.
+/// Why JSON is not a valid request. `Display` may quote the request, but the conversion to [`Violations`] quotes no
+/// value.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum JsonError {
     #[error(transparent)]
@@ -48,7 +49,7 @@ impl JsonError {
         Self::Field { field: field.into(), cause: cause.into(), message: format!("{field}: {value} {cause}") }
     }
 
-    /// An unknown field, or a value of the wrong type. serde tells them apart only by its text.
+    /// Builds the error for an unknown field or a value of the wrong type. serde's errors differ only in their text.
     pub(crate) fn of_structure(field: String, error: &serde_json::Error) -> Self {
         let message = error.to_string().replace(", expected a sequence", ", expected a list");
         let text = message.trim_end_matches(&format!(" at line {} column {}", error.line(), error.column()));
@@ -70,12 +71,12 @@ impl From<JsonError> for Violations {
     }
 }
 
-/// Reads the request of a caller, which cannot name files.
+/// Reads a request from a remote caller. Attachments with a file `path` are refused.
 pub(crate) fn email_request(json: &[u8]) -> Result<EmailRequest, Violations> {
     Ok(from_proto::email_request(read(json, None)?))
 }
 
-/// Reads a request. Only with a `folder` may an attachment have the `path` of a file instead of its content.
+/// Reads a request. If `folder` is given, an attachment may name a file by `path` instead of holding its content.
 pub(crate) fn read(json: &[u8], folder: Option<&Path>) -> Result<v1::SendEmailRequest, JsonError> {
     if json.len() > MAX_VALUES && count_values(json) > MAX_VALUES {
         return Err(JsonError::of_value("request", "it", &format!("has more than {MAX_VALUES} values")));
@@ -90,7 +91,7 @@ pub(crate) fn read(json: &[u8], folder: Option<&Path>) -> Result<v1::SendEmailRe
     request.into_proto(folder)
 }
 
-/// The slower way, which names the field of an error. Null means that a field is not set, as in protobuf's JSON mapping.
+/// The slow path: it accepts nulls, and names the field in an error. Null means unset, as in protobuf's JSON mapping.
 fn read_with_nulls(json: &[u8]) -> Result<JsonRequest, JsonError> {
     let mut value: Value = serde_json::from_slice(json).map_err(JsonError::Syntax)?;
     let request = match remove_nulls(&mut value) {
@@ -108,7 +109,7 @@ fn excerpt(text: &str) -> &str {
     &text[..text.floor_char_boundary(QUOTED_BYTES)]
 }
 
-/// Parses a time of RFC 3339.
+/// Parses an RFC 3339 timestamp.
 pub(crate) fn timestamp(field: &str, text: &str) -> Result<Timestamp, JsonError> {
     let time = OffsetDateTime::parse(text, &Rfc3339).map_err(|_| {
         JsonError::of_value(field, &format!("{:?}", excerpt(text)), "is not a time like 2026-12-24T18:00:00Z")
@@ -116,7 +117,7 @@ pub(crate) fn timestamp(field: &str, text: &str) -> Result<Timestamp, JsonError>
     Ok(Timestamp { seconds: time.unix_timestamp(), nanos: i32::try_from(time.nanosecond()).unwrap_or(0) })
 }
 
-/// A request with the names of its fields as in the contract, or as in protobuf's JSON mapping.
+/// A request whose field names are in snake case as in `proto/`, or in camel case as in protobuf's JSON mapping.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields, default, expecting = "an object with the fields of a request")]
 struct JsonRequest {
@@ -139,7 +140,7 @@ struct JsonRequest {
     correlation_id: String,
 }
 
-/// A value of an enum.
+/// A protobuf enum value, given by number or by name.
 #[derive(Deserialize)]
 #[serde(untagged, expecting = "expected a name or a number")]
 enum ProtoEnum {
@@ -147,7 +148,7 @@ enum ProtoEnum {
     Word(String),
 }
 
-/// A time as text, or as some protobuf libraries write it.
+/// A timestamp as RFC 3339 text, or as the `seconds` and `nanos` that some protobuf libraries write.
 #[derive(Deserialize)]
 #[serde(untagged, expecting = "expected a time like 2026-12-24T18:00:00Z")]
 enum ProtoTime {
@@ -159,7 +160,7 @@ enum ProtoTime {
     },
 }
 
-/// JSON libraries write integers of 64 bits as text.
+/// A 64-bit integer. Some JSON libraries write it as a string.
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum ProtoInteger {
@@ -259,7 +260,7 @@ impl ProtoTime {
 }
 
 impl ProtoEnum {
-    /// Reads a number, or a word in any case, with or without its prefix. The error is the unknown value.
+    /// Reads a number, or a case-insensitive name with or without its prefix. The error is the unknown value.
     fn read<T: TryFrom<i32>>(self, prefix: &str, named: fn(&str) -> Option<T>) -> Result<T, String> {
         match self {
             Self::Number(number) => T::try_from(number).map_err(|_| number.to_string()),

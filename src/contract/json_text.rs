@@ -1,10 +1,10 @@
-//! Looks at JSON before it is decoded, to limit the memory that decoding and its errors take.
+//! Scans JSON text before it is decoded, to limit the memory that decoding and its errors take.
 
 use std::ops::Range;
 
 use serde::de::IgnoredAny;
 
-/// No name, time, number or enum is written with more bytes.
+/// A string above this size counts as long. No field name, time, number or enum value is that long.
 const LONG_STRING_BYTES: usize = 64 * 1024;
 
 /// How much of a long name an error shows.
@@ -20,10 +20,10 @@ pub(crate) fn count_values(mut json: &[u8]) -> usize {
     count
 }
 
-/// A copy in which long strings are replaced by short ones; `None` if there are none.
+/// Returns a copy in which long strings are replaced by short ones, or `None` if there are no long strings.
 ///
-/// serde's errors quote an unknown name or a string of the wrong type in full, in several copies and with up to six
-/// bytes for one. Decoding this copy first finds the same errors, with short quotes.
+/// serde's errors quote an unknown name or a string of the wrong type in full, in several copies, and escaping can turn
+/// one byte into six. Decoding this copy first finds the same errors, with short quotes.
 pub(crate) fn shortened(json: &[u8]) -> Option<Vec<u8>> {
     let (mut short, mut copied) = (Vec::new(), 0);
     while let Some(string) = next_long_string(json, copied) {
@@ -45,12 +45,12 @@ pub(crate) fn shortened(json: &[u8]) -> Option<Vec<u8>> {
     Some(short)
 }
 
-/// Why a text is not JSON. An error of its [`shortened`] copy would name a wrong position.
+/// Finds the syntax error in the original text. The error of its [`shortened`] copy would have a wrong position.
 pub(crate) fn syntax_error(json: &[u8]) -> Option<serde_json::Error> {
     serde_json::from_slice::<IgnoredAny>(json).err()
 }
 
-/// The range includes the quotes. `from` is outside of a string.
+/// Finds the next long string, including its quotes. `from` must not be inside a string.
 fn next_long_string(json: &[u8], mut from: usize) -> Option<Range<usize>> {
     while json.len() - from > LONG_STRING_BYTES {
         let start = from + memchr::memchr(b'"', &json[from..])?;

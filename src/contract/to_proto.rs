@@ -18,7 +18,7 @@ use crate::{
     store::{Backlog, DeliveryFilter, HistoryEntry, HistoryKind, LaneDue, LaneId, MessageStatus},
 };
 
-/// The answer to an accepted request.
+/// Builds the response to an accepted request.
 pub(crate) fn submitted(submitted: Submitted) -> pb::SendEmailResponse {
     let (id, status, deduplicated) = match submitted {
         Submitted::Valid => (None, pb::Status::NotYetSent, false),
@@ -63,7 +63,7 @@ pub(crate) fn overview(counts: &[(Status, u64)], oldest_due: &[(Priority, Durati
     }
 }
 
-/// Sorted by chain, priority and client.
+/// Converts lanes, sorted by chain, priority and client.
 pub(crate) fn lanes(mut lanes: Vec<LaneDue>, backlog: Option<&Backlog>, now: OffsetDateTime) -> Vec<pb::Lane> {
     lanes.sort_by_cached_key(|LaneDue { lane, .. }| (lane.chain.clone(), lane.priority, lane.client.clone()));
     let lane = |LaneDue { lane, earliest }: LaneDue| pb::Lane {
@@ -90,7 +90,7 @@ fn lane_counts(backlog: &Backlog, lane: LaneId, now: OffsetDateTime) -> pb::Lane
     }
 }
 
-/// Defines the conversion of an enum whose values have the same names in the contract.
+/// Defines the conversion of an enum whose variants have the same names in protobuf.
 macro_rules! same_names {
     ($visibility:vis fn $convert:ident($domain:ident -> $contract:ident): $($value:ident)+) => {
         $visibility fn $convert(value: $domain) -> pb::$contract {
@@ -217,7 +217,7 @@ pub(crate) fn name(provider: ProviderName) -> String {
 }
 
 pub(crate) fn timestamp(time: OffsetDateTime) -> Timestamp {
-    // Below 1,000,000,000, which an i32 holds.
+    // Nanoseconds are below 1,000,000,000, so they always fit into an `i32`.
     Timestamp { seconds: time.unix_timestamp(), nanos: i32::try_from(time.nanosecond()).unwrap_or_default() }
 }
 
