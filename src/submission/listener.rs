@@ -16,10 +16,10 @@ use crate::{
     telemetry,
 };
 
-/// How many connections beyond the limit may be in a TLS handshake at once, only to be told that the server is full.
+/// How many connections over the limit may do a TLS handshake concurrently, only to be told that the server is full.
 const REFUSED_HANDSHAKES: usize = 32;
 
-/// The open ports for SMTP. Connections wait in them until they are served.
+/// The bound SMTP ports. Connections wait in the listen backlog until the server starts to accept them.
 #[derive(Default)]
 pub struct SubmissionPorts {
     plain: Option<Port>,
@@ -29,17 +29,17 @@ pub struct SubmissionPorts {
 /// The addresses of the open ports.
 #[derive(Clone, Copy, Debug)]
 pub struct SubmissionAddresses {
-    /// That of `submission.listen`.
+    /// The bound address of `submission.listen`, if that port is open.
     pub plain: Option<SocketAddr>,
-    /// That of `submission.listen_tls`.
+    /// The bound address of `submission.listen_tls` (implicit TLS), if that port is open.
     pub tls: Option<SocketAddr>,
 }
 
-/// An address cannot be listened on.
+/// An SMTP port could not be bound.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot listen on {address} for SMTP: {error} ({setting})")]
 pub struct ListenError {
-    /// The address.
+    /// The address from the settings that could not be bound.
     pub address: SocketAddr,
     setting: &'static str,
     error: io::Error,
@@ -62,12 +62,12 @@ impl SubmissionPorts {
         })
     }
 
-    /// Whether there is none.
+    /// Whether no port is open.
     pub fn is_empty(&self) -> bool {
         self.plain.is_none() && self.tls.is_none()
     }
 
-    /// Their addresses.
+    /// Returns the bound addresses. If the settings name port 0, these have the port that the system chose.
     pub fn addresses(&self) -> SubmissionAddresses {
         let address = |port: &Option<Port>| port.as_ref().map(|port| port.address);
         SubmissionAddresses { plain: address(&self.plain), tls: address(&self.tls) }
@@ -101,7 +101,7 @@ impl SubmissionServer {
             () = sessions.follow_certificates() => {}
             () = sessions.stop.cancelled() => {}
         }
-        // The ports are closed here, so new clients connect to another process at once.
+        // The ports are closed here, so new clients connect to another process immediately.
         sessions.drain().await;
     }
 }
@@ -112,7 +112,7 @@ struct Sessions {
     connections: Connections,
     refused_handshakes: Arc<Semaphore>,
     stop: CancellationToken,
-    /// Canceled when the time for stopping is over.
+    /// Canceled when the shutdown timeout has passed.
     overdue: CancellationToken,
 }
 
@@ -145,7 +145,7 @@ impl Sessions {
     async fn drain(&self) {
         let drained = async {
             self.connections.closed().await;
-            // Commits go on after their sessions have given up waiting.
+            // Wait for commits too: they keep running after their sessions have timed out.
             self.server.intake.finished().await;
         };
         if timeout(self.server.call_timeout, drained).await.is_err() {
@@ -164,7 +164,7 @@ struct SmtpPort<'a> {
 
 impl SmtpPort<'_> {
     fn session(&self, Accepted { stream, address, unauthenticated }: Accepted) -> Session {
-        // Each session has tokens of its own, so that sessions do not share a lock.
+        // Each session gets child tokens, so that sessions do not contend for the lock of a shared token.
         let (stop, overdue) = (self.sessions.stop.child_token(), self.sessions.overdue.child_token());
         let connection = Connection { address, encryption: self.encryption, unauthenticated, stop, overdue };
         Session::new(self.sessions.server.clone(), stream, connection)
@@ -176,7 +176,7 @@ impl Protocol for SmtpPort<'_> {
         Box::pin(self.session(connection).serve())
     }
 
-    /// Tells the client that the server is full. Without TLS, that does not wait for the client.
+    /// Tells the client that the server is full. With TLS that takes a handshake, so concurrent refusals are limited.
     fn refuse(&self, connection: Accepted) -> Option<BoxFuture<'static, ()>> {
         let permit = match self.encryption {
             Encryption::None => None,

@@ -1,5 +1,5 @@
-//! Who the client of a session is. The credential is looked up again for each command, so that a reload of the
-//! clients applies to open sessions.
+//! Authenticates the client of an SMTP session. The credential is looked up again for each command, so that a reload of
+//! the settings applies to open sessions.
 
 use super::reply::ErrorReply;
 use crate::{
@@ -9,15 +9,15 @@ use crate::{
     refusal::Refusal,
 };
 
-/// What the client of a session has presented.
+/// The credential that the client of a session has presented.
 pub(super) struct Identity {
     credential: Credential,
-    /// The client that the credential has last identified, also if it was refused or has been removed since.
+    /// The client that the credential last identified, even if that client was refused or has been removed since.
     last_client: Option<ClientId>,
 }
 
 impl Identity {
-    /// With the names in the client's certificate, if it has presented one. It then needs no login.
+    /// Starts with the names in the client certificate, if there is one. A known certificate makes AUTH unnecessary.
     pub(super) fn new(certificate_names: Option<Vec<String>>) -> Self {
         let credential = certificate_names.map_or(Credential::Missing, |names| Credential::Certificate(names.into()));
         Self { credential, last_client: None }
@@ -33,24 +33,24 @@ impl Identity {
         matches!(self.credential, Credential::Key(_))
     }
 
-    /// Whether it has a key or a certificate of a client that may send.
+    /// Whether the key or the certificate belongs to a client with the scope `send`.
     pub(super) fn is_known(&self, clients: &ClientDirectory) -> bool {
         clients.identify(&self.credential).is_some_and(|client| client.has(ClientScope::Send))
     }
 
-    /// Whether it [is known](Self::is_known), or no login is needed.
+    /// Whether the client [is known](Self::is_known), or the settings require no login.
     pub(super) fn may_send(&self, clients: &ClientDirectory) -> bool {
         clients.is_empty() || self.is_known(clients)
     }
 
-    /// Takes the password as a key. It replaces a certificate even if it is unknown: otherwise emails would belong to
-    /// another client than the sender thinks.
+    /// Logs in with the password as the API key. The key replaces a certificate even if it is unknown: otherwise emails
+    /// would be sent as a different client than the sender expects.
     pub(super) fn log_in(&mut self, password: &[u8], clients: &ClientDirectory) -> Result<(), ErrorReply> {
         *self = Self { credential: Credential::Key(KeyHash::of(password.trim_ascii())), last_client: None };
         self.sender(clients).map(drop)
     }
 
-    /// The client of a new email, which counts as one of its calls.
+    /// Returns the client for a new email, and counts the email as one call against its rate limit.
     pub(super) fn begin_email(&mut self, clients: &ClientDirectory) -> Result<ClientId, ErrorReply> {
         let client = self.sender(clients)?;
         if let Some(client) = client {
@@ -59,8 +59,8 @@ impl Identity {
         Ok(ClientId::new(name(client)))
     }
 
-    /// Checks that the client who began an email may still send it. A session can take any time for one. The reply is
-    /// temporary, so that the client keeps the email.
+    /// Checks that the client who began an email may still send it, since the settings may have been reloaded
+    /// meanwhile. The error is temporary (421), so that the client keeps the email.
     pub(super) fn confirm(&mut self, client: &ClientId, clients: &ClientDirectory) -> Result<(), ErrorReply> {
         match self.sender(clients) {
             Ok(sender) if name(sender) == client.as_str() => Ok(()),
@@ -68,8 +68,8 @@ impl Identity {
         }
     }
 
-    /// The client, or `None` if the settings have no clients. A refused credential is forgotten, so that the session
-    /// can log in again.
+    /// Returns the authorized client, or `None` if the settings have no clients. A refused credential is cleared, so
+    /// that the session can log in again.
     fn sender<'a>(&mut self, clients: &'a ClientDirectory) -> Result<Option<&'a KnownClient>, ErrorReply> {
         if clients.is_empty() {
             return Ok(None);

@@ -23,7 +23,7 @@ use crate::{
 };
 pub use listener::{ListenError, SubmissionAddresses, SubmissionPorts};
 
-/// The SMTP server of a process: what its sessions share.
+/// The SMTP submission server, with the state and limits that its sessions share.
 pub struct SubmissionServer {
     intake: Intake,
     clients: Reloadable<ClientDirectory>,
@@ -32,7 +32,7 @@ pub struct SubmissionServer {
     /// Whether AUTH and MAIL need TLS.
     requires_tls: bool,
     hostname: String,
-    /// The most bytes of data in one email.
+    /// The maximum size of one email's DATA.
     max_bytes: usize,
     max_connections: usize,
     idle_timeout: Duration,
@@ -55,7 +55,8 @@ impl SubmissionServer {
         Ok(Self {
             requires_tls: tls.is_some() && submission.plain_text == PlainText::Loopback,
             hostname: submission.greeting_name(),
-            // An email that never fits into the budget must not be refused as if a retry could help.
+            // Cap the size at what fits into the memory budget, so that a larger email gets a permanent error, not a
+            // temporary one.
             max_bytes: server.max_request_bytes.min(transaction::largest_in(&memory)),
             max_connections: submission.max_connections,
             idle_timeout: submission.idle_timeout,

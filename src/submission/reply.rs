@@ -1,4 +1,4 @@
-//! The replies that refuse something: their codes, the API's reason, and a message, on one line of ASCII.
+//! SMTP error replies: the codes, the API's reason and a message, on one line of ASCII.
 
 use std::{
     fmt::{self, Write as _},
@@ -13,7 +13,7 @@ use crate::{
 /// The longest reply without its CRLF (RFC 5321, section 4.5.3.1.5).
 const LONGEST: usize = 510;
 
-/// Stands for the end of a message that was cut.
+/// Marks the end of a truncated message.
 const CUT: &str = "...";
 
 /// A reply that refuses a command or an email.
@@ -64,7 +64,7 @@ impl ErrorReply {
         Self::new("421 4.4.2", reason::DEADLINE_PASSED, message)
     }
 
-    /// The three digits.
+    /// Returns the three-digit reply code.
     pub(super) fn code(&self) -> &'static str {
         &self.codes[..3]
     }
@@ -108,7 +108,8 @@ impl From<Refusal> for ErrorReply {
     }
 }
 
-/// The message may quote the client, so nothing in it may end the line.
+/// The message may quote the client's input, so anything but printable ASCII is replaced: a line break would end the
+/// reply.
 impl fmt::Display for ErrorReply {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut line = format!("{} {}: ", self.codes, self.reason);
@@ -131,7 +132,7 @@ pub(super) fn count_accepted() {
     telemetry::count_submission_reply("250", "OK", 1);
 }
 
-/// Starts the counts that alerts read at zero, so that the first reply is an increase.
+/// Initializes the counters that alerts use to zero, so that the first reply shows as an increase.
 pub(super) fn start_counts() {
     let of_server = [reason::DATABASE_UNAVAILABLE, reason::DEADLINE_PASSED, reason::INTERNAL_ERROR].map(|r| ("451", r));
     for (code, reason) in

@@ -1,4 +1,4 @@
-//! One SMTP session (RFC 5321): the order of commands, and their replies. A refusal does not end it.
+//! One SMTP session (RFC 5321): the order of commands, and their replies. Most refusals leave the session open.
 
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -28,7 +28,7 @@ use crate::{
 /// A session is closed after this many refused logins.
 const FAILED_LOGINS: u8 = 5;
 
-/// How long a client has to take the last replies.
+/// How long a client has to read the last replies.
 const LAST_REPLIES: Duration = Duration::from_secs(1);
 
 /// Whether a connection has TLS.
@@ -38,15 +38,15 @@ pub(super) enum Encryption {
     Tls,
 }
 
-/// An accepted connection, and what may end it.
+/// An accepted connection, with the tokens that end it.
 pub(super) struct Connection {
-    /// Only for the log. No decision depends on it, so a proxy in front need not pass it on.
+    /// Used only in logs and refusal records. No decision depends on it, so a proxy in front need not pass it on.
     pub(super) address: SocketAddr,
     pub(super) encryption: Encryption,
     pub(super) unauthenticated: Arc<UnauthenticatedConnection>,
     /// Canceled when the process stops.
     pub(super) stop: CancellationToken,
-    /// Canceled when an email under way may not delay the stop any longer.
+    /// Canceled when the shutdown timeout has passed, which also cuts off an email in progress.
     pub(super) overdue: CancellationToken,
 }
 
@@ -66,7 +66,7 @@ pub(super) struct Session {
     has_refusal: bool,
 }
 
-/// What a session is doing, which decides whether a refusal costs its client an email.
+/// What a session is doing. It decides whether an error reply is recorded as a refused email.
 #[derive(Clone, Copy)]
 enum Stage {
     Idle,
@@ -123,7 +123,7 @@ impl Session {
 
     /// Greets with the reply that the server is full.
     pub(super) async fn refuse(mut self) {
-        // A client connects in order to send an email.
+        // A client connects in order to send an email, so record this as a refused email.
         self.stage = Stage::Email;
         let end = self.open().await.err().unwrap_or(End::Full);
         self.close(end).await;
@@ -177,7 +177,7 @@ impl Session {
                 self.stream.discard_input().await;
             }
         };
-        // The listener waits for an evicted session, so that one gets only what can be written at once.
+        // The accept loop waits for an evicted session, so such a session only gets what can be written immediately.
         tokio::select! {
             biased;
             _ = self.timer.within(LAST_REPLIES, closing) => {}
@@ -211,7 +211,8 @@ impl Session {
             Stage::Idle => false,
             // After an unknown mechanism, a client tries its next one.
             Stage::Login => refused.reason != reason::INVALID_REQUEST,
-            // A client that pipelines has sent the further commands of an email before it reads the refusal.
+            // A pipelining client sends the rest of an email's commands before it reads the refusal. Count the email
+            // once.
             Stage::Email => !(self.has_refusal && refused.is_out_of_order()),
         }
     }
@@ -231,7 +232,7 @@ impl Session {
             Verb::Rcpt | Verb::Data => self.stage = Stage::Email,
             _ => {}
         }
-        // A temporary reply, so that a pool connects again, with the key that it has by then.
+        // The login was revoked. The reply is temporary, so that a connection pool reconnects with its current key.
         if self.is_logged_in && !self.identity.may_send(&self.server.clients.get()) {
             return Err(ErrorReply::login_revoked().into());
         }
@@ -269,7 +270,7 @@ impl Session {
 impl Session {
     fn hello(&mut self, verb: Verb) {
         self.transaction = None;
-        // No login is to come, and a pool may keep the session for its first email.
+        // Without clients there is no login to wait for, and a pool may hold the session idle until its first email.
         if self.server.clients.get().is_empty() {
             self.command_timeout = self.server.idle_timeout;
         }
@@ -302,7 +303,7 @@ impl Session {
         Ok(self.handshake().await?)
     }
 
-    /// Begins TLS, and forgets all that the client has said before (RFC 3207, section 4.2).
+    /// Does the TLS handshake, and discards all state from before it (RFC 3207, section 4.2).
     async fn handshake(&mut self) -> Result<(), End> {
         let tls = self.server.tls.as_ref().ok_or_else(|| End::Broken(io::ErrorKind::Unsupported.into()))?;
         self.transaction = None;
@@ -392,7 +393,7 @@ impl Session {
         drop(memory);
         match answer.ok_or(Refusal::DeadlinePassed)? {
             Ok(Submitted::New(id) | Submitted::Duplicate { id, .. }) => Ok(id),
-            // SMTP cannot ask for a check alone.
+            // This cannot happen: SMTP has no `validate_only`.
             Ok(Submitted::Valid) => Err(Refusal::Internal("the email was only checked".to_owned()).into()),
             // A reload has removed the client since it was confirmed.
             Err(intake::Error::ScopeMissing(_)) => Err(ErrorReply::login_revoked()),
@@ -401,7 +402,7 @@ impl Session {
     }
 }
 
-/// Waits for a step, unless the process stops. Then even a step that is ready is not taken, so a busy client ends too.
+/// Waits for a step unless the process is stopping. Stopping wins even if the step is ready, so busy sessions end too.
 async fn until_stop<T>(stop: &CancellationToken, step: impl Future<Output = Result<T, End>>) -> Result<T, End> {
     stop.run_until_cancelled(step).await.unwrap_or(Err(End::Stopping))
 }

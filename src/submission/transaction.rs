@@ -1,7 +1,7 @@
 //! Collects one email, from MAIL to the final dot, within the limits on recipients, size and memory.
 //!
-//! An email beyond a limit is refused as a whole, after its final dot. Some clients ignore a refused RCPT, and none
-//! reads a reply while it sends data. Its memory is released at once.
+//! An email over a limit is refused as a whole, after its final dot, because some clients ignore a refused RCPT and
+//! none reads a reply while it sends data. Its memory is released as soon as it exceeds the limit.
 
 use std::sync::Arc;
 
@@ -17,18 +17,18 @@ use crate::{
     refusal::Refusal,
 };
 
-/// How often an email is in memory until it is stored: as it came, repaired, as decoded parts, and as it is stored.
+/// How many copies of an email are in memory until it is stored: as received, repaired, decoded, and in stored form.
 const COPIES: usize = 4;
 
 /// The memory of a recipient besides its text.
 const RECIPIENT_BYTES: usize = 64;
 
-/// The most bytes of data that fit into the budget.
+/// Returns the size of the largest email that fits into the memory budget.
 pub(super) fn largest_in(memory: &MemoryBudget) -> usize {
     memory.max_for_one() / COPIES
 }
 
-/// An email that has begun.
+/// A mail transaction in progress, from MAIL to the final dot.
 pub(super) struct Transaction {
     pub(super) client: ClientId,
     policy: Arc<Policy>,
@@ -46,8 +46,8 @@ pub(super) struct Collected {
 }
 
 impl Transaction {
-    /// Begins with the arguments of MAIL. Any sender is accepted, since the header From may have a better one. So are
-    /// all parameters: what an email needs is judged by its bytes.
+    /// Begins a transaction from the arguments of MAIL. Any sender is accepted, since the From header may have a better
+    /// one. Parameters other than SIZE are ignored: the email's own bytes show what it needs.
     pub(super) fn begin(server: &SubmissionServer, client: ClientId, arguments: &str) -> Result<Self, ErrorReply> {
         let path = Path::parse(arguments, "FROM", Syntax::Lenient);
         let path = path.ok_or_else(|| ErrorReply::invalid("501 5.5.4", "expected MAIL FROM:<address>"))?;
@@ -95,16 +95,17 @@ impl Transaction {
     pub(super) fn add_data(&mut self, piece: &[u8]) {
         self.bytes = self.bytes.saturating_add(piece.len());
         match self.bytes > self.max_bytes {
-            // Replaces a temporary refusal too.
+            // This also replaces an earlier temporary refusal, since a retry could not succeed.
             true => self.email = Err(Refusal::TooLarge { limit_bytes: self.max_bytes }),
             false => self.change(|email| email.add_data(piece)),
         }
     }
 
-    /// The email after its final dot. Its copies are reserved only here, so that a stalled client holds little memory.
+    /// Returns the email after its final dot. Memory for its copies is reserved only here, so that a stalled client
+    /// holds little.
     pub(super) fn finish(self) -> Result<Collected, Refusal> {
         let email = self.email?;
-        // No more than one request may have, so that the largest email fits with its recipients too.
+        // Capped at the limit for one request, so that the largest email still fits when its recipients are added.
         email.memory.grow_to((email.memory.bytes() * COPIES).min(email.memory.budget().max_for_one()))?;
         Ok(email)
     }

@@ -1,4 +1,4 @@
-//! The time limits of a session, and why one ends.
+//! The timeouts of a session, and the reasons why a session ends.
 
 use std::{io, pin::Pin, time::Duration};
 
@@ -18,11 +18,11 @@ pub(super) enum End {
     TimedOut(Duration),
     /// The process stops.
     Stopping,
-    /// There is no room for it.
+    /// The connection limit is reached, so the session was refused or evicted.
     Full,
 }
 
-/// The one timer of a session. Moving a timer ahead takes no lock, unlike starting one for each command.
+/// The single timer of a session. Moving its deadline later takes no lock, unlike starting a timer for each command.
 pub(super) struct Timer(Pin<Box<Sleep>>);
 
 impl Timer {
@@ -36,7 +36,8 @@ impl Timer {
         tokio::select! {
             biased;
             result = work => Some(result),
-            // Otherwise a client that never pauses would use up the task's budget before each look at the timer.
+            // Without `unconstrained`, a client that sends nonstop would use up tokio's cooperative budget before the
+            // timer is polled, and the timer would never fire.
             () = unconstrained(&mut self.0) => None,
         }
     }
