@@ -9,12 +9,12 @@ use crate::{
     telemetry,
 };
 
-/// The most requests, and bytes of them, that are decoded and stored at once. Calls of `SendEmail` wait in the same
-/// commit queue, so a backlog must not fill it.
+/// The maximum number and total size of the requests that are decoded and stored in one chunk. `SendEmail` calls share
+/// the commit queue, so a backlog must not fill it.
 const CHUNK_REQUESTS: usize = 256;
 const CHUNK_BYTES: usize = 2 * 1024 * 1024;
 
-/// The first millisecond of the year 9999. Later days cannot all have a partition.
+/// IDs with a timestamp in the year 9999 or later are refused, because not all of those days can have a partition.
 const LATEST_ID_MS: u128 = 253_370_764_800_000;
 
 /// A call of the SQL function.
@@ -41,10 +41,10 @@ impl Acceptor {
         Self { intake, source: source.to_owned(), client }
     }
 
-    /// Commits each request as a message that is queued or has failed, or as an alias of the message that it repeats.
+    /// Commits each request as a queued or failed message or, if it is a duplicate, as an alias of the original.
     /// A request whose id is stored already changes nothing.
     ///
-    /// After an error the call is to be repeated later. No error is caused by the content of a request.
+    /// After an error, retry the call later. The content of a request never causes an error.
     pub async fn accept(&self, requests: Vec<SqlRequest>) -> Result<(), intake::Error> {
         let (mut chunk, mut bytes) = (Vec::new(), 0);
         for SqlRequest { id, json } in requests {

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::store::IntakePositions;
 
-/// What the loops of one source share.
+/// The state that the readers and the monitor of one source share.
 pub(super) struct ReaderContext {
     pub source: Source,
     pub acceptor: Acceptor,
@@ -27,12 +27,12 @@ impl ReaderContext {
         self.health.report(&self.source.name, reporter, problems);
     }
 
-    /// Sleeps, at most until the stop.
+    /// Sleeps for `pause`, or until the process stops.
     pub async fn sleep(&self, pause: Duration) {
         self.stop.run_until_cancelled(sleep(pause)).await;
     }
 
-    /// A loop of its own, so that it reports while a reader is blocked.
+    /// Checks the source periodically. This is a separate loop, so that it still reports while a reader is blocked.
     pub async fn monitor(&self) {
         let mut connection = self.source.connection();
         loop {

@@ -13,14 +13,14 @@ use crate::{
     store::{IntakePosition, IntakePositions},
 };
 
-/// A source at one moment.
+/// A snapshot of a source's installation and replication slot.
 pub(super) struct SourceState {
     /// Whether the function was installed for the log reader.
     pub uses_log: bool,
     secret: Option<SecretSlice<u8>>,
     pub has_publication: bool,
     pub takes_writes: bool,
-    /// A table of which row-level security may hide rows from this role.
+    /// The name of a table in which row-level security may hide rows from this role.
     table_with_hidden_rows: Option<String>,
     /// The age of the oldest request in the table.
     pub oldest_seconds: u64,
@@ -30,13 +30,13 @@ pub(super) struct SourceState {
 /// The replication slot of a source.
 pub(super) struct Slot {
     pub name: String,
-    /// Distinguishes it from the slots of other servers and databases.
+    /// Identifies the slot across servers and databases: the server's system identifier and the slot's name.
     pub identity: String,
     pub confirmed_lsn: i64,
-    /// Where the flushed part of the server's log ends.
+    /// The end of the flushed write-ahead log (WAL).
     pub end_lsn: i64,
     pub retained_bytes: u64,
-    /// The server process that reads it.
+    /// The PID of the walsender that is reading the slot, if any.
     pub active_pid: Option<i32>,
     application_name: Option<String>,
     /// How much more can be written before `max_slot_wal_keep_size` is reached.
@@ -66,7 +66,7 @@ impl SourceState {
         self.secret.clone().ok_or_else(|| self.hidden_rows().unwrap_or_else(is_empty))
     }
 
-    /// The slot, if it can be read and that skips nothing.
+    /// Returns the slot if it is usable and reading from it would skip no request.
     pub async fn intact_slot(&self, source: &str, positions: &IntakePositions) -> Result<&Slot, SourceFault> {
         let slot = self.slot.as_ref().ok_or_else(|| Reason::SlotMissing.with("further requests use the table"))?;
         if slot.is_lost {
@@ -114,7 +114,7 @@ impl SourceState {
 
     fn missing_for_log(&self) -> Option<&'static str> {
         match self {
-            // `secret` says why there is none.
+            // The method `secret` reports a missing secret.
             Self { secret: None, .. } => None,
             Self { uses_log: false, .. } => Some("it is installed for the table reader"),
             Self { has_publication: false, .. } => Some("the publication postrider_intake does not exist"),

@@ -1,15 +1,16 @@
-//! Tells the function whether the log is being read, by the advisory lock that `log_is_read` in `install.sql` looks for.
+//! The advisory lock that tells the SQL function whether the write-ahead log is being read. `log_is_read` in
+//! `install.sql` looks for it.
 //!
-//! The reader takes it once it has read up to the end of the log, and releases it when it makes no progress. So no
-//! request is written behind a place that cannot be read.
+//! The reader takes the lock once it has caught up with the log, and releases it when it stalls. Without the lock, the
+//! function writes to the table, so requests do not pile up behind a part of the log that cannot be read.
 
 use sqlx::Row as _;
 use tokio::time::{Duration, Instant};
 
 use super::{inspect::Slot, problems::SourceFault, source::SourceConnection};
 
-/// Where the log ends, and whether no request can follow: the server takes no writes, and no open transaction has
-/// written one. Such a transaction has a lock on the publication.
+/// Reads the end of the log, and whether it is final: the server is read-only, and no open transaction has written a
+/// request. Such a transaction holds a lock on the publication.
 const END_OF_LOG: &str = "select
     case when current_setting('transaction_read_only')::boolean then not exists (
         select from pg_locks where locktype = 'object' and classid = 'pg_publication'::regclass
@@ -18,8 +19,8 @@ const END_OF_LOG: &str = "select
 
 /// The lock of one session of the reader. Closing the connection releases it.
 pub(super) struct LogLock {
-    /// The server process that reads the slot. It is part of the key, so a lock that a frozen connection has left
-    /// behind means nothing. `None` if that process has ended already; what it has sent is still to be read.
+    /// The PID of the walsender that reads the slot. It is part of the lock's key, so a stale lock of a frozen
+    /// connection has no effect. `None` if the walsender has already ended; what it sent must still be read.
     pid: Option<i32>,
     slot: String,
     pub is_held: bool,
@@ -29,7 +30,7 @@ pub(super) struct LogLock {
 }
 
 impl LogLock {
-    /// `slot` is being read by this process.
+    /// Creates the lock, not yet held, for a slot that this process is reading.
     pub fn new(slot: &Slot) -> Self {
         let progress = Progress { end_lsn: slot.end_lsn, read_lsn: slot.confirmed_lsn, at: Instant::now() };
         Self { pid: slot.active_pid, slot: slot.name.clone(), is_held: false, progress, is_final: false }
@@ -53,9 +54,10 @@ impl LogLock {
         Ok(())
     }
 
-    /// Releases the lock if reading has stalled, and leaves a former primary once it has no more requests to give.
+    /// Releases the lock if reading has stalled. Disconnects from a former primary once its log has no more requests.
     ///
-    /// It compares with the end of the log at the check before, so an asynchronous commit has had time to be flushed.
+    /// The position is compared with the end of the log at the previous check, so that an asynchronous commit has had
+    /// time to be flushed.
     pub async fn check(&mut self, read_lsn: i64, connection: &mut SourceConnection<'_>) -> Result<(), SourceFault> {
         let source = connection.source;
         let is_stalled = self.progress.stalled_for(read_lsn, Instant::now()) > source.settings.timeout;
@@ -74,11 +76,11 @@ impl LogLock {
     }
 }
 
-/// What was known at the last check.
+/// The end of the log and the reader's position at the last check.
 struct Progress {
     end_lsn: i64,
     read_lsn: i64,
-    /// When the reader had last advanced, or had nothing to read.
+    /// When the reader last advanced or was caught up.
     at: Instant,
 }
 

@@ -1,7 +1,7 @@
 //! Reads requests from the write-ahead log of a source. Postgres gives the slot to one process; the others wait for it.
 //!
-//! The order is: accept the requests, store the position in the outbox, confirm it to the slot. After a crash at any
-//! point requests are read again, and accepting them again changes nothing.
+//! The reader accepts the requests, then stores the position in the outbox, then confirms it to the slot. After a crash
+//! at any point, requests are read again, which is safe because accepting is idempotent.
 
 use std::pin::pin;
 
@@ -28,11 +28,12 @@ use crate::{message::MessageId, store::IntakePosition, telemetry};
 const BATCH_EVENTS: usize = 1500;
 const BATCH_BYTES: usize = 4 << 20;
 
-/// For how many pauses a batch is offered to the outbox again. Then the slot is released until the next try:
-/// requests use the table meanwhile, and a source that shuts down does not wait for its reader.
+/// A batch that the outbox does not take is retried for this many times `Source::pause`. Then the slot is released
+/// until the next try, so that requests use the table meanwhile and a source that shuts down does not wait for its
+/// reader.
 const RETRY_PAUSES: u32 = 3;
 
-/// Reads the log whenever its slot is free, until the stop.
+/// Reads the log whenever its slot is free, until the process stops.
 pub(super) async fn run(context: &ReaderContext) {
     let mut reader = LogReader { context, connection: context.source.connection(), failed_to_decode: false };
     while !context.stop.is_cancelled() {
@@ -63,14 +64,14 @@ impl LogReader<'_> {
         if slot.active_pid.is_some() {
             return Ok(());
         }
-        // From now on the loss of the slot has to be noticed.
+        // Store the position before reading, so that a later loss of the slot is detected.
         let position =
             IntakePosition { slot: slot.identity.clone(), lsn: slot.confirmed_lsn, committed_at: None, failure: None };
         store(self.context, &position).await?;
         let started = LogStream::start(&self.connection.options(), &slot.name, source.settings.timeout).await;
-        // Connecting again finds a changed password or another primary.
+        // After an error, reconnect: that picks up a changed password or a new primary.
         let Some(stream) = started.inspect_err(|_| self.connection.close())? else { return Ok(()) };
-        // Others could change the slot until this process had it.
+        // Check the slot again: another process could have changed it before this one acquired it.
         let state = SourceState::read(&mut self.connection).await?;
         let held = state.intact_slot(&source.name, positions).await?;
         let position = IntakePosition { lsn: held.confirmed_lsn, ..position };
@@ -98,7 +99,7 @@ impl LogReader<'_> {
         }
     }
 
-    /// The second failure in a row is stored, after which no process takes the slot.
+    /// Records a decoding failure. The second in a row is stored with the position, and then no process takes the slot.
     async fn record_failure(&mut self, position: IntakePosition, failure: String) -> Result<SourceFault, SourceFault> {
         let is_stuck = self.failed_to_decode;
         store(self.context, &IntakePosition { failure: is_stuck.then(|| failure.clone()), ..position }).await?;
@@ -107,7 +108,7 @@ impl LogReader<'_> {
     }
 }
 
-/// The time during which this process has the slot.
+/// The state of the reader while this process holds the slot.
 struct LogSession<'a> {
     context: &'a ReaderContext,
     stream: LogStream,
@@ -120,7 +121,7 @@ struct LogSession<'a> {
 }
 
 impl LogSession<'_> {
-    /// Reads until the stop, or returns the error with which Postgres fails to decode what follows `position`.
+    /// Reads until the process stops. If Postgres cannot decode the log after `position`, returns its error message.
     async fn run(&mut self, connection: &mut SourceConnection<'_>) -> Result<Option<String>, SourceFault> {
         let (timeout, silence) = (self.context.source.settings.timeout, connection.silence());
         // While Postgres decodes a large transaction, it may answer only after half of its own timeout.
@@ -172,7 +173,7 @@ impl LogSession<'_> {
                     self.position.lsn = self.position.lsn.max(end_lsn);
                     self.position.committed_at = Some(at);
                 }
-                // This advances the slot while only other things are written to the log.
+                // Keepalives advance the slot while the log contains only unrelated writes.
                 LogEvent::Keepalive { lsn, .. } if !self.in_transaction => {
                     self.position.lsn = self.position.lsn.max(lsn)
                 }
@@ -187,7 +188,7 @@ impl LogSession<'_> {
         Ok((messages, None))
     }
 
-    /// The requests among the messages. The others are counted and ignored.
+    /// Returns the requests in the messages that have a valid signature. Other messages are counted and ignored.
     async fn verify(
         &mut self,
         messages: Vec<Bytes>,
@@ -251,7 +252,7 @@ async fn store(context: &ReaderContext, position: &IntakePosition) -> Result<(),
     }
 }
 
-/// Keeps the connection alive during the work. Nothing is read meanwhile, so what follows waits in the source.
+/// Sends heartbeats while `work` runs. Nothing is read meanwhile, so further events wait in the source.
 async fn with_heartbeats<T>(
     stream: &mut LogStream,
     work: impl Future<Output = Result<T, SourceFault>>,
@@ -265,8 +266,8 @@ async fn with_heartbeats<T>(
     }
 }
 
-/// Reads what `install.sql` emits: signature, ID and JSON. The outer hash has an input of fixed length, so a signature
-/// cannot be extended to a longer message.
+/// Parses and verifies what `install.sql` emits: signature, ID and JSON. The outer hash has an input of fixed length,
+/// which prevents length extension attacks.
 fn signed_request(message: &Bytes, secret: &SecretSlice<u8>) -> Option<SqlRequest> {
     let (signature, payload) = message.split_at_checked(SHA256.output_len())?;
     let (id, json) = payload.split_first_chunk()?;

@@ -83,7 +83,7 @@ impl Reason {
         }
     }
 
-    /// It is critical if requests wait or are missing.
+    /// A problem is critical if requests are waiting or may be missing.
     fn severity(self) -> Severity {
         if matches!(self, Self::SlotBehind | Self::SlotUnused) { Severity::Warning } else { Severity::Critical }
     }
@@ -150,7 +150,7 @@ impl From<intake::Error> for SourceFault {
     }
 }
 
-/// The loop that has found a problem, and that reports its end.
+/// The loop that found a problem. The same loop reports when the problem ends.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Reporter {
     Table,
@@ -169,14 +169,14 @@ pub(super) struct SourceHealth {
 #[derive(Default)]
 struct Reported {
     problems: BTreeMap<Reporter, Vec<SourceFault>>,
-    /// Since when the list has had a problem of this source.
+    /// Since when this source has been in the list of problems.
     listed_since: Option<OffsetDateTime>,
     oldest_seconds: u64,
     retained_bytes: u64,
 }
 
 impl SourceHealth {
-    /// Exports the metrics of the sources.
+    /// Creates the shared state, and registers the gauges of the sources with telemetry.
     pub fn exported(warning: watch::Sender<Option<&'static str>>) -> Self {
         let health = Self { sources: Arc::default(), warning };
         let sources = health.sources.clone();
@@ -213,7 +213,7 @@ impl ProblemSource for SourceHealth {
 }
 
 impl Reported {
-    /// The most serious problem. The others usually follow from it.
+    /// Returns the most serious problem, for the list of problems. The others usually follow from it.
     fn listed(&mut self, source: &str, now: OffsetDateTime) -> Option<Problem> {
         let worst = self.problems.values().flatten().min_by_key(|problem| (problem.reason.severity(), problem.reason));
         self.listed_since = worst.map(|_| self.listed_since.unwrap_or(now));

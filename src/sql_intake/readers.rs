@@ -17,7 +17,7 @@ use crate::{
     telemetry,
 };
 
-/// How long a stop waits for the batches under way. One that is interrupted is read again.
+/// How long shutdown waits for batches in progress. An interrupted batch is read again later.
 const STOP_LIMIT: Duration = Duration::from_secs(2);
 
 /// The readers of all sources in the settings.
@@ -28,8 +28,8 @@ pub struct Readers {
 }
 
 impl Readers {
-    /// Does not connect: a source that is down does not keep the process from starting. `warning` gets the most serious
-    /// problem of any source.
+    /// Creates the readers without connecting, so that a source that is down does not keep the process from starting.
+    /// `warning` receives the most serious problem of any source.
     pub fn new(
         settings: &Settings,
         intake: &Intake,
@@ -55,7 +55,7 @@ impl Readers {
         Arc::new(self.health.clone())
     }
 
-    /// Reads until the stop, or until a reader panics.
+    /// Reads until `stop` is canceled or a reader panics.
     pub async fn run(self) {
         let mut tasks: JoinSet<()> = self.sources.into_iter().map(run_source).collect();
         tokio::select! {

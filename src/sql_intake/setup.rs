@@ -1,5 +1,5 @@
 //! Installs the function in a source, and creates or replaces its replication slot. Only an operator's command does
-//! this: a reader that created a slot would hide that requests were skipped.
+//! this: if a reader created a missing slot itself, nobody would notice that requests were skipped.
 
 use time::OffsetDateTime;
 
@@ -34,10 +34,10 @@ pub enum SetupError {
     /// The settings have to be changed.
     #[error("{0}")]
     Settings(&'static str),
-    /// Another try may succeed.
+    /// The failure is temporary, so a retry may succeed.
     #[error("{0}")]
     Unavailable(String),
-    /// Something in a database has to be changed.
+    /// A database has refused, and something in it has to be changed before a retry.
     #[error("{0}")]
     Refused(String),
 }
@@ -47,11 +47,12 @@ pub enum SetupError {
 pub enum Resumed {
     /// The slot was intact, or was never read.
     NothingSkipped,
-    /// A part of the log was skipped. It begins after the commit at this time, if one was ever read.
+    /// A part of the log was skipped. The gap begins after the last commit that was read, at this time, if there was
+    /// one.
     AfterGap(Option<OffsetDateTime>),
 }
 
-/// The SQL that installs or upgrades the function. It can be repeated, and can run in a transaction.
+/// Returns the SQL that installs or upgrades the function. It is idempotent, and can run in a transaction.
 pub fn script(reader: IntakeReader) -> String {
     let of_reader = match reader {
         IntakeReader::Table => "update postrider_intake.installation set reader = 'table' where reader <> 'table';\n",
@@ -105,7 +106,8 @@ pub async fn resume(settings: &Settings, name: &str) -> Result<Resumed, SetupErr
     Ok(gap_begins_at.map_or(Resumed::NothingSkipped, |stored| Resumed::AfterGap(stored.committed_at)))
 }
 
-/// Tries the slot once more, since the cause may have passed. If this gets no answer, the reader finds out.
+/// Tries to decode the slot once more, since the cause may be gone. A temporary error counts as success: the reader
+/// will find out.
 async fn fails_to_decode(connection: &mut SourceConnection<'_>) -> bool {
     matches!(connection.transact(PEEK_SLOT).await.map_err(SetupError::from), Err(SetupError::Refused(_)))
 }

@@ -1,5 +1,5 @@
-//! A caller's database, and connections to it. Statements use the simple query protocol, and only the log reader leaves
-//! something in the session. So the table reader works behind a pooler in transaction mode.
+//! A caller's database, and connections to it. Statements use the simple query protocol, and only the log reader keeps
+//! session state, so the table reader works behind a pooler in transaction mode.
 
 use std::{io, time::Duration};
 
@@ -20,7 +20,7 @@ use crate::{
     store::Servers,
 };
 
-/// The SQLSTATE of a write on a server that takes none.
+/// The SQLSTATE of a write on a read-only server.
 const READ_ONLY: &str = "25006";
 
 /// A database from which requests are read.
@@ -28,7 +28,7 @@ pub(super) struct Source {
     pub name: String,
     pub settings: IntakeSource,
     servers: Servers,
-    /// Canceled when a connection does not answer. It is seldom the only one, so all that are open are replaced.
+    /// Canceled when a connection times out. The others are then probably dead too, so all open ones are replaced.
     silence: Mutex<CancellationToken>,
 }
 
@@ -47,16 +47,16 @@ impl Source {
         SourceConnection { source: self, open: None }
     }
 
-    /// The pause after a failure, and between two steps that are not urgent.
+    /// The delay after a failure, and between two steps that are not urgent.
     pub fn pause(&self) -> Duration {
         self.settings.check_interval.min(Duration::from_secs(1))
     }
 
-    /// Begins a transaction that the server ends if this process stops answering. It does not depend on the settings of
-    /// the database or the role.
+    /// Returns the SQL that begins a transaction which the server ends if this process hangs. It sets all that it
+    /// needs, so the settings of the database and the role do not matter.
     pub fn begin(&self) -> String {
         let limit_ms = self.settings.timeout.as_millis();
-        // Ends before `timeout`, so that a statement that waits for a lock is not taken for a silent connection.
+        // Shorter than `timeout`, so that a statement that waits for a lock is not mistaken for a dead connection.
         let statement_ms = limit_ms * 9 / 10;
         format!(
             "begin isolation level read committed;
@@ -120,13 +120,13 @@ impl SourceConnection<'_> {
         self.run(&format!("{} {statements}\n; commit", self.source.begin())).await
     }
 
-    /// How to open another connection to the same server.
+    /// Returns the options for opening another connection to the same server.
     pub fn options(&self) -> PgConnectOptions {
         let servers = &self.source.servers;
         servers.options_of(self.open.as_ref().map_or(servers.first(), |open| open.server))
     }
 
-    /// Is canceled when this connection, or another one to the source, does not answer.
+    /// Returns a token that is canceled when this connection, or any other to the source, times out.
     pub fn silence(&self) -> CancellationToken {
         self.open.as_ref().map(|open| open.silence.clone()).unwrap_or_default()
     }
@@ -136,7 +136,7 @@ impl SourceConnection<'_> {
         self.open = None;
     }
 
-    /// Closes the connection to a server that takes no writes. The next server is tried first.
+    /// Closes the connection to a read-only server, so that the next connection tries the next server first.
     pub fn leave(&mut self) -> SourceFault {
         if let Some(open) = self.open.take() {
             self.source.servers.leave(open.server);

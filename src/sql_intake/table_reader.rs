@@ -1,7 +1,8 @@
-//! Reads requests from the table of a source. Any number of processes can do so at once.
+//! Reads requests from the table of a source. Any number of processes can do so concurrently.
 //!
-//! A batch is deleted in a transaction that commits only after the batch was accepted. There is no position, which would
-//! skip rows that commit late, and no `NOTIFY`, which would make the commits of callers wait for each other.
+//! A batch is deleted in a transaction that commits only after the batch was accepted. The reader keeps no position,
+//! because that would skip rows that commit late. It does not use `NOTIFY`, because that would serialize the commits of
+//! callers.
 
 use std::time::Duration;
 
@@ -16,16 +17,17 @@ use super::{
 };
 use crate::{config::IntakeReader, message::MessageId};
 
-/// The pause after the first empty poll. It doubles with each further one.
+/// The delay after the first empty poll. It doubles with each further one.
 const POLL_SHORTEST: Duration = Duration::from_millis(5);
 
-/// While a long transaction keeps vacuum from removing deleted rows, each poll reads all of them. An empty poll that
-/// takes the source longer than `SLOW_POLL` is followed by a pause of that many times its duration, up to a limit.
+/// While a long transaction keeps vacuum from removing deleted rows, each poll scans all of them. So after an empty
+/// poll that takes longer than `SLOW_POLL`, the reader waits `SLOW_POLL_FACTOR` times as long, up to a limit.
 const SLOW_POLL: Duration = Duration::from_millis(5);
 const SLOW_POLL_FACTOR: u32 = 20;
 const SLOW_POLL_LONGEST_PAUSE: Duration = Duration::from_secs(5);
 
-/// The table is mostly empty, so its statistics would make Postgres read all of a backlog for each batch.
+/// Forces an index scan. The table is usually empty, so by its statistics Postgres would scan a whole backlog for each
+/// batch.
 const BY_INDEX: &str = "set local enable_seqscan = off; set local enable_bitmapscan = off; set local jit = off;";
 
 enum Poll {
@@ -36,7 +38,7 @@ enum Poll {
     },
 }
 
-/// Reads until the stop.
+/// Polls the table until the process stops.
 pub(super) async fn run(context: &ReaderContext) {
     let source = &context.source;
     let longest = match source.settings.reader {
@@ -70,7 +72,7 @@ async fn read_batch(context: &ReaderContext, connection: &mut SourceConnection<'
     if rows.is_empty() {
         let (taking, answered) = (began.elapsed(), Instant::now());
         connection.run("commit").await?;
-        // This commit takes the time of a round trip, which is no work for the source.
+        // The empty commit measures one round trip. Subtract it, because network time is no load on the source.
         return Ok(Poll::Empty { cost: taking.saturating_sub(answered.elapsed()) });
     }
     let accepted = accept(context, rows).await;

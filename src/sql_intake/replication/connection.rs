@@ -36,7 +36,7 @@ const CLEARTEXT: i32 = 3;
 const MD5: i32 = 5;
 const SASL: i32 = 10;
 
-/// The caller limits the time of each call.
+/// A logged-in connection in replication mode. It has no timeouts of its own: callers must set them.
 pub(super) struct ReplicationConnection {
     socket: Box<dyn Socket>,
     chunk: Vec<u8>,
@@ -46,7 +46,8 @@ pub(super) struct ReplicationConnection {
 impl ReplicationConnection {
     /// Connects and logs in. The server closes the connection after a silence of `timeout`.
     pub async fn open(options: &PgConnectOptions, timeout: Duration) -> sqlx::Result<Self> {
-        // Only a URL gives access to password and certificates. sqlx does not escape user and host in it.
+        // sqlx exposes the password and the certificates only through a URL. It does not escape user and host there, so
+        // placeholders replace them.
         let url = options.clone().username("user").host("host").to_url_lossy();
         let socket = negotiate_tls(connect(options, &url).await?, options, &url).await?;
         let mut connection = Self { socket, chunk: vec![0; READ_BYTES], frames: Frames::default() };
@@ -73,7 +74,7 @@ impl ReplicationConnection {
         Ok(write_all(&mut self.socket, &out).await?)
     }
 
-    /// Waits for the next frame. Nothing is lost if the future is dropped.
+    /// Waits for the next frame. This is cancel safe.
     pub async fn receive(&mut self) -> sqlx::Result<Frame> {
         loop {
             if let Some(frame) = self.frames.take()? {
@@ -109,7 +110,7 @@ impl ReplicationConnection {
         Ok(scram.finish(&self.authentication_request().await?.1)?)
     }
 
-    /// The code and the data of the next request.
+    /// Returns the code and the data of the server's next authentication request.
     async fn authentication_request(&mut self) -> sqlx::Result<(i32, Bytes)> {
         loop {
             if let Frame { tag: b'R', mut body } = self.receive().await?.unless_error()? {

@@ -11,16 +11,16 @@ const LONGEST_FRAME: usize = 17 << 20;
 /// A tag and a length.
 const HEADER_BYTES: usize = 5;
 
-/// The prefix of the messages that `install.sql` emits, as it is sent.
+/// The prefix of the logical decoding messages that `install.sql` emits, with the NUL that ends it on the wire.
 const PREFIX: &[u8] = b"postrider_intake\0";
 
 pub(super) const POSTGRES_EPOCH: OffsetDateTime = datetime!(2000-01-01 0:00 UTC);
 
-/// How the SQLSTATE of an error begins that can pass: connection, conflict, resources, the state of the slot, operator
-/// intervention, and I/O.
+/// The SQLSTATE prefixes of transient errors: connection, transaction conflict, resources, the state of the slot,
+/// operator intervention, and I/O.
 const TEMPORARY_ERRORS: [&str; 6] = ["08", "40", "53", "55", "57", "58030"];
 
-/// Something that the server has sent.
+/// A decoded event of the replication stream.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::sql_intake) enum LogEvent {
     Begin,
@@ -40,7 +40,7 @@ pub(in crate::sql_intake) enum LogEvent {
     Other,
 }
 
-/// A message of the server.
+/// One message of the Postgres wire protocol, from the server.
 pub(super) struct Frame {
     pub tag: u8,
     pub body: Bytes,
@@ -59,7 +59,7 @@ impl Frame {
         }
     }
 
-    /// What this frame says during replication.
+    /// Decodes a frame of the replication stream.
     pub fn into_event(self) -> sqlx::Result<LogEvent> {
         let is_lasting = |code: Cow<'_, str>| !TEMPORARY_ERRORS.iter().any(|prefix| code.starts_with(prefix));
         if self.error_code().is_some_and(is_lasting) {
@@ -80,11 +80,11 @@ impl Frame {
     }
 }
 
-/// The bytes that were received and are not a whole frame yet.
+/// Buffers received bytes and splits them into frames.
 #[derive(Default)]
 pub(super) struct Frames {
     received: BytesMut,
-    /// The rest of a frame that is too long.
+    /// How many bytes of an oversized frame are still to be skipped.
     skip_bytes: usize,
 }
 
@@ -93,7 +93,8 @@ impl Frames {
         self.received.extend_from_slice(bytes);
     }
 
-    /// Each part of a frame that is too long becomes an empty frame with the tag 0, so the caller sees progress.
+    /// Returns the next complete frame. Each skipped part of an oversized frame becomes an empty frame with the tag 0,
+    /// so that the caller sees progress.
     pub fn take(&mut self) -> sqlx::Result<Option<Frame>> {
         if self.skip_bytes == 0 {
             let Some(&[tag, ref length @ ..]) = self.received.first_chunk::<HEADER_BYTES>() else { return Ok(None) };

@@ -20,7 +20,7 @@ use connection::ReplicationConnection;
 pub(super) use messages::LogEvent;
 use messages::POSTGRES_EPOCH;
 
-/// By this name processes recognize each other as the reader of a slot.
+/// The `application_name` by which Postrider's processes recognize each other as the reader of a slot.
 pub(super) const APPLICATION_NAME: &str = "postrider intake";
 
 /// The SQLSTATE for a slot that another process reads.
@@ -59,7 +59,7 @@ impl LogStream {
         within(timeout, Box::pin(starting)).await.map_err(explain_pooler)
     }
 
-    /// Waits for the next event. Nothing is lost if the future is dropped.
+    /// Waits for the next event. This is cancel safe.
     pub async fn next(&mut self) -> sqlx::Result<LogEvent> {
         let event = self.connection.receive().await?.into_event()?;
         if let LogEvent::Keepalive { lsn, wants_reply } = event {
@@ -102,7 +102,8 @@ impl LogStream {
     }
 }
 
-/// A pooler refuses the startup parameters of a replication connection, or passes the command on to an ordinary one.
+/// Explains the errors that a connection pooler causes: it refuses the startup parameters of a replication connection,
+/// or passes the command on to an ordinary connection.
 fn explain_pooler(error: sqlx::Error) -> sqlx::Error {
     let text = error.to_string();
     if !["unsupported startup parameter", "\"START_REPLICATION\""].iter().any(|words| text.contains(words)) {
