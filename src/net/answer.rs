@@ -1,7 +1,7 @@
-//! Keeps the memory of a large answer reserved until it is sent, and frees it if the client stops reading.
+//! Keeps the memory of a large response reserved until it is sent, and frees it if the client stops reading.
 //!
-//! hyper takes a frame of any size, and keeps it for as long as the client likes. So a task owns the answer, and hands
-//! hyper copies of small pieces.
+//! hyper accepts a frame of any size, and holds it for as long as the client stalls. So a separate task owns the
+//! response, and hands hyper copies of small pieces.
 
 use std::{
     future::poll_fn,
@@ -20,10 +20,10 @@ use super::ReservedMemory;
 
 const PIECE_BYTES: usize = 64 * 1024;
 
-/// An answer is cut off if the client takes no piece for this long.
+/// A response is aborted if the client reads no piece for this long.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The memory that is reserved for an answer, until the last clone is dropped. A response has it as an extension.
+/// The memory reserved for a response, released when the last clone is dropped. It is passed as a response extension.
 #[derive(Clone, Debug)]
 pub(crate) struct AnswerMemory {
     _held: Arc<(ReservedMemory, Option<OwnedSemaphorePermit>)>,
@@ -34,7 +34,7 @@ impl AnswerMemory {
         Self { _held: Arc::new((memory, turn)) }
     }
 
-    /// The same body, which holds the reservation until its last piece is taken.
+    /// Wraps the body, so that the reservation is held until hyper has taken its last piece.
     pub(crate) fn hold_until_sent<B>(self, body: B) -> PacedBody
     where
         B: Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
@@ -59,7 +59,7 @@ pub(crate) struct PacedBody {
     remaining: Option<u64>,
 }
 
-/// Returns `None` if the client is gone, or has stopped reading.
+/// Sends the body to the channel in pieces. Returns `None` if the client is gone or has stopped reading.
 async fn pass_on<B>(body: B, sender: &mpsc::Sender<Piece>) -> Option<()>
 where
     B: Body<Data = Bytes, Error: Into<BoxError>>,

@@ -1,4 +1,4 @@
-//! Finds out when the certificates that a server presents expire, and reports that in time.
+//! Finds out when the server's certificates expire, and reports that in advance.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use webpki::{EndEntityCert, KeyUsage};
 
 use crate::problem::{Problem, ProblemCode, ProblemSubject, Severity};
 
-/// How long before its end a certificate is reported.
+/// How long before its expiry a certificate is reported.
 const WARN_BEFORE: time::Duration = time::Duration::weeks(2);
 
 /// The start of the year 10000, which is after every time in a certificate (RFC 5280, section 4.1.2.5).
@@ -16,7 +16,7 @@ const AFTER_ALL_CERTIFICATES: Duration = Duration::from_secs(253_402_300_800);
 
 const SETTING: &str = "server.tls.certificate_file";
 
-/// The end of the certificate of a chain that expires first.
+/// The earliest expiry in a certificate chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Expiry {
     at: OffsetDateTime,
@@ -25,7 +25,8 @@ pub(super) struct Expiry {
 }
 
 impl Expiry {
-    /// The server's own certificate comes first. Those that cannot be parsed are skipped.
+    /// Finds the earliest expiry. `chain` begins with the server's own certificate. Those that cannot be parsed are
+    /// skipped.
     pub(super) fn of(chain: &[CertificateDer<'_>]) -> Option<Self> {
         let expiries = chain.iter().enumerate().filter_map(|(index, certificate)| {
             let at = not_after(certificate)?;
@@ -59,7 +60,8 @@ impl Expiry {
     }
 }
 
-/// webpki tells this time only in the error for an expired certificate, which it checks before anything else.
+/// Reads `notAfter`. webpki exposes it only in the error for an expired certificate, so this verifies at a time far in
+/// the future. webpki checks the expiry before anything else.
 fn not_after(certificate: &CertificateDer<'_>) -> Option<OffsetDateTime> {
     let certificate = EndEntityCert::try_from(certificate).ok()?;
     let time = UnixTime::since_unix_epoch(AFTER_ALL_CERTIFICATES);

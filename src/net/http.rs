@@ -31,7 +31,7 @@ pub(crate) trait HttpHandler: Send + Sync + 'static {
     fn log_accept_error(&self, error: &io::Error);
 }
 
-/// The limits in which ports differ.
+/// The limits that differ between ports.
 #[derive(Clone, Copy)]
 pub(crate) struct HttpLimits {
     pub(crate) connections: usize,
@@ -41,7 +41,7 @@ pub(crate) struct HttpLimits {
     pub(crate) last_request: Duration,
 }
 
-/// Answers requests until `stop` is canceled. Then closes the port, and returns when those under way are answered.
+/// Answers requests until `stop` is canceled. Then closes the port, and returns when the open requests are answered.
 pub(crate) async fn serve_http(
     socket: TcpListener,
     handler: impl HttpHandler,
@@ -74,7 +74,7 @@ impl<H: HttpHandler> Protocol for Arc<HttpPort<H>> {
 }
 
 impl<H: HttpHandler> HttpPort<H> {
-    /// Errors of a connection are the peer's, and are not logged.
+    /// Serves one connection. Its errors are caused by the peer, and are not logged.
     async fn answer_all(self: Arc<Self>, Accepted { stream, unauthenticated, .. }: Accepted) {
         let port = self.clone();
         let service = service_fn(move |request| -> BoxFuture<'static, Result<Response, Infallible>> {

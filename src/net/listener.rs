@@ -21,7 +21,7 @@ pub(crate) trait Protocol {
     /// waits for it.
     fn serve(&self, connection: Accepted) -> BoxFuture<'static, ()>;
 
-    /// Handles a connection for which there is no room. A returned future runs as a task that has no permit.
+    /// Handles a connection over the limit. A returned future runs as a task that does not count against the limit.
     fn refuse(&self, _connection: Accepted) -> Option<BoxFuture<'static, ()>> {
         None
     }
@@ -39,8 +39,8 @@ pub(crate) struct Accepted {
 
 /// The connections of one port, or of several that share a limit. Clones share them.
 ///
-/// At the limit, the oldest unauthenticated connection is closed for a further one. If there is none, the further one
-/// is refused.
+/// At the limit, the oldest unauthenticated connection is evicted to make room. If there is none, the incoming
+/// connection is refused.
 #[derive(Clone)]
 pub(crate) struct Connections {
     max: usize,
@@ -55,7 +55,7 @@ impl Connections {
         Self { max, permits, unauthenticated: UnauthenticatedConnections::default(), tasks: TaskTracker::new() }
     }
 
-    /// How many are served.
+    /// Returns the number of open connections.
     pub(crate) fn count(&self) -> usize {
         self.max - self.permits.available_permits()
     }
@@ -80,13 +80,13 @@ impl Connections {
     }
 
     async fn admit(&self, stream: TcpStream, address: SocketAddr, protocol: &impl Protocol) {
-        // It fails only for a connection that has ended, which the first read finds.
+        // This fails only if the connection is already closed, which the first read will report.
         stream.set_nodelay(true).unwrap_or_default();
         let permit = self.unauthenticated.make_room(&self.permits).await;
         let unauthenticated = self.unauthenticated.register();
         let connection = Accepted { stream, address, unauthenticated: unauthenticated.clone() };
         let Some(permit) = permit else {
-            // It must not be evicted: it has no permit that another connection could get.
+            // Take it off the eviction list: it holds no permit, so evicting it would make no room.
             unauthenticated.mark_authenticated();
             if let Some(refusal) = protocol.refuse(connection) {
                 self.tasks.spawn(refusal);
@@ -96,7 +96,8 @@ impl Connections {
         let served = protocol.serve(connection);
         self.tasks.spawn(async move {
             served.await;
-            // Before the permit is released: whoever evicts a connection waits for its permit.
+            // Take it off the eviction list first: whoever evicts a connection waits for its permit, so it must still
+            // hold one.
             unauthenticated.mark_authenticated();
             drop(permit);
         });

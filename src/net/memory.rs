@@ -1,4 +1,4 @@
-//! The memory that all requests and answers of a process may take together, on whichever port.
+//! The memory budget that all requests and responses of a process share, across all ports.
 
 use std::sync::{
     Arc,
@@ -13,34 +13,34 @@ use super::AnswerMemory;
 /// ones.
 const SMALL_BYTES: usize = 64 * 1024;
 
-/// One in this many bytes of the budget is reserved for small requests.
+/// This fraction of the budget (one eighth) is reserved for small requests.
 const KEPT_FOR_SMALL: usize = 8;
 
-/// The bytes of one permit for content. A semaphore gives out at most `u32::MAX` permits in one call.
+/// How many bytes one permit of the `content` semaphore stands for. One call can acquire at most `u32::MAX` permits.
 const PERMIT_BYTES: usize = 1024;
 
-/// The limit of `server.max_inflight_bytes`. Clones share it.
+/// The memory budget of `server.max_inflight_bytes`. Clones share it.
 #[derive(Clone, Debug)]
 pub struct MemoryBudget {
     limit: usize,
     taken: Arc<AtomicUsize>,
-    /// Limits the part that stored content takes, so that operators who read emails leave room for those who send.
+    /// Limits the share of stored content, so that operators who read emails leave memory for clients that send.
     content: Arc<Semaphore>,
 }
 
-/// What one request has reserved of the budget, until dropped.
+/// One request's share of the budget. It is released on drop.
 #[derive(Debug)]
 pub(crate) struct ReservedMemory {
     budget: MemoryBudget,
     bytes: AtomicUsize,
 }
 
-/// Other requests take the memory that this one needs.
+/// The budget has too little free memory for a reservation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct MemoryFull;
 
 impl MemoryBudget {
-    /// A budget of that many bytes.
+    /// Creates a budget of `limit` bytes.
     pub fn new(limit: usize) -> Self {
         Self { limit, taken: Arc::default(), content: Arc::new(Semaphore::new(permits(limit / 2) as usize)) }
     }
@@ -50,7 +50,7 @@ impl MemoryBudget {
         ReservedMemory { budget: self.clone(), bytes: AtomicUsize::new(0) }
     }
 
-    /// Reserves memory for an answer that is built already; `None` if it is too small to count.
+    /// Reserves memory for a response that is already built. Returns `None` if it is too small to count.
     pub(crate) fn reserve_answer(&self, bytes: usize) -> Result<Option<AnswerMemory>, MemoryFull> {
         if bytes <= SMALL_BYTES {
             return Ok(None);
@@ -60,8 +60,9 @@ impl MemoryBudget {
         Ok(Some(AnswerMemory::new(memory, None)))
     }
 
-    /// Reserves memory for stored content, before it is read. Such reservations take half of the budget at most, and
-    /// wait for each other in order; a larger one goes alone. Fails if other requests and answers leave no room.
+    /// Reserves memory for stored content before it is read. These reservations take at most half of the budget
+    /// together, and queue in order; one that is larger than that half runs alone. Fails if other requests and
+    /// responses leave no room.
     pub(crate) async fn reserve_content(&self, bytes: usize) -> Result<AnswerMemory, MemoryFull> {
         let bytes = bytes.min(self.limit / 2);
         // The semaphore is never closed.
@@ -71,24 +72,22 @@ impl MemoryBudget {
         Ok(AnswerMemory::new(memory, turn))
     }
 
-    /// The budget without the part that is reserved for small requests.
+    /// The most that one request may reserve: the budget without the part for small requests.
     pub(crate) fn max_for_one(&self) -> usize {
         self.limit - self.limit / KEPT_FOR_SMALL
     }
 }
 
 impl ReservedMemory {
-    /// The budget that it is a part of.
     pub(crate) fn budget(&self) -> &MemoryBudget {
         &self.budget
     }
 
-    /// How many bytes are reserved.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes.load(Ordering::Relaxed)
     }
 
-    /// Reserves that many bytes more.
+    /// Adds `bytes` to the reservation.
     pub(crate) fn take(&self, bytes: usize) -> Result<(), MemoryFull> {
         let is_small = self.bytes() + bytes <= SMALL_BYTES;
         let limit = if is_small { self.budget.limit } else { self.budget.max_for_one() };
@@ -98,7 +97,7 @@ impl ReservedMemory {
         Ok(())
     }
 
-    /// Reserves what is missing to that many bytes in all.
+    /// Grows the reservation to a total of `bytes`. It never shrinks.
     pub(crate) fn grow_to(&self, bytes: usize) -> Result<(), MemoryFull> {
         self.take(bytes.saturating_sub(self.bytes()))
     }

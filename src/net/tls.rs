@@ -114,7 +114,7 @@ impl Tls {
     }
 }
 
-/// It goes by the certificates in use: a renewed file that cannot be loaded does not end the problem.
+/// The problem is about the certificates in use, so a renewed file that cannot be loaded does not end it.
 impl ProblemSource for Tls {
     fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
         self.present.borrow().expiry.and_then(|expiry| expiry.problem(now)).into_iter().collect()

@@ -1,4 +1,4 @@
-//! The connections without an authenticated call, which are closed first when there is no room.
+//! Tracks the connections that have not authenticated yet. They are evicted first when the connection limit is reached.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,22 +13,22 @@ use tokio_util::sync::CancellationToken;
 /// KB.
 const UNFINISHED_HEADERS: usize = 100;
 
-/// The most open calls that need no client, such as health watches, on a connection without an authenticated call.
-/// Enough to watch each name of the health service and to use reflection.
+/// The most concurrent calls that need no authentication, such as health watches, on an unauthenticated connection. It
+/// is enough to watch each name of the health service and to use reflection.
 const CALLS_OF_UNAUTHENTICATED: usize = 8;
 
-/// The same on a connection with an authenticated call.
+/// The same limit for a connection that has made an authenticated call.
 const CALLS_OF_AUTHENTICATED: usize = 100;
 
-/// A call with more metadata than this counts as several. So one connection without an authenticated call can make the
-/// server hold 16 KiB of metadata.
+/// A call with more metadata than this counts as several calls. So an unauthenticated connection can make the server
+/// hold at most 16 KiB of metadata.
 const METADATA_OF_ONE_CALL: usize = 2 * 1024;
 
 /// The connections without an authenticated call so far. Clones share the list.
 ///
-/// When there is no room for another connection, the oldest of these is closed. Clients with credentials call soon;
-/// others could otherwise occupy all connections. Those with unfinished headers have a lower limit, since no key is
-/// checked before the headers are complete.
+/// At the connection limit, the oldest of these is evicted. Clients with credentials authenticate quickly; others could
+/// otherwise occupy all connections. Connections with unfinished headers have a lower limit, since no key is checked
+/// before the headers are complete.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct UnauthenticatedConnections(Arc<Mutex<Waiting>>);
 
@@ -36,7 +36,7 @@ pub(crate) struct UnauthenticatedConnections(Arc<Mutex<Waiting>>);
 struct Waiting {
     /// How many connections were ever registered.
     count: u64,
-    /// In order of arrival, each with the token that closes it.
+    /// The connections by order of arrival, each with the token that evicts it.
     ends: BTreeMap<u64, CancellationToken>,
     /// Those with headers that have begun and are not complete.
     unfinished: BTreeSet<u64>,
@@ -55,7 +55,6 @@ pub(crate) struct UnauthenticatedConnection {
 }
 
 impl UnauthenticatedConnections {
-    /// Registers a connection.
     pub(crate) fn register(&self) -> Arc<UnauthenticatedConnection> {
         let evicted = CancellationToken::new();
         let mut waiting = self.0.lock();
@@ -66,7 +65,8 @@ impl UnauthenticatedConnections {
         Arc::new(UnauthenticatedConnection { number, all: self.clone(), known: Once::new(), calls, evicted })
     }
 
-    /// A permit for a connection. If none is free, the oldest unauthenticated connection is closed for it.
+    /// Acquires a permit for a connection. If none is free, evicts the oldest unauthenticated connection and waits for
+    /// its permit. Returns `None` if there is none to evict.
     pub(crate) async fn make_room(&self, permits: &Arc<Semaphore>) -> Option<OwnedSemaphorePermit> {
         match permits.clone().try_acquire_owned() {
             Err(_) if self.evict_oldest() => permits.clone().acquire_owned().await.ok(),
@@ -111,8 +111,7 @@ impl UnauthenticatedConnection {
         UnfinishedHeaders(self.clone())
     }
 
-    /// Removes the connection from the list, so that it is not closed to make room for another, and allows it more
-    /// calls that need no client.
+    /// Removes the connection from the eviction list, and raises its limit of calls that need no authentication.
     pub(crate) fn mark_authenticated(&self) {
         // Runs for each call; only the first one needs the lock.
         self.known.call_once(|| {
@@ -126,8 +125,8 @@ impl UnauthenticatedConnection {
         self.known.is_completed()
     }
 
-    /// A permit for a call that needs no client, to be held until the call ends. Fails with the limit if too many are
-    /// open.
+    /// Acquires a permit for a call that needs no authentication, to be held until the call ends. If too many are open,
+    /// the error is the limit.
     pub(crate) fn open_call(&self, metadata_bytes: usize) -> Result<OwnedSemaphorePermit, usize> {
         let counts_as = metadata_bytes.div_ceil(METADATA_OF_ONE_CALL).max(1);
         let permit = self.calls.clone().try_acquire_many_owned(u32::try_from(counts_as).unwrap_or(u32::MAX));

@@ -2,7 +2,7 @@
 
 use super::Syntax;
 
-/// What a command asks for.
+/// The verb of an SMTP command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verb {
     Ehlo,
@@ -16,7 +16,7 @@ pub(crate) enum Verb {
     Noop,
     Vrfy,
     Quit,
-    /// The line is the first of an HTTP request.
+    /// The line is an HTTP request line.
     Http,
     Unknown,
 }
@@ -45,7 +45,7 @@ pub(crate) struct Command<'a> {
 impl<'a> Command<'a> {
     pub(crate) fn parse(line: &'a str) -> Self {
         let (word, arguments) = line.split_once(' ').unwrap_or((line, ""));
-        // Before the verbs, since a web page chooses the method of its request.
+        // Check this before the verbs, because a web page can choose an SMTP verb as its HTTP method.
         let is_http = matches!(arguments.rsplit_once(' '), Some((_, "HTTP/1.0" | "HTTP/1.1" | "HTTP/2.0")));
         let verb = match is_http {
             true => Verb::Http,
@@ -57,7 +57,8 @@ impl<'a> Command<'a> {
 
 /// The path and the parameters of MAIL or RCPT (RFC 5321, section 4.1.2).
 pub(crate) struct Path<'a> {
-    /// Without brackets and source route; empty for the null path. In lenient syntax it may be any text.
+    /// The address without angle brackets and source route; empty for the null path. In lenient syntax it may be any
+    /// text.
     pub(crate) address: &'a str,
     parameters: &'a str,
 }
@@ -98,8 +99,8 @@ impl<'a> Path<'a> {
     }
 }
 
-/// Splits what follows the opening bracket into the address and the parameters. Some programs put a mailbox as a header
-/// has it between the brackets: `<Ada <ada@example.org>>`, `<ada@example.org (Ada)>`.
+/// Splits what follows the opening bracket into the address and the parameters. Some programs put a mailbox in header
+/// syntax between the brackets: `<Ada <ada@example.org>>`, `<ada@example.org (Ada)>`.
 fn split_after_path(text: &str) -> Option<(&str, &str)> {
     let (mut path, mut parameters) = split_unquoted(text, '>')?;
     if let Some((name, address)) = split_unquoted(path, '<') {
@@ -114,7 +115,7 @@ fn split_after_path(text: &str) -> Option<(&str, &str)> {
     Some((address.trim_ascii(), parameters))
 }
 
-/// Whether each word begins with a keyword (RFC 5321, section 4.1.2).
+/// Whether each word begins with an ESMTP keyword (RFC 5321, section 4.1.2).
 fn are_parameters(text: &str) -> bool {
     let is_of_keyword = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
     text.split_ascii_whitespace().all(|word| word.bytes().take_while(|byte| *byte != b'=').all(is_of_keyword))

@@ -1,6 +1,7 @@
-//! Finds the end of an email's data, and removes the dots that the client has added (RFC 5321, section 4.5.2).
+//! Finds the end of an email's data, and undoes the client's dot-stuffing (RFC 5321, section 4.5.2).
 //!
-//! Only CRLF.CRLF ends the data. A dot beside a bare CR or LF is content; otherwise one email could carry another.
+//! Only CRLF.CRLF ends the data. A dot beside a bare CR or LF is content, which prevents SMTP smuggling: one email
+//! hidden inside another.
 
 use std::sync::LazyLock;
 
@@ -14,7 +15,7 @@ static DOT_AFTER_LF: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(b"
 pub(super) struct DataDecoder {
     syntax: Syntax,
     state: State,
-    /// The two bytes before the next one, as far as they matter for a line end.
+    /// The previous two bytes, for detecting a line end. They are exact only where they are CR or LF.
     last: [u8; 2],
 }
 

@@ -1,5 +1,5 @@
-//! The server side of SMTP (RFC 5321) as it is on the wire: commands, logins, the data of an email, and replies. What a
-//! command leads to is up to the server: submission, or the test provider of the sandbox.
+//! The server side of the SMTP wire format (RFC 5321): commands, logins, the data of an email, and replies. The servers
+//! that use it decide what each command does: submission, and the test provider of the sandbox.
 
 mod command;
 mod data;
@@ -15,8 +15,8 @@ pub(crate) use stream::{LineError, SmtpStream, Transport};
 /// How exactly a client has to follow the grammar.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Syntax {
-    /// As RFC 5321 has it, so that tests find the mistakes of our own client.
+    /// Follows RFC 5321 exactly, so that tests find the mistakes of our own client.
     Strict,
-    /// As applications write it.
+    /// Accepts the deviations of real applications.
     Lenient,
 }

@@ -1,4 +1,4 @@
-//! Reads a login with the mechanisms PLAIN (RFC 4616) and LOGIN, as RFC 4954 carries them.
+//! Reads an SMTP AUTH exchange (RFC 4954) with the SASL mechanism PLAIN (RFC 4616) or LOGIN.
 
 use std::io;
 
@@ -18,7 +18,7 @@ pub(crate) struct Login {
 pub(crate) enum LoginError {
     #[error("the mechanisms are PLAIN and LOGIN")]
     Mechanism,
-    /// Also `*`, with which a client gives up.
+    /// The response is invalid, or is `*`, with which a client cancels the exchange.
     #[error("the response is not a login in base64")]
     Response,
 }
@@ -44,7 +44,7 @@ impl Login {
         Ok(login.ok_or(LoginError::Response))
     }
 
-    /// From `authorization NUL user NUL password`.
+    /// Parses a PLAIN response: `authorization NUL user NUL password`.
     fn of_plain(response: &[u8]) -> Option<Self> {
         let mut fields = response.splitn(3, |byte| *byte == 0).skip(1);
         Some(Self { username: fields.next()?.to_vec(), password: fields.next()?.to_vec() })

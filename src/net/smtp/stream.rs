@@ -1,6 +1,6 @@
 //! Reads command lines and the data of emails from an SMTP connection, and writes replies.
 //!
-//! Bytes are read into the stack, so a connection that waits holds almost no memory. Time limits are left to the
+//! Bytes are read into a buffer on the stack, so an idle connection holds almost no memory. Timeouts are left to the
 //! caller.
 
 use std::{
@@ -20,8 +20,8 @@ use super::{Syntax, data::DataDecoder};
 /// add; AUTH (RFC 4954, section 4) requires 12,288.
 pub(super) const LONGEST_COMMAND: usize = 12_288 + 2;
 
-/// How many bytes of commands are read at a time, how many of replies wait for further ones, and how large the buffers
-/// of an idle connection may be.
+/// The read size for commands. It is also how many bytes of replies may be buffered before a flush, and the capacity
+/// that the buffers of an idle connection shrink to.
 const COMMAND_CHUNK: usize = 1024;
 
 /// How many bytes of data are read at a time.
@@ -42,13 +42,13 @@ pub(crate) struct SmtpStream {
     output: Vec<u8>,
 }
 
-/// Why a line is no command.
+/// Why a line is not a valid command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum LineError {
     /// It has a bare CR or LF or a zero byte, or strict syntax is required and it is not UTF-8.
     #[error("a command is one line that ends in CRLF")]
     Malformed,
-    /// Its end was not awaited, so the session cannot go on.
+    /// The line is over the limit. Its end has not been read, so the session cannot continue.
     #[error("the line is too long")]
     TooLong,
 }
@@ -58,14 +58,14 @@ impl SmtpStream {
         Self { transport, syntax, input: Vec::new(), start: 0, output: Vec::new() }
     }
 
-    /// Takes the connection out for a TLS handshake, and leaves a closed one. Flush the replies before. What the client
-    /// has sent after its command is discarded, so that it is never taken for something sent under TLS.
+    /// Takes the transport out for a TLS handshake, and leaves a closed one. Flush the replies first. Input that was
+    /// pipelined after STARTTLS is discarded, so that plaintext cannot be injected into the TLS session.
     pub(crate) fn take_transport(&mut self) -> Box<dyn Transport> {
         let closed = Self::new(Box::new(tokio::io::empty()), self.syntax);
         mem::replace(self, closed).transport
     }
 
-    /// Adds a reply. It is sent once no further command is waiting (RFC 2920, section 3.2).
+    /// Buffers a reply. It is sent once no further pipelined command is waiting (RFC 2920, section 3.2).
     pub(crate) fn reply(&mut self, reply: impl Display) {
         // Writing to memory does not fail.
         write!(self.output, "{reply}\r\n").unwrap_or_default();
@@ -82,7 +82,7 @@ impl SmtpStream {
         }
     }
 
-    /// Sends the replies. If the future is dropped, the next call goes on where it has stopped.
+    /// Sends the buffered replies. This is cancel safe: the next call continues where a dropped one stopped.
     pub(crate) async fn flush(&mut self) -> io::Result<()> {
         if self.output.is_empty() {
             return Ok(());
@@ -129,7 +129,7 @@ impl SmtpStream {
         }
     }
 
-    /// Reads the data of an email up to its final dot, and passes it to `keep` in pieces, without the dots of SMTP.
+    /// Reads the data of an email up to its final dot, and passes it to `keep` in pieces, with dot-stuffing removed.
     pub(crate) async fn data(&mut self, mut keep: impl FnMut(&[u8])) -> io::Result<()> {
         let mut decoder = DataDecoder::new(self.syntax);
         if let Some(rest) = decoder.decode(&self.input[self.start..], &mut keep) {

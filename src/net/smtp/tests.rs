@@ -84,7 +84,7 @@ fn transcript(mut stream: SmtpStream, syntax: Syntax) -> Vec<String> {
     all
 }
 
-/// The data and the bytes after it, by the rules as they are written.
+/// A reference implementation of the rules: returns the data and the bytes after it.
 fn model(sent: &[u8], syntax: Syntax) -> Option<(Vec<u8>, &[u8])> {
     let all = [b"\r\n", sent].concat();
     let end = all.windows(5).position(|bytes| bytes == b"\r\n.\r\n")?;
