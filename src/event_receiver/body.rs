@@ -1,4 +1,4 @@
-//! Reads request bodies within a limit for each and a budget for all.
+//! Reads request bodies, with a size limit for each and a memory budget for all together.
 
 use std::{future::poll_fn, pin::Pin};
 
@@ -13,7 +13,7 @@ const MAX_BODY_BYTES: usize = 4 * 1024 * 1024;
 /// The memory for all bodies together.
 const BUDGET_BYTES: usize = 64 * 1024 * 1024;
 
-/// What a body may take outside the budget, so that large bodies cannot keep single events out.
+/// The first bytes of each body do not count against the budget, so that large bodies cannot lock out single events.
 const FREE_BYTES: usize = 32 * 1024;
 
 pub(super) struct BodyBudget(Semaphore);
@@ -30,7 +30,7 @@ impl BodyBudget {
         Self(Semaphore::new(BUDGET_BYTES))
     }
 
-    /// Takes memory as bytes arrive, not as Content-Length announces them.
+    /// Reads a whole body. Memory is reserved as bytes arrive, not in advance by `Content-Length`.
     pub(super) async fn read(&self, mut incoming: Incoming) -> Result<BufferedBody<'_>, EventRefusal> {
         let mut body = Some(BufferedBody::default());
         let mut length = 0;
@@ -41,7 +41,8 @@ impl BodyBudget {
             let frame = frame.map_err(|_| EventRefusal::Malformed("body: incomplete".to_owned()))?;
             let data = frame.into_data().unwrap_or_default();
             length += data.len() as u64;
-            // Without memory the rest is still read, or the provider might not see the status that asks for a retry.
+            // If the budget is exhausted, still drain the body, or the provider might not see the status that asks for
+            // a retry.
             body = body.and_then(|body| self.append(body, &data));
         }
         Err(EventRefusal::TooLarge(MAX_BODY_BYTES))

@@ -1,4 +1,5 @@
-//! `POST /events/PROVIDER`: has the provider's adapter read the request, records the events, and answers after the commit.
+//! `POST /events/PROVIDER`: the provider's adapter parses the request, and the response is sent once its events are
+//! committed.
 
 use std::{collections::HashMap, sync::Arc, time::Duration};
 
@@ -43,7 +44,7 @@ pub struct EventEndpoints {
     bodies: BodyBudget,
     /// The longest time from the headers of a request to its answer.
     pub(super) timeout: Duration,
-    /// At this number, the oldest connection without an authenticated request is closed for a new one.
+    /// The connection limit. When it is reached, the oldest unauthenticated connection is evicted.
     pub(super) max_connections: usize,
 }
 
@@ -59,7 +60,7 @@ struct ProviderEndpoint {
 }
 
 impl EventSources {
-    /// The adapters for these settings; those of unchanged providers are kept. Opens no connection.
+    /// Builds the adapters for these settings, and reuses those of unchanged providers. Opens no connection.
     pub fn reloaded(&self, settings: &Settings, changes: &Changes) -> Result<Self, BuildError> {
         let mut providers = HashMap::new();
         for (name, provider) in &settings.providers {
@@ -136,7 +137,7 @@ impl EventEndpoints {
         Ok(provider.acknowledge(accepted, &batch))
     }
 
-    /// Takes the events out of the batch, and returns how many were recorded or were repetitions.
+    /// Takes the events out of the batch and records them. Returns their number, including duplicates.
     async fn record(&self, batch: &mut EventBatch) -> Result<usize, StoreError> {
         let mut events = std::mem::take(&mut batch.events);
         if let Some(id) = batch.unverified.first().and_then(|incoming| incoming.message_id) {
@@ -156,7 +157,8 @@ impl EventEndpoints {
     }
 }
 
-/// Keeps an event from an email only if its message is stored, and it names a recipient of that or nobody.
+/// Keeps an event that was parsed from an email only if its message is stored, and the event names either one of that
+/// message's recipients or nobody. In a complaint, an unknown address counts as nobody.
 fn verify_recipient(mut incoming: IncomingEvent, recipients: &[String]) -> Option<IncomingEvent> {
     if incoming.event.recipient.is_some() && incoming.event.find_recipient(recipients).is_some() {
         return Some(incoming);

@@ -22,7 +22,7 @@ const LOG_TARGET: &str = "postrider::web::events";
 
 const BUFFER_BYTES: usize = 32 * 1024;
 
-/// Answers requests until `stop` is canceled. Then closes the port, and returns when those under way are answered.
+/// Answers requests until `stop` is canceled. Then closes the port, and returns when the open requests are answered.
 pub async fn serve_events(listener: TcpListener, endpoints: EventEndpoints, stop: CancellationToken) {
     let limits = HttpLimits {
         connections: endpoints.max_connections,
