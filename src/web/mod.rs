@@ -1,9 +1,9 @@
 //! The HTTP port for operators: metrics for Prometheus, health probes, the list of problems, and the console.
 //!
-//! It opens before the other parts start and closes after they have stopped. All but the console need no
-//! authentication, and show no addresses and no secrets.
+//! It opens before the other parts start and closes after they have stopped. Only the console needs authentication; the
+//! other paths show no addresses and no secrets.
 //!
-//! Providers post delivery events to a port of its own: see [`crate::event_receiver`].
+//! Providers post delivery events to a separate port: see [`crate::event_receiver`].
 //!
 //! | path | answer |
 //! | --- | --- |
@@ -46,9 +46,9 @@ pub use probe::{ReadinessAnswer, ask_readiness};
 use problems::ProblemsEndpoint;
 
 const LIMITS: HttpLimits = HttpLimits {
-    // Few, so that this port cannot use up the open files that the others need.
+    // Keep this low, so that this port cannot use up the file descriptors that the others need.
     connections: 128,
-    // A link can have 1,000 message IDs, and a proxy may add large cookies.
+    // A console URL can hold 1,000 message IDs, and a proxy may add large cookies.
     buffer_bytes: 128 * 1024,
     // Time for the download of a large email.
     last_request: Duration::from_secs(5 * 60),
@@ -56,7 +56,7 @@ const LIMITS: HttpLimits = HttpLimits {
 
 /// The HTTP server. Dropping it closes the port.
 pub struct WebServer {
-    /// The address that it listens on.
+    /// The bound address, with the actual port if port 0 was asked for.
     pub address: SocketAddr,
     _stop: DropGuard,
 }
@@ -87,7 +87,8 @@ impl WebServer {
 struct WebPort(Router);
 
 impl HttpHandler for WebPort {
-    /// No connection counts as authenticated. So the oldest always makes room, and a probe is never refused.
+    /// No connection is ever marked as authenticated. So the oldest can always be evicted, and a probe is never
+    /// refused.
     async fn answer(&self, request: Request<Incoming>, _: &UnauthenticatedConnection) -> Response {
         let Ok(response) = self.0.clone().oneshot(request).await;
         response
@@ -98,7 +99,7 @@ impl HttpHandler for WebPort {
     }
 }
 
-/// The first line says whether the process is ready. Each further line names a problem.
+/// Answers `/readyz`. The first line says whether the process is ready, and each further line names a problem.
 async fn readiness(State(health): State<LifecycleHandle>, RawQuery(query): RawQuery) -> (StatusCode, String) {
     let health = health.0.lock().lifecycle;
     let is_ready = match query.as_deref() {
@@ -163,7 +164,7 @@ struct WebState {
     problems: Option<ProblemsEndpoint>,
 }
 
-/// Tells the port about the process, for `/readyz`, `/problems` and the console. Clones share it.
+/// Lets the process publish its state for `/readyz`, `/problems` and the console. Clones share it.
 #[derive(Clone, Default)]
 pub struct LifecycleHandle(Arc<Mutex<WebState>>);
 

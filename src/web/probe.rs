@@ -1,4 +1,4 @@
-//! Asks a process on this machine for its `/readyz`.
+//! A minimal client for the `/readyz` of a process on this machine.
 //!
 //! It writes the HTTP request itself, so that a health check every few seconds costs next to nothing.
 
@@ -14,7 +14,7 @@ use tokio::{
     time::timeout,
 };
 
-/// The time limit for the whole answer, shorter than the usual timeout of a supervisor.
+/// The timeout for the whole request. It is shorter than the usual health check timeout of a supervisor.
 const TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The most bytes that are read of an answer.
@@ -25,7 +25,7 @@ const LONGEST_ANSWER: u64 = 64 * 1024;
 pub struct ReadinessAnswer {
     /// Whether the process is ready.
     pub is_ready: bool,
-    /// The reasons, one a line.
+    /// The response body: "ready" or "not ready", then one reason on each line.
     pub text: String,
 }
 
@@ -33,7 +33,7 @@ pub struct ReadinessAnswer {
 pub async fn ask_readiness(listens_on: SocketAddr) -> io::Result<ReadinessAnswer> {
     let answer = async {
         let mut stream = TcpStream::connect(on_this_machine(listens_on)).await?;
-        // HTTP/1.0, where the end of the connection ends the answer.
+        // With HTTP/1.0 the server closes the connection after the response, so reading to the end is enough.
         stream.write_all(b"GET /readyz HTTP/1.0\r\nHost: localhost\r\n\r\n").await?;
         let mut answer = String::new();
         stream.take(LONGEST_ANSWER).read_to_string(&mut answer).await?;

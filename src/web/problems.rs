@@ -1,7 +1,7 @@
 //! `/problems`: the list of problems for an uptime monitor.
 //!
-//! It needs no authentication. So it shows no detail, which may quote an address, and the number of requests does not
-//! decide how often the database is read.
+//! It needs no authentication. So it omits the details, which may quote an address, and it caches the response, so that
+//! more requests do not cause more database queries.
 
 use std::{sync::Arc, time::Duration};
 
@@ -52,7 +52,8 @@ impl ProblemsEndpoint {
             return answer.response();
         }
         let problems = (self.find)();
-        // In a task of its own. Otherwise each request that hangs up early would start the statements again.
+        // Run the queries in a separate task. Otherwise each client that disconnects early would cancel them, and the
+        // next would start them again.
         let finding = tokio::spawn(async move {
             let answer = Answer::new(&problems.await);
             *last = Some(answer.clone());
