@@ -1,4 +1,4 @@
-//! Decides when a failed webhook is repeated, and how many requests an endpoint gets while it fails.
+//! Decides when a failed webhook is retried, and how many requests an endpoint gets while it fails.
 
 use std::time::Duration;
 
@@ -10,10 +10,11 @@ use crate::config;
 /// After this many failures in a row, an endpoint counts as failing.
 const FAILURES_IN_A_ROW: u32 = 5;
 
-/// The longest pause between two probes of a failing endpoint.
+/// The longest backoff between two probes of a failing endpoint.
 const LONGEST_PROBE_PAUSE: Duration = Duration::from_secs(60);
 
-/// The pause after that many attempts of an event. `random`, from 0 to 1, varies it by a tenth in either direction.
+/// The backoff after an event has had `attempts` attempts. `random`, from 0 to 1, adds a jitter of up to 10 % either
+/// way.
 pub(super) fn retry_pause(settings: &config::Webhook, attempts: u32, random: f64) -> Duration {
     doubled(settings.pause, attempts.saturating_sub(1)).min(settings.ceiling).mul_f64(0.9 + 0.2 * random)
 }
@@ -22,21 +23,21 @@ fn doubled(pause: Duration, times: u32) -> Duration {
     pause.saturating_mul(2_u32.saturating_pow(times))
 }
 
-/// Limits the requests of this process to one endpoint. A failing endpoint gets one at a time, with growing pauses.
-/// While its failures may be about single events, this limits only repetitions.
+/// Limits this process's requests to one endpoint. A failing endpoint gets one probe at a time, with exponential
+/// backoff. As long as the failures may be specific to single events, only retries are limited.
 pub(super) struct Throttle {
     concurrency: usize,
     first_pause: Duration,
     longest_pause: Duration,
     /// Failures in a row.
     failures: u32,
-    /// How many of the last ones show that the endpoint takes no event at all.
+    /// How many of the latest failures in a row show that the endpoint accepts no events at all.
     outages: u32,
-    /// Events that were refused in a row.
+    /// How many events were refused since the last success.
     refusals: u32,
     probes: u32,
     next_probe: Instant,
-    /// The end of the wait that the endpoint has asked for.
+    /// The end of the cooldown that the endpoint asked for with `Retry-After`.
     paused_until: Instant,
 }
 
@@ -59,7 +60,7 @@ impl Throttle {
         self.failures >= FAILURES_IN_A_ROW
     }
 
-    /// How many requests may be under way.
+    /// How many requests may be in flight.
     pub(super) fn limit(&self, now: Instant) -> usize {
         match () {
             () if now < self.paused_until => 0,
@@ -68,12 +69,12 @@ impl Throttle {
         }
     }
 
-    /// The same for events that were never tried.
+    /// How many requests may be in flight if they are first attempts. Only an outage or a cooldown limits those.
     pub(super) fn limit_of_first_attempts(&self, now: Instant) -> usize {
         if now >= self.paused_until && self.outages < FAILURES_IN_A_ROW { self.concurrency } else { self.limit(now) }
     }
 
-    /// Whether the endpoint answers, but has refused all of the last events, as it does with a wrong secret.
+    /// Whether the endpoint has refused several events without accepting one, as it does with a wrong secret.
     pub(super) fn is_refusing(&self) -> bool {
         self.refusals >= FAILURES_IN_A_ROW
     }
@@ -94,7 +95,7 @@ impl Throttle {
             FailureKind::Unavailable | FailureKind::Gone => self.outages.saturating_add(1),
         };
         self.failures = self.failures.saturating_add(1);
-        // Requests that were already under way when a pause began do not extend it.
+        // Failures of requests that were already in flight when the backoff began do not extend it.
         if self.is_failing() && now >= self.next_probe {
             self.next_probe = now + doubled(self.first_pause, self.probes).min(self.longest_pause);
             self.probes = self.probes.saturating_add(1);

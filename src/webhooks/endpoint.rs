@@ -18,7 +18,7 @@ use crate::{
     store::ClientEvent,
 };
 
-/// A longer Retry-After counts as this, so that one wrong answer cannot stop a webhook for days.
+/// `Retry-After` is capped at this, so that one wrong response cannot stop a webhook for days.
 const LONGEST_RETRY_AFTER: Duration = Duration::from_hours(1);
 
 /// The time limit of [`post_json`].
@@ -37,7 +37,7 @@ pub(super) struct Endpoint {
 
 /// Why an endpoint has not accepted an event.
 pub(super) struct Failure {
-    /// It is logged and stored, so it contains neither the URL nor the body of the response.
+    /// The cause. It is logged and stored, so it contains neither the URL nor the body of the response.
     pub(super) error: String,
     /// How long the endpoint asks to wait; zero if it does not.
     pub(super) retry_after: Duration,
@@ -49,9 +49,9 @@ pub(super) struct Failure {
 pub(super) enum FailureKind {
     /// The endpoint works, and refuses this event.
     Refused,
-    /// The endpoint may fail for this event only, or for all.
+    /// It is unclear whether the endpoint fails only for this event or for all.
     Unclear,
-    /// The endpoint is down, overloaded or elsewhere.
+    /// The endpoint is down or overloaded, or it redirects.
     Unavailable,
     /// The endpoint wants no more events (Standard Webhooks, "Delivery success and failure").
     Gone,
@@ -72,7 +72,7 @@ impl Endpoint {
     /// Opens no connection. An error says what is wrong with the settings.
     pub(super) fn new(settings: &config::Webhook, clock: Clock) -> Result<Self, String> {
         let url = Url::parse(settings.url.as_deref().unwrap_or_default()).map_err(|error| format!("url: {error}"))?;
-        // The resolver is not asked about an IP address.
+        // An IP address in the URL bypasses the resolver, so it has to be checked here.
         if settings.has_forbidden_address() {
             return Err(NOT_PUBLIC.to_owned());
         }
@@ -150,8 +150,8 @@ impl From<RequestFailure> for Failure {
     }
 }
 
-/// Resolves a name to its public addresses only. The client connects to exactly these, so a DNS answer that changes
-/// after the check has no effect.
+/// Resolves a name to its public addresses only. The client connects to exactly these, so DNS rebinding after the check
+/// has no effect.
 struct PublicResolver;
 
 impl Resolve for PublicResolver {

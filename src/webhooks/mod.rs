@@ -1,8 +1,8 @@
 //! Posts the events of clients to their endpoints, as Standard Webhooks (<https://www.standardwebhooks.com>).
 //!
-//! One poller adds the events of all clients to the queue in Postgres. Each client has a worker with connections of its
-//! own, so an endpoint that fails delays no other. Any number of processes may do this at once: an event is posted
-//! under a lease, at least once.
+//! One poller adds the events of all clients to the queue in Postgres. Each client has a worker with its own
+//! connections, so a failing endpoint delays no other. Any number of processes may do this concurrently: each event is
+//! posted under a lease, at least once.
 
 mod backoff;
 mod endpoint;
@@ -28,7 +28,7 @@ use worker::Worker;
 /// How often the poller looks for events and due retries.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The pause after a statement has failed.
+/// The delay after a database statement has failed.
 const DATABASE_PAUSE: Duration = Duration::from_secs(2);
 
 /// Why a webhook cannot be built from its settings.
@@ -99,7 +99,7 @@ impl Webhooks {
         Ok(WebhookWorkers(workers))
     }
 
-    /// Opens those of these webhooks that are not in use yet.
+    /// Polls once for the webhooks in `workers` that are not running yet, which registers them in the database.
     ///
     /// A webhook that has never run gets the events that are stored after this call or, if the database is
     /// unavailable, after its first poll.
@@ -111,7 +111,7 @@ impl Webhooks {
         }
     }
 
-    /// Posts with these workers from here on. Others finish their requests.
+    /// Switches to these workers. Replaced workers first finish their requests in flight.
     pub fn replace(&self, workers: WebhookWorkers) {
         let in_use = self.workers.get();
         if workers.0.len() != in_use.0.len() || !workers.0.iter().all(|worker| in_use.has(worker)) {
@@ -119,7 +119,7 @@ impl Webhooks {
         }
     }
 
-    /// Posts until `stop`. Requests under way then have `dispatch.drain_limit` to finish.
+    /// Posts webhooks until `stop` is canceled. Requests in flight then have `dispatch.drain_limit` to finish.
     pub async fn run(self, stop: CancellationToken) {
         let gauges = WebhookGauges::exported();
         let until_overdue = async {
@@ -157,7 +157,8 @@ impl Webhooks {
         while running.next().await.is_some() {}
     }
 
-    /// Adds events to the queue, and wakes the workers that have something to post. One statement while all are idle.
+    /// Adds events to the queue, and wakes the workers that have something to post. If all are idle, it runs one
+    /// statement.
     async fn poll(&self, workers: Arc<WebhookWorkers>) -> Result<(), StoreError> {
         if workers.0.is_empty() {
             return Ok(());
@@ -174,7 +175,7 @@ impl Webhooks {
         Ok(())
     }
 
-    /// Also after each reload, so that the gauges are those of the current webhooks.
+    /// Runs the maintenance periodically and after each reload, so that the gauges match the current webhooks.
     async fn maintain_regularly(&self, gauges: &WebhookGauges) {
         loop {
             let workers = self.workers.get();
@@ -201,7 +202,7 @@ impl Webhooks {
     }
 }
 
-/// Runs a job again and again, with a pause in between.
+/// Runs a job forever, and sleeps for `pause` between runs.
 async fn repeat<Job: Future<Output = Result<(), StoreError>>>(pause: Duration, job: impl Fn() -> Job) {
     loop {
         if let Err(error) = job().await {

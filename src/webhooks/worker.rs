@@ -35,7 +35,7 @@ pub(super) struct Worker {
     queue: WebhookQueue,
 }
 
-/// A request that has ended.
+/// A finished request and its result.
 struct Attempt {
     lease: WebhookLease,
     number: u32,
@@ -47,7 +47,7 @@ impl Worker {
         Self { client, settings, due: Notify::new(), endpoint: Arc::new(endpoint), queue }
     }
 
-    /// Runs until `stop`, and then until the requests under way are settled.
+    /// Runs until `stop` is canceled, and then until the requests in flight are settled.
     pub(super) async fn run(&self, stop: &CancellationToken) {
         // The counters begin at zero, so that the first failure shows as an increase.
         telemetry::count_webhook_attempts(self.client.as_str(), 0, 0);
@@ -59,7 +59,7 @@ impl Worker {
                 () = self.due.notified() => None,
                 () = stop.cancelled(), if requests.is_empty() => None,
             };
-            // A request that has panicked has no outcome. It is repeated when its lease ends.
+            // A request that has panicked has no outcome. It is retried when its lease expires.
             let ended = first.into_iter().chain(std::iter::from_fn(|| requests.try_join_next())).flatten();
             let outcomes: Vec<_> = ended.map(|attempt| self.outcome(attempt, &mut throttle)).collect();
             // Nothing more is claimed until the outcomes are stored.
@@ -89,7 +89,7 @@ impl Worker {
         }
     }
 
-    /// Counts an attempt, and decides when it is repeated.
+    /// Counts an attempt, updates the throttle, and decides when to retry.
     fn outcome(&self, attempt: Attempt, throttle: &mut Throttle) -> WebhookOutcome {
         let Attempt { lease, number, result } = attempt;
         let (client, was_failing, was_refusing) = (self.client.as_str(), throttle.is_failing(), throttle.is_refusing());
@@ -119,7 +119,7 @@ impl Worker {
             return Ok(());
         }
         self.queue.settle_webhooks(&self.client, outcomes, self.settings.retry_for).await?;
-        // A failing endpoint gets too few requests for each webhook to have a last attempt.
+        // A failing endpoint is throttled, so not every webhook gets a last attempt. Give up the expired ones here.
         if throttle.is_failing() {
             self.queue.give_up_webhooks(&self.client, self.settings.retry_for).await?;
         }
