@@ -9,7 +9,7 @@ use crate::{
     store::{HistoryEntry, HistoryKind, MessageStatus},
 };
 
-/// Something that has happened to a message.
+/// One item in the history of a message.
 pub(crate) enum HistoryItem {
     /// What Postrider or an operator did.
     Entry(HistoryEntry),
@@ -21,11 +21,11 @@ pub(crate) enum HistoryItem {
 pub(crate) struct Recipient<'a> {
     pub address: &'a EmailAddress,
     pub state: RecipientState,
-    /// The verdict from which the state follows.
+    /// The verdict that determines `state`.
     pub verdict: Option<&'a Verdict>,
-    /// The provider that gave it.
+    /// The provider that gave the verdict.
     pub provider: Option<&'a ProviderName>,
-    /// What a provider has reported last.
+    /// The latest delivery event for this recipient.
     pub delivery: Option<&'a DeliveryEvent>,
 }
 
@@ -36,7 +36,7 @@ impl Recipient<'_> {
     }
 }
 
-/// The worst of what providers have reported last about each recipient.
+/// Returns the worst kind among the recipients' latest delivery events.
 pub(crate) fn worst_delivery(recipients: &[Recipient<'_>]) -> Option<DeliveryEventKind> {
     use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};
     let is_reported = |kind: &DeliveryEventKind| {

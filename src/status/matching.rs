@@ -1,4 +1,5 @@
-//! Which recipients of a message a filter selects. `store/outbox/manage/list/summaries.sql` has the same conditions.
+//! Finds the recipients of a message that a filter selects. `store/outbox/manage/list/summaries.sql` has the same
+//! conditions.
 
 use super::{Recipient, recipients};
 use crate::{
@@ -7,8 +8,8 @@ use crate::{
     store::{DeliveryFilter, Filter, LastProvider, MessageStatus},
 };
 
-/// The recipients for which all conditions of the filter on recipients hold, in the order to, cc, bcc. These are all
-/// recipients if it has no such condition. Conditions on the message are not checked.
+/// Returns the recipients that meet all of the filter's recipient conditions, in the order to, cc, bcc. Without such
+/// conditions, it returns all recipients. Conditions on the message itself are not checked.
 pub fn matching_recipients<'a>(message: &'a MessageStatus, filter: &Filter) -> Vec<&'a EmailAddress> {
     let matching = recipients(message).into_iter().filter(|recipient| {
         has_address(recipient.address, filter)

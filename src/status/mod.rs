@@ -39,7 +39,7 @@ pub(crate) enum NotFound {
     RetentionPassed { id: MessageId, kept: Duration },
 }
 
-/// Messages, or why they cannot be read.
+/// For each message that was found, its status or the error from reading it.
 type FoundMessages = HashMap<MessageId, Result<MessageStatus, StoreError>>;
 
 impl StatusLookup {
@@ -48,8 +48,8 @@ impl StatusLookup {
         Self { outbox, registry, retention: retention.clone() }
     }
 
-    /// The messages with these ids or aliases, by the id that was asked for. Only those of `client`, if it is given.
-    /// Aliases are looked up only for ids without a message.
+    /// Finds messages by ID or alias, keyed by the ID that was asked for. If `client` is given, only its messages are
+    /// found. Aliases are looked up only for IDs that match no message.
     pub(crate) async fn find_all(
         &self,
         ids: &[MessageId],
@@ -68,7 +68,7 @@ impl StatusLookup {
         Ok(found)
     }
 
-    /// The same for one id.
+    /// Like `find_all`, for one ID.
     pub(crate) async fn find(
         &self,
         id: MessageId,
@@ -91,7 +91,7 @@ impl StatusLookup {
         summary::summary(message, &self.waiting_for(message, now).unwrap_or_default(), disclosure)
     }
 
-    /// Why a message was not found. `owner` is whose messages were searched: those of "this client" or "any client".
+    /// Explains why a message was not found. `owner` says whose messages were searched: "this client" or "any client".
     pub(crate) fn not_found(&self, id: MessageId, owner: &'static str) -> NotFound {
         match self.outbox.retention_passed(id, &self.retention) {
             true => NotFound::RetentionPassed { id, kept: self.retention.finished },

@@ -71,12 +71,12 @@ fn rejection_text(message: &MessageStatus) -> String {
     }
 }
 
-/// Whether it is a request by SQL that was refused with this code, and has not been retried.
+/// Whether the message came by SQL, was refused with this code, and has not been retried.
 fn is_refused_as(message: &MessageStatus, code: RefusalCode) -> bool {
     message.events.last().is_some_and(|event| event.provider.is_none() && event.code.as_deref() == Some(code.as_str()))
 }
 
-/// Names first what keeps the message from being claimed, then its due time, if that is still to come.
+/// Describes what blocks a queued message from being claimed, followed by its due time if that is in the future.
 fn waiting_for_dispatcher(message: &MessageStatus, registry: &ProviderRegistry, now: OffsetDateTime) -> String {
     let paused = message.is_paused.then(|| {
         let priority = message.priority.map_or("", Priority::as_str);
@@ -109,8 +109,8 @@ fn fault_text(fault: ContentFault) -> &'static str {
     }
 }
 
-/// Why none of the message's providers can take it; `None` if one can. The registry has the latest state of each
-/// provider; the message's row also has those that cannot carry this message.
+/// Explains why none of the message's providers can take it; `None` if one can. The registry has the latest state of
+/// each provider. The skips in the message's row add the providers that cannot carry this particular message.
 fn unavailable_providers(message: &MessageStatus, registry: &ProviderRegistry, now: OffsetDateTime) -> Option<String> {
     let providers = match (&message.bound_to, registry.providers_of(&message.chain)) {
         (Some(only), _) => vec![only.clone()],
@@ -119,12 +119,12 @@ fn unavailable_providers(message: &MessageStatus, registry: &ProviderRegistry, n
         (None, None) => message.skipped.iter().map(|skip| skip.provider.clone()).collect(),
     };
     let of_row = |provider: &ProviderName| {
-        // A message behind an obstacle has no due time, and stays there even when the time in the skip has passed.
+        // A blocked message has no due time, and stays blocked even after the end time of the skip has passed.
         let is_behind_obstacle = message.due_at.is_none() && message.content_fault.is_none();
         let skip = message.skipped.iter().rev().find(|skip| skip.provider == *provider)?;
         let may_have_ended = match skip.until {
             SkipEnd::At(until) => until <= now,
-            // If it still lasted, the registry would say so.
+            // If the cause still applied, the registry would report it.
             SkipEnd::Unknown => true,
             SkipEnd::Never => false,
         };

@@ -15,9 +15,9 @@ const REPLY_LIMIT: usize = 200;
 /// What the sentence may contain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Disclosure {
-    /// Also addresses and the replies of providers.
+    /// The sentence may include addresses and the replies of providers.
     Full,
-    /// Neither: for the scope `monitor`.
+    /// The sentence includes neither addresses nor replies. This is for the scope `monitor`.
     Anonymous,
 }
 
@@ -35,7 +35,7 @@ enum Progress {
     Open,
 }
 
-/// `waiting_for` is what an unfinished message waits for.
+/// Builds the sentence. `waiting_for` describes what an unfinished message is waiting for.
 pub(super) fn summary(message: &MessageStatus, waiting_for: &str, disclosure: Disclosure) -> String {
     let recipients = recipients(message);
     let text = match (message.status, &recipients[..]) {
@@ -80,7 +80,7 @@ fn bounce_cause(event: &DeliveryEvent) -> &'static str {
     }
 }
 
-/// A message that is not sent, or not to all of its recipients.
+/// Describes a message that has not been sent, or not to all of its recipients.
 fn not_sent(message: &MessageStatus, all: &[Recipient<'_>], waiting_for: &str, disclosure: Disclosure) -> String {
     let reply = last_failure(message, all).map(|(code, detail)| disclosure.reply(code, detail));
     let text = match (message.status, reply) {
@@ -93,7 +93,7 @@ fn not_sent(message: &MessageStatus, all: &[Recipient<'_>], waiting_for: &str, d
     };
     match all {
         [only] => match only.delivery {
-            // An attempt with an unknown outcome has reached the provider.
+            // A delivery event shows that an attempt with an unknown outcome did reach the provider.
             Some(_) => format!("{text}; a provider has reported it as {}", Progress::of(only).words()),
             None => text,
         },
@@ -107,7 +107,7 @@ fn not_sent(message: &MessageStatus, all: &[Recipient<'_>], waiting_for: &str, d
 /// The code and the text of the last failure: that of an open recipient, else that of a rejected one.
 fn last_failure<'a>(message: &'a MessageStatus, all: &[Recipient<'a>]) -> Option<(&'a str, &'a str)> {
     if all.is_empty() {
-        // A request by SQL that could not be read.
+        // A message without recipients is an SQL request that could not be parsed.
         let refusal = message.events.first()?;
         return Some((refusal.code.as_deref()?, refusal.detail.as_deref().unwrap_or_default()));
     }

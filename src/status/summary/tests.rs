@@ -1,4 +1,4 @@
-//! The sentence for each course that a message can take.
+//! Tests of the summary sentence for each path that a message can take.
 
 use time::macros::datetime;
 
