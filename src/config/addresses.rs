@@ -28,7 +28,7 @@ pub fn is_public(address: IpAddr) -> bool {
 }
 
 fn is_public_v4(address: Ipv4Addr) -> bool {
-    // "This network", carrier-grade NAT, protocol assignments, benchmarks, and multicast with all above it.
+    // These are "this network", carrier-grade NAT, protocol assignments, benchmarking, and multicast and above.
     let is_reserved = matches!(
         address.octets(),
         [0, ..] | [100, 64..=127, ..] | [192, 0, 0, _] | [198, 18 | 19, ..] | [224..=255, ..]
@@ -42,7 +42,7 @@ fn is_public_v4(address: Ipv4Addr) -> bool {
 
 fn is_public_v6(address: Ipv6Addr) -> bool {
     match address.segments() {
-        // NAT64 and 6to4 lead to the IPv4 address that they contain.
+        // NAT64 and 6to4 addresses are as public as the IPv4 address that they embed.
         [0x64, 0xff9b, 0, 0, 0, 0, high, low] | [0x2002, high, low, ..] => {
             is_public_v4(Ipv4Addr::from_bits(u32::from(high) << 16 | u32::from(low)))
         }
@@ -58,7 +58,7 @@ pub(super) fn check_url(path: &str, text: &String, secret: &str, problems: &mut 
     if !problems.is_valid(path) {
         return;
     }
-    // The parser accepts a URL without a host, and takes the first part of the path for it.
+    // The URL parser accepts a URL without a host, and takes the first path segment as the host.
     let has_host = !text.contains(":///");
     match Url::parse(text) {
         Ok(url) if matches!(url.scheme(), "http" | "https") && url.host().is_some() && has_host => {

@@ -1,4 +1,4 @@
-//! Settings of alerts: who is told about problems, and how soon.
+//! Settings of alerts: who is notified of problems, and how soon.
 
 use std::{fmt, time::Duration};
 
@@ -11,7 +11,7 @@ use super::{
     reader::{DAY, MINUTE, Problems, SECOND, section},
 };
 
-/// The most recipients of a notice. Every provider accepts as many in one email.
+/// The maximum number of recipients of a notice. Every provider accepts this many in one email.
 const MAX_RECIPIENTS: usize = 20;
 
 section! {
@@ -24,15 +24,15 @@ section! {
         to: Vec<String> => any,
         /// Where notices are posted as JSON. It may be a private address. Secret.
         webhook_url: Option<SecretString> => secret,
-        /// Where operators open the console. Notices link to it, and name the installation by its host.
+        /// The URL of the console. Notices link to it, and use its host as the name of the installation.
         console_url: Option<String> => optional,
-        /// How long a warning lasts before it is told. A critical problem is told after a fifth of this.
+        /// How long a warning must last before a notice is sent. A critical problem waits a fifth of this time.
         after: Duration = 5 * MINUTE => within(SECOND..=DAY),
     }
 }
 
 impl Alerts {
-    /// Whether notices have anywhere to go.
+    /// Whether an email recipient or a webhook is configured for notices.
     pub fn is_enabled(&self) -> bool {
         !self.to.is_empty() || self.webhook_url.is_some()
     }
@@ -69,7 +69,7 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
 }
 
 fn is_http_url(text: &str) -> bool {
-    // The parser accepts a URL without a host, and takes the first part of the path for it.
+    // The URL parser accepts a URL without a host, and takes the first path segment as the host.
     !text.contains(":///") && Url::parse(text).is_ok_and(|url| matches!(url.scheme(), "http" | "https"))
 }
 

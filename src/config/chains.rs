@@ -187,21 +187,21 @@ fn did_you_mean<'a>(name: &str, known: impl Iterator<Item = &'a String>) -> Stri
 }
 
 section! {
-    /// A route. A message takes the first route of which it meets every condition. A condition is met if one of its
+    /// A route. A message takes the first route for which it meets all conditions. A condition is met if one of its
     /// values matches; a route without conditions matches every message.
     #[derive(Clone, Debug, PartialEq, Eq)]
     pub struct Route {
         /// The chain that the message takes. Required.
         chain: String => required,
-        /// The clients that sent it. Empty: any.
+        /// The clients whose messages match. Empty: any.
         clients: Vec<String> => any,
         /// The domain of `from`: `example.com` is that domain alone, `*.example.com` all its subdomains.
         sender_domains: Vec<String> => any,
         /// The domains of the recipients, written the same way. Every recipient must match. Empty: any.
         recipient_domains: Vec<String> => any,
-        /// Tags, of which the message must have one. Empty: any or none.
+        /// The message must have at least one of these tags. Empty: tags do not matter.
         tags: Vec<String> => any,
-        /// The document type. Empty: any or none.
+        /// The message must have one of these document types. Empty: the type does not matter.
         document_types: Vec<String> => any,
         /// The priority: `HIGH`, `NORMAL` or `BULK`. Empty: any.
         priorities: Vec<String> => any,

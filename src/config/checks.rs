@@ -8,10 +8,10 @@ use super::{
 };
 
 section! {
-    /// How providers are checked before they are needed.
+    /// Health checks that find a broken provider before an email needs it.
     #[derive(Clone, Debug)]
     pub struct Checks {
-        /// How often a provider that carries no email is checked; zero turns the checks off.
+        /// How often an idle provider is checked; zero turns the checks off.
         interval: Duration = 5 * MINUTE => within(Duration::ZERO..=DAY),
         /// The sender of the regular test email.
         from: Option<String> => optional,

@@ -14,20 +14,21 @@ use super::{
 pub const PROXY_KEY_HEADER: &str = "postrider-proxy-key";
 
 section! {
-    /// A client that may call. Its messages belong to the client of this name.
+    /// A client that may call the API. The messages that it sends are stored under its name.
     #[derive(Clone, Debug)]
     pub struct Client {
         /// The hashes of its API keys, as `postrider key` prints them.
         keys: Vec<KeyHash> => any,
-        /// The names in its certificate, of which one must match: DNS names, or URIs such as a SPIFFE ID.
+        /// The names that identify its client certificate: DNS names, or URIs such as a SPIFFE ID. One must match.
         certificate_names: Vec<String> => any,
         /// What it may call.
         scopes: BTreeSet<ClientScope> = BTreeSet::from([ClientScope::Send, ClientScope::Read]) => any,
-        /// Makes it a trusted proxy of the console: the header in which it names the user.
+        /// The header that carries the user's name. Setting it makes this client a trusted proxy of the console.
         user_header: Option<String> => optional,
-        /// Calls per second to one process, and the size of a burst; no limit by default. A batch is one call.
+        /// The rate limit in calls per second and process, which is also the burst size; no limit by default. A batch
+        /// is one call.
         calls_per_second: Option<u32> => optional_within(1..=1_000_000),
-        /// Messages per day (UTC), across all processes; no limit by default. Repeated calls do not count.
+        /// Messages per day (UTC), across all processes; no limit by default. Duplicates do not count.
         messages_per_day: Option<u64> => optional_within(1..=1_000_000_000_000),
         /// Replaces settings of the general policy for this client.
         policy: ClientPolicy => section,
@@ -45,12 +46,13 @@ pub enum ClientScope {
     Read,
     /// Every call of OperatorService, on the messages of all clients.
     Operate,
-    /// The reading calls of OperatorService, and for one message at a time a retry, or a copy to its own recipients.
+    /// The read-only calls of OperatorService. It may also retry a single message, or send a copy of one to the
+    /// original recipients.
     Support,
-    /// The reading calls of OperatorService, with addresses and content.
+    /// The read-only calls of OperatorService, including addresses and content.
     Inspect,
-    /// The reading calls of OperatorService that neither return nor search for addresses or content.
-    /// In the console it also sees messages and the audit log, without either.
+    /// The read-only calls of OperatorService that neither return nor search for addresses or content. In the console
+    /// it also sees messages and the audit log, with addresses and content hidden.
     Monitor,
     /// Send to addresses on the suppression list, with `ignore_suppression` in the request.
     IgnoreSuppression,

@@ -11,22 +11,24 @@ section! {
     /// The console, on the port of `web.listen`.
     #[derive(Clone, Debug)]
     pub struct ConsoleSettings {
-        /// Whether it is served; see [`Settings::has_console`] for the default.
+        /// Whether the console is served; see [`Settings::has_console`] for the default.
         enabled: Option<bool> => optional,
-        /// On a server without configured clients: the hashes of the keys that sign in, as the client "default".
+        /// The hashes of the keys that can sign in on a server without configured clients. They act as the client
+        /// "default".
         keys: Vec<KeyHash> => any,
         /// A session ends if no page is opened for this long.
         idle_timeout: Duration = HOUR => within(60 * SECOND..=30 * DAY),
         /// A session ends after this long in any case.
         session_lifetime: Duration = 12 * HOUR => within(60 * SECOND..=30 * DAY),
-        /// Whether `sign-in?key=KEY` signs in. Only `postrider dev` sets it: proxies and browsers keep URLs.
+        /// Whether a link with `sign-in?key=KEY` signs in. Only `postrider dev` sets it, since proxies and browsers
+        /// record URLs.
         allows_key_in_link: bool = false => internal,
     }
 }
 
 impl Settings {
-    /// Whether the console is enabled. By default it is, unless gRPC requires a client certificate: there a key alone
-    /// must not be enough.
+    /// Whether the console is enabled. It is by default, unless gRPC requires a client certificate: the console would
+    /// then let a key alone give access.
     pub fn has_console(&self) -> bool {
         self.console.enabled.unwrap_or(!self.server.tls.require_client_certificate)
     }

@@ -30,17 +30,17 @@ section! {
         key: Option<SecretString> => secret,
         /// The session token of a temporary access key. Secret.
         session_token: Option<SecretString> => secret,
-        /// The source of a role that is used instead of an access key.
+        /// Where the credentials of an AWS role come from, if a role is used instead of an access key.
         role: Option<AwsRole> => optional,
         /// Certificates that are trusted in addition to the public ones.
         ca_file: Option<PathBuf> => optional,
-        /// Whether content is written to the store. It is read in any case.
+        /// Whether content is written to the store. Content that is already there is always read.
         write: bool = false => any,
-        /// Smaller content stays in the database. The size is that before compression.
+        /// Content below this size, measured before compression, stays in the database.
         min_bytes: usize = 2048 => within(0..=1024 * 1024 * 1024),
-        /// The most uploads of one process at once.
+        /// The maximum number of concurrent uploads in one process.
         concurrency: usize = 4 => within(1..=256),
-        /// The longest time for a request with its retries. Each megabyte adds a second.
+        /// The timeout of a request, including its retries. Each megabyte adds a second.
         timeout: Duration = 5 * SECOND => within(millis(100)..=5 * MINUTE),
         /// What happens to an email while uploads fail.
         when_unavailable: WhenUnavailable = WhenUnavailable::Database => any,
@@ -48,7 +48,7 @@ section! {
 }
 
 impl ContentStoreSettings {
-    /// Whether both reach the same bucket in the same way, so that the access key of one is meant for the other.
+    /// Whether both settings reach the same bucket in the same way, so that one's access key is meant for the other.
     pub(super) fn is_same_store(&self, other: &Self) -> bool {
         self.url == other.url && self.region == other.region && self.bucket == other.bucket && self.role == other.role
     }
@@ -59,7 +59,7 @@ impl ContentStoreSettings {
 pub enum WhenUnavailable {
     /// Its content is stored in the database.
     Database,
-    /// It is refused, and the caller repeats it.
+    /// The email is refused, and the caller has to retry.
     Refuse,
 }
 
@@ -124,7 +124,7 @@ fn at(key: &str) -> String {
     format!("content_store.{key}")
 }
 
-/// Whether the text is a part of a path that needs no escaping.
+/// Whether the text is a path segment that needs no escaping.
 fn is_name(text: &str) -> bool {
     !text.trim_matches('.').is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || ".-_".contains(c))
 }

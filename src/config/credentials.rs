@@ -1,4 +1,4 @@
-//! Certificates, private keys and API key hashes: reads the PEM files that settings name, and the trusted authorities.
+//! Certificates, private keys and API key hashes: reads the PEM files that settings name, and the trusted CAs.
 
 use std::{env, fmt, fs, io, path::Path, sync::OnceLock};
 
@@ -38,7 +38,7 @@ pub fn read_certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, Ce
     }
 }
 
-/// Reads the certificates of authorities, to verify others by them.
+/// Reads CA certificates into a root store.
 pub fn read_authorities(file: &Path) -> Result<RootCertStore, CertificateError> {
     let mut roots = RootCertStore::empty();
     for certificate in read_certificates(file)? {
@@ -65,8 +65,8 @@ pub fn read_identity(certificate: &Path, key: &Path) -> Result<CertifiedKey, Cer
     CertifiedKey::from_der(chain, key, &ring::default_provider()).map_err(|_| CertificateError::NotItsKey)
 }
 
-/// The authorities that are trusted for servers: the public ones and those of this machine. `SSL_CERT_FILE` and
-/// `SSL_CERT_DIR` replace the latter. Read once per process.
+/// The CAs that are trusted for server certificates: the public ones and those of this machine. `SSL_CERT_FILE` and
+/// `SSL_CERT_DIR` replace the latter. They are read once per process.
 pub fn trusted_roots() -> RootCertStore {
     static ROOTS: OnceLock<RootCertStore> = OnceLock::new();
     let read = || {
@@ -144,7 +144,7 @@ impl KeyHash {
     }
 }
 
-/// As in the settings: `sha256:` and 64 hexadecimal digits.
+/// Writes the hash as the settings have it: `sha256:` and 64 hexadecimal digits.
 impl fmt::Display for KeyHash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(PREFIX)?;

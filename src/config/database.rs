@@ -19,7 +19,7 @@ section! {
         url_file: Option<PathBuf> => internal,
         /// The schema of the tables.
         schema: String = "postrider".into() => any,
-        /// The most connections of one process, besides one that listens for notifications.
+        /// The maximum number of connections of one process, not counting the one that listens for notifications.
         max_connections: u32 = 10 => within(2..=1000),
         /// The longest wait for a free connection.
         acquire_timeout: Duration = 5 * SECOND => within(millis(100)..=5 * MINUTE),
@@ -28,7 +28,8 @@ section! {
         /// `session` for a direct connection or a pooler in session mode; `transaction` for a pooler in transaction
         /// mode, such as PgBouncer.
         pooling: Pooling = Pooling::Session => any,
-        /// Whether content is compressed, as soon as every running process can read that.
+        /// Whether content is compressed. Compression begins only when every running process can read compressed
+        /// content.
         compression: bool = true => any,
     }
 }
@@ -76,7 +77,7 @@ fn is_identifier(name: &str) -> bool {
         && !name.starts_with("pg_")
 }
 
-/// What is probably a mistake in the URLs of the outbox and of the sources.
+/// Warns of probable mistakes in the database URLs of the outbox and of the SQL intake.
 pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     let of_sources = settings.intake.iter().map(|(name, source)| (format!("intake.{name}"), &source.url));
     let mut warnings = Vec::new();
@@ -99,7 +100,7 @@ section! {
         audit_log: Duration = 365 * DAY => within(DAY..=10 * YEAR),
         /// Whether the content of a sent message (`SUCCESS_SENT`) is kept.
         content_after_success: SentContent = SentContent::Keep => any,
-        /// For how many days ahead partitions are created.
+        /// How many days in advance partitions are created.
         days_ahead: u32 = 7 => within(2..=60),
         /// How often the cleanup runs.
         interval: Duration = MINUTE => within(millis(100)..=DAY),

@@ -1,4 +1,4 @@
-//! Settings of the dispatcher: concurrency, leases, polling; and of retries.
+//! Settings of the dispatcher (concurrency, leases, polling) and of retries.
 
 use std::time::Duration;
 
@@ -11,18 +11,18 @@ section! {
     /// How messages are claimed and sent.
     #[derive(Clone, Debug)]
     pub struct Dispatch {
-        /// How many messages one process sends at once.
+        /// How many messages one process sends concurrently.
         concurrency: usize = 128 => within(1..=10_000),
-        /// Whether a message is sent straight after it was accepted, without a claim, if no message has waited for 50
-        /// ms.
+        /// Whether an accepted message is sent immediately, without a claim. This applies only while no other message
+        /// has waited for 50 ms.
         express: bool = true => any,
         /// The most messages that one claim takes.
         claim_size: usize = 100 => within(1..=1000),
         /// The most bytes of content, with its MIME form, held in memory for sending.
         content_bytes: usize = 64 * 1024 * 1024 => within(1024 * 1024..=1 << 36),
-        /// The shortest pause between two polls, and the pause after a failed statement.
+        /// The shortest delay between two polls, and the delay after a failed statement.
         poll_shortest: Duration = millis(50) => within(millis(1)..=MINUTE),
-        /// The longest pause between two polls of an idle process.
+        /// The longest delay between two polls of an idle process.
         poll_longest: Duration = 5 * SECOND => within(millis(1)..=HOUR),
         /// How long a message stays with a process that no longer renews its lease.
         lease: Duration = 30 * SECOND => within(millis(500)..=HOUR),
@@ -30,7 +30,7 @@ section! {
         lease_renewal: Duration = 10 * SECOND => within(millis(50)..=HOUR),
         /// The longest duration of one round through the chain, including waits for a provider's limits.
         attempt_timeout: Duration = 20 * MINUTE => within(millis(100)..=DAY),
-        /// The most outcomes written in one statement. More: fewer statements, but larger transactions.
+        /// The maximum number of outcomes written in one statement. A higher value gives fewer but larger transactions.
         settle_size: usize = 100 => within(1..=1000),
         /// How long an outcome waits to be written together with others.
         settle_delay: Duration = millis(2) => within(millis(0)..=SECOND),
@@ -45,25 +45,25 @@ section! {
     pub struct Retry {
         /// How many rounds through the chain a message gets before it fails.
         max_rounds: u32 = 10 => within(1..=1000),
-        /// The pause after the first round.
+        /// The backoff after the first round.
         pause: Duration = MINUTE => within(millis(10)..=DAY),
-        /// How the pause grows.
+        /// How the backoff grows from round to round.
         growth: Growth = Growth::Linear => any,
-        /// The longest pause.
+        /// The longest backoff.
         ceiling: Duration = HOUR => within(millis(10)..=7 * DAY),
-        /// The random variation of a pause, as a fraction of it: 10 min become anything from 9 to 11.
+        /// The random variation of the backoff, as a fraction of it: 0.1 turns 10 minutes into 9 to 11 minutes.
         jitter: f64 = 0.1 => within(0.0..=1.0),
-        /// How long a message may wait in all before it fails.
+        /// How long a message may wait in total before it fails.
         longest_wait: Duration = 3 * DAY => within(SECOND..=90 * DAY),
     }
 }
 
-/// How the pause grows.
+/// How the backoff grows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd)]
 pub enum Growth {
-    /// After round n the pause is n times as long.
+    /// The backoff after round n is n times the first one.
     Linear,
-    /// Each pause is twice the previous one.
+    /// Each backoff is twice the previous one.
     Exponential,
 }
 

@@ -15,16 +15,17 @@ section! {
         listen: Option<SocketAddr> => optional,
         /// How many connections that port keeps open.
         max_connections: usize = 512 => within(1..=100_000),
-        /// How long an event is kept at least, even if its message is removed earlier. A subscription to status events
-        /// lasts as long after it was last asked for.
+        /// The minimum time that an event is kept, even if its message is removed earlier. A subscription to status
+        /// events also expires this long after it was last requested.
         retention: Duration = 7 * DAY => within(DAY..=YEAR),
-        /// After how long a sent message without any event counts as unreported.
+        /// A sent message counts as unreported if it has no delivery event after this time.
         report_timeout: Duration = HOUR => within(SECOND..=12 * HOUR),
-        /// How long a provider has to report on an email before its silence counts against it; zero turns demotion off.
+        /// How long a provider may take to report on an email before that email counts towards its demotion; zero turns
+        /// demotion off.
         slow_after: Duration = 5 * MINUTE => within(Duration::ZERO..=12 * HOUR),
         /// How often a demoted provider gets a trial.
         trial_interval: Duration = 15 * MINUTE => within(SECOND..=12 * HOUR),
-        /// On a server without configured clients: the webhook of the client "default".
+        /// The webhook of the client "default", on a server without configured clients.
         webhook: Webhook => section,
     }
 }
@@ -35,8 +36,8 @@ section! {
     pub struct Suppression {
         /// For whom a complaint suppresses the address.
         complaints: ComplaintScope = ComplaintScope::Client => any,
-        /// Whether a refusal of a recipient as unknown suppresses the address; by default only if `events.listen` is
-        /// set.
+        /// Whether an address is suppressed when a provider rejects it as an unknown recipient. The default is true
+        /// only if `events.listen` is set.
         refusals: Option<bool> => optional,
     }
 }

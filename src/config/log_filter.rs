@@ -39,14 +39,14 @@ pub fn read_log_filter(text: &str) -> Result<EnvFilter, String> {
         }
     }
     match unknown {
-        // A single word may be the name of a library: then only its lines would be written, and none of Postrider's.
+        // Without any level, an unknown word would count as a library's name and hide all of Postrider's log lines.
         Some(word) if !has_level => Err(no_level(word)),
         _ if directives.is_empty() => Err(EXPECTED.to_owned()),
         _ => EnvFilter::builder().parse(directives.join(",")).map_err(|_| EXPECTED.to_owned()),
     }
 }
 
-/// The level as `tracing` spells it. `tracing` also accepts numbers, and an empty level as the lowest.
+/// Returns the level as `tracing` spells it. `tracing` also accepts numbers, and an empty text for the lowest level.
 fn read_level(word: &str) -> Option<&str> {
     let is_number = matches!(word, "" | "0" | "1" | "2" | "3" | "4" | "5");
     let known = LEVELS.into_iter().find(|level| level.eq_ignore_ascii_case(word));

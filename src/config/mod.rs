@@ -2,11 +2,11 @@
 //! `section!` and a row to `docs/configuration.md`. `Provider`, `ApiProvider` and `Process` implement `Default` and
 //! `visit` by hand.
 //!
-//! There is one TOML file: the one asked for, else the one that `POSTRIDER_CONFIG` names, else `postrider.toml` in the
-//! working directory if it exists. Environment variables override it: `POSTRIDER_` and the setting's path in capitals,
-//! with two underscores between levels (`POSTRIDER_PROVIDERS__BACKUP__PASSWORD`) and commas between the items of a
-//! list. An empty variable counts as not set. A secret can be given as a file (`password_file`) instead; the
-//! structs then hold its content.
+//! There is one TOML file: the one that the caller names, else the one that `POSTRIDER_CONFIG` names, else
+//! `postrider.toml` in the working directory if it exists. Environment variables override it: `POSTRIDER_` and the
+//! setting's path in capitals, with two underscores between levels (`POSTRIDER_PROVIDERS__BACKUP__PASSWORD`) and commas
+//! between the items of a list. An empty variable counts as not set. A secret can be given as a file (`password_file`)
+//! instead; the structs then hold its content.
 
 mod addresses;
 mod alerts;
@@ -115,9 +115,9 @@ section! {
         suppression: Suppression => section,
         /// The checks of providers.
         checks: Checks => section,
-        /// Who is told about problems.
+        /// Who is notified of problems.
         alerts: Alerts => section,
-        /// The databases in which callers send by SQL, by name.
+        /// The sources of the SQL intake, by name: databases in which callers send email by SQL.
         intake: BTreeMap<String, IntakeSource> => sections(IntakeSource::default),
         /// The providers, by name.
         providers: BTreeMap<String, Provider> => sections(Provider::blank),
@@ -143,7 +143,7 @@ impl Settings {
         warnings.chain(credentials::warnings()).chain(of_variables).chain(policy::empty_recipient_variables()).collect()
     }
 
-    /// Reads the tables of the file with the environment over them, and checks the result.
+    /// Applies the environment to the tables of the file, reads them into settings, and checks the result.
     fn read(mut tree: Table, file: Option<&Path>, environment: &Environment, problems: &mut Problems) -> Self {
         environment.overlay(&mut tree, problems);
         reader::paths::locate_files(&mut tree, file, problems);
@@ -178,7 +178,7 @@ impl Settings {
 ///
 /// # Errors
 ///
-/// All problems at once. No secret is in them.
+/// The error lists all problems, and contains no secret.
 pub fn load<K: Into<OsString>, V: Into<OsString>>(
     file: Option<&Path>,
     environment: impl IntoIterator<Item = (K, V)>,
@@ -211,8 +211,8 @@ pub fn load_for_intake<K: Into<OsString>, V: Into<OsString>>(
     load_tables(Tables::ForIntake, Path::new("."), file, environment)
 }
 
-/// Like [`load`], for a running process that needs one table only. Ignores all problems elsewhere, unless they keep the
-/// table from being found.
+/// Like [`load`], for a running process that needs only one table. Ignores problems elsewhere, unless they prevent
+/// finding that table.
 pub fn load_table<K: Into<OsString>, V: Into<OsString>>(
     table: &str,
     file: Option<&Path>,

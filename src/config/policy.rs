@@ -24,7 +24,7 @@ section! {
         max_attachments: usize = 50 => within(ATTACHMENTS),
         /// The domains that `from` may have: `example.com` is that domain alone, `*.example.com` all its subdomains.
         sender_domains: Vec<String> => any,
-        /// The addresses and domains that may get email; domains are written the same way.
+        /// The allowed recipients: addresses, or domains written as in `sender_domains`.
         recipients: Vec<String> => any,
         /// The document types allowed, each up to 64 of A–Z, 0–9 and _. Empty: any or none.
         document_types: Vec<String> => any,
@@ -32,16 +32,17 @@ section! {
         attachment_types: Vec<String> = ATTACHMENT_TYPES.map(str::to_owned).to_vec() => any,
         /// Media types that are allowed besides those of `attachment_types`.
         extra_attachment_types: Vec<String> => any,
-        /// The most emails of one client to one address in an hour, for each process. 0 is no limit.
+        /// The maximum number of emails from one client to one address in an hour, counted in each process. 0 is no
+        /// limit.
         emails_per_recipient_per_hour: u32 = 0 => within(EMAILS_PER_HOUR),
         /// Whether an email that bounces through the fault of its provider is sent again through another.
         resend_blocked: bool = false => any,
     }
 }
 
-/// Data that nothing runs, and emails that contain only such data. Left out, since they can hide or run code: archives,
-/// HTML and SVG, the Office formats from before 2007, and everything with macros. XML that a browser would run is
-/// detected as HTML.
+/// The default attachment types: data that cannot run code, and emails that contain only such data. Archives, HTML,
+/// SVG, the Office formats from before 2007 and everything with macros are left out, since they can hide or run code.
+/// XML that a browser would run is detected as HTML.
 const ATTACHMENT_TYPES: [&str; 26] = [
     "application/pdf",
     "image/*",
@@ -99,7 +100,7 @@ section! {
 }
 
 impl ClientPolicy {
-    /// The client's complete policy: these settings over those for all.
+    /// Returns the client's effective policy: the general policy `all`, overridden by these settings.
     pub fn over(&self, all: &Policy) -> Policy {
         let list = |own: &Option<Vec<String>>, all: &Vec<String>| own.as_ref().unwrap_or(all).clone();
         // A client with its own list of types may send no others.
@@ -121,7 +122,8 @@ impl ClientPolicy {
     }
 }
 
-/// Each policy with its path. That of a client has only what the client sets, so that a problem is reported once.
+/// Lists each policy with its path. A client's policy has only what the client sets, so that a problem is reported
+/// once.
 fn policies(settings: &Settings) -> impl Iterator<Item = (String, Policy)> {
     let empty = Policy { attachment_types: Vec::new(), ..Policy::default() };
     let own = settings.clients.iter();
@@ -149,7 +151,7 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
     }
 }
 
-/// Warns of allowed types that can never be attached: parts that contain others (RFC 2046, section 5).
+/// Warns of allowed types that can never be attached: the composite media types (RFC 2046, section 5).
 pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     let mut warnings = Vec::new();
     for (path, policy) in policies(settings) {
@@ -164,7 +166,8 @@ pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     warnings
 }
 
-/// Warns of empty variables for the list of recipients. A test system whose template left one empty writes to anybody.
+/// Warns of empty variables for the recipient allowlist. If a deployment template leaves one empty, a test system can
+/// send email to anybody.
 pub(super) fn empty_recipient_variables() -> Vec<String> {
     let variables = env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
     variables

@@ -65,7 +65,7 @@ impl Default for Roles {
     }
 }
 
-/// Separated by commas.
+/// Writes the roles separated by commas.
 impl fmt::Display for Roles {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let words: Vec<&str> = self.iter().map(Role::as_str).collect();
@@ -73,7 +73,7 @@ impl fmt::Display for Roles {
     }
 }
 
-/// Separated by commas.
+/// Parses roles that are separated by commas.
 impl FromStr for Roles {
     type Err = String;
 
@@ -99,7 +99,7 @@ section! {
 /// The format of log lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd)]
 pub enum LogFormat {
-    /// For a terminal.
+    /// Lines of text for people to read in a terminal.
     Human,
     /// One JSON object per line.
     Json,

@@ -20,7 +20,7 @@ section! {
         address: Option<String> => optional,
         /// The client id, for services without authentication.
         client_id: Option<String> => optional,
-        /// The only trusted authorities (PEM); by default those that browsers trust.
+        /// The CA certificates to trust (PEM). They replace the default: the CAs that browsers trust.
         ca_file: Option<PathBuf> => optional,
         /// The name in the service's certificate, if it differs from the address.
         server_name: Option<String> => optional,
@@ -37,7 +37,7 @@ impl Profile {
     ///
     /// # Errors
     ///
-    /// All problems at once. No secret is in them.
+    /// The error lists all problems, and contains no secret.
     pub fn load(file: &Path, name: &str, home: Option<&Path>) -> Result<Option<Self>, SettingsErrors> {
         let mut problems = Problems::default();
         let mut tree = source::read_file(file, &mut problems);

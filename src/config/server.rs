@@ -21,25 +21,26 @@ section! {
         listen: SocketAddr = SocketAddr::from(([127, 0, 0, 1], 50051)) => any,
         /// Where unencrypted calls are allowed if there is no certificate.
         plain_text: PlainText = PlainText::Loopback => any,
-        /// The most connections at once.
+        /// The maximum number of open connections.
         max_connections: usize = 10_000 => within(1..=1_000_000),
-        /// The most calls at once on one connection, WatchStatus included; further calls wait.
+        /// The maximum number of concurrent calls on one connection, WatchStatus included; further calls wait.
         max_connection_calls: u32 = 10_000 => within(1..=1_000_000),
-        /// A connection is replaced after this time, or up to a tenth sooner; never by default.
+        /// The age at which a connection is replaced, or up to a tenth sooner; no limit by default.
         max_connection_age: Option<Duration> => optional_within(SECOND..=YEAR),
-        /// The longest time for the TLS handshake, and again for the HTTP/2 preface or the first HTTP/1.1 headers.
+        /// The timeout of the TLS handshake. It applies again to the HTTP/2 preface or the first HTTP/1.1 headers.
         handshake_timeout: Duration = 10 * SECOND => within(millis(100)..=10 * MINUTE),
         /// The largest request in bytes.
         max_request_bytes: usize = 40 * 1024 * 1024 => within(64 * 1024..=GIB),
-        /// The most bytes of all requests in progress, decompressed and with their lists, and of large answers.
+        /// The memory budget in bytes for all requests in progress (decompressed, including their lists) and for large
+        /// responses.
         max_inflight_bytes: usize = 256 * 1024 * 1024 => within(128 * 1024..=64 * GIB),
         /// The most bytes of content waiting to be stored; further calls get RESOURCE_EXHAUSTED.
         waiting_bytes: usize = 64 * 1024 * 1024 => within(1024 * 1024..=64 * GIB),
-        /// The longest duration of a call; a caller's shorter deadline applies.
+        /// The timeout of a call. If the caller's deadline is shorter, that applies.
         call_timeout: Duration = 30 * SECOND => within(millis(100)..=10 * MINUTE),
-        /// The most WatchStatus calls of one process at once; further ones get RESOURCE_EXHAUSTED.
+        /// The maximum number of concurrent WatchStatus calls in one process; further ones get RESOURCE_EXHAUSTED.
         max_watchers: usize = 10_000 => within(1..=1_000_000),
-        /// Its certificate, and the authorities of client certificates.
+        /// The server's certificate, and the CAs of client certificates.
         tls: ServerTls => section,
     }
 }
@@ -78,7 +79,7 @@ fn check_ports(settings: &Settings, problems: &mut Problems) {
     problems.require(!is_shared(server, web), &["web.listen", "server.listen"], &web, &what);
 }
 
-/// Whether only one of them can be listened on. `0.0.0.0` stands for every IPv4 address, and `[::]` for every address.
+/// Whether two listen addresses conflict. `0.0.0.0` covers every IPv4 address, and `[::]` every address.
 pub(super) fn is_shared(one: SocketAddr, other: SocketAddr) -> bool {
     let ips = [one, other].map(|address| address.ip().to_canonical());
     let covers = |all: IpAddr, ip: IpAddr| all.is_unspecified() && (all.is_ipv6() || ip.is_ipv4());
@@ -138,7 +139,7 @@ section! {
         certificate_file: Option<PathBuf> => optional,
         /// The certificate's private key (PEM).
         key_file: Option<PathBuf> => optional,
-        /// The authorities that issue client certificates (PEM). By default, clients are not asked for a certificate.
+        /// The CAs that issue client certificates (PEM). By default, clients are not asked for a certificate.
         client_ca_file: Option<PathBuf> => optional,
         /// Whether clients without a certificate are refused; otherwise they can use a key instead.
         require_client_certificate: bool = false => any,

@@ -18,9 +18,10 @@ use webpki::EndEntityCert;
 
 use super::credentials;
 
-/// The verifier of rustls, with a difference for the certificates that the user has named: a server may show one of
-/// them although it is marked as an authority's, or has the host only as its common name. `openssl req -x509` makes
-/// such certificates. Times and name are still checked. With revocation lists there is no such difference.
+/// Wraps the verifier of rustls, and relaxes it for the certificates that the user has listed as trusted. A server may
+/// present one of those even if it is marked as a CA certificate, or has the host only as its common name.
+/// `openssl req -x509` makes such certificates. The validity period and the name are still checked. If there are
+/// revocation lists, nothing is relaxed.
 #[derive(Debug)]
 pub struct ServerVerifier {
     standard: Arc<WebPkiServerVerifier>,
@@ -38,7 +39,8 @@ impl ServerVerifier {
     ) -> Result<Self, VerifierBuilderError> {
         roots.add_parsable_certificates(named.iter().cloned());
         let builder = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), Arc::new(ring::default_provider()));
-        // The standard verifier refuses the certificate of an authority before it has read the revocation lists.
+        // The standard verifier refuses a CA certificate before it reads the revocation lists, so accepting one anyway
+        // would bypass them.
         let named = if revoked.is_empty() { named } else { Vec::new() };
         Ok(Self {
             standard: builder.with_crls(revoked).enforce_revocation_expiration().build()?,
@@ -62,7 +64,7 @@ impl ServerVerifier {
         Self { checks_name: false, ..self }
     }
 
-    /// The settings of a client that uses this verifier.
+    /// Starts a rustls client configuration that uses this verifier.
     pub fn into_client(self) -> ConfigBuilder<ClientConfig, WantsClientCert> {
         ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_safe_default_protocol_versions()
@@ -86,7 +88,8 @@ impl ServerCertVerifier for ServerVerifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         match self.standard.verify_server_cert(certificate, intermediates, name, ocsp_response, now) {
-            // The times are checked before both, and the name last.
+            // The standard verifier checks the validity period before it returns either error, and checks the name
+            // last.
             Err(error) if is_for_another_name(&error) || (is_of_an_authority(&error) && self.is_named(certificate)) => {
             }
             verified => return verified,
@@ -124,7 +127,7 @@ impl ServerCertVerifier for ServerVerifier {
     }
 }
 
-/// Whether a server has shown a certificate that is marked as an authority's, as most self-signed ones are.
+/// Whether the server presented a certificate that is marked as a CA certificate, as most self-signed ones are.
 pub fn is_of_an_authority(error: &Error) -> bool {
     matches!(webpki_error(error), Some(webpki::Error::CaUsedAsEndEntity))
 }
@@ -135,8 +138,8 @@ pub fn is_for_another_name(error: &Error) -> bool {
     matches!(error, Error::InvalidCertificate(NotValidForName | NotValidForNameContext { .. }))
 }
 
-/// What is wrong with a certificate and what helps, for the errors that rustls prints only by their names. `setting`
-/// is where the user names trusted certificates.
+/// Explains a certificate error and its fix, for the errors that rustls prints only by their names. `setting` is where
+/// the user lists trusted certificates.
 pub fn explain_certificate(error: &Error, setting: &str) -> Option<String> {
     Some(match webpki_error(error)? {
         webpki::Error::UnsupportedCertVersion => {
@@ -152,7 +155,7 @@ pub fn explain_certificate(error: &Error, setting: &str) -> Option<String> {
     })
 }
 
-/// Why clients of other programs may refuse the certificate in this file even if they trust it.
+/// Lists the reasons why other TLS clients may refuse the certificate in this file even if they trust it.
 pub(super) fn flaws(file: &Path) -> Vec<&'static str> {
     let Some(own) = credentials::read_certificates(file).ok().and_then(|chain| chain.into_iter().next()) else {
         return Vec::new();
@@ -182,8 +185,8 @@ fn has_no_names(error: &Error) -> bool {
     presented.is_empty()
 }
 
-/// The first common name of the subject. It has at most 64 characters (RFC 5280, appendix A.1), so for a host name
-/// its length is one byte.
+/// Returns the first common name of the subject. A common name has at most 64 characters (RFC 5280, appendix A.1), so
+/// the DER length of a host name fits in one byte.
 fn common_name(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
     /// The object identifier 2.5.4.3 in DER.
     const COMMON_NAME: &[u8] = &[6, 3, 0x55, 4, 3];

@@ -24,15 +24,16 @@ section! {
         client: String = "default".into() => any,
         /// How requests are read.
         reader: IntakeReader = IntakeReader::Table => any,
-        /// The longest pause between two polls of the table reader.
+        /// The longest delay between two polls of the table reader.
         poll_longest: Duration = millis(100) => within(millis(5)..=MINUTE),
-        /// How long the source and the reader wait for each other.
+        /// The timeout of connections and statements in the source database, and for a replication stream that is
+        /// silent or stalled.
         timeout: Duration = 30 * SECOND => within(SECOND..=10 * MINUTE),
         /// How often backlog and replication slot are checked.
         check_interval: Duration = 5 * SECOND => within(millis(50)..=MINUTE),
-        /// From which age a request in the table is reported.
+        /// A request that has waited in the table for this long is reported as a backlog.
         backlog_warning: Duration = MINUTE => within(SECOND..=DAY),
-        /// From how much retained write-ahead log the slot is reported.
+        /// The replication slot is reported when it retains this much write-ahead log.
         slot_warning_bytes: u64 = 1 << 30 => within(1 << 20..=1 << 40),
     }
 }

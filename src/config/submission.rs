@@ -16,11 +16,12 @@ section! {
         listen: Option<SocketAddr> => optional,
         /// The address for SMTP with TLS from the first byte.
         listen_tls: Option<SocketAddr> => optional,
-        /// Where a session may do without TLS. With `Loopback` and a certificate, it may nowhere.
+        /// Where sessions without TLS are allowed. With `Loopback` and a certificate, every session needs TLS.
         plain_text: PlainText = PlainText::Loopback => any,
         /// The name in the greeting; by default the host name of the machine.
         hostname: Option<String> => optional,
-        /// The most sessions at once. A further one replaces one that has not logged in.
+        /// The maximum number of concurrent sessions. At the limit, a further session replaces one that has not logged
+        /// in.
         max_connections: usize = 1_000 => within(1..=1_000_000),
         /// The longest wait for a command after the login, and for the data of one email.
         idle_timeout: Duration = 5 * MINUTE => within(millis(100)..=DAY),
@@ -42,7 +43,7 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
         let what = "expected a host name such as \"mail.example.com\"";
         problems.require(is_domain(name), &["submission.hostname"], name, what);
     }
-    // Other processes may have the same settings, and open no port for SMTP.
+    // A process without the role `api` may share these settings, but opens no SMTP port.
     if !settings.process.roles.has(Role::Api) {
         return;
     }

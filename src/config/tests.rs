@@ -1,12 +1,12 @@
-//! Checks the reference of the settings against the structs, and that the template can be used.
+//! Checks that `docs/configuration.md` matches the settings structs, and that the settings template can be loaded.
 //!
 //! The reference has tables with the columns "setting", "default" and "meaning":
 //!
 //! - A row names a path, and may add further keys of the same table. It has one default for all, or one for each.
 //! - A default is written as `check-config` prints it. Plain words mean that the setting has no value by default, and
 //!   "below" that a block shows it.
-//! - A row of a provider holds for the kinds before a colon in its meaning, else for those in the head of its table,
-//!   else for all that have the setting.
+//! - A row of a provider applies to the kinds that its meaning lists before a colon. Without such a list it applies to
+//!   the kinds in the table's header row, or else to all kinds that have the setting.
 
 use std::{collections::BTreeSet, fs};
 
@@ -29,7 +29,7 @@ struct Setting {
 /// A setting as a row describes it.
 struct Row<'a> {
     path: String,
-    /// Empty: all that have the setting.
+    /// The provider kinds that the row applies to. Empty means all kinds that have the setting.
     kinds: Vec<&'a str>,
     default: &'a str,
 }
@@ -101,7 +101,8 @@ fn differences(reference: &str) -> BTreeSet<String> {
     let (settings, rows) = (settings(), rows(reference));
     let mut differences = BTreeSet::new();
     for setting in &settings {
-        // These two tables have the settings of another one. A client's policy has no defaults of its own.
+        // `events.webhook` and a client's policy are documented by the rows of another table. A client's policy has no
+        // defaults of its own.
         let path = setting.path.replace("events.webhook.", "clients.NAME.webhook.");
         let (path, has_default) = path
             .strip_prefix("clients.NAME.policy.")

@@ -6,7 +6,7 @@ use std::{fs, io, path::Path};
 /// The bytes are not text in a supported encoding.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EncodingError {
-    /// Neither UTF-8 nor UTF-16.
+    /// The text is neither UTF-8 nor UTF-16. The number is the line of the first invalid byte.
     #[error("line {0} has characters that are not UTF-8; save the file as UTF-8")]
     NotUtf8(usize),
     /// It begins as UTF-16, but the rest is invalid.
@@ -52,8 +52,8 @@ fn with_newlines(text: String) -> String {
     if has_lone_cr { text.replace("\r\n", "\n").replace('\r', "\n") } else { text }
 }
 
-/// Explains a syntax error at this position (in bytes) if a word processor has caused it: names the typographic
-/// quotation mark, no-break space or the like in that line, with what to write instead.
+/// Explains a syntax error at the byte offset `error` if a word processor caused it. The text names the typographic
+/// quotation mark, no-break space or similar character in that line, and says what to write instead.
 pub fn find_typographic(text: &str, error: usize) -> Option<String> {
     let before = &text.as_bytes()[..error.min(text.len())];
     let start = before.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
@@ -63,14 +63,14 @@ pub fn find_typographic(text: &str, error: usize) -> Option<String> {
     Some(format!("line {line}, column {} has U+{:04X} \"{found}\": {instead}", column + 1, u32::from(found)))
 }
 
-/// The first typographic character outside of strings, else the quotation mark that was meant to end a string.
+/// Finds the first typographic character outside of strings, or else the curly quote that was meant to end a string.
 fn misplaced(line: &str) -> Option<(usize, char)> {
     let (mut string, mut meant_as_end) = (None, None);
     let mut characters = line.chars().enumerate();
     while let Some((column, character)) = characters.next() {
         match string {
             None if matches!(character, '"' | '\'') => string = Some(character),
-            // A comment of TOML.
+            // The rest of the line is a TOML comment.
             None if character == '#' => return None,
             None if replacement(character).is_some() => return Some((column, character)),
             Some('"') if character == '\\' => drop(characters.next()),
@@ -114,7 +114,7 @@ mod tests {
             ("a = \"x” # y", Some("line 1, column 7 has U+201D")),
             ("a = –5", Some("line 1, column 5 has U+2013 \"–\": write a hyphen (-) instead")),
             ("a = \u{200b}5", Some("line 1, column 5 has U+200B \"\u{200b}\": remove this invisible character")),
-            // These are a part of the text.
+            // Typographic characters in strings and comments are valid.
             ("{\"a\": \"say “x” \\\" and “y”\",}", None),
             ("a = x # “y”", None),
             ("a = ü", None),

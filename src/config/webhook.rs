@@ -27,7 +27,7 @@ section! {
         url: Option<String> => optional,
         /// The key that signs each request: `whsec_` and Base64. Required with `url`. Secret.
         secret: Option<SecretString> => secret,
-        /// A second key that signs each request, while the endpoint changes to `secret`. Secret.
+        /// A second key that also signs each request while the endpoint is switched to `secret`. Secret.
         previous_secret: Option<SecretString> => secret,
         /// The kinds of events that are posted.
         kinds: Vec<String> = DELIVERY_KINDS.map(str::to_owned).into() => any,
@@ -35,13 +35,13 @@ section! {
         allow_private_addresses: bool = false => any,
         /// A file with certificates (PEM) that are trusted besides the public ones and this machine's.
         ca_file: Option<PathBuf> => optional,
-        /// The most requests of one process at once.
+        /// The maximum number of concurrent requests from one process.
         concurrency: usize = 16 => within(1..=1_000),
         /// The longest time for one request.
         timeout: Duration = 15 * SECOND => within(millis(10)..=10 * MINUTE),
-        /// The pause after the first failure of an event. It doubles with each further one.
+        /// The backoff after the first failed attempt to post an event. It doubles with each further failure.
         pause: Duration = 5 * SECOND => within(millis(10)..=DAY),
-        /// The longest pause.
+        /// The longest backoff.
         ceiling: Duration = HOUR => within(millis(10)..=DAY),
         /// How long an event is retried.
         retry_for: Duration = 3 * DAY => within(millis(0)..=YEAR),

@@ -33,7 +33,7 @@ impl WebhookSecret {
         format!("v1,{}", BASE64_STANDARD.encode(context.sign()))
     }
 
-    /// Whether one of the signatures, which spaces separate, was made with this key. The caller checks the age.
+    /// Whether one of the space-separated signatures was made with this key. The caller checks the timestamp's age.
     pub fn verifies(&self, signatures: &str, id: &str, timestamp: i64, body: &[u8]) -> bool {
         let expected = self.sign(id, timestamp, body);
         signatures.split(' ').any(|signature| signature.as_bytes().ct_eq(expected.as_bytes()).into())

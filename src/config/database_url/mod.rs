@@ -17,24 +17,24 @@ pub use protection::{ClientIdentity, DatabaseTls, PemSource, SslMode, Verificati
 /// A parsed database URL.
 #[derive(Debug)]
 pub struct DatabaseUrl {
-    /// A URL for each server, in order, in a form that sqlx reads as intended. It says nothing about TLS.
+    /// One URL for each server, in order, written so that sqlx parses it correctly. These URLs have no TLS parameters.
     pub servers: Vec<SecretString>,
     /// Which of them to use.
     pub target: Target,
     /// How the connections are protected.
     pub tls: DatabaseTls,
-    /// What is probably a mistake, one line each.
+    /// Probable mistakes in the URL, one line each.
     pub(super) warnings: Vec<String>,
 }
 
 /// Which server to use (libpq: `target_session_attrs`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Target {
-    /// The first that answers.
+    /// The first server that answers.
     Any,
-    /// One that accepts writes. The default if several servers are named.
+    /// A server that accepts writes. This is the default if several servers are named.
     ReadWrite,
-    /// One that is not a standby, even if it is set to read-only.
+    /// A server that is not a standby, even if it is set to read-only.
     Primary,
 }
 
@@ -79,7 +79,7 @@ impl DatabaseUrl {
         Ok(Self { servers, target, tls, warnings })
     }
 
-    /// Parses a URL, and checks the files without which no connection can be made.
+    /// Parses a URL, and checks that the files that every connection needs can be read.
     pub(super) fn check(url: &str) -> Result<(), String> {
         Self::parse(url)?.tls.check_files()
     }
@@ -88,7 +88,7 @@ impl DatabaseUrl {
 /// The parameters that list a value for each server.
 const LISTED: [&str; 3] = ["host", "hostaddr", "port"];
 
-/// Where one server is: the values of [`LISTED`], empty for the default.
+/// The address of one server: its values of [`LISTED`]. An empty value stands for the default.
 struct Address([String; 3]);
 
 impl Address {
@@ -111,7 +111,7 @@ impl Address {
         Ok(Self([host, ip.to_owned(), port.to_owned()]))
     }
 
-    /// A URL that has everything in its parameters, where sqlx accepts every value.
+    /// Builds a URL with every value in the query string, since sqlx accepts any value there.
     fn url(&self, common: &[(&str, String)], parameters: &Parameters) -> SecretString {
         let common = common.iter().map(|(name, value)| (*name, value));
         let own = common.chain(LISTED.into_iter().zip(&self.0)).filter(|(_, value)| !value.is_empty());
@@ -133,13 +133,13 @@ fn split_port(server: &str) -> Result<(String, &str), String> {
     Ok((decode(host.trim_matches(['[', ']']))?, port))
 }
 
-/// Splits user, password and hosts from what follows.
+/// Splits the authority (user, password and hosts) from the rest of the URL.
 fn split_authority(rest: &str) -> (&str, &str) {
     rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()))
 }
 
-/// Finds an unescaped `/`, `?` or `#` in the password, which ends the authority too early. What looks like host and
-/// port is then the user and the start of the password, and an `@` or another host follows.
+/// Finds an unescaped `/`, `?` or `#` in the password, which ends the authority too early. In that case the apparent
+/// host and port are really the user and the start of the password, and an `@` and the real host follow.
 fn unescaped<'a>(authority: &str, path: &'a str) -> Option<&'a str> {
     let (before, after) = path.split_once('@')?;
     let is_password = (authority.contains(':') && !authority.contains('@')) || after.contains('/');

@@ -12,12 +12,12 @@ pub(super) type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 pub(super) const TARGET: &str = "target_session_attrs";
 
-/// The parameters that sqlx gets as they are, besides `options[…]`.
+/// The parameters that are passed to sqlx unchanged, in addition to `options[…]`.
 const PASSED_ON: [&str; 7] =
     ["application_name", "dbname", "options", "password", "port", "statement-cache-capacity", "user"];
 
-/// The parameters that are read here, each with the variable that gives its default, if any. A later one overrides an
-/// earlier one.
+/// The parameters that Postrider interprets itself, each with the variable that gives its default, if any. The order
+/// matters: a later variable overrides an earlier one.
 const READ_HERE: [(&str, &str); 19] = [
     ("host", ""),
     ("hostaddr", "PGHOSTADDR"),
@@ -49,7 +49,7 @@ const ALIASES: [(&str, &str); 5] = [
     ("ssl-key", "sslkey"),
 ];
 
-/// The parameters in order, after those of the environment. Of two with one name, the later one counts.
+/// The parameters from the environment, followed by those of the URL. If a name occurs twice, the later one wins.
 pub(super) struct Parameters(Vec<Parameter>);
 
 pub(super) struct Parameter {
@@ -73,7 +73,8 @@ impl Parameters {
             let (given_as, value) = pair.split_once('=').unwrap_or((pair, ""));
             let given_as = decode(given_as)?;
             let name = ALIASES.iter().find(|(alias, _)| *alias == given_as).map_or(&*given_as, |(_, name)| name);
-            // A `+` is itself, as in libpq. Only in `options` it is a space: URL builders write `-c+name=value`.
+            // A `+` stays a plus sign, as in libpq. Only in `options` is it a space: URL builders write
+            // `-c+name=value`.
             let value = if name.starts_with("options") { decode(&value.replace('+', " ")) } else { decode(value) };
             parameters.add(name, &given_as, value?);
         }
@@ -100,7 +101,7 @@ impl Parameters {
         self.0.iter().rfind(|parameter| parameter.name == name)
     }
 
-    /// Its value in lower case.
+    /// The value of that parameter in lower case.
     pub fn word(&self, name: &str) -> Option<String> {
         self.get(name).map(|parameter| parameter.value.to_ascii_lowercase())
     }
@@ -119,7 +120,7 @@ impl Parameters {
         let known = || PASSED_ON.into_iter().chain(READ_HERE.map(|(name, _)| name));
         let is_unknown = |one: &&Parameter| !one.is_passed_on() && known().all(|name| name != one.name);
         let warning = |Parameter { name, value, .. }: &Parameter| {
-            // With an `@` behind it, the name may be a part of the password.
+            // If the value contains an `@`, the name may really be a part of the password.
             let name = if value.contains('@') { "…" } else { name };
             let hint = nearest(name, known()).map(|meant| format!(", did you mean {meant}?")).unwrap_or_default();
             format!("the parameter \"{name}\" is unknown and has no effect{hint}")
@@ -158,7 +159,7 @@ impl Parameter {
     }
 }
 
-/// Replaces each `%XX`.
+/// Decodes percent-encoding (`%XX`).
 pub(super) fn decode(part: &str) -> Result<String, String> {
     let decoded = percent_decode_str(part).decode_utf8();
     Ok(decoded.map_err(|_| "a character is escaped, but not as UTF-8; a plain \"%\" is written %25")?.into_owned())

@@ -1,5 +1,5 @@
-//! Decides which protection a database URL asks for. It gets what it has in libpq (PostgreSQL documentation, "SSL
-//! Support"), or it is refused.
+//! Decides which TLS protection a database URL asks for. A URL gets at least the protection that libpq would give it
+//! (PostgreSQL documentation, "SSL Support"), or it is refused.
 
 use std::{env, fmt, path::Path};
 
@@ -21,53 +21,53 @@ pub struct DatabaseTls {
 /// Whether TLS is used (libpq: `sslmode`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SslMode {
-    /// Never.
+    /// TLS is never used.
     Disable,
-    /// If the server refuses a login without it.
+    /// TLS is used only if the server refuses a login without it.
     Allow,
-    /// Unless the server has none, or refuses a login with it.
+    /// TLS is used unless the server does not offer it, or refuses a login with it.
     Prefer,
-    /// Always, with any certificate.
+    /// TLS is always used, and the server's certificate is not verified.
     Require,
-    /// Always, with a certificate that is verified.
+    /// TLS is always used, and the server's certificate is verified.
     Verify(Verification),
 }
 
 /// What is required of a server and its certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verification {
-    /// The only authorities that are trusted; `None` for [those of the system](crate::config::trusted_roots).
+    /// The only CAs that are trusted; `None` for [those of the system](crate::config::trusted_roots).
     pub roots: Option<PemSource>,
-    /// The lists of revoked certificates.
+    /// The certificate revocation lists (CRLs).
     pub revoked: Option<PemSource>,
     /// Whether the certificate must name the host.
     pub checks_name: bool,
     /// Whether TLS 1.2 is refused.
     pub needs_tls13: bool,
-    /// What asks for it, for messages: `sslmode=verify-full`.
+    /// The parameter that requested verification, for error messages: `sslmode=verify-full`.
     pub asked_by: String,
 }
 
 /// A client certificate and its private key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClientIdentity {
-    /// The certificate, followed by those of intermediate authorities.
+    /// The certificate, followed by those of intermediate CAs.
     pub certificate: PemSource,
-    /// The key.
+    /// The certificate's private key.
     pub key: PemSource,
 }
 
 /// A parameter whose value is the path of a file in PEM, or the PEM itself.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PemSource {
-    /// The parameter, the variable or the default file, for messages.
+    /// The name of the parameter, variable or default file that gave the value, for error messages.
     name: String,
     value: String,
 }
 
 impl DatabaseTls {
-    /// Reads the parameters and the default files in `home`. Adds a warning for whatever has another effect than its
-    /// user may expect.
+    /// Reads the parameters and the default files in `home`. Adds a warning for each one whose effect may surprise the
+    /// user.
     pub(super) fn of(given: &Parameters, home: Option<&Path>, warnings: &mut Vec<String>) -> Result<Self, String> {
         let sources = Sources { given, home };
         let mode = sources.mode(warnings)?;
@@ -76,7 +76,7 @@ impl DatabaseTls {
         Ok(Self { mode, identity })
     }
 
-    /// Checks the files without which no connection can be made.
+    /// Checks that the files that every connection needs can be read.
     pub(in crate::config) fn check_files(&self) -> Result<(), String> {
         if let SslMode::Verify(verification) = &self.mode {
             verification.roots.as_ref().map(PemSource::certificates).transpose()?;
@@ -93,7 +93,7 @@ impl SslMode {
 }
 
 impl ClientIdentity {
-    /// Reads both, and checks that they belong together.
+    /// Reads the certificate and the key, and checks that they belong together.
     pub fn read(&self) -> Result<CertifiedKey, String> {
         let chain = self.certificate.certificates()?;
         let key = self.key.read::<PrivateKeyDer<'static>>("a private key without a passphrase")?.swap_remove(0);
@@ -120,7 +120,7 @@ impl PemSource {
         self.read("certificates")
     }
 
-    /// Reads its lists of revoked certificates, at least one.
+    /// Reads its certificate revocation lists, at least one.
     pub fn revocation_lists(&self) -> Result<Vec<CertificateRevocationListDer<'static>>, String> {
         self.read("a certificate revocation list")
     }
@@ -132,7 +132,8 @@ impl PemSource {
         items.ok_or_else(|| format!("{}: expected a file with {what} in PEM", self.name))
     }
 
-    /// For an error: the folder in which a relative path begins. The path is left out, since it may be a damaged key.
+    /// Names the directory that a relative path starts from, for an error message. The path itself is left out, since
+    /// it may really be a damaged inline key.
     fn folder(&self) -> String {
         let folder = env::current_dir().ok().filter(|_| self.file().is_some_and(Path::is_relative));
         folder.map(|folder| format!("; the path is relative to {}", folder.display())).unwrap_or_default()
@@ -150,7 +151,7 @@ impl fmt::Debug for PemSource {
     }
 }
 
-/// Where libpq looks: in the parameters, then in `~/.postgresql`.
+/// Finds TLS files as libpq does: in the parameters, then in `~/.postgresql`.
 struct Sources<'a> {
     given: &'a Parameters,
     home: Option<&'a Path>,
@@ -176,7 +177,7 @@ impl Sources<'_> {
         Ok(match (word, roots) {
             ("disable", _) => SslMode::Disable,
             ("verify-full", roots) => self.verify(roots, true, "sslmode=verify-full".to_owned()),
-            // Anybody can get a certificate from a public authority, so only its name proves something.
+            // Anybody can get a certificate from a public CA, so the host name must be checked too.
             ("verify-ca", None) => self.verify(None, true, "sslmode=verify-ca without sslrootcert".to_owned()),
             ("verify-ca", roots) => self.verify(roots, false, "sslmode=verify-ca".to_owned()),
             ("require", Some(roots)) if !roots.is_missing() => {
@@ -233,7 +234,7 @@ impl Sources<'_> {
     }
 }
 
-/// Refuses the protection that libpq has and these connections have not.
+/// Refuses security parameters that libpq supports and Postrider does not.
 fn refuse_unsupported(given: &Parameters, mode: &SslMode) -> Result<(), String> {
     let (verifies, may_use_tls) = (matches!(mode, SslMode::Verify(_)), *mode != SslMode::Disable);
     let refusals = [
@@ -257,7 +258,7 @@ fn refuse_unsupported(given: &Parameters, mode: &SslMode) -> Result<(), String> 
     refuse_first(refusals)
 }
 
-/// Refuses the protection that cannot be given on a Unix socket.
+/// Refuses security parameters that cannot be honoured on a Unix socket.
 pub(super) fn refuse_for_socket(given: &Parameters) -> Result<(), String> {
     refuse_first([
         (

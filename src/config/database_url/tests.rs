@@ -8,7 +8,7 @@ fn parse(url: &str) -> Result<DatabaseUrl, String> {
     DatabaseUrl::parse_with(url, &|_| None, None)
 }
 
-/// A URL with these parameters. Those in capitals are variables.
+/// Parses a URL with these parameters. Names that begin with `PG` are passed as environment variables.
 fn with(parameters: &str, home: Option<&Path>) -> Result<DatabaseUrl, String> {
     let (variables, query): (Vec<&str>, Vec<&str>) = parameters.split('&').partition(|pair| pair.starts_with("PG"));
     let variable = |name: &str| variables.iter().find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));

@@ -5,7 +5,7 @@
 pub struct AwsPartition {
     /// The domain of its usual hosts.
     pub domain: &'static str,
-    /// The domain of its hosts for both IPv4 and IPv6.
+    /// The domain of its dual-stack hosts, which have both IPv4 and IPv6.
     pub dual_stack_domain: &'static str,
 }
 

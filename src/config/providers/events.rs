@@ -13,7 +13,7 @@ use crate::config::{
 /// The shortest password or signing key. Anyone on the internet can try to guess it.
 const SHORTEST_SECRET: usize = 16;
 
-/// A local part has 64 octets (RFC 5321, section 4.5.3.1.1). The plus sign, the message's ID and the MAC take 49.
+/// A local part has at most 64 octets (RFC 5321, section 4.5.3.1.1). The plus sign, the message ID and the MAC take 49.
 const LONGEST_BOUNCE_MAILBOX: usize = 15;
 
 /// How a kind of provider authenticates its delivery events. This decides which settings its table `events` has.
@@ -34,13 +34,14 @@ pub(super) enum Authentication {
 pub struct ProviderEvents {
     /// The signing secret, or the password for Postmark and Brevo.
     pub secret: Option<SecretString>,
-    /// A second secret that is accepted, for the time of a rotation.
+    /// A second secret that is also accepted while the secret is rotated.
     pub previous_secret: Option<SecretString>,
     /// SendGrid: the verification keys of the signed event webhook.
     pub public_keys: Vec<String>,
     /// SES: the ARNs of the SNS topics whose messages are accepted.
     pub topics: Vec<String>,
-    /// SES: the origin of certificates and confirmations, for an emulator; by default SNS in the topic's region.
+    /// SES: the URL that signing certificates and subscription confirmations must have as their origin. Set it for an
+    /// emulator; the default is SNS in the topic's region.
     pub sns_url: Option<String>,
     /// SMTP: the envelope sender, to which the message's ID is added (VERP); by default the email's sender, unchanged.
     pub bounce_address: Option<String>,
@@ -68,7 +69,7 @@ impl ProviderEvents {
     }
 }
 
-/// The point in a base64 SubjectPublicKeyInfo of P-256 (RFC 5480, section 2).
+/// Extracts the curve point from a base64 SubjectPublicKeyInfo for P-256 (RFC 5480, section 2).
 fn public_point(key: &str) -> Option<Vec<u8>> {
     // All such keys begin with the same 26 bytes, followed by the byte for an uncompressed point.
     let is_p256 = key.starts_with("MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE");
@@ -82,7 +83,7 @@ fn sns_url(topic: &str) -> Option<String> {
     (is_region(region) && !parts.contains(&"")).then(|| format!("https://sns.{region}.{domain}"))
 }
 
-/// The table, with the kind of provider that decides which settings it has.
+/// The table `events`, with the provider kind that decides which settings it has.
 struct EventsOfKind(Kind, ProviderEvents);
 
 impl Section for EventsOfKind {

@@ -19,7 +19,7 @@ section! {
         connect_timeout: Duration = 10 * SECOND => within(millis(10)..=HOUR),
         /// The longest wait for the complete response. Shorter: more attempts with an unknown outcome.
         timeout: Duration = 30 * SECOND => within(millis(10)..=HOUR),
-        /// The largest email that the gateway takes, in bytes of JSON; no limit by default.
+        /// The largest email that the gateway accepts, in bytes of JSON; no limit by default.
         max_bytes: Option<u64> => optional_within(1024..=GIB as u64),
         /// How long the gateway recognizes an `Idempotency-Key`; zero if it does not.
         idempotency: Duration = DAY => within(millis(0)..=YEAR),
@@ -46,7 +46,7 @@ impl fmt::Debug for HttpProvider {
 /// An account at a provider with its own HTTP API.
 #[derive(Clone)]
 pub struct ApiProvider {
-    /// The provider, with the settings that only it has.
+    /// Which provider it is, with the settings that are specific to that provider.
     pub service: ApiService,
     /// The API key. Required, here or in `key_file`, except for Graph. Secret.
     pub key: Option<SecretString>,

@@ -1,4 +1,4 @@
-//! The kinds of provider: their names, and the settings that only one kind with an HTTP API has.
+//! The provider kinds: their names, and the settings that are specific to one provider's HTTP API.
 
 use std::mem::discriminant;
 
@@ -30,7 +30,7 @@ fn api(service: ApiService) -> ProviderKind {
     ProviderKind::Api(ApiProvider::new(service))
 }
 
-/// The kind of a provider. Matched only by the provider registry, and here where its settings are read and checked.
+/// The kind of a provider. Only the provider registry and the settings code match on it.
 #[derive(Clone, Debug)]
 pub enum ProviderKind {
     /// The user's own mail gateway, called over HTTP.
@@ -51,7 +51,7 @@ impl ProviderKind {
         matches!(self, Self::Api(ApiProvider { service: ApiService::Graph(_), .. }))
     }
 
-    /// Graph takes four requests at once for a mailbox.
+    /// Microsoft Graph allows only four concurrent requests for a mailbox.
     pub(super) fn default_concurrency(&self) -> usize {
         if self.is_graph() { 4 } else { 32 }
     }
@@ -129,7 +129,7 @@ pub enum ApiService {
     },
     /// Postmark.
     Postmark {
-        /// The message stream; by default the server's own for transactional email.
+        /// The message stream; by default the Postmark server's transactional stream.
         message_stream: Option<String>,
     },
     /// Resend.
@@ -163,7 +163,7 @@ section! {
         access_key_id: Option<String> => optional,
         /// The session token of a temporary access key. Secret.
         session_token: Option<SecretString> => secret,
-        /// The source of a role that is used instead of an access key.
+        /// Where the credentials of an AWS role come from, if a role is used instead of an access key.
         role: Option<AwsRole> => optional,
         /// The configuration set; by default the account's own, if there is one.
         configuration_set: Option<String> => optional,
@@ -184,9 +184,9 @@ pub enum AwsRole {
 /// The region of a SendGrid account.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
 pub enum SendgridRegion {
-    /// Global.
+    /// The account uses SendGrid's global API.
     Global,
-    /// The European Union: a regional subuser.
+    /// The account is a regional subuser in the European Union.
     Eu,
 }
 
@@ -249,7 +249,7 @@ impl ApiService {
         }
     }
 
-    /// Whether it has the setting `key`.
+    /// Whether this provider has the setting `key`. Graph uses OAuth instead.
     pub(super) fn has_key(&self) -> bool {
         !matches!(self, Self::Graph(_))
     }

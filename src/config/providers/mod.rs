@@ -35,22 +35,22 @@ section! {
     /// When a provider's circuit opens and closes.
     #[derive(Clone, Debug)]
     pub struct Breaker {
-        /// The part of the calls that must fail for the circuit to open, above 0 and up to 1.
+        /// The fraction of calls that must fail for the circuit to open, above 0 and up to 1.
         failure_ratio: f64 = 0.5 => within(0.01..=1.0),
-        /// The time over which calls are counted. Longer: failures count for longer.
+        /// The time window in which calls are counted. With a longer window, a failure counts for longer.
         window: Duration = 30 * SECOND => within(millis(100)..=HOUR),
-        /// The fewest calls in the window before the ratio counts.
+        /// The minimum number of calls in the window before the ratio applies.
         min_calls: u32 = 5 => within(1..=10_000),
-        /// How many failures in a row open the circuit whatever the ratio, so that a provider that stops answering is
-        /// left quickly.
+        /// How many consecutive failures open the circuit regardless of the ratio, so that traffic quickly moves away
+        /// from a provider that stops answering.
         consecutive_failures: u32 = 5 => within(1..=10_000),
         /// A call that takes longer counts as failed.
         slow_call: Duration = 20 * SECOND => within(millis(1)..=HOUR),
         /// How long the circuit stays open the first time; doubled after each failed probe.
         open_for: Duration = 5 * SECOND => within(millis(10)..=DAY),
-        /// The longest time it stays open, unless the provider names a later time.
+        /// The longest time the circuit stays open, unless the provider asks for a longer wait.
         open_longest: Duration = 5 * MINUTE => within(millis(10)..=7 * DAY),
-        /// How many calls may run at once while the circuit is half-open; it closes when as many have succeeded.
+        /// How many calls may run concurrently while the circuit is half-open. It closes when that many have succeeded.
         probes: u32 = 2 => within(1..=100),
     }
 }
@@ -60,15 +60,16 @@ section! {
 pub struct Provider {
     /// Its kind, with the settings of that kind.
     pub kind: ProviderKind,
-    /// How many messages all processes together send through it at once; each process gets its share.
+    /// How many messages all processes together send through it concurrently; each process gets its share.
     pub concurrency: usize,
     /// How many messages per second all processes together send through it; no limit by default.
     pub rate_per_second: Option<u32>,
-    /// The cooldown after the provider throttled us without naming a time.
+    /// The cooldown after the provider throttled us without saying how long to wait.
     pub throttle_rest: Duration,
-    /// The cooldown after the quota was used up or the credentials were refused, without a time named.
+    /// The cooldown after the quota was used up or the credentials were refused, if the provider did not say how long
+    /// to wait.
     pub account_rest: Duration,
-    /// What happens to a message at one of these two limits: it waits, or goes to the next provider of its chain.
+    /// Whether a message waits or goes to the next provider when `concurrency` or `rate_per_second` is reached.
     pub when_busy: WhenBusy,
     /// Its circuit breaker.
     pub breaker: Breaker,
@@ -105,28 +106,29 @@ impl Provider {
         }
     }
 
-    /// Whether a delivery event is expected for each message. A relay and Graph report only bounces.
+    /// Whether a delivery event is expected for each message. SMTP relays and Graph report only bounces.
     pub fn reports_deliveries(&self) -> bool {
         self.events.is_some() && !matches!(self.kind, ProviderKind::Smtp(_)) && !self.kind.is_graph()
     }
 
-    /// Whether its account is checked while it is misconfigured, even with the regular checks off. A relay and a
-    /// gateway get only the regular checks.
+    /// Whether the account is checked while it counts as misconfigured, even if the regular checks are off. The kinds
+    /// `smtp` and `http` get only the regular checks.
     pub fn has_account_checks(&self) -> bool {
         matches!(self.kind, ProviderKind::Api(_))
     }
 
-    /// Whether a sandbox account accepts emails and delivers none. Other sandboxes refuse what they do not deliver.
+    /// Whether a sandbox account of this provider accepts emails and discards them. The sandboxes of other providers
+    /// refuse what they do not deliver.
     pub fn sandbox_discards_emails(&self) -> bool {
         matches!(&self.kind, ProviderKind::Api(api) if matches!(api.service, ApiService::Postmark { .. }))
     }
 
-    /// Whether failed logins can lock the account, or get our address blocked. That is common at SMTP relays.
+    /// Whether failed logins can lock the account or get our IP address blocked, as is common at SMTP relays.
     pub fn counts_failed_logins(&self) -> bool {
         matches!(self.kind, ProviderKind::Smtp(_))
     }
 
-    /// A placeholder that a table of the file is read into, before the kind is known.
+    /// A placeholder into which a provider's table is read before its kind is known.
     pub(super) fn blank() -> Self {
         Self::new(ProviderKind::Http(HttpProvider::new("")))
     }
@@ -236,7 +238,8 @@ pub(super) fn is_region(name: &str) -> bool {
     name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-')
 }
 
-/// Checks that the adapter's own timeouts end before the round does: only the adapter can tell how far an attempt came.
+/// Checks that the adapter's own timeouts expire before the round times out. Only the adapter can tell how far an
+/// attempt got.
 fn check_timeouts(path: &str, provider: &Provider, attempt_timeout: Duration, problems: &mut Problems) {
     let (keys, sum): (&[&str], Duration) = match &provider.kind {
         ProviderKind::Http(http) => (&["connect_timeout", "timeout"], http.connect_timeout + http.timeout),

@@ -11,7 +11,7 @@ use crate::config::{
 };
 
 section! {
-    /// How access tokens are obtained. Either nothing is set, or at least the URL, the id and the secret.
+    /// How access tokens are obtained. If anything is set, the token URL, the client ID and the secret are required.
     #[derive(Clone)]
     pub struct OAuth {
         /// The URL of the token endpoint.

@@ -41,7 +41,7 @@ pub(super) fn check(path: &str, provider: &Provider, problems: &mut Problems) {
     if proxy.url.is_none() {
         return;
     }
-    // Without a tunnel, an error of the proxy could not be told from one of the provider.
+    // Plain HTTP would not be tunnelled, so an error of the proxy would look like an error of the provider.
     let sns_url = provider.events.as_ref().and_then(|events| events.sns_url.as_ref());
     for (key, url) in [("url", provider_url), ("events.sns_url", sns_url)] {
         let Some(url) = url.filter(|url| Url::parse(url).is_ok_and(|url| url.scheme() == "http")) else { continue };
@@ -65,7 +65,7 @@ fn check_table(path: &str, proxy: &Proxy, problems: &mut Problems) {
     }
     match (&proxy.username, problems.has_secret(&password_path)) {
         (Some(username), true) => {
-            // RFC 7617, section 2.
+            // Basic authentication allows no colon in the user name (RFC 7617, section 2).
             problems.require(!username.contains(':'), &[&username_path], username, "expected a name without a colon");
             if proxy.url.is_none() {
                 problems.add_missing(&url_path, &username_path);

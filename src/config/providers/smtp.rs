@@ -39,7 +39,8 @@ section! {
         idle: Duration = 30 * SECOND => within(millis(0)..=HOUR),
         /// The longest time a connection is used.
         connection_age: Duration = 10 * MINUTE => within(millis(10)..=DAY),
-        /// The most messages over one connection. More: fewer handshakes, but servers have limits too.
+        /// The maximum number of messages on one connection. A higher value saves handshakes, but servers have limits
+        /// too.
         messages_per_connection: u32 = 100 => within(1..=1_000_000),
         /// A file with certificates (PEM) that are trusted besides the public ones and this machine's.
         ca_file: Option<PathBuf> => optional,
@@ -63,7 +64,7 @@ pub enum SmtpTls {
     Starttls,
     /// TLS from the first byte (RFC 8314).
     Implicit,
-    /// None. Credentials are then sent only to a loopback address.
+    /// The connection is not encrypted. Credentials are then sent only to a loopback address.
     None,
 }
 
@@ -75,7 +76,7 @@ impl EnumValue for SmtpTls {
 /// An SMTP authentication mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd)]
 pub enum SmtpAuth {
-    /// RFC 4616.
+    /// PLAIN, with a user name and a password (RFC 4616).
     Plain,
     /// LOGIN, an older mechanism that some servers require.
     Login,
@@ -191,8 +192,8 @@ fn check_credentials(path: &str, smtp: &SmtpProvider, problems: &mut Problems) {
     problems.require(!in_clear, &[&at("tls"), &at("host")], &smtp.tls, what);
 }
 
-/// Checks the settings of access tokens, and returns whether they are used. They need the URL, the id, the secret, and
-/// a mechanism that takes a token.
+/// Checks the OAuth settings, and returns whether OAuth is used. It needs the token URL, the client ID, the client
+/// secret, and a mechanism that takes a token.
 fn check_oauth(path: &str, smtp: &SmtpProvider, problems: &mut Problems) -> bool {
     let auth_path = format!("{path}.auth");
     if !oauth::is_given(path, problems) {

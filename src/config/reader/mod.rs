@@ -77,7 +77,8 @@ impl<'a> SettingsReader<'a> {
         value
     }
 
-    /// If two settings exclude each other and one comes from the environment, drops the one from the file.
+    /// Resolves two mutually exclusive settings: if only one comes from the environment, the one from the file is
+    /// dropped.
     fn override_by_environment(&mut self, one: &str, other: &str) {
         let is_variable = |key| self.table.get(key).map(|node| matches!(node.origin, Origin::Variable(_)));
         match (is_variable(one), is_variable(other)) {

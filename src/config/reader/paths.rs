@@ -4,11 +4,11 @@ use std::path::{self, Path, PathBuf};
 
 use super::{Problems, RawValue, Table};
 
-/// Replaces each relative path whose file is only beside the settings file. For the others, `problems` learns where
-/// they were looked for.
+/// Rewrites each relative path whose file exists beside the settings file but not in the working directory. For the
+/// other relative paths, it records in `problems` which full paths were tried.
 pub fn locate_files(tree: &mut Table, settings_file: Option<&Path>, problems: &mut Problems) {
     let settings_file = settings_file.and_then(|file| path::absolute(file).ok());
-    // The keys of `chains` are names, which may end like a setting for a file.
+    // The keys of `chains` are names that the user chose, so one that ends in `_file` is not a path.
     for (name, node) in tree.iter_mut().filter(|(name, _)| *name != "chains") {
         locate_below(name, &mut node.value, settings_file.as_deref().and_then(Path::parent), problems);
     }
@@ -43,7 +43,7 @@ fn locate(file: &Path, folder: Option<&Path>) -> Location {
     if file.is_absolute() {
         return Location::Absolute;
     }
-    // A secret may come from a named pipe.
+    // Accept anything but a directory, since a secret may come from a named pipe.
     let is_there = |file: &Path| file.metadata().is_ok_and(|found| !found.is_dir());
     let beside = folder.filter(|_| !is_there(file)).and_then(|folder| path::absolute(folder.join(file)).ok());
     if let Some(found) = beside.as_deref().filter(|beside| is_there(beside)).and_then(Path::to_str) {

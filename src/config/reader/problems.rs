@@ -11,8 +11,8 @@ use super::value::{Origin, Value};
 pub const DOMAIN_PATTERN: &str =
     "expected a domain such as \"example.com\", or \"*.example.com\" for all its subdomains; in ASCII (xn--…)";
 
-/// Checks the name of a provider or a chain, which is used in logs, metrics and environment variables. `all` is its
-/// whole section.
+/// Checks the name of a provider or a chain, which is used in logs, metrics and environment variables. `all` holds
+/// every entry of its section.
 pub fn check_name<T>(section: &str, name: &str, all: &BTreeMap<String, T>, problems: &mut Problems) {
     let is_word = |word: &str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphanumeric());
     if !name.split(['-', '_']).all(is_word) || name.len() > 40 {
@@ -35,7 +35,7 @@ pub fn is_domain(name: &str) -> bool {
     name.len() <= 253 && name.strip_suffix('.').unwrap_or(name).split('.').all(|label| is_label(label, b"-_"))
 }
 
-/// Whether it is a domain that addresses can have, or `*.` and such a domain.
+/// Whether it is a valid domain of an email address, optionally with the prefix `*.`.
 pub fn is_domain_pattern(pattern: &str) -> bool {
     let domain = pattern.strip_prefix("*.").unwrap_or(pattern);
     domain.len() <= 253 && domain.split('.').all(|label| is_label(label, b"-"))
@@ -157,19 +157,19 @@ impl Problems {
         list.iter().filter(|item| !is_valid(item)).for_each(|item| self.add(path, Some(&item.show_refused()), what));
     }
 
-    /// Adds a problem for a setting that another one requires, unless one of them already has a problem.
+    /// Reports that `missing` must be set because `given` is set, unless one of the two already has a problem.
     pub fn add_missing(&mut self, missing: &str, given: &str) {
         if self.is_valid(missing) && self.is_valid(given) {
             self.add(missing, None, &format!("missing, since {given} is given"));
         }
     }
 
-    /// Adds a problem that belongs to no setting, but to a table, or (`""`) to the whole file.
+    /// Adds a problem of a whole table, or of the whole file if `table` is empty.
     pub fn add_line(&mut self, table: &str, line: String) {
         self.found.push(Problem { table: table.to_owned(), path: String::new(), line });
     }
 
-    /// Whether neither the setting nor one below it has a problem. Only then can it be compared with others.
+    /// Whether the setting and everything below it is free of problems. Only then can it be compared with others.
     pub fn is_valid(&self, path: &str) -> bool {
         let mut below = self.found.iter().filter_map(|problem| problem.path.strip_prefix(path));
         !below.any(|rest| rest.is_empty() || rest.starts_with('.'))
@@ -200,7 +200,7 @@ pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
         .map(|(_, candidate)| candidate)
 }
 
-/// Whether two names look the same in the name of an environment variable.
+/// Whether two names map to the same environment variable.
 pub fn same_name(a: &str, b: &str) -> bool {
     let plain = |name: &str| name.to_lowercase().replace('-', "_");
     plain(a) == plain(b)

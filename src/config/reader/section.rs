@@ -26,8 +26,9 @@ impl<S: Section> Section for Box<S> {
 /// ca_file: Option<PathBuf> => optional,
 /// ```
 ///
-/// Without `=`, the default is that of the type. After `=>` stands the method of [`Visitor`] that reads the setting,
-/// with the arguments that follow its key and value. `check-config` prints the settings in the order of the fields.
+/// Without `=`, the default is that of the type. The name after `=>` is the method of [`Visitor`] that reads the
+/// setting. It is called with the key, the value and the arguments given there. `check-config` prints the settings in
+/// the order of the fields.
 macro_rules! section {
     (@default) => { Default::default() };
     (@default $default:expr) => { $default };
@@ -62,7 +63,7 @@ macro_rules! section {
 
 pub(in crate::config) use section;
 
-/// What a value must meet, besides its type.
+/// The constraint on a value, in addition to its type.
 pub enum ValueRule<T> {
     Any,
     Within(RangeInclusive<T>),
@@ -87,7 +88,7 @@ pub trait Visitor {
     /// A secret. The setting `{key}_file` can name a file that holds it.
     fn secret(&mut self, key: &str, value: Option<SecretString>) -> Option<SecretString>;
 
-    /// A secret. The reader also sets the file that it was read from.
+    /// Like `secret`, but the reader also stores the path of the file that the secret came from.
     fn secret_with_file(
         &mut self,
         key: &str,
@@ -119,7 +120,7 @@ pub trait Visitor {
         self.setting(key, Some(value.clone()), ValueRule::Within(bounds)).unwrap_or(value)
     }
 
-    /// A field that is no setting: only the program sets it.
+    /// A field that is not a setting: only the program sets it.
     fn internal<T>(&mut self, _key: &str, value: T) -> T {
         value
     }
@@ -186,7 +187,7 @@ pub fn print(section: impl Section) -> String {
     tables.into_iter().map(|(_, heading, lines)| format!("{heading}\n{lines}")).collect::<Vec<_>>().join("\n")
 }
 
-/// A name as part of a table header, quoted if needed.
+/// Formats a name for a TOML table header, quoted if needed.
 fn part(name: &str) -> String {
     let is_bare = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_');
     if !name.is_empty() && name.bytes().all(is_bare) { name.to_owned() } else { name.to_owned().show() }
@@ -204,7 +205,7 @@ impl SettingsPrinter {
         self.entries.push(SettingEntry { table, heading, key: key.to_owned(), value });
     }
 
-    /// Visits the table `key`, which the file calls `part`.
+    /// Visits the subtable `key`. `part` is how its name is written in the TOML header.
     fn below<T>(&mut self, key: &str, part: &str, visit: impl FnOnce(&mut Self) -> T) -> T {
         let join = |above: &str, name: &str| if above.is_empty() { name.to_owned() } else { format!("{above}.{name}") };
         let above = (self.table.clone(), self.heading.clone());

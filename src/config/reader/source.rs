@@ -19,13 +19,13 @@ use crate::config::text_file::{find_typographic, read_text};
 
 const FILE_VARIABLE: &str = "POSTRIDER_CONFIG";
 
-/// Variables of the client commands whose names, without the prefix, are also those of settings.
+/// Variables of the client commands that, without the prefix, have the same name as a setting. They cause no warning.
 const OF_CLIENT_COMMANDS: [&str; 2] = ["CA_FILE", "KEY_FILE"];
 
-/// No variable can hold the routes.
+/// Routes cannot be set in the environment, so this variable is reported as a problem.
 const ROUTES_VARIABLE: &str = "POSTRIDER_ROUTES";
 
-/// The tables that have no settings by default, only those under a name.
+/// The tables whose entries the user names. They are empty by default.
 const NAMED_TABLES: [&str; 4] = ["chains", "clients", "intake", "providers"];
 
 /// The prefix of variables that hold settings.
@@ -59,8 +59,8 @@ impl Environment {
         Self(kept)
     }
 
-    /// The settings file: the one asked for, else the one that `POSTRIDER_CONFIG` names, else `postrider.toml` in
-    /// `directory` if it exists.
+    /// Finds the settings file. The order is `asked_for`, then the file that `POSTRIDER_CONFIG` names, then
+    /// `postrider.toml` in `directory` if it exists.
     pub fn locate(&self, asked_for: Option<&Path>, directory: &Path) -> Option<PathBuf> {
         asked_for.map(Path::to_owned).or_else(|| self.0.get(FILE_VARIABLE).map(PathBuf::from)).or_else(|| {
             let usual = directory.join("postrider.toml");
@@ -68,8 +68,8 @@ impl Environment {
         })
     }
 
-    /// Overrides the tree with the variables. Names of providers and the like match those in the file regardless of
-    /// case, and with `-` equal to `_`, since variable names cannot express either.
+    /// Overrides the tree with the variables. Names of providers, chains and clients match those in the file regardless
+    /// of case, and with `-` equal to `_`, since variable names cannot express either.
     pub fn overlay(&self, tree: &mut Table, problems: &mut Problems) {
         if self.0.contains_key(ROUTES_VARIABLE) {
             let what = "routes cannot be set by a variable, expected each under [[routes]] in the file";

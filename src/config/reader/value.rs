@@ -31,7 +31,7 @@ pub trait Value: Clone + PartialOrd {
     /// The value as it is written in the file.
     fn show(&self) -> String;
 
-    /// A text that differs for each value. It may hold a secret, so it is only compared.
+    /// The value without redaction. It may hold a secret, so it is only compared, never shown.
     fn exact(&self) -> String {
         self.show()
     }
@@ -41,7 +41,7 @@ pub trait Value: Clone + PartialOrd {
         None
     }
 
-    /// The value for a problem message. It may be a secret that was written to the wrong setting.
+    /// Formats the value for a problem message. Redact here what may be a secret that was put into the wrong setting.
     fn show_refused(&self) -> String {
         self.show()
     }
@@ -83,7 +83,7 @@ fn quote(text: &str) -> String {
     }
 }
 
-/// The text as a TOML string. TOML has all escapes of JSON.
+/// Formats the text as a TOML string. JSON's escapes are all valid in TOML.
 fn literal(text: String) -> String {
     serde_json::Value::from(text).to_string()
 }
@@ -245,7 +245,7 @@ impl Value for Vec<String> {
     fn read(raw: &RawValue) -> Option<Self> {
         match raw {
             RawValue::List(items) => items.iter().map(String::read).collect(),
-            // In an environment variable: separated by commas.
+            // In an environment variable, commas separate the items.
             RawValue::Word(text) => Some(text.split(',').map(|word| word.trim().to_owned()).collect()),
             _ => None,
         }
@@ -269,7 +269,7 @@ pub trait EnumValue: Copy + PartialOrd + 'static {
     /// Every value and its name.
     const WORDS: &'static [(Self, &'static str)];
 
-    /// Its name.
+    /// The name of this value in the settings.
     fn word(self) -> &'static str {
         Self::WORDS.iter().find(|(value, _)| *value == self).map_or("", |(_, word)| word)
     }

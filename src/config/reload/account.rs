@@ -1,4 +1,4 @@
-//! Tells whether two settings of a provider are for the same account.
+//! Tells whether two versions of a provider's settings use the same account.
 
 use super::Fingerprint;
 use crate::config::Provider;
@@ -22,15 +22,15 @@ const IDENTITY: [&str; 14] = [
     "oauth.client_id",
 ];
 
-/// The secrets that a person may have chosen. With their hash, guesses could be tested.
+/// The secrets that a person may have chosen. A stored hash of them would allow offline guessing.
 const PASSWORDS: [&str; 4] = ["password", "token", "oauth.client_secret", "oauth.refresh_token"];
 
 /// Hashes of the account and the credentials of a provider. Limits and timeouts are not part of them.
 #[derive(Clone, PartialEq, Eq)]
 pub struct AccountFingerprint {
-    /// May be stored.
+    /// The hash of the settings that identify the account. It is safe to store.
     pub identity: [u8; 32],
-    /// Never leaves the process.
+    /// The hash of the passwords. It never leaves the process.
     passwords: [u8; 32],
 }
 

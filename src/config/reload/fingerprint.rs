@@ -11,23 +11,23 @@ use crate::config::{
     reader::{Section, Value, ValueRule, Visitor},
 };
 
-/// A hash of each setting, by its path. That of a reloadable setting includes the content of the file that it names.
+/// A hash of each setting, by its path. If a reloadable setting names a file, its hash covers the file's content too.
 #[derive(Clone, Default)]
 pub struct Fingerprint(BTreeMap<String, [u8; 32]>);
 
-/// The paths of the settings that differ. A table that was added or removed stands for all that is in it.
+/// The paths of the settings that differ. A table that was added or removed is listed once, without its settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Changes {
-    /// Those that only the later settings have.
+    /// The paths that only the later settings have.
     pub added: Vec<String>,
-    /// Those that both have.
+    /// The paths whose values differ.
     pub changed: Vec<String>,
-    /// Those that only the earlier settings have.
+    /// The paths that only the earlier settings have.
     pub removed: Vec<String>,
 }
 
 impl Fingerprint {
-    /// Reads the files that the settings name.
+    /// Hashes the settings. This reads the files that they name.
     pub fn of(settings: &Settings) -> Self {
         Self::of_section(settings.clone())
     }
@@ -87,7 +87,7 @@ fn is_within(path: &str, table: &str) -> bool {
 }
 
 struct SettingsHasher {
-    /// Empty, or ends with a dot.
+    /// The path of the current table. It is empty, or ends with a dot.
     table: String,
     hashes: BTreeMap<String, [u8; 32]>,
 }
@@ -99,7 +99,7 @@ impl SettingsHasher {
 
     fn add_value<T: Value>(&mut self, key: &str, value: Option<&T>) {
         let mut bytes = value.map(T::exact).unwrap_or_default().into_bytes();
-        // The server reads its own certificates again, so their content needs no restart.
+        // Only the files of reloadable settings are hashed: the server rereads its own certificates without a restart.
         let is_reloaded = RELOADED.iter().any(|table| is_within(&format!("{}{key}", self.table), table));
         if let Some(file) = value.and_then(T::file).filter(|file| is_reloaded && file.is_file()) {
             bytes.extend(fs::read(file).unwrap_or_default());
@@ -128,7 +128,8 @@ impl Visitor for SettingsHasher {
         value
     }
 
-    /// The URL of a database. Its login is read again from the file when it fails, so that needs no restart.
+    /// Hashes a database URL. A URL from a file is hashed without its credentials: they are read again when a login
+    /// fails, so changing them needs no restart.
     fn secret_with_file(
         &mut self,
         key: &str,

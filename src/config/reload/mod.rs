@@ -1,4 +1,4 @@
-//! Reads the settings again while a process runs, and decides which of them it takes over.
+//! Reloads the settings while a process runs, and decides which changes apply without a restart.
 //!
 //! To make a setting reloadable, list it in `reloaded!`, and build what depends on it in `app/reloadable.rs`.
 
@@ -20,14 +20,14 @@ pub use account::AccountFingerprint;
 pub use fingerprint::{Changes, Fingerprint};
 pub use reloadable::Reloadable;
 
-/// Lists the settings and tables that a running process takes over. All others need a restart.
+/// Lists the settings and tables that a reload applies. All others need a restart.
 macro_rules! reloaded {
     ($($table:ident $(.$key:ident)?),*) => {
-        /// Their names.
+        /// The paths of the reloadable settings and tables.
         const RELOADED: &[&str] = &[$(concat!(stringify!($table) $(, ".", stringify!($key))?)),*];
 
         impl Settings {
-            /// These settings, with those of `read` that a running process takes over.
+            /// Returns these settings, with the reloadable ones replaced by those of `read`.
             fn with_reloaded(mut self, read: Self) -> Self {
                 $(self.$table$(.$key)? = read.$table$(.$key)?;)*
                 self
@@ -52,7 +52,7 @@ reloaded!(
     content_store.session_token
 );
 
-/// The settings file as it was at one moment, and the environment. The files that they name are read at each use.
+/// A snapshot of the settings file and the environment. The files that they name are read again at each use.
 #[derive(Clone)]
 pub struct SettingsSource {
     file: Option<PathBuf>,
@@ -60,7 +60,7 @@ pub struct SettingsSource {
     tree: Table,
 }
 
-/// What a running process gets from its source.
+/// The result of reloading the settings.
 pub struct Reloaded {
     /// The settings to run with. Those that need a restart have the values that are in use.
     pub settings: Settings,
@@ -99,27 +99,27 @@ impl SettingsSource {
         if problems.is_empty() { Ok(Self { file, environment, tree }) } else { Err(problems.into_errors(file)) }
     }
 
-    /// The settings for a process that starts, and the files that they name.
+    /// Loads the settings at startup, and returns them with the files that they name.
     pub fn load(&self) -> Result<(Settings, BTreeSet<PathBuf>), SettingsErrors> {
         let (settings, problems) = self.check()?;
         Ok((settings, problems.files().clone()))
     }
 
-    /// The settings for a process that runs with `in_use`.
+    /// Loads the settings for a running process whose current settings are `in_use`.
     ///
     /// # Errors
     ///
-    /// The settings are wrong by themselves, or together with those that need a restart. Or they would turn
-    /// authentication off.
+    /// Fails if the settings are invalid, by themselves or combined with the current values of those that need a
+    /// restart. Also fails if they would turn authentication off.
     pub fn reload(&self, in_use: &Settings) -> Result<Reloaded, SettingsErrors> {
         let (read, mut problems) = self.check()?;
         let mut settings = in_use.clone().with_reloaded(read.clone());
-        // The keys of another store must not go to the one in use.
+        // If the settings name another store, its keys must not be sent to the store in use.
         if !read.content_store.is_same_store(&in_use.content_store) {
             settings.content_store = in_use.content_store.clone();
         }
         let need_restart = Fingerprint::of(&read).changes_since(&Fingerprint::of(&settings)).all();
-        // A file that was cut short, or the wrong file, must not open the server to everyone.
+        // A truncated or wrong file must not open the server to everyone.
         if settings.process.roles.has(Role::Api) && settings.clients.is_empty() && !in_use.clients.is_empty() {
             let what = "missing, expected at least one: without clients calls are not authenticated, so removing the \
                         last one needs a restart";
@@ -137,13 +137,13 @@ impl SettingsSource {
         }
     }
 
-    /// Like [`reload`](Self::reload), after a file that the settings name has changed. `applied` is the fingerprint from
-    /// when `in_use` was taken over.
+    /// Like [`reload`](Self::reload), after a file that the settings name has changed. `applied` is the fingerprint
+    /// that was taken when `in_use` was applied.
     ///
     /// # Errors
     ///
-    /// Also if the settings file has an edit in the table that names the changed file. Both belong together: a token
-    /// for another address must not go to the one in use.
+    /// Also fails if the table that names the changed file has been edited in the settings file. The two changes belong
+    /// together: a token meant for another URL must not be sent to the URL in use.
     pub fn reload_files(&self, in_use: &Settings, applied: &Fingerprint) -> Result<Reloaded, SettingsErrors> {
         let reloaded = self.reload(in_use)?;
         let changed = Fingerprint::of(&reloaded.settings).changes_since(applied).all();
@@ -165,7 +165,7 @@ impl SettingsSource {
         self.file.as_deref().filter(|file| file.is_file())
     }
 
-    /// What was edited in the settings file since it was read, even if the result is invalid. Nothing if it is not TOML.
+    /// The edits to the settings file since it was read, even if the result is invalid. Empty if the file is not TOML.
     fn edits(&self) -> Changes {
         let Some(Ok(current)) = self.regular_file().map(|_| self.read_again()) else { return Changes::default() };
         current.fingerprint().changes_since(&self.fingerprint())
@@ -176,7 +176,8 @@ impl SettingsSource {
         Fingerprint::of(&Settings::read(self.tree.clone(), self.file.as_deref(), &self.environment, problems))
     }
 
-    /// Valid settings, and where each came from.
+    /// Reads and checks the settings. The returned `Problems` has no errors, only each setting's origin and the named
+    /// files.
     fn check(&self) -> Result<(Settings, Problems), SettingsErrors> {
         let mut problems = Problems::default();
         let settings = Settings::read(self.tree.clone(), self.file.as_deref(), &self.environment, &mut problems);
@@ -184,7 +185,7 @@ impl SettingsSource {
     }
 }
 
-/// The table with the settings that belong to this one: `providers.backup` for all in it and below it.
+/// The table that groups this setting with related ones: `providers.backup` for everything in it and below it.
 fn table_of(path: &str) -> &str {
     path.match_indices('.').take(2).last().map_or(path, |(end, _)| &path[..end])
 }

@@ -20,12 +20,12 @@ impl<T> Reloadable<T> {
         self.0.borrow().clone()
     }
 
-    /// Replaces the value. Those who have the previous one finish with it.
+    /// Replaces the value. Callers that hold the previous one keep using it until they drop it.
     pub fn set(&self, value: T) {
         self.0.send_replace(Arc::new(value));
     }
 
-    /// Waits until the value is another one than `seen`, and returns it.
+    /// Waits until `seen` has been replaced, and returns the current value.
     pub async fn replaced(&self, seen: &Arc<T>) -> Arc<T> {
         // Cannot fail: `self` holds the sender.
         drop(self.0.subscribe().wait_for(|value| !Arc::ptr_eq(value, seen)).await);
