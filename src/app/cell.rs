@@ -39,17 +39,17 @@ use crate::{
     telemetry::{self, OutboxGauges},
 };
 
-/// One database, with its store, providers and chains.
+/// The services of a process: the store, the providers and the chains of its one database.
 pub(super) struct Cell<'a> {
     settings: &'a Settings,
     pub(super) store: Store,
     pub(super) registry: ProviderRegistry,
     pub(super) parts: ReloadableParts,
-    /// A part that finds problems which only this process can see is added here.
+    /// Each part that detects problems which only this process can see registers here.
     pub(super) problems: ProblemSources,
-    /// The API notifies the dispatcher by this.
+    /// Wakes the dispatcher when the API accepts a message.
     notifier: Notifier,
-    /// Why nothing can be claimed; `None` while claims succeed.
+    /// The error that currently stops claims; `None` while claims succeed.
     claiming: watch::Sender<Option<StoreError>>,
     /// Whether every chain has an available provider.
     chains_ready: watch::Sender<bool>,
@@ -85,8 +85,8 @@ impl<'a> Cell<'a> {
             0 => {}
             missing => return Err(StartError::NotMigrated(missing)),
         }
-        // Before anything is written: a database that was restored on another server has sums from the transactions of
-        // the old one.
+        // Compact the tally before anything is written: after a restore on another server, its sums refer to
+        // transaction IDs of the old server.
         if let Err(error) = store.outbox.fold_tally().await {
             tracing::warn!(%error, "the tally could not be folded; maintenance does it later");
         }
@@ -123,8 +123,8 @@ impl<'a> Cell<'a> {
         self.settings.process.roles.has(role)
     }
 
-    /// The dispatcher, and its express path for messages that this process accepts. A process that does not send only
-    /// watches the chains.
+    /// Builds the dispatcher, and its express path for messages that this process accepts. A process that does not send
+    /// only watches the chains.
     pub(super) fn sending(&self, stop: &CancellationToken) -> (Option<ExpressPath>, BoxFuture<'static, ()>) {
         let watching = readiness::watch_chains(
             self.parts.chains.clone(),
@@ -253,7 +253,8 @@ impl<'a> Cell<'a> {
         }
     }
 
-    /// Accepts emails, or only copies if the process has no API. It does nothing until it is used.
+    /// Builds the intake. In a process without the API, it accepts only copies of messages. It does nothing until it is
+    /// used.
     pub(super) fn intake(&self, express: Option<ExpressPath>) -> Intake {
         let (outbox, rules) = (self.store.outbox.clone(), self.parts.rules.clone());
         let intake = Intake::new(self.settings, outbox, rules, express, self.notifier.clone());
@@ -261,7 +262,7 @@ impl<'a> Cell<'a> {
         intake
     }
 
-    /// Reports it if many calls to this intake fail.
+    /// Registers the problem source that reports when many calls to this intake fail.
     pub(super) fn watch_calls(&self, intake: &Intake, readiness: &ReadinessInputs) {
         let calls = intake.calls().clone();
         let content_store = self.store.outbox.content_store().cloned();
@@ -283,7 +284,7 @@ impl<'a> Cell<'a> {
         Ok(readers.run().boxed())
     }
 
-    /// What the gRPC services and the console need. A process of any role has its operator.
+    /// Builds what the gRPC services and the console need. Every process uses the `Operator` in it, whatever its roles.
     pub(super) fn api_context(&self, intake: Intake, process: SharedProcessState) -> ApiContext {
         let (settings, store) = (self.settings, self.store.clone());
         let statuses = StatusLookup::new(store.outbox.clone(), self.registry.clone(), &settings.retention);

@@ -27,12 +27,11 @@ use crate::{
     telemetry::OutboxGauges,
 };
 
-/// The shortest time between two updates for other processes, so that a provider whose health changes often does not
-/// cause one each time.
+/// The minimum time between two updates for other processes. It batches the changes of a provider whose health flaps.
 const SHARE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Shares the state and limits of provider accounts with other processes. Processes have it if they send, or if they
-/// tell clients what their messages wait for.
+/// Shares the state and limits of provider accounts with other processes. A process has one if it sends, or if it tells
+/// clients why their messages are waiting.
 pub(super) struct ProviderSync {
     cluster: Cluster,
     notifier: Notifier,
@@ -40,7 +39,7 @@ pub(super) struct ProviderSync {
     shares: Mutex<BTreeMap<ProviderName, LimitShare>>,
     /// The version of the shared state that was last read.
     states_version: AtomicI64,
-    /// How many calls to providers there had been at that time.
+    /// The number of provider calls at the last run of `read_if_sending`.
     calls: AtomicU64,
     /// Held while state is written or read, so that older state from the database does not replace what is being
     /// written.
@@ -65,7 +64,7 @@ impl ProviderSync {
         tokio::join!(share, self.providers.check_accounts());
     }
 
-    /// Writes what this process has found out since the last time.
+    /// Writes the changes of provider health that this process has not shared yet.
     pub(super) async fn share_changes(&self) {
         let _lock = self.lock.lock().await;
         for (provider, change) in self.providers.take_unshared() {
@@ -97,7 +96,7 @@ impl ProviderSync {
         self.read_shared_state(false).await
     }
 
-    /// The same, but only if this process has called providers since.
+    /// Like `read`, but only if this process has called a provider since the last call of this function.
     pub(super) async fn read_if_sending(&self) -> Result<(), StoreError> {
         let calls = self.providers.calls();
         match self.calls.swap(calls, Ordering::Relaxed) == calls {
@@ -110,20 +109,20 @@ impl ProviderSync {
         let _lock = self.lock.lock().await;
         let mut states = self.cluster.provider_states().await?;
         if is_alone {
-            // A circuit that an earlier process opened is tried at once: it may have been restarted because of that.
+            // A process that is alone probes open circuits immediately: it may have been restarted because of them.
             for opened in states.iter_mut().filter_map(|state| state.known.circuit.as_mut()) {
                 opened.until = opened.until.min(self.cluster.clock().now());
             }
         }
         self.providers.merge_all(states);
-        // Providers that were turned on again can be used.
+        // Wake the dispatcher, since a provider may have been turned on again.
         self.notifier.wake();
         Ok(())
     }
 
     fn share(&self, shares: &BTreeMap<ProviderName, LimitShare>) {
         let mut before = self.shares.lock();
-        // Also if they are the same: a reload may have removed a provider and added it again.
+        // Set the shares even if they are unchanged: a reload may have removed a provider and added it again.
         self.providers.set_shares(shares);
         if *before == *shares {
             return;
@@ -144,19 +143,19 @@ impl ProviderSync {
     }
 }
 
-/// How often a process sends a heartbeat: twice before it counts as gone.
+/// How often a process sends a heartbeat. Two heartbeats fit into the time after which it counts as gone.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(12);
 
-/// The pause after a failed heartbeat.
+/// The delay before a failed heartbeat is retried.
 const HEARTBEAT_RETRY: Duration = Duration::from_secs(1);
 
-/// How often a process asks its sources of problems. One that begins or ends causes a heartbeat.
+/// How often a process polls its problem sources. A problem that begins or ends triggers a heartbeat.
 const PROBLEMS_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How often to look for messages whose chain is not in the settings of any process that sends.
 const ORPHAN_INTERVAL: Duration = Duration::from_secs(4 * HEARTBEAT_INTERVAL.as_secs());
 
-/// The same, after a reload has removed a chain from this process.
+/// The delay before looking for such messages after a reload has removed a chain from this process.
 const REMOVED_CHAIN_PAUSE: Duration = Duration::from_secs(1);
 
 /// How often a process that sends reads the state of providers while it cannot listen for notifications. A process that
@@ -166,7 +165,7 @@ const READ_INTERVAL: Duration = Duration::from_secs(2);
 /// The shortest time between two notifications. Messages accepted in between are announced together.
 const NOTIFY_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The pauses before another attempt to listen.
+/// The bounds of the backoff between attempts to listen for notifications.
 const SHORTEST_PAUSE: Duration = Duration::from_millis(50);
 
 const LONGEST_PAUSE: Duration = Duration::from_secs(5);
@@ -180,7 +179,7 @@ pub(super) struct ClusterMember {
     pub(super) outbox: Outbox,
     pub(super) notifier: Notifier,
     pub(super) member: Reloadable<Member>,
-    /// Set if this process sends, or tells clients what their messages wait for.
+    /// This is set if the process sends, or tells clients why their messages are waiting.
     pub(super) providers: Option<ProviderSync>,
     /// Whether this process sends, and so takes messages that others accept.
     pub(super) sends: bool,
@@ -220,7 +219,7 @@ impl ClusterMember {
             providers.share_changes().await;
         }
         log_and_continue("leave the cluster", self.cluster.leave(&self.member.get()).await);
-        // Announces the messages that were accepted last.
+        // Notify the others of the last messages that this process accepted.
         if self.notifier.others() > 0 {
             self.notifier.membership_changed();
             log_and_continue("notify other processes", self.cluster.notify_peers(&self.notifier).await);
@@ -244,7 +243,7 @@ impl ClusterMember {
 
     async fn send_heartbeats(&self, joined: Arc<Member>) {
         let mut pause = HEARTBEAT_INTERVAL;
-        // By then, processes that have just started have announced their chains.
+        // Wait one heartbeat interval, so that processes that have just started can announce their chains.
         let mut requeue_at = Instant::now() + HEARTBEAT_INTERVAL;
         let (mut member, mut announced) = (joined.clone(), joined);
         loop {
@@ -258,7 +257,7 @@ impl ClusterMember {
             if !Arc::ptr_eq(&member, &announced) {
                 self.announce_reload().await;
                 if announced.chains().iter().any(|chain| !member.chains().contains(chain)) {
-                    // Not at once: messages may still be on their way into the removed chain.
+                    // Do not requeue immediately: messages may still be on their way into the removed chain.
                     (pause, requeue_at) = (REMOVED_CHAIN_PAUSE, Instant::now() + REMOVED_CHAIN_PAUSE);
                 }
                 announced = member.clone();
@@ -270,7 +269,8 @@ impl ClusterMember {
         }
     }
 
-    /// Makes others divide the limits again, and reads what they know about providers that were added here.
+    /// Tells the other processes to recompute their shares of the limits, and reads the shared state of providers that
+    /// the reload added.
     async fn announce_reload(&self) {
         self.notifier.membership_changed();
         self.notifier.provider_health_changed();
@@ -279,8 +279,8 @@ impl ClusterMember {
         }
     }
 
-    /// Waits until that time, until a process joins or leaves, or until this one is reloaded or has other problems.
-    /// Reads changes of providers meanwhile.
+    /// Waits until `until`, until a process joins or leaves, or until this process is reloaded or its problems change.
+    /// Meanwhile it reads changes of provider state.
     async fn wait_for_change(&self, member: &Arc<Member>, until: Instant) {
         let mut problems_changed = pin!(self.problems_changed());
         loop {
@@ -365,7 +365,7 @@ fn outline(problems: &[Problem]) -> BTreeSet<(String, Severity)> {
     problems.iter().map(|problem| (problem.key(), problem.severity)).collect()
 }
 
-/// Other processes poll, so they make up for what fails here.
+/// Logs a failed cluster task and ignores it. Processes also poll the database, which makes up for the failure.
 fn log_and_continue<T>(what: &str, answer: Result<T, StoreError>) -> Option<T> {
     answer.inspect_err(|error| tracing::debug!(what, %error, "a cluster task failed; it is tried again")).ok()
 }

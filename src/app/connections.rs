@@ -24,8 +24,9 @@ pub struct ConnectionTests {
     pub providers: Vec<(String, Vec<CheckStep>)>,
 }
 
-/// Tests the database and the content store, then all providers at once. With a sender and a recipient, each provider
-/// also gets a test email. Fails if they are invalid or not allowed, with the field `from` or `to` in the text.
+/// Tests the database and the content store, then all providers concurrently. Given a sender and a recipient, it also
+/// sends a test email through each provider. Fails if an address is invalid or not allowed; the error names the field
+/// `from` or `to`.
 pub async fn test_connections(settings: &Settings, email: Option<(String, String)>) -> Result<ConnectionTests, String> {
     let addresses = email.map(|(from, to)| TestAddresses { from, to });
     let message = |provider: &str| {
@@ -69,7 +70,8 @@ pub(super) fn test_email_warning(settings: &Settings) -> Option<String> {
     Some(format!("checks: no test email can be sent: {}", violations.summary()))
 }
 
-/// Checks the store in the outbox's folder, or beside it if the database does not name that.
+/// Checks the content store in the outbox's folder. If the outbox's identity cannot be read, it uses the folder of the
+/// nil UUID.
 async fn test_content_store(settings: &Settings, store: Option<&Store>) -> Vec<CheckStep> {
     let content_store = match ContentStore::new(&settings.content_store) {
         Ok(Some(content_store)) => content_store,

@@ -12,7 +12,7 @@ pub(super) struct Faults(Mutex<BTreeMap<&'static str, Fault>>);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fault {
-    /// The database is unavailable, or takes no writes. This is one fault for all jobs.
+    /// The database is unavailable, or refuses writes. All jobs share this one fault.
     Database,
     /// A fault of this job alone.
     Job(&'static str),
@@ -29,7 +29,7 @@ impl Faults {
         !is_known
     }
 
-    /// Records that a job succeeded. Returns whether that ends a fault, which it does if no other job has the same one.
+    /// Records that a job succeeded. Returns whether that ends a fault, which requires that no other job still has it.
     pub(super) fn done(&self, job: &str) -> bool {
         let mut faults = self.0.lock();
         let fault = faults.remove(job);
@@ -37,7 +37,7 @@ impl Faults {
     }
 }
 
-/// Whether an error of one statement applies to all others. A timeout does not.
+/// Whether this error means that all other statements would fail too. A timeout does not.
 pub(super) fn concerns_all_statements(error: &StoreError) -> bool {
     matches!(
         error.database_fault(),

@@ -1,6 +1,6 @@
-//! Periodic jobs: measure the clock, create partitions ahead and missing indexes, remove old messages and content that
-//! is not kept, fold the tally, demote providers, send blocked emails again, and count waiting and unreported messages
-//! for metrics.
+//! Periodic jobs. They measure the clock offset, create future partitions and missing indexes, remove old messages and
+//! expired content, compact the message counts (the tally), demote providers, resend blocked emails, and count waiting
+//! and unreported messages for metrics.
 //!
 //! A job that fails is tried again at its next run.
 
@@ -25,10 +25,10 @@ use crate::{
     telemetry::{self, OutboxGauges},
 };
 
-/// With fewer days ahead than this, an operator should look into it.
+/// If fewer days than this have partitions in advance, an operator is warned.
 pub(super) const FEW_PARTITIONS: u32 = 2;
 
-/// The pause before the next check while there is no partition for new messages.
+/// The delay before the next check while there is no partition for new messages.
 const SHORTEST_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The longest time between two counts for metrics: about as often as metrics are usually collected.
@@ -40,11 +40,11 @@ const UNREPORTED_INTERVAL: Duration = Duration::from_secs(60);
 /// The longest time between two runs that send blocked emails again.
 const RESEND_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The pause before the tally is folded again: the shorter one while there is something to fold.
+/// The delay before the tally is compacted again. The shorter one applies if the last run found something to compact.
 const FOLD_SHORTEST: Duration = Duration::from_secs(5);
 const FOLD_LONGEST: Duration = Duration::from_secs(60);
 
-/// This job runs only while partitions are missing.
+/// The name of the job in logs. The job runs only while partitions are missing.
 const CREATE_PARTITIONS: &str = "create tables for the coming days";
 
 /// The periodic jobs of one process.
@@ -55,12 +55,12 @@ pub(super) struct Maintenance {
     pub(super) retention: Retention,
     pub(super) checks: CheckStore,
     pub(super) events: Events,
-    /// For the providers that post events.
+    /// The current settings. They say which providers post events, and which clients resend blocked emails.
     pub(super) settings: Reloadable<Settings>,
     pub(super) notifier: Notifier,
     pub(super) roles: Roles,
     pub(super) gauges: OutboxGauges,
-    /// Which partitions there are, for readiness.
+    /// Publishes which partitions exist, for readiness.
     pub(super) partitions: watch::Sender<PartitionStatus>,
     /// Notified when an email finds no partition for today.
     pub(super) partition_missing: Arc<Notify>,
@@ -88,7 +88,7 @@ impl Maintenance {
         );
     }
 
-    /// Checks which partitions there are. If some are missing, and this process has the role for it, it creates them.
+    /// Checks which partitions exist, and creates the missing ones if this process has the role `maintain`.
     pub(super) async fn check_partitions(&self) {
         let check = || self.log_failure("check the tables of the coming days", self.outbox.partition_status());
         let Some(mut days) = check().await else { return };
@@ -104,7 +104,7 @@ impl Maintenance {
             let Some(made) = check().await else { return };
             days = made;
         } else {
-            // If this job failed here before, another process has created them.
+            // If this job failed here earlier, another process has since created the partitions, so the fault is over.
             self.note_done(CREATE_PARTITIONS);
         }
         let before = self.partitions.send_replace(days);
@@ -112,7 +112,7 @@ impl Maintenance {
         log_change(before, days);
     }
 
-    /// Measures the clock and checks the partitions, again and again.
+    /// Periodically measures the offset from the database's clock, and checks the partitions.
     async fn watch_partitions(&self) {
         loop {
             let is_enough = self.partitions.borrow().is_enough;
@@ -124,7 +124,7 @@ impl Maintenance {
         }
     }
 
-    /// Counts messages for metrics. Every process that maintains reports the counts for all.
+    /// Counts messages for metrics. Each process with the role `maintain` reports the counts of the whole outbox.
     async fn count(&self) {
         while telemetry::has_readers() {
             if let Some(counts) = self.log_failure("count messages", self.outbox.counts()).await
@@ -137,7 +137,7 @@ impl Maintenance {
         }
     }
 
-    /// Counts for metrics the sent messages that their provider has not reported on in time.
+    /// Counts, for metrics, the sent messages whose delivery event is overdue.
     async fn count_unreported(&self) {
         while telemetry::has_readers() {
             let settings = self.settings.get();
@@ -157,7 +157,8 @@ impl Maintenance {
         }
     }
 
-    /// Sends blocked emails again. While no client has the setting, it only removes a queue that no process serves.
+    /// Resends blocked emails. While no client has `resend_blocked`, it only removes queue entries that no process
+    /// handles.
     async fn resend_blocked(&self, operator: &Operator) {
         const JOB: &str = "send blocked emails again";
         let period = self.retention.interval.min(RESEND_INTERVAL);
@@ -173,7 +174,7 @@ impl Maintenance {
         }
     }
 
-    /// Demotes the providers that accept emails and do not deliver them, and brings them back.
+    /// Demotes providers that accept emails but do not deliver them, and restores them when they recover.
     async fn demote_providers(&self) {
         let interval = DemotionSettings::decision_interval(self.events.slow_after);
         loop {
@@ -182,7 +183,7 @@ impl Maintenance {
         }
     }
 
-    /// A failure for one provider does not keep the others waiting.
+    /// Runs the demotion check for each provider. If it fails for one, the others are still checked.
     async fn decide_demotions(&self, interval: Duration) -> Result<(), StoreError> {
         let Events { slow_after, trial_interval, .. } = self.events;
         let settings = self.settings.get();
@@ -275,7 +276,7 @@ impl Maintenance {
         }
     }
 
-    /// Folds the tally, so that counting reads few rows.
+    /// Compacts the tally of messages by status, so that counting reads few rows.
     async fn fold_tally(&self) {
         let mut pause = FOLD_SHORTEST;
         loop {
@@ -305,7 +306,7 @@ impl Maintenance {
     }
 }
 
-/// Logs when there are too few days ahead, and when there are enough again.
+/// Logs when partitions begin to run short, and when there are enough again.
 fn log_change(before: PartitionStatus, now: PartitionStatus) {
     let is_short = |days: PartitionStatus| days.ahead < FEW_PARTITIONS;
     let days_ahead = now.ahead;

@@ -3,7 +3,7 @@
 //! Start: database, providers and their shared state, partitions, dispatcher, maintenance, and the API and SMTP last,
 //! so that nothing is accepted before it can be sent. A process starts only the parts that its roles need.
 //!
-//! Stop: report not serving, claim nothing more, finish sends, calls and emails under way, write the outcomes.
+//! Stop: report not serving, stop claiming, finish the sends, calls and emails in progress, then write the outcomes.
 
 mod cell;
 mod cluster;
@@ -107,14 +107,14 @@ pub struct App {
     address: SocketAddr,
     events_address: Option<SocketAddr>,
     submission_addresses: SubmissionAddresses,
-    /// Closed last.
+    /// The HTTP server for probes, metrics and the console. It is closed last.
     web: Option<WebServer>,
     lifecycle: LifecycleHandle,
     providers: ProviderRegistry,
     parts: ReloadableParts,
     store: Store,
     stop: CancellationToken,
-    /// Canceled after the other parts have stopped.
+    /// Stops the heartbeats and the statistics. It is canceled after the other parts have stopped.
     leave: CancellationToken,
     sending: JoinHandle<()>,
     webhooks: JoinHandle<()>,
@@ -143,8 +143,8 @@ pub async fn migrate(settings: &Settings) -> Result<usize, StartError> {
     Ok(missing)
 }
 
-/// The longest time from the signal to the end of a process: for its sends and their outcomes, or for its calls, and
-/// then for the last spans.
+/// The longest time from the stop signal to the end of a process. It covers the sends and their outcomes, or the calls
+/// if they may take longer, and then the export of the last spans.
 pub fn stop_limit(settings: &Settings) -> Duration {
     let drain = settings.dispatch.drain_limit;
     (drain + drain.max(LAST_WRITES)).max(settings.server.call_timeout) + settings.telemetry.flush_limit
@@ -154,7 +154,7 @@ impl App {
     /// Starts all parts that the roles of the process need, or none.
     pub async fn start(settings: &Settings) -> Result<Self, StartError> {
         let early = Box::pin(EarlyParts::start(settings)).await?;
-        // The future holds every part, which is too much for the stacks of its callers.
+        // The future is boxed, since it holds every part and is too large for the stacks of its callers.
         Box::pin(Self::start_parts(settings, early)).await
     }
 
@@ -236,7 +236,8 @@ impl App {
         })
     }
 
-    /// Reloads the settings of this process from the source that it was started from. `files` are those that they name.
+    /// Creates the reloader of this process. `source` is what it was started from, and `files` are the files that the
+    /// settings name.
     pub fn reloader(&self, source: SettingsSource, files: BTreeSet<PathBuf>) -> Reloader {
         Reloader::new(self.parts.clone(), source, files)
     }
@@ -314,7 +315,7 @@ impl App {
     }
 }
 
-/// The parts that run while the start waits for the database.
+/// The parts that run while startup waits for the database.
 #[derive(Default)]
 struct EarlyParts {
     lifecycle: LifecycleHandle,
@@ -323,8 +324,8 @@ struct EarlyParts {
 }
 
 impl EarlyParts {
-    /// With `[alerts]`, waits for the database. Only `web.listen` is open meanwhile: probes get an answer, and callers
-    /// are refused instead of being left to wait.
+    /// If alerts are enabled, waits for the database. Only `web.listen` is open meanwhile: probes get an answer, and
+    /// API connections are refused instead of hanging.
     async fn start(settings: &Settings) -> Result<Self, StartError> {
         let mut parts = Self::default();
         if settings.alerts.is_enabled() {
@@ -346,7 +347,8 @@ async fn serve_api(api: Api, listener: TcpListener, parts: ReloadableParts, stop
     }
 }
 
-/// The part that serves SMTP until `stop`. It shares the intake, the clients and the memory with the API.
+/// Returns the part that serves SMTP until `stop`. It shares the intake, the clients and the memory budget with the
+/// API.
 fn serve_submission(
     ports: SubmissionPorts,
     api: Option<&ApiContext>,
@@ -358,7 +360,8 @@ fn serve_submission(
     Ok(SubmissionServer::new(&cell.parts.settings.get(), intake, clients, memory)?.serve(ports, stop).boxed())
 }
 
-/// The part that sends notices until `stop`: for the cluster, and about the database of this process.
+/// Returns the part that sends alert notices until `stop`: about the cluster, and about this process's database
+/// connection.
 fn send_alerts(
     cell: &Cell<'_>,
     operator: Operator,

@@ -1,4 +1,4 @@
-//! The sources of problems that go by the readiness and the maintenance of a process.
+//! Reports problems that readiness and maintenance detect: missing partitions, failing calls and missed sweeps.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::{
     store::{Outbox, PartitionStatus, StoreError},
 };
 
-/// A sweep is retried at the next run, so one failure is no problem.
+/// A failed sweep is retried at the next run, so a single failure is not reported.
 const MIN_MISSED_SWEEPS: u32 = 2;
 
 /// Reports missing partitions, as maintenance last saw them.
@@ -27,7 +27,7 @@ impl ProblemSource for MissingPartitions {
             PartitionStatus { is_enough: false, .. } => {
                 (ProblemCode::NoPartition, Severity::Critical, "There is no table for today, so no email is accepted")
             }
-            // This cannot wait for working hours.
+            // This is critical, since it cannot wait for working hours.
             PartitionStatus { ahead: 0, .. } => (
                 ProblemCode::FewPartitions,
                 Severity::Critical,
@@ -62,13 +62,13 @@ impl ProblemSource for UnexplainedCalls {
     }
 }
 
-/// Reports that the runs of retention in this process do not sweep the content store.
+/// Reports when the retention runs of this process repeatedly fail to sweep the content store.
 pub(super) struct Sweeps {
     outbox: Outbox,
     missed: Mutex<Option<MissedSweeps>>,
 }
 
-/// The runs since the last sweep.
+/// The retention runs that have missed their sweep since the last successful one.
 struct MissedSweeps {
     count: u32,
     since: OffsetDateTime,
@@ -84,7 +84,7 @@ impl Sweeps {
         *self.missed.lock() = None;
     }
 
-    /// A database or a store that is down has a problem of its own, and does not count.
+    /// Counts a failed sweep, unless the database or the store is down: that is reported as a problem of its own.
     pub(super) fn note_failed(&self, error: &StoreError) {
         if !concerns_all_statements(error) && self.is_store_up() {
             self.note_missed(error.to_string());

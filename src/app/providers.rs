@@ -20,7 +20,7 @@ use crate::{
     telemetry::{self, ProviderGauges},
 };
 
-/// The providers of the settings. Those that did not change keep the adapter that is in use.
+/// Builds the providers of the settings. A provider whose settings did not change keeps its current adapter.
 pub(super) fn build(
     settings: &Settings,
     changes: &Changes,
@@ -37,7 +37,7 @@ pub(super) fn build(
     settings.providers.iter().map(build).collect()
 }
 
-/// Reads the modes if a provider is added, so that one that an operator has turned off gets no message.
+/// Reads the operator's modes if a provider was added, so that a provider that is turned off gets no message.
 pub(super) async fn read_modes(providers: &mut [ConfiguredProvider], in_use: &ManagedProviders, cluster: &Cluster) {
     let in_use = in_use.adapters();
     if providers.iter().all(|provider| in_use.iter().any(|adapter| adapter.name() == provider.adapter.name())) {
@@ -50,8 +50,8 @@ pub(super) async fn read_modes(providers: &mut [ConfiguredProvider], in_use: &Ma
     }
 }
 
-/// Why `serve` could not build providers or the content store: the errors, then the warnings. The variables of an AWS
-/// role exist only where its service runs, so their absence is a warning. Opens no connection.
+/// Builds the providers and the content store as `serve` would, without connecting, and returns the errors and the
+/// warnings. Missing variables of an AWS role are only a warning, since they exist only where the service runs.
 pub fn check_providers(settings: &Settings) -> (Vec<String>, Vec<String>) {
     let (mut errors, mut warnings) = (Vec::new(), Vec::from_iter(super::connections::test_email_warning(settings)));
     warnings.extend(crate::notice::email_warning(settings));
@@ -100,7 +100,7 @@ fn provider_gauges(provider: ProviderName, state: &ProviderState, now: OffsetDat
     }
 }
 
-/// Domains are no labels, since there can be very many.
+/// Counts demotions by kind of scope and by reason. Domains are not used as labels, since there can be very many.
 fn demotion_counts(demotions: &[Demotion]) -> Vec<(&'static str, &'static str, u64)> {
     let reasons = EventCause::ALL.map(DemotionReason::Cause).into_iter().chain([DemotionReason::Silent]);
     let mut counts = Vec::new();

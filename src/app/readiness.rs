@@ -65,7 +65,7 @@ pub(super) async fn report(mut inputs: ReadinessInputs, grpc: GrpcHealth, web: L
     }
 }
 
-/// Exports metrics on why the database accepts no emails.
+/// Exports the gauge that says why the database accepts no emails.
 pub(super) fn observe_database(inputs: ReadinessInputs) {
     telemetry::observe_database(move || {
         let state = *inputs.database.borrow();
@@ -74,11 +74,11 @@ pub(super) fn observe_database(inputs: ReadinessInputs) {
     });
 }
 
-/// How often the chains are checked. Nothing notifies of a cooldown that ends with time.
+/// How often the chains are polled. The end of a cooldown causes no notification.
 const CHAINS_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Checks whether every chain has an available provider, for as long as it is polled. It calls no provider. A process
-/// without chains uses the state that others share.
+/// Polls whether every chain has an available provider, until dropped. It calls no provider. A process without chains
+/// uses the state that other processes share.
 pub(super) async fn watch_chains(
     chains: Reloadable<Chains>,
     registry: ProviderRegistry,
@@ -96,24 +96,24 @@ pub(super) async fn watch_chains(
     }
 }
 
-/// How long the database counts as working after an email was stored or a trial succeeded.
+/// How long the database counts as healthy after an email was stored or a trial write succeeded.
 const TRIAL_INTERVAL: Duration = Duration::from_secs(20);
 
-/// The pause before the next trial after a failure.
+/// The delay before the next trial write after a failure.
 const TRIAL_RETRY: Duration = Duration::from_secs(2);
 
 /// How often a process that does not claim pings the database. Others notice a failure when they claim.
 const PING_INTERVAL: Duration = Duration::from_secs(4);
 
-/// How long claims may fail while emails can be stored, before the database counts as faulty. One slow statement, or
-/// outcomes that are still to be written, are not a fault.
+/// How long claims may fail, while emails can still be stored, before the database counts as faulty. This tolerates one
+/// slow statement, or outcomes that are still to be written.
 const CLAIMS_MAY_FAIL_FOR: Duration = Duration::from_secs(10);
 
-/// Monitors whether the database can store, claim and update messages. Accepted emails show it; without any, it makes a
-/// trial.
+/// Monitors whether the database can store, claim and update messages. Accepted emails prove that it can. Without any,
+/// the monitor makes a trial write.
 pub(super) struct DatabaseMonitor {
     pub(super) outbox: Outbox,
-    /// Why nothing can be claimed. A process that does not claim has none.
+    /// The error that currently stops claims, if any. A process that does not claim has no receiver.
     pub(super) claiming: Option<watch::Receiver<Option<StoreError>>>,
     /// Since when claims have failed although emails can be stored.
     pub(super) claims_fail_since: Option<Instant>,
@@ -135,7 +135,7 @@ impl DatabaseMonitor {
         }
     }
 
-    /// Tries whether an email could be accepted, and updates the state from that and from the claims.
+    /// Makes a trial write, and updates the state from its result and from the result of the claims.
     pub(super) async fn check(&mut self) {
         let trial = self.outbox.try_accept().await;
         let claiming = self.claiming.as_mut().and_then(|claiming| claiming.borrow_and_update().clone());
@@ -148,15 +148,15 @@ impl DatabaseMonitor {
                 self.set_state(claiming);
             }
             (Err(error), _) => self.set_state(Some(error)),
-            // A fault lasts until outcomes from that time have been written and claims succeed.
+            // An existing fault ends only when the pending outcomes have been written and claims succeed.
             (Ok(()), Some(_)) if *self.database.borrow() != DatabaseState::Healthy => {}
             (Ok(()), Some(_)) if self.claims_fail_since.is_some_and(|at| at.elapsed() < CLAIMS_MAY_FAIL_FOR) => {}
             (Ok(()), claiming) => self.set_state(claiming),
         }
     }
 
-    /// Waits until a trial is due: something failed, or nothing has shown for a while that the database works. Returns
-    /// an error if it makes the trial unnecessary.
+    /// Waits until a trial write is due: something failed, or nothing has shown for a while that the database works.
+    /// Returns a claim's error if that already proves a fault, so that no trial is needed.
     async fn trial_due(&mut self) -> Option<StoreError> {
         let began = Instant::now();
         let quiet = async {

@@ -1,4 +1,4 @@
-//! The parts of a process that a reload replaces. The start builds them in the same way, as a reload from nothing.
+//! The parts of a process that a reload replaces. Startup builds them in the same way, as a reload from empty settings.
 //!
 //! Everything that can fail or wait comes first. Then all parts are replaced, without an await in between.
 
@@ -24,7 +24,7 @@ use crate::{
 /// How long a reload waits for the database. It must be possible to revoke a key while the database does not answer.
 const DATABASE_WAIT: Duration = Duration::from_secs(5);
 
-/// The handles of all that a reload replaces. Clones share them.
+/// The handles of everything that a reload replaces. Clones share them.
 #[derive(Clone)]
 pub(super) struct ReloadableParts {
     pub(super) settings: Reloadable<Settings>,
@@ -38,7 +38,7 @@ pub(super) struct ReloadableParts {
     pub(super) webhooks: Webhooks,
     /// What this process tells others about itself.
     pub(super) member: Reloadable<Member>,
-    /// Of the settings that the parts were built from.
+    /// The fingerprint of the settings that the parts were built from.
     pub(super) fingerprint: Reloadable<Fingerprint>,
     content_store: Option<Arc<ContentStore>>,
     cluster: Cluster,
@@ -80,9 +80,10 @@ impl ReloadableParts {
         Ok(parts)
     }
 
-    /// Takes these settings over, and returns what has changed. After an error nothing has. One call at a time.
+    /// Applies these settings, and returns what has changed. After an error, the previous settings stay in use. Do not
+    /// call it concurrently.
     pub(super) async fn reload(&self, settings: Settings) -> Result<Changes, StartError> {
-        // Before the parts read their files, so that a change in between is noticed the next time.
+        // Take the fingerprint before the parts read their files, so that the next reload notices a change in between.
         let fingerprint = Fingerprint::of(&settings);
         let changes = fingerprint.changes_since(&self.fingerprint.get());
         if changes.is_empty() {
@@ -91,14 +92,14 @@ impl ReloadableParts {
         let mut built = self.build(&settings, &changes)?;
         let modes = providers::read_modes(&mut built.providers, &self.providers, &self.cluster);
         let prepared = async { tokio::join!(modes, self.webhooks.open(&built.webhooks)) };
-        // The next heartbeat and the next poll of the webhooks make up for it.
+        // A timeout is harmless: the next heartbeat and the next poll of the webhooks do the same work.
         drop(timeout(DATABASE_WAIT, Box::pin(prepared)).await);
         self.replace(built, settings, &changes)?;
         self.fingerprint.set(fingerprint);
         Ok(changes)
     }
 
-    /// Tells the consoles of all processes why the settings could not be reloaded, or that they could.
+    /// Publishes to the consoles of all processes why the last reload failed. `None` clears the failure.
     pub(super) fn set_failure(&self, failure: Option<ReloadFailure>) {
         let member = self.member.get();
         if member.reload_failure() != failure.as_ref() {
@@ -121,7 +122,8 @@ impl ReloadableParts {
         })
     }
 
-    /// A part comes before those that lead to it: a chain before its routes, and a policy before the client's key.
+    /// Replaces each part before those that refer to it: a chain before its routes, and a policy before the client's
+    /// key.
     fn replace(&self, built: Built, settings: Settings, changes: &Changes) -> Result<(), StartError> {
         let chains = self.providers.replace(built.providers, &settings.chains)?;
         if let Some(store) = &self.content_store {
@@ -144,8 +146,8 @@ impl ReloadableParts {
         Ok(())
     }
 
-    /// Causes a heartbeat, which also reads the shared state of the providers. Only a process that sends has chains and
-    /// providers in it.
+    /// Triggers a heartbeat, which also reads the shared state of the providers. Only a process that sends lists its
+    /// chains and providers in the heartbeat.
     fn announce(&self, settings: &Settings) {
         let mut member = Member::clone(&self.member.get());
         if settings.process.roles.has(Role::Dispatch) {

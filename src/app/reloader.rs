@@ -1,8 +1,8 @@
 //! Decides when the settings are reloaded, and reports the result.
 //!
-//! SIGHUP reads the settings file again. A change of a file that the settings name reloads with the settings file as it
-//! was last accepted, so an edit that nobody has signalled is not applied. If that edit is in the table that names the
-//! file, the file waits for the signal too.
+//! SIGHUP reads the settings file again. When a file that the settings name changes, the reload uses the last accepted
+//! version of the settings file, so edits to it still wait for SIGHUP. If such an edit is in the table that names the
+//! changed file, the changed file waits for SIGHUP too.
 
 use std::{collections::BTreeSet, fs, path::PathBuf, time::Duration};
 
@@ -26,10 +26,11 @@ pub struct Reloader {
     /// The settings file as it was last accepted.
     source: SettingsSource,
     files: BTreeSet<PathBuf>,
-    /// The hash of the files at the last check, and at the last reload that they caused.
+    /// The hash of the files at the last check (`seen`), and at the last reload that they triggered (`tried`).
     seen: Option<FilesHash>,
     tried: Option<FilesHash>,
-    /// Only the next SIGHUP can end this failure: a changed secret does not load the refused settings file.
+    /// The failure of the last SIGHUP. Only another SIGHUP clears it, since a changed secret does not load the refused
+    /// settings file.
     signal_failure: Option<ReloadFailure>,
     files_failure: Option<ReloadFailure>,
 }
@@ -85,8 +86,8 @@ impl Reloader {
         Ok(())
     }
 
-    /// Files are written in parts, and one after the other. So a change counts once two checks in a row have found the
-    /// same content.
+    /// Reloads if a watched file has changed. Files are written in parts and one after another, so a change counts only
+    /// when two consecutive checks find the same content.
     async fn check_files(&mut self) {
         let (source, files) = (self.source.clone(), self.files.clone());
         let Ok(found) = spawn_blocking(move || hash_files(&source, &files)).await else { return };
@@ -100,7 +101,7 @@ impl Reloader {
         let result = match read_files(read).await {
             Ok((_, afterwards)) if afterwards != found => return,
             Ok((Reloaded { settings, files, .. }, _)) => {
-                // A relative path may lead to another place than before.
+                // A relative path may resolve to a different file than before.
                 self.files = files;
                 self.apply(settings).await
             }
@@ -127,8 +128,8 @@ async fn read_files<T: Send + 'static, E: ToString>(
     spawn_blocking(|| read().map_err(|error| error.to_string())).await.map_err(|error| error.to_string())?
 }
 
-/// Follows symbolic links. A file that is missing, unreadable or a pipe counts as empty. The settings file is
-/// included, since taking an edit back lets a changed file apply.
+/// Hashes the watched files, following symbolic links. A file that is missing, unreadable or a pipe counts as empty.
+/// The settings file is included, since reverting an edit there can unblock a changed file.
 fn hash_files(source: &SettingsSource, files: &BTreeSet<PathBuf>) -> FilesHash {
     let mut all = Sha256::new();
     for file in files.iter().map(PathBuf::as_path).chain(source.regular_file()) {

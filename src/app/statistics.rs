@@ -13,7 +13,7 @@ const INTERVAL: Duration = Duration::from_secs(3);
 /// How long the last write may delay the end of the process.
 const LAST_WRITE: Duration = Duration::from_secs(1);
 
-/// Runs until `stop`, which must come after everything that counts has ended.
+/// Runs until `stop`. Cancel it only after every part that records statistics has ended.
 pub(super) async fn run(statistics: StatisticsStore, stop: CancellationToken) {
     let mut writer = StatisticsWriter::new(statistics);
     stop.run_until_cancelled(write_periodically(&mut writer)).await;
