@@ -31,9 +31,9 @@ pub(super) enum Protocol {
 /// Traces or metrics.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Signal {
-    /// Its name in the variables.
+    /// Its name in the `OTEL_` environment variables.
     pub(super) name: &'static str,
-    /// What it consists of, for warnings.
+    /// What warnings call its data: "spans" or "metrics".
     pub(super) items: &'static str,
 }
 
@@ -41,13 +41,15 @@ impl Signal {
     pub(super) const TRACES: Self = Self { name: "TRACES", items: "spans" };
     pub(super) const METRICS: Self = Self { name: "METRICS", items: "metrics" };
 
-    /// The variable that sets an option of the exporter, and its value: that of this signal, or else that of all.
+    /// Returns the name and value of the variable that sets an exporter option. The signal's own variable takes
+    /// precedence over the general one.
     pub(super) fn option<T>(self, option: &str, variable: impl Fn(&str) -> Option<T>) -> Option<(String, T)> {
         let names = [format!("OTEL_EXPORTER_OTLP_{}_{option}", self.name), format!("OTEL_EXPORTER_OTLP_{option}")];
         names.into_iter().find_map(|name| variable(&name).map(|value| (name, value)))
     }
 
-    /// The URL of a gRPC endpoint that has TLS, and its variable. One without a scheme has TLS unless it is insecure.
+    /// Returns the variable and the URL of the gRPC endpoint if it uses TLS. An endpoint without a scheme uses TLS
+    /// unless the option `INSECURE` is true.
     fn endpoint_with_tls(self) -> Option<(String, String)> {
         let (variable, url) = self.option("ENDPOINT", |name| env::var(name).ok().filter(|url| !url.is_empty()))?;
         let insecure = self.option("INSECURE", |name| env::var(name).ok());
@@ -96,12 +98,12 @@ pub(super) fn metric_exporter(protocol: Protocol, warnings: &mut Vec<String>) ->
 
 /// The certificates for a collector with https.
 struct Tls {
-    /// Trusts the authorities that are trusted for providers, and the certificates in OpenTelemetry's variable.
+    /// Trusts the same CAs as for providers, plus the certificates that OpenTelemetry's `CERTIFICATE` option names.
     verifier: ServerVerifier,
     client: Option<ClientCertificate>,
 }
 
-/// Our certificate and its key, as each protocol takes them.
+/// Our certificate and its key, in the form that each protocol's client needs.
 struct ClientCertificate {
     for_grpc: Identity,
     for_http: CertifiedKey,
@@ -122,7 +124,8 @@ impl Tls {
         Ok(Self { verifier, client })
     }
 
-    /// Gives a gRPC exporter its channel if the endpoint has TLS, since the exporter takes no verifier.
+    /// Builds the channel of a gRPC exporter if the endpoint uses TLS, since the exporter itself accepts no custom
+    /// verifier.
     fn secure<B: WithTonicConfig>(self, signal: Signal, builder: B) -> Result<B, String> {
         let Some((variable, url)) = signal.endpoint_with_tls() else { return Ok(builder) };
         let config = match self.client {
@@ -176,7 +179,7 @@ impl Http {
         let client = reqwest::Client::builder()
             .tls_backend_preconfigured(tls.for_http())
             .no_proxy()
-            // The headers may contain a key, which is meant for this host only.
+            // Follow no redirects: the headers may contain a key that is meant for this host only.
             .redirect(reqwest::redirect::Policy::none())
             .timeout(signal.timeout());
         Ok(Self { client: client.build().map_err(|error| error.to_string())?, runtime: Handle::current() })
@@ -189,14 +192,14 @@ impl HttpClient for Http {
         let client = self.client.clone();
         let response = self.runtime.spawn(async move { client.send_bytes(request).await }).await?;
         if let Err(error) = &response {
-            // The exporter reports only "network error". The target puts this line under the limit of its complaints.
+            // The exporter reports only "network error". This target makes the exporter's rate limit apply to the line.
             tracing::warn!(target: "opentelemetry_http", error = %innermost(&**error), "the collector does not answer");
         }
         response
     }
 }
 
-/// The reason of an error. The outer ones contain the URL.
+/// Returns the root cause of an error. The outer errors contain the URL.
 fn innermost<'a>(error: &'a (dyn Error + 'static)) -> &'a dyn Error {
     error.source().map_or(error, innermost)
 }

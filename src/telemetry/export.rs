@@ -20,10 +20,10 @@ use uuid::Uuid;
 
 use super::{collector, export_settings::ExportSettings, metrics};
 
-/// Whether anybody receives the metrics.
+/// Whether metrics are exported or kept for scraping.
 static IS_READ: AtomicBool = AtomicBool::new(false);
 
-/// Tells this process from the others of the service, whose series would otherwise overwrite each other.
+/// Distinguishes this process from the others of the service, whose series would otherwise overwrite each other.
 static INSTANCE_ID: LazyLock<Uuid> = LazyLock::new(|| uuid::Builder::from_random_bytes(rand::random()).into_uuid());
 
 /// The connections to the collector. Each is made when the first spans or metrics are due.
@@ -56,7 +56,7 @@ impl Exporters {
 pub(super) struct Pipeline {
     pub(super) spans: Option<SdkTracerProvider>,
     metrics: Option<SdkMeterProvider>,
-    /// Held to keep it running.
+    /// Dropping this would stop the exporter's runtime.
     _runtime: Option<OwnRuntime>,
 }
 
@@ -101,7 +101,7 @@ impl Pipeline {
         Self { spans: spans.map(tracers), metrics: meters(metrics, scraped), _runtime: runtime }
     }
 
-    /// Exports what is left, within this time.
+    /// Flushes the remaining spans and metrics, within `limit`.
     fn close(self, limit: Duration) {
         let begun = Instant::now();
         if let Some(spans) = &self.spans
@@ -115,7 +115,7 @@ impl Pipeline {
     }
 }
 
-/// Turns a failure into a warning that says what it leads to.
+/// Turns a failure into a warning. `without` describes the consequence.
 fn or_warn<T>(made: Result<T, impl fmt::Display>, without: &str, warnings: &mut Vec<String>) -> Option<T> {
     made.map_err(|error| warnings.push(format!("{without}: {error}"))).ok()
 }
@@ -124,7 +124,7 @@ fn tracers(exporter: SpanExporter) -> SdkTracerProvider {
     SdkTracerProvider::builder().with_batch_exporter(exporter).with_resource(resource()).build()
 }
 
-/// Creates the meters if anybody receives the metrics: one set of instruments for both ways of export.
+/// Creates the meter provider if metrics are exported or scraped. One set of instruments serves both.
 fn meters(exporter: Option<MetricExporter>, reader: Option<PrometheusExporter>) -> Option<SdkMeterProvider> {
     if exporter.is_none() && reader.is_none() {
         return None;
@@ -143,13 +143,13 @@ fn meters(exporter: Option<MetricExporter>, reader: Option<PrometheusExporter>) 
     Some(meters)
 }
 
-/// Whether anybody receives the metrics. Otherwise no statement should run only for them.
+/// Whether metrics are exported or kept for scraping. If not, skip the statements that only feed metrics.
 pub fn has_readers() -> bool {
     IS_READ.load(Ordering::Relaxed)
 }
 
-/// Ends the export of metrics. The shutdown has no time limit of its own, so it runs in a thread that is abandoned
-/// after `limit`: the last values are no loss.
+/// Ends the export of metrics. The shutdown has no timeout of its own, so it runs in a thread that is abandoned after
+/// `limit`. Losing the last values is acceptable.
 fn close_metrics(metrics: SdkMeterProvider, limit: Duration) {
     let (closed, is_closed) = mpsc::channel();
     let closing = thread::spawn(move || closed.send(metrics.shutdown().is_ok()));

@@ -13,7 +13,7 @@ pub(super) struct ExportSettings {
     pub(super) scraped: bool,
     /// Whether trace headers are read and written.
     pub(super) propagate: bool,
-    /// What they ask for and is not supported.
+    /// A warning for each value that is not supported.
     pub(super) warnings: Vec<String>,
 }
 
@@ -58,14 +58,15 @@ fn protocol(
     }
     let exporter = format!("OTEL_{}_EXPORTER", signal.name);
     let has_endpoint = signal.option("ENDPOINT", variable).is_some();
-    // Without either there may be no collector, and its absence would be logged every minute.
+    // Export is off unless an endpoint or the exporter is set. Otherwise a missing collector would be logged every
+    // minute.
     let exporters = words(variable(&exporter), if has_endpoint { "otlp" } else { "none" });
     let known: &[&str] = if signal == Signal::METRICS { &["otlp", "prometheus", "none"] } else { &["otlp", "none"] };
     refuse(&exporter, &exporters, known, warnings);
     if !exporters.iter().any(|word| word == "otlp") {
         return None;
     }
-    // The specification prefers HTTP as the default, except where that would break existing setups.
+    // The default is gRPC. The specification prefers HTTP, except where that would break existing setups.
     let Some((name, value)) = signal.option("PROTOCOL", variable) else { return Some(Protocol::Grpc) };
     match value.as_str() {
         "grpc" => Some(Protocol::Grpc),

@@ -1,6 +1,6 @@
 //! The format of log lines, for people or as JSON, and filters for what libraries log.
 //!
-//! Each line says whom it concerns: it carries the trace id, correlation id, message, client and provider of its span.
+//! Each line carries the context of its span: the trace ID, correlation ID, message ID, client and provider.
 
 use std::{
     fmt::{self, Write as _},
@@ -59,7 +59,7 @@ struct Kept<'a>(Writer<'a>, fmt::Result);
 impl Visit for Kept<'_> {
     fn record_str(&mut self, field: &Field, value: &str) {
         if let Some((_, name)) = SUBJECTS.iter().find(|(known, _)| *known == field.name()) {
-            // Most values need no escape, and most spans never get a log line.
+            // Take a fast path: most values need no escaping, and most spans never get a log line.
             let is_plain = value.bytes().all(|byte| byte >= b' ' && byte != b'"' && byte != b'\\');
             self.1 = self.1.and_then(|()| match is_plain {
                 true => self.0.write_str(&[name, "=\"", value, "\"\n"].concat()),
@@ -115,7 +115,7 @@ where
             }
         }
     }
-    // Where spans are exported, the trace id is not a field: it is in the span's OpenTelemetry context.
+    // If spans are exported, the trace ID is not a field: it is in the span's OpenTelemetry context.
     if !has(fields, "trace_id")
         && let Some(span) = ctx.lookup_current()
         && let Some(context) = dispatcher::get_default(|dispatch| get_otel_context(&span.id(), dispatch))
@@ -125,8 +125,8 @@ where
     }
 }
 
-/// `2026-12-01T13:01:47.473Z  WARN postrider::chain::managed_provider::health_log: circuit opened provider=primary
-/// for_ms=5000`
+/// Writes a line for people to read, such as `2026-12-01T13:01:47.473120Z WARN
+/// postrider::chain::managed_provider::health_log: circuit opened provider=primary for_ms=5000`.
 fn for_people(mut writer: Writer<'_>, level: &Level, target: &str, message: &str, fields: &Fields) -> fmt::Result {
     let (colour, end) = match (writer.has_ansi_escapes(), *level) {
         (false, _) => ("", ""),
@@ -145,7 +145,7 @@ fn for_people(mut writer: Writer<'_>, level: &Level, target: &str, message: &str
     writeln!(writer, "{} {colour}{level:>5}{end} {}", now(), printable(&line))
 }
 
-/// One flat JSON object.
+/// Writes a line as one flat JSON object.
 fn as_json(mut writer: Writer<'_>, level: &Level, target: &str, message: &str, fields: &Fields) -> fmt::Result {
     let (target, message) = (Value::from(target), Value::from(message));
     let mut line = format!(r#"{{"timestamp":"{}","level":"{level}","message":{message},"target":{target}"#, now());
@@ -181,7 +181,7 @@ impl EventFields {
             ("message", Value::String(text)) => self.message = text,
             ("log.target", Value::String(text)) => self.from = Some(text),
             (name, _) if name.starts_with("log.") => {}
-            // The whole SQL text. Its first words are in the field `summary`.
+            // Drop the full SQL text. Its first words are in the field `summary`.
             ("db.statement", _) => {}
             (name, value) => self.fields.push((name, value)),
         }
@@ -217,19 +217,19 @@ impl Visit for EventFields {
 /// How often the exporter's own warnings are logged. An unreachable collector causes one every few seconds.
 const COMPLAINT_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Which spans are exported: only our own. Spans of the exporter's connection would create new ones with each export,
-/// and those of libraries may hold data that ours leave out.
+/// Selects only Postrider's own spans for export. Spans of the exporter's connection would cause more spans with each
+/// export, and spans of libraries may hold data that ours leave out.
 pub(super) fn exported() -> Targets {
     Targets::new().with_target("postrider", Level::INFO)
 }
 
-/// Leaves out the line that the client of the content store logs for each retry. A request that fails is logged once.
+/// Drops the line that the `object_store` crate logs for each retry. Postrider logs a failed request once.
 pub(super) fn without_retries() -> Targets {
     Targets::new().with_default(Level::TRACE).with_target("object_store", Level::WARN)
 }
 
-/// Lets one of the exporter's own warnings and errors through per interval, and nothing below that level. Leaves out the
-/// warning that an export failed, since the error that follows it has the cause.
+/// Rate-limits the exporter's own log lines to one warning or error per interval, and drops its lower levels. It also
+/// drops the warning that an export failed, since the error that follows it has the cause.
 #[derive(Default)]
 pub(super) struct RateLimitFilter {
     last: Mutex<Option<Instant>>,
@@ -254,8 +254,8 @@ fn is_complaint(metadata: &Metadata<'_>) -> bool {
     *metadata.level() <= Level::WARN && !metadata.name().starts_with("Export.Failed")
 }
 
-/// Decides once per call site where possible: a library with a span for each frame of a connection would otherwise ask
-/// for every one of them.
+/// Decides once per call site where possible. Otherwise a library that creates a span for each frame of a connection
+/// would call the filter for every frame.
 impl<S> Filter<S> for RateLimitFilter {
     fn callsite_enabled(&self, metadata: &'static Metadata<'static>) -> Interest {
         match (is_exporters(metadata), is_complaint(metadata)) {

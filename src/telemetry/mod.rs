@@ -11,7 +11,7 @@
 //! are at `/metrics`, whatever is exported. `OTEL_SDK_DISABLED=true` turns off everything but the headers.
 //!
 //! Telemetry never stops email: the export runs on a thread of its own, spans are dropped when its queue is full, and
-//! settings that cannot be followed cause a warning.
+//! unsupported settings cause only a warning.
 
 mod collector;
 mod export;
@@ -90,9 +90,9 @@ pub enum InitError {
     /// The filter for log lines is invalid.
     #[error("{name} = {value:?}: {wrong}")]
     Filter {
-        /// The variable or the setting.
+        /// The name of the variable or setting that holds the filter.
         name: &'static str,
-        /// Its value.
+        /// The filter as it was given.
         value: String,
         /// What is wrong with it.
         wrong: String,
@@ -108,8 +108,8 @@ pub fn init(settings: &config::Telemetry, web: &config::Web) -> Result<Telemetry
     init_with(settings, web, BoxMakeWriter::new(io::stderr)).inspect(|_| log_panics())
 }
 
-/// Like [`init`] with the default settings, but log lines are discarded unless `RUST_LOG` is set. For the benchmark:
-/// spans cost what they cost a running service, and its own output stays readable.
+/// Like [`init`] with the default settings, but log lines are discarded unless `RUST_LOG` is set. The benchmark uses
+/// it, so that spans cost as much as in a running service while the benchmark's output stays readable.
 pub fn init_without_output() -> Result<TelemetryGuard, InitError> {
     let is_wanted = env::var_os("RUST_LOG").is_some_and(|filter| !filter.is_empty());
     let output = if is_wanted { BoxMakeWriter::new(io::stderr) } else { BoxMakeWriter::new(io::sink) };
@@ -167,7 +167,8 @@ pub fn change_level(settings: &config::Telemetry) -> Result<(), InitError> {
     Ok(())
 }
 
-/// Checks the filter for log lines, also that of `RUST_LOG`, and returns what [`init`] would warn of. Exports nothing.
+/// Checks the log filter, which `RUST_LOG` overrides, and returns the warnings that [`init`] would log. Exports
+/// nothing.
 pub fn check(settings: &config::Telemetry, web: &config::Web) -> Result<Vec<String>, InitError> {
     filter(settings)?;
     let mut export = ExportSettings::read(web, |name| env::var(name).ok());

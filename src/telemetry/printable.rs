@@ -1,8 +1,8 @@
-//! Escapes control characters in text from outside.
+//! Escapes control characters in untrusted text.
 
 use std::borrow::Cow;
 
-/// Replaces each character that a terminal interprets by an escape such as `\u009b`; line ends stay.
+/// Replaces each character that a terminal interprets by an escape such as `\u009b`. Line feeds are kept.
 ///
 /// Strings in JSON and TOML have the same escape, so such a document keeps its meaning.
 pub fn printable(text: &str) -> Cow<'_, str> {

@@ -1,5 +1,5 @@
 //! W3C trace contexts (<https://www.w3.org/TR/trace-context/>), and the spans of calls, rounds and attempts. The fields
-//! of all spans are declared here, so that no content gets in.
+//! of all spans are declared here, so that no email content gets into a span.
 
 use std::{
     str::FromStr,
@@ -41,9 +41,9 @@ fn is_propagated() -> bool {
     IS_PROPAGATED.load(Ordering::Relaxed)
 }
 
-/// The trace context to store with a message: that of the call's span, which continues the caller's trace. Without an
-/// export it is the caller's own if that is valid, else a new one, so that every message can be found by a trace id.
-/// Call it once per call, within its span.
+/// Returns the trace context to store with a message. If spans are exported, it is the context of the call's span,
+/// which continues the caller's trace. Otherwise it is the caller's context if that is valid, or else a generated one,
+/// so that every message can be found by a trace ID. Call it once per call, within the call's span.
 pub fn accept_context(headers: &HeaderMap) -> TraceContext {
     let call = Span::current();
     let context =
@@ -52,7 +52,8 @@ pub fn accept_context(headers: &HeaderMap) -> TraceContext {
     context
 }
 
-/// The trace id for the log lines of a span; `None` where spans are exported, since it is known without.
+/// The trace ID for the log lines of a span. It is `None` if spans are exported, since the formatter then finds it
+/// itself.
 fn logged_trace(context: &TraceContext) -> Option<&str> {
     if is_exported() { None } else { trace_id(context) }
 }
@@ -96,7 +97,7 @@ fn parse(context: &TraceContext) -> Option<SpanContext> {
     context.is_valid().then_some(context)
 }
 
-/// Trace id, span id and flags. Versions after 00 may have more fields.
+/// Splits a `traceparent` into trace ID, span ID and flags. Versions after 00 may have more fields.
 fn parts(traceparent: &str) -> Option<(&str, &str, &str)> {
     let hex = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit() || (b'a'..=b'f').contains(&byte));
     let mut fields = traceparent.split('-');
@@ -121,7 +122,8 @@ fn to_store(context: &SpanContext) -> TraceContext {
     TraceContext { traceparent: header(context), tracestate: context.trace_state().header() }
 }
 
-/// A new context without a span. It is marked as sampled, so that a gateway that follows this mark records the trace.
+/// Generates a context that belongs to no span. It has the sampled flag, so that a gateway that honours the flag
+/// records the trace.
 fn fresh() -> TraceContext {
     let (trace, span) = (rand::random::<u128>().max(1), rand::random::<u64>().max(1));
     TraceContext { traceparent: format!("00-{trace:032x}-{span:016x}-01"), tracestate: String::new() }
@@ -172,9 +174,9 @@ pub fn submission_span(client: &ClientId) -> Span {
     )
 }
 
-/// The span of one round, in which a message is offered to the providers of this chain. It is linked to the span that
-/// brought the message, and a child of it. That context is stored with the message, so rounds belong to the caller's
-/// trace even days later and after a restart.
+/// The span of one round, in which a message is offered to the providers of this chain. It is a child of the span that
+/// accepted the message, and also links to it. That span's context is stored with the message, so rounds belong to the
+/// caller's trace even days later and after a restart.
 pub fn dispatch_span(message: &Message, chain: &str) -> Span {
     let span = tracing::info_span!(
         parent: None,
@@ -279,8 +281,8 @@ fn fail(span: &Span, class: OutcomeClass) {
     }
 }
 
-/// The header `traceparent` to send with an attempt: that of its span, or without an export that of the message. Empty
-/// if trace headers are turned off or there is none.
+/// Returns the `traceparent` header to send with an attempt. It names the attempt's span if spans are exported, and
+/// otherwise the message's stored context. It is empty if trace headers are turned off or there is no context.
 pub fn traceparent(span: &Span, message: &Message) -> String {
     if !is_propagated() {
         return String::new();
@@ -291,7 +293,7 @@ pub fn traceparent(span: &Span, message: &Message) -> String {
     }
 }
 
-/// Makes a span part of the trace that brought the message.
+/// Makes a span part of the trace in which the message was accepted.
 fn continue_trace(span: &Span, message: &Message) {
     if let Some(brought_by) = parse(&message.trace) {
         span.add_link(brought_by.clone());
@@ -299,7 +301,7 @@ fn continue_trace(span: &Span, message: &Message) {
     }
 }
 
-/// Makes a span of another process, or of an earlier time, the parent of this one.
+/// Sets the parent to a span that belongs to another process or has already ended.
 fn set_remote_parent(span: &Span, parent: SpanContext) {
     // Fails only where spans are not exported, and then no parent is needed.
     span.set_parent(Context::new().with_remote_span_context(parent)).ok();

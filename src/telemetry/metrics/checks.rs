@@ -7,15 +7,15 @@ use super::gauge_by;
 /// What was last read about the providers and chains of this process.
 #[derive(Clone, Debug, Default)]
 pub struct CheckGauges {
-    /// A provider, a condition, and 1 if the provider is in it.
+    /// Each row is a provider, a condition, and 1 if the provider is in that condition.
     pub conditions: Vec<(String, &'static str, u64)>,
-    /// The providers that have ever worked, each with the time since then.
+    /// Each provider that has ever worked, with the seconds since its last success.
     pub seconds_since_success: Vec<(String, u64)>,
-    /// A chain, a state, and how many of its providers are in it.
+    /// Each row is a chain, a state, and how many of the chain's providers are in that state.
     pub chains: Vec<(String, &'static str, u64)>,
 }
 
-/// Exports the gauges.
+/// Exports the gauges. `read` is called at each export.
 pub fn observe_checks(read: impl Fn() -> CheckGauges + Clone + Send + Sync + 'static) {
     let by_state = |key: &'static str| {
         move |(name, state, value): (String, &'static str, u64)| {

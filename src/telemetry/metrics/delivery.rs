@@ -19,7 +19,8 @@ use crate::{
 static CALLS: LazyLock<Histogram<f64>> =
     LazyLock::new(|| seconds("rpc.server.call.duration", "How long calls take, by method and answer.", SHORT));
 
-/// Measures a call once, however it ends. Dropping it means that the caller gave up.
+/// Records the duration of a call exactly once. If it is dropped before `end`, the call counts as cancelled by the
+/// caller.
 pub struct CallTimer {
     system: &'static str,
     method: KeyValue,
@@ -104,7 +105,7 @@ pub fn count_lease_lost() {
     LEASES_LOST.add(1, &[]);
 }
 
-/// Counts an outcome that arrived after its message had been continued without it.
+/// Counts an outcome that arrived too late: its message had already moved on without it.
 pub fn count_late_outcome() {
     LATE_OUTCOMES.add(1, &[]);
 }
@@ -116,7 +117,7 @@ pub fn count_sent(priority: Priority, took: Duration) {
 
 /// Exports how many messages are being sent, and how many can be.
 pub fn observe_send_slots(all: usize, in_use: impl Fn() -> usize + Send + Sync + 'static) {
-    // Start at zero, or the first one would not show as an increase.
+    // Start the counters at zero, so that the first event shows as an increase.
     [&LEASES_LOST, &LATE_OUTCOMES].into_iter().for_each(|counter| counter.add(0, &[]));
     gauge("postrider.dispatch.sends", "Messages that are being sent.", "{message}", move || Some(in_use() as u64));
     let description = "How many messages may be sent at once.";
@@ -141,13 +142,13 @@ static FAILOVERS: LazyLock<Counter<u64>> = LazyLock::new(|| {
 /// The state of a provider.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProviderGauges {
-    /// Its name.
+    /// The provider's name in the settings.
     pub provider: ProviderName,
     /// Each state of the circuit breaker, with whether it is the current one.
     pub circuit: Vec<(&'static str, bool)>,
     /// Each reason not to use a provider, with whether it applies.
     pub out: Vec<(&'static str, bool)>,
-    /// Each kind of scope with each reason, and how many such demotions the provider has.
+    /// Each row is a kind of scope, a reason, and how many such demotions the provider has.
     pub demotions: Vec<(&'static str, &'static str, u64)>,
 }
 
@@ -159,7 +160,7 @@ pub fn note_attempt(provider: &ProviderName, outcome: &Outcome, took: Duration) 
     }
 }
 
-/// Starts the counts for these states of a circuit at zero, or the first change would not show as an increase.
+/// Starts the counters for these circuit states at zero, so that the first change shows as an increase.
 pub fn start_circuit_changes(provider: &ProviderName, states: impl IntoIterator<Item = &'static str>) {
     states.into_iter().for_each(|state| CIRCUIT_CHANGES.add(0, &[named(provider), KeyValue::new("state", state)]));
 }
@@ -169,15 +170,15 @@ pub fn count_circuit_change(provider: &ProviderName, state: &'static str) {
     CIRCUIT_CHANGES.add(1, &[named(provider), KeyValue::new("state", state)]);
 }
 
-/// Counts a message that `by` accepted after `failed`, the first provider of the chain, had not.
+/// Counts a failover: the provider `by` accepted a message after `failed`, the first of the chain, did not.
 pub fn count_failover(chain: &str, failed: &ProviderName, by: &ProviderName) {
     let attributes =
         [KeyValue::new("chain", chain.to_owned()), named(failed), KeyValue::new("by", by.as_str().to_owned())];
     FAILOVERS.add(1, &attributes);
 }
 
-/// Exports the state of each provider. What does not apply is exported as zero, so that an alert can tell it from
-/// missing data.
+/// Exports the state of each provider. States that do not apply are exported as zero, so that an alert can tell them
+/// from missing data.
 pub fn observe_providers(figures: impl Fn() -> Vec<ProviderGauges> + Clone + Send + Sync + 'static) {
     let (circuits, demotions) = (figures.clone(), figures.clone());
     let description = "The state of each provider's circuit breaker: 1 for the current one.";
@@ -198,7 +199,7 @@ pub fn observe_providers(figures: impl Fn() -> Vec<ProviderGauges> + Clone + Sen
     });
 }
 
-/// 1 for each word that applies to the provider, and 0 for the others.
+/// Builds a series for each label value: 1 if it applies to the provider, and 0 otherwise.
 fn applying(
     provider: KeyValue,
     attribute: &'static str,

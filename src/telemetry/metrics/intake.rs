@@ -1,4 +1,4 @@
-//! Metrics of the emails of each client, whichever way they came in.
+//! Metrics of the emails that each client submits, by any protocol.
 
 use std::sync::LazyLock;
 
@@ -21,7 +21,7 @@ pub fn count_refusal(client: &str, protocol: &'static str, reason: &'static str)
     REFUSALS.add(1, &[client, KeyValue::new("protocol", protocol), KeyValue::new("reason", reason)]);
 }
 
-/// Counts an email that was answered with the ID of an earlier one.
+/// Counts a duplicate: an email that was answered with the ID of an earlier one.
 pub fn count_duplicate(client: &str) {
     static DUPLICATES: LazyLock<Counter<u64>> = LazyLock::new(|| {
         counter("postrider.intake.duplicates", "Emails that were answered with the ID of an earlier one.", "{email}")

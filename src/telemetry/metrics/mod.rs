@@ -1,13 +1,14 @@
-//! The instruments: what is counted and measured, with names, units and buckets. They are created at their first use,
-//! when it is already decided where metrics go. If nobody receives metrics, they cost nothing.
+//! The metric instruments, with their names, units and buckets. Each is created at its first use, after the exporters
+//! have been set up. Without an exporter or a scrape endpoint, they cost nothing.
 //!
 //! Names and attributes follow OpenTelemetry's semantic conventions where there are any. They are the same over OTLP
 //! and at `/metrics`, where dots become underscores and unit and `_total` are appended. No attribute holds an address,
 //! a subject or an id, and each has few values.
 //!
-//! `docs/monitoring.md` lists them, with their attributes and what each tells.
+//! `docs/monitoring.md` lists them, with their attributes and meaning.
 //!
-//! `delivery.rs`: calls, sends, providers. `outbox.rs`: outbox, statements, connections.
+//! Each file covers one area. `delivery.rs` has calls, sends and providers; `outbox.rs` also has statements and
+//! connections.
 
 mod checks;
 mod content_store;
@@ -54,21 +55,21 @@ pub use submission::{count_submission_reply, observe_submission_sessions};
 pub use suppression::{count_suppressed_message, count_suppressed_recipient, observe_suppression};
 pub use webhooks::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
 
-/// For calls and statements: from half a millisecond to a minute.
+/// Histogram buckets for calls and statements: from half a millisecond to a minute.
 const SHORT: &[f64] =
     &[0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0];
 
-/// For attempts: RFC 5321 lets a relay take ten minutes for its reply to the final dot.
+/// Histogram buckets for attempts. RFC 5321 lets a relay take ten minutes for its reply to the final dot.
 const OF_ATTEMPTS: &[f64] =
     &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0, 300.0, 600.0];
 
-/// For the time until a message is sent: from milliseconds to the three days that it may wait.
+/// Histogram buckets for the time until a message is sent: from milliseconds to the three days that it may wait.
 const OF_MESSAGES: &[f64] = &[
     0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 15.0, 60.0, 300.0, 900.0, 3600.0, 14400.0, 86400.0,
     259_200.0,
 ];
 
-/// For batch sizes. The first bucket holds the empty ones.
+/// Histogram buckets for batch sizes. The first one counts empty batches.
 const SIZES: &[f64] = &[0.0, 1.0, 2.0, 5.0, 10.0, 20.0, 50.0, 100.0, 200.0, 500.0, 1000.0];
 
 fn meter() -> &'static Meter {
@@ -114,7 +115,7 @@ fn gauge_by<T: IntoIterator<Item = (u64, [KeyValue; N])>, const N: usize>(
     gauge.with_callback(observe).build();
 }
 
-/// Exports what the process uses. Most of it is read from `/proc`, so it exists on Linux only.
+/// Exports the resource usage of the process. Most of it is read from `/proc`, so it exists on Linux only.
 pub(super) fn observe_process() {
     let began = Instant::now();
     gauge("process.uptime", "How long the process has run.", "s", move || Some(began.elapsed().as_secs()));
@@ -144,7 +145,7 @@ fn resident_bytes() -> Option<u64> {
 }
 
 fn open_files() -> Option<u64> {
-    // One of them is the folder itself, which is open while it is read.
+    // Subtract the descriptor of the directory itself, which is open while it is read.
     fs::read_dir("/proc/self/fd").ok().map(|files| (files.count() as u64).saturating_sub(1))
 }
 
@@ -160,7 +161,7 @@ pub const TEXT_FORMAT: &str = prometheus::TEXT_FORMAT;
 
 static REGISTRY: OnceLock<Registry> = OnceLock::new();
 
-/// Collects the metrics for [`metrics_text`].
+/// Creates the Prometheus reader that collects the metrics for [`metrics_text`].
 pub(super) fn reader() -> Result<PrometheusExporter, OTelSdkError> {
     let registry = REGISTRY.get_or_init(Registry::new).clone();
     opentelemetry_prometheus::exporter().with_registry(registry).scope_info_enabled(false).build()

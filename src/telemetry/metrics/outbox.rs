@@ -12,7 +12,8 @@ use parking_lot::RwLock;
 use super::{SHORT, gauge, gauge_by, meter, seconds};
 use crate::{delivery::Status, message::Priority};
 
-/// How long the counts of waiting messages are valid. An old value is worse than none: it looks as if nothing happened.
+/// How long the counts of waiting messages stay valid. A stale value is worse than none: it suggests that nothing
+/// changed.
 const STALE_AFTER: Duration = Duration::from_secs(5 * 60);
 
 /// The latest values about the outbox. Clones share them. Values that were never set are not exported, nor are counts
@@ -29,7 +30,7 @@ struct Values {
     overdue: Option<u64>,
     oldest: Option<u64>,
     cleaned_up_at: Option<u64>,
-    /// With the time of the count.
+    /// The unreported messages of each provider, and when they were counted.
     unreported: Option<(Vec<Unreported>, Instant)>,
 }
 
@@ -59,7 +60,7 @@ impl Values {
 }
 
 impl OutboxGauges {
-    /// Creates gauges that are exported, if metrics are.
+    /// Creates the gauges and registers them for export.
     pub fn exported() -> Self {
         let gauges = Self::default();
         gauges.observe_messages();
@@ -137,7 +138,7 @@ impl OutboxGauges {
         self.write(|values| values.dispatchers = Some(processes as u64));
     }
 
-    /// Sets for how many days after today there are partitions.
+    /// Sets how many days after today have partitions.
     pub fn set_days_ahead(&self, days: u32) {
         self.write(|values| values.days_ahead = Some(days.into()));
     }
@@ -171,7 +172,7 @@ static STATEMENTS: LazyLock<Histogram<f64>> = LazyLock::new(|| {
     seconds("db.client.operation.duration", description, SHORT)
 });
 
-/// Records a statement by its name, and for an error its kind. There are few kinds.
+/// Records the duration of a statement by its name, with the kind of error if it failed. There are few kinds.
 pub fn note_statement(operation: &'static str, took: Duration, error: Option<Cow<'static, str>>) {
     let known = [KeyValue::new("db.system.name", "postgresql"), KeyValue::new("db.operation.name", operation)];
     match error {
@@ -197,7 +198,7 @@ pub struct Connections {
     pub used: usize,
     /// Open connections that are not in use.
     pub idle: usize,
-    /// The most connections. They are opened when needed.
+    /// The size limit of the pool. Connections are opened when needed.
     pub max: usize,
 }
 

@@ -1,4 +1,4 @@
-//! Metrics of the databases that the SQL intake reads. The sources in their attributes are those of the settings.
+//! Metrics of the databases that the SQL intake reads. The attribute `source` has only names from the settings.
 
 use std::sync::LazyLock;
 
@@ -6,16 +6,16 @@ use opentelemetry::{KeyValue, metrics::Counter};
 
 use super::{counter, gauge_by};
 
-/// What was last seen of a source.
+/// The last observed state of a source.
 #[derive(Clone, Debug)]
 pub struct SourceGauges {
-    /// Its name.
+    /// The source's name in the settings.
     pub source: String,
     /// Each possible problem, and whether the source has it.
     pub problems: Vec<(&'static str, bool)>,
     /// The age of the oldest request in its table.
     pub oldest_seconds: u64,
-    /// The write-ahead log that its replication slot keeps from being removed.
+    /// The bytes of write-ahead log that its replication slot retains.
     pub retained_bytes: u64,
 }
 
@@ -37,7 +37,8 @@ pub fn observe_sources(read: impl Fn() -> Vec<SourceGauges> + Clone + Send + Syn
     gauge_by("postrider.source.problem", description, "{problem}", move || read().into_iter().flat_map(series));
 }
 
-/// Counts messages in the log of a source that have the prefix of requests, but were not written by `send_email`.
+/// Counts messages in a source's write-ahead log that have the prefix of requests, but were not written by
+/// `send_email`.
 pub fn count_unsigned_requests(source: &str, count: u64) {
     static UNSIGNED: LazyLock<Counter<u64>> =
         LazyLock::new(|| counter("postrider.source.unsigned", "Log messages without a valid signature.", "{message}"));
@@ -49,7 +50,7 @@ static REFUSALS: LazyLock<Counter<u64>> = LazyLock::new(|| {
     counter("postrider.source.refusals", description, "{request}")
 });
 
-/// Starts the counters of a source at zero, or its first refusals would not show as an increase.
+/// Starts the counters of a source at zero, so that its first refusals show as an increase.
 pub fn observe_intake_refusals(source: &str, reasons: &[&'static str]) {
     reasons.iter().for_each(|reason| REFUSALS.add(0, &labels(source, reason)));
 }

@@ -11,7 +11,7 @@ pub fn observe_submission_sessions(open: impl Fn() -> usize + Send + Sync + 'sta
     gauge("postrider.submission.sessions", "SMTP sessions that are open.", "{session}", move || Some(open() as u64));
 }
 
-/// Counts replies that accept an email or refuse something, by their three digits and the API's reason.
+/// Counts replies that accept an email or refuse something, by their SMTP reply code and the API's reason.
 pub fn count_submission_reply(code: &'static str, reason: &'static str, count: u64) {
     static REPLIES: LazyLock<Counter<u64>> = LazyLock::new(|| {
         counter("postrider.submission.replies", "SMTP replies that accept an email or refuse something.", "{reply}")

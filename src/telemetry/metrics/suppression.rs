@@ -17,7 +17,7 @@ static FAILED_MESSAGES: LazyLock<Counter<u64>> = LazyLock::new(|| {
     counter("postrider.suppression.failed_messages", description, "{message}")
 });
 
-/// Starts the counters at zero, or the first rejections would not show as an increase.
+/// Starts the counters at zero, so that the first rejections show as an increase.
 pub fn observe_suppression() {
     FAILED_MESSAGES.add(0, &[]);
     for reason in SuppressionReason::ALL {

@@ -1,4 +1,4 @@
-//! Metrics of webhooks. The clients in their attributes are those of the settings, so there are few.
+//! Metrics of webhooks. The attribute `client` has only names from the settings, so its cardinality is low.
 
 use std::sync::{Arc, LazyLock};
 
@@ -10,7 +10,7 @@ use super::{counter, gauge_by};
 /// The size of a client's webhook queue.
 #[derive(Clone, Debug, Default)]
 pub struct WebhookBacklog {
-    /// The client.
+    /// The client's name in the settings.
     pub client: String,
     /// The webhooks that are still to be posted.
     pub waiting: u64,
