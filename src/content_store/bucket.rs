@@ -47,7 +47,7 @@ const BACKOFF: BackoffConfig =
 const REASON_CHARS: usize = 300;
 
 pub(super) struct Bucket {
-    /// Its URL, for messages.
+    /// The bucket's URL, for error messages and check results.
     pub(super) address: String,
     client: AmazonS3,
     /// Deletes with a request for each object, since some stores lack `DeleteObjects`.
@@ -72,7 +72,7 @@ impl Bucket {
             .with_unsigned_payload(endpoint.starts_with("https:"))
             .with_endpoint(endpoint)
             .with_virtual_hosted_style_request(has_bucket)
-            // Without them the client would ask the instance metadata.
+            // Without explicit credentials, the client would query the instance metadata service.
             .with_credentials(Arc::new(Credentials(keys.clone())))
             .with_http_connector(Connector(HttpClient::new(http)))
             .with_retry(RetryConfig { backoff: BACKOFF, max_retries: RETRIES, retry_timeout: settings.timeout });
@@ -111,7 +111,8 @@ impl Bucket {
         Ok(self.request("list", 0, self.client.list_with_delimiter(Some(folder))).await?.common_prefixes)
     }
 
-    /// A page of at most 1,000 files below a folder, after that file. If there are more, also the page's last file.
+    /// Lists a page of at most 1,000 files below a folder, starting after `after`. If there are more, it also returns
+    /// the page's last file as the next cursor.
     ///
     /// It uses no continuation token, since that of SeaweedFS 4.09 skips the rest of a nested folder.
     pub(super) async fn files(
@@ -124,12 +125,12 @@ impl Bucket {
         let page = self.request("list", 0, self.client.list_paginated(Some(&prefix), options)).await?;
         let files = page.result.objects;
         let has_more = page.page_token.is_some_and(|token| !token.is_empty());
-        // A store that ignores `after` would be listed for ever.
+        // The cursor must advance, or a store that ignores `after` would be listed for ever.
         let last = files.last().map(|file| &file.location).filter(|last| has_more && Some(*last) > after).cloned();
         Ok((files, last))
     }
 
-    /// Deletes by few enough files at a time that a slow store answers within the time limit.
+    /// Deletes the files in chunks that are small enough for a slow store to answer within the timeout.
     pub(super) async fn delete(&self, paths: Vec<Path>) -> Result<(), RequestError> {
         for chunk in paths.chunks(100) {
             if !self.needs_single_deletes.load(Relaxed) {
@@ -161,7 +162,7 @@ impl Bucket {
         self.request("delete", 0, deleted.try_collect::<()>()).await
     }
 
-    /// The time for a request that carries this many bytes.
+    /// The timeout of a request that carries this many bytes.
     pub(super) fn time_limit(&self, bytes: u64) -> Duration {
         self.timeout + Duration::from_secs(bytes / 1_000_000)
     }
@@ -194,7 +195,7 @@ fn region(settings: &ContentStoreSettings) -> &str {
     settings.region.as_deref().unwrap_or(DEFAULT_REGION)
 }
 
-/// The address of the store, and whether it has the name of the bucket.
+/// Returns the endpoint URL, and whether its host contains the bucket's name (virtual-hosted style).
 fn endpoint(bucket: &str, region: &str, url: Option<&str>) -> Result<(String, bool), SettingsError> {
     let domain = AwsPartition::of(region).domain;
     let (url, has_bucket) = match url {
@@ -203,7 +204,7 @@ fn endpoint(bucket: &str, region: &str, url: Option<&str>) -> Result<(String, bo
         None if bucket.contains('.') => (format!("https://s3.{region}.{domain}"), false),
         None => (format!("https://{bucket}.s3.{region}.{domain}"), true),
     };
-    // The client signs the address as it is given, so it has to be in the form in which it is sent.
+    // The client signs the URL as it is given, so normalize it to the form in which it is sent.
     let url = Url::parse(&url).map_err(|error| SettingsError::new("url", error))?;
     http::Uri::try_from(url.as_str()).map_err(|error| SettingsError::new("url", error))?;
     Ok((url.as_str().trim_end_matches('/').to_owned(), has_bucket))
@@ -229,7 +230,7 @@ impl From<object_store::Error> for RequestError {
             object_store::Error::PermissionDenied { .. } | object_store::Error::Unauthenticated { .. } => {
                 RequestErrorKind::Denied
             }
-            // The client does not classify the errors of a list.
+            // The client does not classify the errors of a list request.
             _ if reason.starts_with("403 ") => RequestErrorKind::Denied,
             // The range begins after the end of the object.
             _ if reason.starts_with("416 ") => RequestErrorKind::NotFound,
@@ -239,7 +240,8 @@ impl From<object_store::Error> for RequestError {
     }
 }
 
-/// Keeps only the status of an answer and the code in its body. The rest may quote the request, with its session token.
+/// Reduces an error response to its status and the S3 error code. The rest may quote the request, with its session
+/// token.
 fn without_document(text: &str) -> String {
     let (status, body) = match text.strip_prefix("Server returned non-2xx status code: ") {
         Some(answer) => answer.split_at(answer.find(": ").map_or(answer.len(), |end| end + 2)),

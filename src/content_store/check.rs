@@ -16,10 +16,11 @@ use tokio::{
 use super::{ContentStore, RequestError, RequestErrorKind};
 use crate::delivery::{CheckStep, StepResult};
 
-/// The released name of this module in logs and log filters.
+/// The log target of this module. It keeps its released name, so that existing log filters still match.
 const LOG_TARGET: &str = "postrider::content_store::health";
 
-/// The time between checks: of a store that works, of one whose check fails, and while requests fail or are suspended.
+/// The time between checks, in this order: while the store works, while its check fails, and while requests fail or are
+/// suspended.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 const FAILING_INTERVAL: Duration = Duration::from_secs(10);
 const SUSPENDED_INTERVAL: Duration = Duration::from_secs(1);
@@ -29,13 +30,14 @@ const CHECK_BYTES: &[u8] = b"Postrider checks its content store with this object
 const KEEPS_VERSIONS: &str = "the bucket has versions, so deleting frees no space unless a lifecycle rule removes old \
                               versions (NoncurrentVersionExpiration)";
 
-/// What one check leaves to the next.
+/// The state that is kept between checks.
 #[derive(Default)]
 pub(super) struct CheckState {
     /// The first step that has failed.
     failed_step: Mutex<Option<CheckStep>>,
     has_warned_of_versions: AtomicBool,
-    /// The object that was not deleted. The next check overwrites it, so that failing checks do not fill the bucket.
+    /// The test object that could not be deleted. The next check overwrites it, so that failing checks do not fill the
+    /// bucket.
     left_behind: Mutex<Option<Path>>,
 }
 
@@ -58,7 +60,7 @@ impl ContentStore {
         let listed = self.days().await.map(drop);
         let listed = listed.map_err(|error| RequestError::new(error.kind, format!("{folder}: {error}")));
         let mut steps = vec![step("list", &listed, &format!("{folder} was listed"))];
-        // A key that may not list may still read.
+        // A denied list is still an answer: an access key without the list permission may be allowed to read.
         let unanswered = listed.err().filter(|error| error.kind != RequestErrorKind::Denied);
         match &unanswered {
             Some(error) => self.health.note_unanswered(error.clone()),
@@ -72,7 +74,8 @@ impl ContentStore {
         steps
     }
 
-    /// Fails unless an object can be written and read back. One that is left behind is removed with its day.
+    /// Fails unless a test object can be written and read back. An object that is left behind is removed with its day's
+    /// folder.
     async fn check_writing(&self, steps: &mut Vec<CheckStep>) -> Result<(), RequestError> {
         let new_path = || self.path_of(self.clock.now().to_utc().date(), self.new_object());
         let path = self.checks.left_behind.lock().get_or_insert_with(new_path).clone();
@@ -90,7 +93,7 @@ impl ContentStore {
             *self.checks.left_behind.lock() = None;
         }
         steps.push(match (&deleted, version) {
-            // The key may not read the lifecycle rules.
+            // The result is inconclusive, since the access key may lack the permission to read the lifecycle rules.
             (Ok(()), Some(_)) => CheckStep::new("delete", StepResult::Inconclusive, KEEPS_VERSIONS),
             _ => step("delete", &deleted, "it was deleted"),
         });

@@ -1,7 +1,7 @@
 //! Suspends reads or uploads while they fail, so that not every email waits for a timeout. Only a check resumes them.
 //!
-//! One failed read suspends nothing, since the fault may be its object's. Reads are suspended if the store does not
-//! answer the check that follows, or if several objects fail in a row.
+//! One failed read suspends nothing, since the fault may be in that one object. Reads are suspended if the store does
+//! not answer the check that follows, or if several objects fail in a row.
 
 use std::{
     collections::HashMap,
@@ -21,7 +21,7 @@ const MAX_FAILURES: u32 = 3;
 /// How many failing objects are remembered.
 const MAX_FAILING_OBJECTS: usize = 10_000;
 
-/// Reads and uploads are suspended separately: a store that is full can still be read.
+/// Tracks whether reads and uploads are suspended. They are separate, since a full store can still be read.
 #[derive(Default)]
 pub(super) struct Health {
     reads: Mutex<Reads>,
@@ -33,9 +33,9 @@ pub(super) struct Health {
 #[derive(Default)]
 struct Reads {
     suspension: Option<ReadSuspension>,
-    /// The objects whose last read has failed, and since when their reads fail.
+    /// The objects whose last read failed, each with the time of its first failure.
     failing: HashMap<Path, Instant>,
-    /// How many of them were added since the last successful read, except those that were denied.
+    /// How many objects have begun to fail since the last successful read. Denied reads do not count.
     failures: u32,
     /// Whether a read has failed since the last check.
     needs_check: bool,
@@ -44,7 +44,7 @@ struct Reads {
 enum ReadSuspension {
     /// The store did not answer its check.
     StoreDown(RequestError),
-    /// Several objects have failed in a row; the last one at that time.
+    /// Several objects have failed in a row. This holds the last error and its time.
     ReadsFail(RequestError, Instant),
 }
 
@@ -67,7 +67,7 @@ impl Health {
         }
     }
 
-    /// Makes an upload, unless uploads are suspended. A failure suspends them unless another has succeeded meanwhile.
+    /// Runs an upload, unless uploads are suspended. A failure suspends them unless another upload succeeded meanwhile.
     pub(super) async fn write<T>(
         &self,
         request: impl Future<Output = Result<T, RequestError>>,
@@ -96,13 +96,13 @@ impl Health {
         *self.write_suspension.lock() = cause;
     }
 
-    /// Notes that the store has answered a check. Reads that have timed out stay suspended for `timeout_cooldown`: they
-    /// may still hang, each in a send slot, so other emails get their turn first.
+    /// Records that the store answered a check. If reads were suspended by timeouts, they stay suspended for
+    /// `timeout_cooldown`. They may hang again, each holding a send slot, so other emails get their turn first.
     pub(super) fn note_answered(&self, timeout_cooldown: Duration) {
         let mut reads = self.reads.lock();
         reads.needs_check = false;
         match &reads.suspension {
-            // The failures were not those of the objects.
+            // The outage caused the failures, so forget which objects failed.
             Some(ReadSuspension::StoreDown(_)) => *reads = Reads::default(),
             Some(ReadSuspension::ReadsFail(error, at))
                 if error.kind == RequestErrorKind::Timeout && at.elapsed() < timeout_cooldown => {}
@@ -110,7 +110,7 @@ impl Health {
         }
     }
 
-    /// Notes that the store has not answered a check. Reads that work go on.
+    /// Records that the store did not answer a check. Reads are suspended only if they have been failing too.
     pub(super) fn note_unanswered(&self, error: RequestError) {
         let mut reads = self.reads.lock();
         reads.needs_check = false;
@@ -155,7 +155,8 @@ impl Reads {
         self.failing.remove(path);
     }
 
-    /// Returns the error for the messages of the object. It has the name, which an operator needs to repair the object.
+    /// Records a failed read, and returns the error for the messages in that object. The error names the object, so
+    /// that an operator can repair it.
     fn note_failure(&mut self, path: &Path, error: RequestError) -> RequestError {
         let named = RequestError::new(error.kind, format!("{path}: {error}"));
         // A missing object says nothing about the others.
@@ -169,7 +170,7 @@ impl Reads {
         if let Some(since) = self.failing.get(path) {
             return RequestError { failing_for: Some(since.elapsed()), ..named };
         }
-        // A denial is quick, so it keeps no other email waiting.
+        // A denied read fails quickly and delays no other email, so it does not count towards a suspension.
         if error.kind != RequestErrorKind::Denied {
             self.failures = self.failures.saturating_add(1);
             if self.failures >= MAX_FAILURES && self.suspension.is_none() {
@@ -190,7 +191,7 @@ impl ContentStore {
         self.health.check_writes()
     }
 
-    /// Whether reads are expected to work. After several objects have failed, that takes a successful read.
+    /// Whether reads are expected to work. After several objects have failed, only a successful read restores this.
     pub(crate) fn is_readable(&self) -> bool {
         self.health.is_readable()
     }

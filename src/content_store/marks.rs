@@ -1,4 +1,4 @@
-//! Marks: empty objects named `PREFIX/OUTBOX/marks/UUID`, by which databases that share a folder notice each other.
+//! Marks are empty objects named `PREFIX/OUTBOX/marks/UUID`. They let databases that share a folder detect each other.
 
 use std::time::Duration;
 
@@ -10,8 +10,8 @@ use super::{ContentStore, RequestError};
 /// A mark in the folder.
 pub(crate) struct Mark {
     pub id: Uuid,
-    /// How much older it is than the newest mark. The times are the store's, which a wrong clock of a database does not
-    /// affect.
+    /// How much older it is than the newest mark. The timestamps come from the store, so a wrong database clock has no
+    /// effect.
     pub age: Duration,
 }
 

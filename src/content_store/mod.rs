@@ -1,8 +1,8 @@
 //! An S3-compatible object store for the bodies of emails.
 //!
-//! A part is the body of one message, encrypted with a key that only the message's row has. So emptying the row erases
-//! the part, and no object is ever rewritten. An object is parts one after another, without a header. Its name is
-//! `PREFIX/OUTBOX/YYYYMMDD/UUID`, with the day of the ids of its messages.
+//! A part is the body of one message, encrypted with a key that is stored only in the message's row. Clearing the row
+//! therefore erases the part, and no object is ever rewritten. An object is a concatenation of parts, without a header.
+//! Its name is `PREFIX/OUTBOX/YYYYMMDD/UUID`, where the date is the one in the IDs of its messages.
 //!
 //! `bucket.rs` makes the requests, `uploads.rs` collects parts into objects, `health.rs` suspends requests while they
 //! fail, `check.rs` checks the store, `problems.rs` reports failures, and `marks.rs` shows which databases use the
@@ -64,10 +64,11 @@ pub struct ContentStore {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct RequestError {
-    /// The kind.
+    /// What went wrong, for callers that handle the cases differently.
     pub kind: RequestErrorKind,
     reason: String,
-    /// For how long reads of this object have failed; `None` if no read was made, since reads are suspended.
+    /// How long reads of this object have been failing. It is `None` if reads are suspended, if the object is missing,
+    /// and for requests other than reads.
     pub(crate) failing_for: Option<Duration>,
 }
 
@@ -80,7 +81,7 @@ pub enum RequestErrorKind {
     NotFound,
     /// The store refuses the key, or the key lacks a permission.
     Denied,
-    /// Anything else.
+    /// The request failed for another reason, such as a refused connection or a server error.
     Other,
 }
 
@@ -94,7 +95,7 @@ impl RequestError {
     }
 }
 
-/// Where a part is. No `Debug`: it has the key.
+/// The location of a part. It has no `Debug`, since it holds the encryption key.
 #[derive(Clone)]
 pub(crate) struct Location {
     pub day: Date,
@@ -115,7 +116,7 @@ pub(crate) struct SealedPart {
 pub(crate) type PartRead = BoxFuture<'static, Result<SealedPart, RequestError>>;
 
 impl SealedPart {
-    /// Encrypts with a random key. That is used only once, so the nonce is zero.
+    /// Encrypts with a random key. Each key is used only once, so a zero nonce is safe.
     pub fn seal(mut bytes: Vec<u8>) -> Self {
         let key: PartKey = rand::random();
         let sealed = cipher(&key).seal_in_place_append_tag(zero_nonce(), Aad::empty(), &mut bytes);
@@ -123,7 +124,7 @@ impl SealedPart {
         Self { bytes: bytes.into(), key }
     }
 
-    /// `None` if the part is damaged.
+    /// Decrypts the part. Returns `None` if it is damaged.
     pub fn open(self) -> Option<Vec<u8>> {
         let mut bytes = Vec::from(self.bytes);
         let length = cipher(&self.key).open_in_place(zero_nonce(), Aad::empty(), &mut bytes).ok()?.len();
@@ -148,12 +149,13 @@ impl ContentStore {
         }))
     }
 
-    /// The same store for the outbox with this identity and clock.
+    /// Binds the store to the outbox with this identity and clock.
     pub(crate) fn of_outbox(self, outbox: Uuid, clock: Clock) -> Self {
         Self { outbox, clock, ..self }
     }
 
-    /// Signs further requests with the access key of these settings. The keys of a role renew themselves.
+    /// Signs further requests with the access key of these settings. Does nothing for a role, whose keys are refreshed
+    /// automatically.
     pub(crate) fn replace_keys(&self, settings: &ContentStoreSettings) -> Result<(), SettingsError> {
         if settings.role.is_none() { self.bucket.replace_keys(settings) } else { Ok(()) }
     }
@@ -171,7 +173,7 @@ impl ContentStore {
         if is_refused { Err(error) } else { Ok(()) }
     }
 
-    /// A read for each location, in their order. Those of one object share their requests.
+    /// Returns a future for each location, in the same order. Reads of the same object share their requests.
     pub(crate) fn read(self: &Arc<Self>, locations: &[Location]) -> Vec<PartRead> {
         let mut ranges: HashMap<(Date, Uuid), Vec<Range<u64>>> = HashMap::new();
         let mut add = |location: &Location| {
@@ -228,7 +230,7 @@ impl ContentStore {
         }
     }
 
-    /// A name for an object. Like the id of a message, it begins with the time.
+    /// Generates a name for an object. Like a message ID, it begins with a timestamp.
     pub(crate) fn new_object(&self) -> Uuid {
         MessageId::new_at(self.clock.now()).as_uuid()
     }

@@ -9,13 +9,13 @@ use crate::{
     problem::{Problem, ProblemCode, ProblemSource, Severity},
 };
 
-/// How long a failed upload counts. A store may pass its checks while large uploads fail.
+/// How long a failed upload is reported as a problem. A store may pass its checks while large uploads fail.
 const UPLOAD_COUNTS_FOR: Duration = Duration::MINUTE;
 
 const NEXT_STEP: &str =
     "Run `postrider check-config --connect` on the machine of a process, and repair what it reports.";
 
-/// What has failed lately.
+/// The recent failures of the store.
 #[derive(Default)]
 pub(super) struct Failures {
     /// When an upload last failed, and why.

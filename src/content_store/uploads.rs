@@ -1,7 +1,7 @@
 //! The upload queue: the parts of concurrent callers are written as one object.
 //!
-//! No timer delays anything: an upload begins as soon as one may run, with all that waits by then. The callers of an
-//! object are answered together, so their rows are committed together too.
+//! There is no batching timer: an upload begins as soon as a slot is free, and takes the parts that are waiting then.
+//! The callers of an object are answered together, so their rows are committed together too.
 
 use std::{collections::VecDeque, ops::Range, sync::Arc, time::Duration};
 
@@ -17,14 +17,14 @@ use uuid::Uuid;
 use super::{ContentStore, Location, RequestError, RequestErrorKind, SealedPart};
 use crate::config::WhenUnavailable;
 
-/// The limits of an object. A larger part is an object by itself.
+/// The maximum number of parts and bytes in an object. A part above the byte limit gets an object of its own.
 const OBJECT_PARTS: usize = 128;
 const OBJECT_BYTES: usize = 4 * 1024 * 1024;
 
 /// The least time between two warnings about slow uploads.
 const WARNING_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The parts that wait. Their callers limit how much that is.
+/// The parts that wait for an upload. The queue has no limit of its own: the callers bound it.
 pub(super) struct UploadQueue {
     waiting: Mutex<VecDeque<Upload>>,
     running: Semaphore,
@@ -42,7 +42,7 @@ impl UploadQueue {
         Self { waiting: Mutex::default(), running: Semaphore::new(concurrency), warned_at: Mutex::default() }
     }
 
-    /// The error for a caller that has waited this long in vain. Logs it, unless another was just logged.
+    /// Returns the error for a caller that timed out after `limit`. Also logs it, at most once per warning interval.
     fn too_slow(&self, limit: Duration) -> RequestError {
         let error = RequestError::no_answer(limit);
         let mut warned_at = self.warned_at.lock();
@@ -53,7 +53,7 @@ impl UploadQueue {
         error
     }
 
-    /// The parts of the next object, which are all of one day. Those whose callers have gone are dropped.
+    /// Takes the parts of the next object, which all belong to one day. Parts whose callers have gone are dropped.
     fn next_object(&self) -> Vec<Upload> {
         let mut waiting = self.waiting.lock();
         let (mut parts, mut bytes): (Vec<Upload>, usize) = (Vec::new(), 0);
@@ -75,8 +75,8 @@ impl UploadQueue {
 }
 
 impl ContentStore {
-    /// Writes the part of a message of that day. When it returns a location, the store has confirmed the object.
-    /// It returns early enough for a call that must be answered by `deadline`.
+    /// Uploads the part of a message that belongs to `day`, and returns its location once the store has confirmed the
+    /// object. It times out early enough for a call that must be answered by `deadline`.
     pub(crate) async fn upload(
         self: &Arc<Self>,
         day: Date,
@@ -84,11 +84,11 @@ impl ContentStore {
         deadline: Option<Instant>,
     ) -> Result<Location, RequestError> {
         let (answer, answered) = oneshot::channel();
-        // It may wait for its turn as long as a request may take. So a store that is too slow counts as unavailable.
+        // The part may wait in the queue for one request timeout. A store that is slower counts as unavailable.
         let limit = self.settings.timeout + self.bucket.time_limit(part.bytes.len() as u64);
         let limit = deadline.map_or(limit, |deadline| limit.min(self.time_for_upload(deadline)));
         self.uploads.waiting.lock().push_back(Upload { day, bytes: part.bytes, answer });
-        // Each part brings a task, and each task takes at least one part if any waits. So none is left behind.
+        // Each part spawns a task, and each task takes at least one part if any is waiting, so no part is left behind.
         tokio::spawn(self.clone().upload_next());
         let answer = timeout(limit, answered).await.map_err(|_| self.uploads.too_slow(limit))?;
         let aborted = |_| RequestError::new(RequestErrorKind::Other, "the upload was aborted");
@@ -96,8 +96,8 @@ impl ContentStore {
         Ok(Location { day, object, range, key: part.key })
     }
 
-    /// The part of a call's remaining time that its upload may take, in whole milliseconds. The rest is for the commit,
-    /// which takes longer if it has the body.
+    /// Returns how much of a call's remaining time its upload may take, in whole milliseconds. The rest is for the
+    /// commit, which takes longer if it has to store the body.
     fn time_for_upload(&self, deadline: Instant) -> Duration {
         let left = deadline.saturating_duration_since(Instant::now());
         let share = match self.settings.when_unavailable {
