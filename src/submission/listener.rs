@@ -176,7 +176,8 @@ impl Protocol for SmtpPort<'_> {
         Box::pin(self.session(connection).serve())
     }
 
-    /// Tells the client that the server is full. With TLS that takes a handshake, so concurrent refusals are limited.
+    /// Tells the client that the server is full. Without TLS, that does not wait for the client. With TLS it takes a
+    /// handshake, so concurrent refusals are limited.
     fn refuse(&self, connection: Accepted) -> Option<BoxFuture<'static, ()>> {
         let permit = match self.encryption {
             Encryption::None => None,
