@@ -1,4 +1,4 @@
-//! The clients of the settings: their keys, certificate names, scopes and rate limits.
+//! The configured clients: their keys, certificate names, scopes and rate limits.
 //!
 //! The rate limit applies to each process. The daily quota is in `intake/quotas.rs`.
 
@@ -19,30 +19,30 @@ use crate::config::{self, ClientScope, KeyHash};
 /// The client of a call that names none.
 pub const DEFAULT_CLIENT: &str = "default";
 
-/// A client of the settings.
+/// A client that is configured in the settings.
 #[derive(Debug)]
 pub struct KnownClient {
-    /// Its name.
+    /// The name of its section in the settings, which is also its client ID.
     pub name: String,
-    /// What it may call.
+    /// The scopes that decide which calls it may make.
     pub scopes: BTreeSet<ClientScope>,
     rate: Option<Arc<Rate>>,
     keys: Vec<KeyHash>,
     certificate_names: Vec<String>,
 }
 
-/// What a caller has presented.
+/// The credential that a caller has presented.
 #[derive(Clone)]
 pub(crate) enum Credential {
     Missing,
-    /// Something that cannot be a key.
+    /// A value that cannot be an API key, such as a malformed or duplicate `authorization` header.
     Unreadable,
     Key(KeyHash),
     /// The names in a valid certificate.
     Certificate(Arc<[String]>),
 }
 
-/// How often a client may call this process.
+/// A client's rate limiter in this process.
 #[derive(Debug)]
 struct Rate {
     calls_per_second: NonZeroU32,
@@ -52,9 +52,9 @@ struct Rate {
 /// A client has exceeded its rate limit.
 #[derive(Clone, Copy, Debug)]
 pub struct RateLimited {
-    /// The limit.
+    /// The configured limit that the client has exceeded.
     pub calls_per_second: u32,
-    /// When the next call is allowed.
+    /// How long the client must wait before its next call is allowed.
     pub retry_after: Duration,
 }
 
@@ -74,12 +74,12 @@ impl KnownClient {
     }
 }
 
-/// All clients of the settings.
+/// All configured clients, looked up by API key or certificate.
 #[derive(Debug, Default)]
 pub struct ClientDirectory(Vec<KnownClient>);
 
 impl ClientDirectory {
-    /// Reads the clients of the settings. A client whose rate limit is the same keeps what it has used of it.
+    /// Builds the directory for these settings. A client whose rate limit is unchanged keeps the state of its limiter.
     pub fn reloaded(&self, clients: &BTreeMap<String, config::Client>) -> Self {
         let rate = |name: &str, calls_per_second| {
             let kept = self.0.iter().find(|client| client.name == name).and_then(|client| client.rate.clone());
@@ -96,12 +96,12 @@ impl ClientDirectory {
         Self(clients.iter().map(client).collect())
     }
 
-    /// Without clients, calls need no authentication.
+    /// Whether no clients are configured. Calls then need no authentication.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The client that has presented this.
+    /// Finds the client that this credential belongs to.
     pub(crate) fn identify(&self, credential: &Credential) -> Option<&KnownClient> {
         match credential {
             Credential::Missing | Credential::Unreadable => None,
@@ -110,8 +110,8 @@ impl ClientDirectory {
         }
     }
 
-    /// The client with that key. The time taken does not depend on how much of the key is right, or on which client has
-    /// it.
+    /// Finds the client with that key, in constant time: the duration does not depend on how much of the key is right,
+    /// or on which client has it.
     pub fn by_key(&self, hash: &KeyHash) -> Option<&KnownClient> {
         let has = |client: &KnownClient| client.keys.iter().fold(false, |found, key| found | key.matches(hash));
         self.0.iter().fold(None, |found, client| if has(client) { Some(client) } else { found })

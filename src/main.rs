@@ -9,10 +9,10 @@ use mimalloc::MiMalloc;
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
-/// The commit that is built: the one that the builder names, else that of a packaged crate, else that of the checkout.
+/// The commit that is being built: `BUILD_COMMIT` if set, else that of a packaged crate, else that of the checkout.
 /// Empty if it is unknown.
 ///
-/// It is read here because a commit then rebuilds only this file. Each run of the build script rebuilds the library.
+/// It is read here so that a new commit rebuilds only this file. In the build script it would rebuild the library.
 fn commit() -> &'static str {
     let of_checkout = git_version!(args = ["--always", "--abbrev=40", "--exclude=*"], fallback = "");
     let named = option_env!("BUILD_COMMIT").filter(|commit| !commit.is_empty());

@@ -17,7 +17,7 @@ named_enum! {
     pub enum ProblemCode {
         /// The database cannot be reached, or cannot store emails.
         DatabaseUnavailable = "DATABASE_UNAVAILABLE",
-        /// The database answers, but a part of the list, or the record of notices, could not be read from it.
+        /// The database answers, but reading a part of the problem list, or the record of notices, has failed.
         ListIncomplete = "LIST_INCOMPLETE",
         /// There is no partition for today, so no email is accepted.
         NoPartition = "NO_PARTITION",
@@ -25,7 +25,7 @@ named_enum! {
         FewPartitions = "FEW_PARTITIONS",
         /// The content store fails.
         ContentStoreFailing = "CONTENT_STORE_FAILING",
-        /// Bodies that are not needed stay in the content store.
+        /// Bodies that are not needed any more are not being deleted from the content store.
         ContentStoreNotSwept = "CONTENT_STORE_NOT_SWEPT",
         /// A source of the SQL intake has a problem.
         SqlIntakeFailing = "SQL_INTAKE_FAILING",
@@ -37,7 +37,7 @@ named_enum! {
         CallsFailing = "CALLS_FAILING",
         /// No email is being sent.
         NothingSent = "NOTHING_SENT",
-        /// A provider accepts emails and does not deliver them, so it comes after the others.
+        /// A provider accepts emails but does not deliver them, so it is tried after the others.
         ProviderDemoted = "PROVIDER_DEMOTED",
         /// A demotion has ended, and some of its emails were neither delivered nor sent again.
         EmailsNotDelivered = "EMAILS_NOT_DELIVERED",
@@ -59,7 +59,7 @@ named_enum! {
         ManyEmailsToOneAddress = "MANY_EMAILS_TO_ONE_ADDRESS",
         /// An operator has paused a lane.
         LanePaused = "LANE_PAUSED",
-        /// The messages of a lane wait for long.
+        /// Messages in a lane are waiting too long.
         LaneDelayed = "LANE_DELAYED",
         /// Messages have failed, and wait for an operator's decision.
         MessagesFailed = "MESSAGES_FAILED",
@@ -83,7 +83,7 @@ named_enum! {
     }
 }
 
-/// What a problem is about. It never has an address.
+/// What a problem is about. It never contains an email address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProblemSubject {
     /// The name of a provider.
@@ -100,16 +100,16 @@ pub struct ProblemSubject {
     pub sender_domain: Option<String>,
     /// The status of messages.
     pub status: Option<String>,
-    /// The outcome of their last attempt.
+    /// The outcome of the last attempt of the affected messages.
     pub outcome: Option<String>,
     /// The name of anything else, such as a certificate or a source of the SQL intake.
     pub name: Option<String>,
 }
 
-/// The messages that a problem has hit.
+/// The messages that a problem affects.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AffectedMessages {
-    /// The conditions that select them, by the names of the fields of a filter: `("status", "EXPIRED")`.
+    /// The filter that selects them, as pairs of field name and value, such as `("status", "EXPIRED")`.
     pub filter: Vec<(&'static str, String)>,
     /// How many there are; 0 if they were not counted.
     pub count: u64,
@@ -120,16 +120,16 @@ pub struct AffectedMessages {
 /// Something that needs attention.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Problem {
-    /// Its kind.
+    /// The kind of problem. Together with the subject, it identifies the problem.
     pub code: ProblemCode,
     /// How urgent it is. This can change while it lasts.
     pub severity: Severity,
-    /// What it is about.
+    /// The provider, chain, client or other thing that the problem is about.
     pub subject: ProblemSubject,
     /// When it began, if that is known.
     pub since: Option<OffsetDateTime>,
-    /// One sentence without a full stop. It is shown without authentication, so it has no address, no subject of an
-    /// email and no reply.
+    /// One sentence without a full stop. It is shown without authentication, so it must not contain an address, an
+    /// email's subject or a provider's reply.
     pub summary: String,
     /// Further sentences; may be empty. They may quote an error, and so an address.
     pub detail: String,
@@ -143,10 +143,10 @@ pub struct Problem {
     pub messages: Option<AffectedMessages>,
 }
 
-/// A part of a process that finds problems which other processes cannot see. They get them by the heartbeat, without
-/// [`Problem::messages`].
+/// A part of a process that finds problems which other processes cannot see. The heartbeat shares them with the other
+/// processes, without [`Problem::messages`].
 pub trait ProblemSource: Send + Sync {
-    /// Its problems at this time of the database's clock. It is asked every second, and must not wait for anything.
+    /// Returns the current problems. `now` is the database's time. This is called every second, and must not block.
     fn problems(&self, now: OffsetDateTime) -> Vec<Problem>;
 }
 
@@ -160,7 +160,7 @@ impl ProblemSources {
         self.0.write().push(source);
     }
 
-    /// The problems of all sources, [merged](merge). Of very many, the least urgent are left out.
+    /// Returns the problems of all sources, [merged](merge). Beyond `MAX_OF_PROCESS`, the least urgent are left out.
     pub fn current(&self, now: OffsetDateTime) -> Vec<Problem> {
         let mut problems = merge(self.0.read().iter().flat_map(|source| source.problems(now)));
         problems.truncate(MAX_OF_PROCESS);
@@ -168,8 +168,8 @@ impl ProblemSources {
     }
 }
 
-/// Makes one problem of those with the same key: the first of the most urgent ones, with the earliest start of all.
-/// The result is sorted by severity and code.
+/// Merges problems that have the same key: keeps the first of the most urgent, with the earliest `since` of all. The
+/// result is sorted by severity and code.
 pub fn merge(problems: impl IntoIterator<Item = Problem>) -> Vec<Problem> {
     let mut by_key: BTreeMap<String, Problem> = BTreeMap::new();
     for mut problem in problems {
@@ -186,7 +186,7 @@ pub fn merge(problems: impl IntoIterator<Item = Problem>) -> Vec<Problem> {
 }
 
 impl ProblemCode {
-    /// Whether a list with this code may lack other problems, so that their absence does not show their end.
+    /// Whether a list that contains this code may be incomplete. A problem missing from such a list may not have ended.
     pub fn hides_others(self) -> bool {
         matches!(self, Self::DatabaseUnavailable | Self::ListIncomplete)
     }
@@ -234,7 +234,8 @@ impl ProblemSubject {
 }
 
 impl AffectedMessages {
-    /// The messages that match these conditions, not counted. An empty value is no condition.
+    /// Selects the messages that match these conditions, without counting them. Conditions with an empty value are
+    /// dropped.
     pub fn matching(filter: &[(&'static str, &str)]) -> Self {
         let filter = filter.iter().filter(|(_, value)| !value.is_empty());
         Self { filter: filter.map(|&(name, value)| (name, value.to_owned())).collect(), ..Self::default() }
@@ -263,14 +264,14 @@ impl Problem {
         }
     }
 
-    /// Its code and subject, such as `PROVIDER_FAILING provider=backup`. The key stays the same while the problem
-    /// lasts, and no two problems of a list have the same.
+    /// Returns the code and the subject, such as `PROVIDER_FAILING provider=backup`. The key stays the same while the
+    /// problem lasts, and is unique within a list.
     pub fn key(&self) -> String {
         let fields = self.subject.fields().map(|(name, value)| format!(" {name}={value}"));
         format!("{}{}", self.code.as_str(), fields.collect::<String>())
     }
 
-    /// Whether a list may have this problem in place of the other, so that the other's absence does not show its end.
+    /// Whether this problem can replace `other` in a list. If so, `other` may not have ended although it is missing.
     pub fn supersedes(&self, other: &Self) -> bool {
         use ProblemCode as Code;
         let (own, others) = (&self.subject, &other.subject);

@@ -1,5 +1,5 @@
-//! What the readiness of a process depends on. `app/readiness.rs` finds it out;
-//! gRPC, `/readyz` and the console show it.
+//! What the readiness of a process depends on. `app/readiness.rs` checks it; gRPC health, `/readyz` and the console
+//! show it.
 
 use std::{fmt, sync::Arc};
 
@@ -9,7 +9,7 @@ use time::OffsetDateTime;
 /// Whether the database can store, claim and update messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DatabaseState {
-    /// It can.
+    /// It can store, claim and update messages.
     Healthy,
     /// It cannot be reached, or does not answer in time.
     Unreachable,
@@ -24,7 +24,7 @@ pub enum DatabaseState {
 }
 
 impl DatabaseState {
-    /// All faults, one for each word of [`as_str`](Self::as_str).
+    /// One fault for each distinct value of [`as_str`](Self::as_str). `OutOfConnections` shares that of `Unreachable`.
     pub const FAULTS: [Self; 4] = [Self::Unreachable, Self::ReadOnly, Self::DiskFull, Self::Refuses];
 
     /// The word used in logs and metrics.
@@ -60,7 +60,7 @@ impl fmt::Display for DatabaseState {
 /// What the readiness of a process depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Readiness {
-    /// The state of the database.
+    /// Whether the database can store, claim and update messages.
     pub database: DatabaseState,
     /// There is a partition for messages that are accepted now.
     pub has_partition: bool,
@@ -75,7 +75,7 @@ pub struct Readiness {
 }
 
 impl Readiness {
-    /// All problems in words, that of the database first.
+    /// Describes all problems in words, beginning with the database's.
     pub fn problems(self) -> Vec<String> {
         let Self { database, has_partition, has_partitions_ahead, providers, sql_intake, content_store } = self;
         let reasons = [
@@ -93,7 +93,7 @@ impl Readiness {
 /// What a running process knows about itself without asking the database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProcessState {
-    /// Its readiness.
+    /// The result of the latest readiness check.
     pub readiness: Readiness,
     /// Since when the database has been in its present state.
     pub database_since: OffsetDateTime,

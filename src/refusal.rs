@@ -32,14 +32,14 @@ pub(crate) mod reason {
     pub(crate) const INTERNAL_ERROR: &str = "INTERNAL_ERROR";
 }
 
-/// A refusal. Its text is the message for the caller.
+/// Why a request to send was refused. `Display` gives the message for the caller.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Refusal {
     #[error("{}", .0.summary())]
     Invalid(Violations),
     #[error("the request is larger than the limit of {limit_bytes} bytes")]
     TooLarge { limit_bytes: usize },
-    /// The message does not say what is wrong with the key or the certificate.
+    /// The message deliberately does not say what is wrong with the key or the certificate.
     #[error("unknown API key or client certificate")]
     CredentialsUnknown,
     #[error("this client lacks the scope {}, which the call needs", .0.as_str())]
@@ -126,7 +126,7 @@ impl From<MemoryFull> for Refusal {
     }
 }
 
-/// Rounded up. SMTP has no other place than the message for the time to retry.
+/// Formats a delay in minutes, rounded up. It goes into the message because SMTP has no field for the time to retry.
 fn whole_minutes(duration: Duration) -> String {
     counted(duration.as_secs().div_ceil(60).max(1), "minute", "minutes")
 }

@@ -1,4 +1,4 @@
-//! Writes numbers, durations and the words of the API for people.
+//! Formats numbers, durations and API enum values for people to read.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 
 use crate::delivery::Status;
 
-/// A word of the API for people, or several with commas between them: `NOT_YET_SENT` becomes "Not yet sent".
+/// Turns an API enum value, or a comma-separated list of them, into a label: `NOT_YET_SENT` becomes "Not yet sent".
 pub(crate) fn label(words: &str) -> String {
     let plain = |word: &str| match Status::parse(&word.to_ascii_uppercase()) {
         Some(Status::SuccessSent) => "sent".to_owned(),
@@ -23,12 +23,12 @@ pub(crate) fn capitalized(text: &str) -> String {
     letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
 }
 
-/// "1,234,567".
+/// Formats a number with thousands separators: "1,234,567".
 pub(crate) fn number(number: u64) -> String {
     if number < 1_000 { number.to_string() } else { format!("{},{:03}", self::number(number / 1_000), number % 1_000) }
 }
 
-/// `0.05`, `2.5`, `12,345`.
+/// Formats a number with fewer decimals the larger it is: `0.05`, `2.5`, `12,345`.
 pub(crate) fn decimal(value: f64) -> String {
     if value < 10.0 {
         let scale = if value < 1.0 { 100.0 } else { 10.0 };
@@ -37,12 +37,12 @@ pub(crate) fn decimal(value: f64) -> String {
     number(value.round() as u64)
 }
 
-/// `85 ms`, `1.2 s`.
+/// Formats milliseconds as `85 ms` or `1.2 s`.
 pub(crate) fn milliseconds(value: f64) -> String {
     if value.round() < 1e3 { format!("{} ms", decimal(value)) } else { format!("{} s", decimal(value / 1e3)) }
 }
 
-/// "1 message", "2 messages".
+/// Formats a count with its noun: "1 message", "2 messages".
 pub(crate) fn count(count: u64, noun: &str) -> String {
     format!("{} {noun}{}", number(count), if count == 1 { "" } else { "s" })
 }
