@@ -11,16 +11,16 @@ use crate::{
     store::{Actor, AuditAction},
 };
 
-/// It is below the limit of a call.
+/// The time limit for testing one channel. It is shorter than the timeout of a gRPC call.
 const TEST_LIMIT: Duration = Duration::from_secs(27);
 
 impl Operator {
-    /// Lets it send test notices.
+    /// Sets the sender that is used for test notices.
     pub fn with_notice_sender(self, sender: NoticeSender) -> Self {
         Self { notice_sender: Some(sender), ..self }
     }
 
-    /// Sends a test notice by each channel of this process's settings.
+    /// Sends a test notice on each channel in this process's settings.
     pub(crate) async fn test_alerts(&self, actor: &Actor) -> Result<Vec<ChannelTest>, Error> {
         let Some(sender) = self.notice_sender.as_ref().filter(|sender| !sender.channels().is_empty()) else {
             return Err(Error::invalid(
@@ -40,7 +40,7 @@ impl Operator {
     }
 }
 
-/// After the time limit the notice goes on to the next providers.
+/// Tests one channel. After the time limit, the send continues in the background and may try further providers.
 async fn test(sender: NoticeSender, channel: Channel) -> ChannelTest {
     let test = timeout(TEST_LIMIT, tokio::spawn(async move { sender.test(channel).await })).await;
     test.ok().and_then(Result::ok).unwrap_or_else(|| ChannelTest {

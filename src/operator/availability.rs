@@ -8,7 +8,7 @@ use crate::{
     provider_health::{CircuitState, Condition, ProblemOrigin, ProviderMode, ProviderProblem},
 };
 
-/// A provider with its availability.
+/// A provider's summary together with its combined availability.
 pub(crate) struct ProviderView {
     pub provider: ProviderSummary,
     pub state: Availability,
@@ -20,7 +20,7 @@ pub(crate) struct ProviderView {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Availability {
     Available,
-    /// It gets messages, and nothing has shown yet that it works.
+    /// The provider gets messages, but no check or email has shown yet that it works.
     Untested,
     /// It gets messages, though a check, an email or a test email has failed.
     Failing,
@@ -28,7 +28,7 @@ pub(crate) enum Availability {
     Partly,
     /// It does not deliver what it accepts, so it comes after the other providers.
     Demoted,
-    /// The same for the emails of some domains.
+    /// It is demoted only for some sender or recipient domains.
     PartlyDemoted,
     /// It has failed, and the next calls will show whether it has recovered.
     Probing,
@@ -60,7 +60,7 @@ impl Availability {
 }
 
 impl ProviderView {
-    /// Why it does not work, unless that is a demotion.
+    /// The provider's current problem, unless that problem is a demotion.
     pub fn problem(&self) -> Option<&ProviderProblem> {
         self.provider.assessment.problem.as_ref().filter(|problem| problem.source != ProblemOrigin::Demotion)
     }

@@ -1,6 +1,6 @@
 //! Erases, retries and cancels many messages, a batch at a time.
 //!
-//! A call that ends early has handled some of the messages, and can be repeated. No address is logged.
+//! A call that ends early has handled some of the messages, and can be retried. No address is logged.
 
 use std::collections::BTreeSet;
 
@@ -17,16 +17,16 @@ use crate::{
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::api::bulk_actions";
 
-/// How many messages of a filter are handled at once.
+/// How many of a filter's messages are handled in one batch.
 const BATCH: usize = 1_000;
 
 /// A request to retry or to cancel.
 pub(crate) struct BulkRequest {
     pub selection: Selection,
     pub dry_run: bool,
-    /// For a retry only.
+    /// Whether to retry messages whose outcome is unknown. Canceling ignores it.
     pub include_outcome_unknown: bool,
-    /// Stop after changing this many. While an action runs, further messages can start to match its filter.
+    /// The most messages to change. It is needed because more messages can start to match the filter during the action.
     pub limit: Option<u64>,
 }
 
@@ -34,9 +34,9 @@ pub(crate) struct BulkRequest {
 #[derive(Clone, Copy, Default)]
 pub(crate) struct BulkCounts {
     pub messages: u64,
-    /// Those that may have been sent. Known only for canceling.
+    /// How many of the messages may have been sent. Only canceling sets it.
     pub may_have_been_sent: u64,
-    /// Those whose `send_at` is still to come. Known only for a dry run of canceling by a filter.
+    /// How many have a `send_at` in the future. Only a dry run of canceling by a filter sets it.
     pub scheduled: u64,
 }
 
@@ -47,7 +47,7 @@ pub(crate) enum Selection {
     Filter(Box<Filter>),
 }
 
-/// A message that is named by its ID, and cannot be retried.
+/// A message that the request names by ID and that cannot be retried.
 pub(crate) struct NotRetryable {
     pub id: MessageId,
     /// `None` if there is no such message.
@@ -55,10 +55,10 @@ pub(crate) struct NotRetryable {
     pub reason: &'static str,
 }
 
-/// What a part of an erasure has done, or would do.
+/// What one page of an erasure has erased, or would erase in a dry run.
 pub(crate) struct ErasedPage {
     pub count: u64,
-    /// Those of them that have the address as their sender.
+    /// How many of the erased messages have the address as their sender.
     pub as_sender: u64,
     /// Messages that name the address, and are still to be sent.
     pub still_on_their_way: u64,
@@ -181,7 +181,7 @@ impl Operator {
     async fn retry_selected(&self, mut selected: SelectedMessages, retry: RetryOptions) -> Result<BulkCounts, Error> {
         let RetryOptions { include_outcome_unknown, dry_run, limit, .. } = retry;
         let mut count = 0;
-        // The statement applies the limit, since a batch may consist of messages that cannot be retried.
+        // The SQL statement applies the limit, not the batch size: a batch may hold messages that cannot be retried.
         while limit != Some(count)
             && let Some(ids) = self.next_batch(&mut selected, BATCH).await?
         {
@@ -285,7 +285,7 @@ impl Operator {
 }
 
 impl SelectedMessages {
-    /// The filter, if one statement can count its messages. Others are counted a batch at a time.
+    /// Returns the filter if one SQL statement can count its messages. Other selections are counted in batches.
     fn countable_filter(&self) -> Option<&Filter> {
         match self {
             Self::Matching { filter, .. } if !filter.needs_events() => Some(filter),

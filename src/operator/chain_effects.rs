@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use super::{Availability, Operator, ProviderView};
 use crate::{config::Settings, provider_health::DemotionScope};
 
-/// The states in which a provider is asked, the best first, each with what it means to depend on such a provider.
+/// The states in which a provider still gets emails, best first. Each comes with its quality as a fallback, and with
+/// the caveat that follows the provider's name in the text.
 const ALTERNATIVES: [(Availability, Fallback, &str); 7] = [
     (Availability::Available, Fallback::Working, ""),
     (Availability::Untested, Fallback::Uncertain, ", which is not known to work"),
@@ -19,13 +20,13 @@ const ALTERNATIVES: [(Availability, Fallback, &str); 7] = [
 /// What a problem does to the traffic of its provider.
 #[derive(Clone, Copy)]
 pub(crate) enum Traffic<'a> {
-    /// It gets none of the emails in question.
+    /// The provider gets none of the affected emails.
     Stopped,
-    /// It comes after the others for these emails.
+    /// It is tried after the other providers for the emails in this scope.
     Demoted(&'a DemotionScope),
-    /// It keeps its place.
+    /// It keeps its position in the chain.
     Unchanged,
-    /// Its account is a sandbox. The processes that send decide by its kind whether it is skipped.
+    /// Its account is a sandbox. Whether the dispatchers skip it depends on the kind of provider.
     Sandbox,
 }
 
@@ -34,7 +35,7 @@ pub(crate) enum Traffic<'a> {
 pub(crate) enum Fallback {
     Working,
     Uncertain,
-    /// They are asked, though they fail or are demoted.
+    /// The other providers are tried, but they are failing or demoted.
     Failing,
     /// No other provider takes messages.
     None,
@@ -59,7 +60,7 @@ struct Alternative {
 }
 
 impl<'a> Traffic<'a> {
-    /// The effect of the provider's present state.
+    /// Derives the effect on traffic from the provider's current state.
     pub fn of(view: &'a ProviderView) -> Self {
         if matches!(view.state, Availability::Off | Availability::Draining | Availability::Unavailable) {
             return Self::Stopped;
@@ -100,7 +101,8 @@ impl Operator {
     }
 }
 
-/// The chains of the settings. A process without any has those of the processes that send, whose order is not stored.
+/// Returns the chains in the settings. If this process has none, it uses the chains that the dispatchers have stored.
+/// Their order is not stored, so all providers then share one position.
 fn chains<'a>(settings: &'a Settings, all: &'a [ProviderView]) -> BTreeMap<&'a str, Positions<'a>> {
     let mut chains: BTreeMap<&str, Positions<'_>> = BTreeMap::new();
     for (name, chain) in &settings.chains {
@@ -154,7 +156,7 @@ fn best_alternative(
     })
 }
 
-/// The state of another provider, as far as the emails in question are concerned.
+/// The state of a fallback provider for the affected emails: `Demoted` if it is demoted for them too.
 fn state_for(view: &ProviderView, traffic: Traffic<'_>) -> Availability {
     let is_asked = view.state.takes_messages() || view.state == Availability::Probing;
     let is_demoted = view.provider.demotions.iter().any(|demotion| match traffic {
@@ -164,7 +166,7 @@ fn state_for(view: &ProviderView, traffic: Traffic<'_>) -> Availability {
     if is_asked && is_demoted { Availability::Demoted } else { view.state }
 }
 
-/// Whether every email is first offered to another provider, one that is available.
+/// Whether an available provider comes earlier in the chain, and so is offered every email first.
 fn is_behind_available(chain: &Positions<'_>, all: &[ProviderView], name: &str) -> bool {
     let earlier = chain.iter().take_while(|members| !members.contains(&name));
     earlier.flatten().any(|member| view_of(all, member).is_some_and(|view| view.state == Availability::Available))

@@ -14,7 +14,8 @@ pub(crate) struct Deliveries {
     pub statistics: DeliveryStatistics,
     /// Deliveries, bounces and complaints.
     pub figures: [DeliveryFigure; 3],
-    /// `false` if no event was counted, and the settings have providers, but none with `events`.
+    /// `false` if no event was counted and none of the configured providers has `events`. It is `true` in a process
+    /// that has no providers in its settings.
     pub events_are_set_up: bool,
 }
 
@@ -23,7 +24,8 @@ pub(crate) struct Deliveries {
 pub(crate) struct DeliveryFigure {
     pub kind: DeliveryEventKind,
     pub count: u64,
-    /// The recipients of the providers that report such events. The others would only lower the rate.
+    /// The denominator of the rate: the recipients at providers that report such events. Including other providers
+    /// would only lower the rate.
     pub recipients: u64,
 }
 
@@ -35,14 +37,14 @@ impl Deliveries {
 }
 
 impl DeliveryFigure {
-    /// From 0 to 1; `None` if no provider that reports such events has sent anything.
+    /// The rate, from 0 to 1; `None` if no provider that reports such events has sent anything.
     pub fn rate(self) -> Option<f64> {
         (self.recipients > 0).then(|| self.count as f64 / self.recipients as f64)
     }
 }
 
 impl Operator {
-    /// Its cost does not depend on the number of events.
+    /// Reads the delivery statistics of the last 7 days. The cost does not depend on the number of events.
     pub(crate) async fn deliveries(&self) -> Result<Deliveries, Error> {
         let (statistics, settings) = (self.store.statistics.deliveries().await?, self.settings());
         let figures = figures(&statistics.providers, |name| settings.providers.get(name));
@@ -53,7 +55,8 @@ impl Operator {
     }
 }
 
-/// A provider reports a kind of events if its settings say so, or if it has done so: a process need not know them all.
+/// Sums the events of all providers. A provider counts as reporting a kind of event if its settings say so, or if it
+/// has reported one: this process may not have the settings of every provider.
 fn figures<'a>(
     providers: &BTreeMap<String, DeliveryCounts>,
     settings_of: impl Fn(&str) -> Option<&'a config::Provider>,

@@ -9,11 +9,11 @@ const LOG_TARGET: &str = "postrider::api::errors";
 
 const SEE_THE_LOG: &str = "internal error; the server's log has the details";
 
-/// Why a request has failed, by what the operator does next. Callers and the audit log get the text, so it never quotes
-/// the database.
+/// Why a request has failed, classified by what the operator does next. The text goes to callers and to the audit log,
+/// so it never quotes a database error.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Error {
-    /// Fields are named as in the gRPC contract.
+    /// The request is invalid. The violations name fields as the gRPC contract does.
     #[error("{}", .0.summary())]
     Invalid(Violations),
     #[error(transparent)]
@@ -36,7 +36,7 @@ impl Error {
         Self::Invalid(Violations::one(field, description))
     }
 
-    /// A task has panicked. The panic message may quote an email, so it is not repeated.
+    /// The error for a task that has panicked. It leaves out the panic message, which may quote an email.
     pub fn panicked() -> Self {
         tracing::error!(target: LOG_TARGET, "a call failed: one of its tasks panicked");
         Self::Internal(SEE_THE_LOG.to_owned())

@@ -7,7 +7,7 @@ use crate::{
     store::SuppressionFilter,
 };
 
-/// The conditions of a filter of suppressions that are text.
+/// Parses the text conditions of a suppression filter.
 pub(crate) fn suppression_filter(address: &str, domain: &str, client: &str) -> Result<SuppressionFilter, Error> {
     Ok(SuppressionFilter {
         address: (!address.is_empty()).then(|| self::address("filter.address", address)).transpose()?,

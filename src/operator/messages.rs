@@ -14,17 +14,18 @@ use crate::{
     store::{Acceptance, Actor, Filter, LastProvider, ListQuery, MessageStatus, Page, PageCursor, StoreError},
 };
 
-/// The most bytes of a search term: more than any value in a message has.
+/// The maximum length of a search term in bytes. No value in a message is longer.
 const WORD_LIMIT: usize = 1_000;
 
-/// What is reserved for each byte of content that is read: the content, its MIME form and an answer with both take five
-/// times its size. Escapes in JSON and MIME take more; the manual allows three times what is reserved.
+/// The bytes of memory to reserve for each byte of content. The content, its MIME form and a response with both take
+/// five times the content's size. JSON and MIME escaping can take more, so the manual allows for three times the
+/// reservation.
 const RESERVED_PER_BYTE: usize = 5;
 
 /// Whose messages were searched, for the error about one that is missing.
 const OWNER: &str = "any client";
 
-/// The conditions of a filter that are text, as an operator wrote them. An empty one is not set.
+/// The text conditions of a message filter, as the operator entered them. An empty string means "not set".
 pub(crate) struct FilterText {
     pub client: String,
     pub provider: String,
@@ -37,16 +38,16 @@ pub(crate) struct FilterText {
 
 /// The stored content of a message.
 pub(crate) struct Content {
-    /// A submitted email has the fields that can be read from its original. A sensitive one has no body.
+    /// For an email submitted as MIME, this has the fields parsed from the original. A sensitive email has no body.
     pub message: Message,
-    /// The original of a submitted email. Empty if the email is sensitive, or has no MIME form.
+    /// The email as MIME: the original if it was submitted that way. Empty if it is sensitive or cannot be rendered.
     pub mime: Bytes,
-    /// An answer that is made of the content keeps this until it is sent.
+    /// The memory reservation. A response built from the content must hold it until the response is sent.
     pub memory: AnswerMemory,
 }
 
 impl Operator {
-    /// A page of the messages that match. It can be short, and still be followed by another.
+    /// Returns a page of the messages that match. A short page is not necessarily the last one.
     pub(crate) async fn list_messages(
         &self,
         query: &ListQuery,
@@ -65,15 +66,15 @@ impl Operator {
     pub(crate) async fn acceptance(&self, message: &MessageStatus) -> Result<Acceptance, Error> {
         let found = self.store.outbox.acceptance(message.id).await?;
         let mut found = found.ok_or_else(|| self.statuses.not_found(message.id, OWNER))?;
-        // Postrider makes the key of a copy, and may derive that of a submitted email. The latter is a hash of the
-        // email, against which one could test guesses of a sensitive body.
+        // Return only keys that the client chose. Postrider generates the key of a copy, and may derive the key of a
+        // submitted email. A derived key is a hash of the email, so it could confirm guesses of a sensitive body.
         let is_derived = |key: &str| found.is_submitted && key.starts_with(DERIVED_KEY_PREFIX);
         found.idempotency_key.take_if(|key| message.copy_of.is_some() || is_derived(key));
         Ok(found)
     }
 
-    /// A message with its content, unless that was erased. The audit log records that the content was read. Of a
-    /// sensitive email only what lists show is returned, so nothing is recorded.
+    /// Returns a message with its content, unless that was erased, and records the read in the audit log. For a
+    /// sensitive email it returns only the fields that lists show, and records nothing.
     pub(crate) async fn message_with_content(
         &self,
         actor: &Actor,
@@ -102,7 +103,7 @@ impl Operator {
 }
 
 impl FilterText {
-    /// A filter with these conditions. Invalid ones are added to `violations`, as fields of `at`.
+    /// Parses the conditions into a filter. Invalid ones are added to `violations`, with `at` as their field prefix.
     pub fn read(self, at: &str, violations: &mut Violations) -> Filter {
         if !self.client.is_empty() && !is_client_name(&self.client) {
             violations.add(format!("{at}.client"), "is not the name of a client");

@@ -1,11 +1,11 @@
-//! What operators can do: list and read messages; retry, resend, cancel and erase them; set the modes of providers and lanes;
-//! test providers; manage suppressions and failed webhooks. gRPC and the console both call it, so they have the same rules and the same
-//! audit log. They check the scope of the client themselves.
+//! What operators can do: list and read messages; retry, resend, cancel and erase them; set the modes of providers and
+//! lanes; test providers; manage suppressions and failed webhooks. gRPC and the console both call this module, so they
+//! share its rules and its audit log. Each of them checks the client's scope itself.
 //!
 //! To add an action:
 //!
-//! 1. Write a method of [`Operator`] that takes an [`Actor`](crate::store::Actor) and domain types. The head of
-//!    `audit/mod.rs` says how it is recorded. Text that needs validation is read in `input.rs`.
+//! 1. Write a method of [`Operator`] that takes an [`Actor`](crate::store::Actor) and domain types. The module docs of
+//!    `audit/mod.rs` say how to record it. Text that needs validation is parsed in `input.rs`.
 //! 2. Call it from `api/operator_service/`, from a page in `console/pages/`, or from both.
 
 mod alert_tests;
@@ -58,23 +58,23 @@ pub(crate) use suppressions::{AddressRemoval, EntryRemoval, ImportRequest, Remov
 /// The page size if the request names none.
 const PAGE: usize = 50;
 
-/// The most entries of a page. That many of the largest entries stay below the 4 MB that gRPC clients accept.
+/// The maximum page size. Even with the largest entries, a page stays below the 4 MB that gRPC clients accept.
 pub(crate) const PAGE_LIMIT: usize = 1_000;
 
 /// Carries out the requests of operators. Cheap to clone.
 #[derive(Clone)]
 pub struct Operator {
-    /// Also for reads that have no rule, such as counts.
+    /// Callers also use the store directly, for reads that need no validation or audit entry, such as counts.
     pub(crate) store: Store,
     pub(crate) statuses: StatusLookup,
-    /// Counts the unfinished messages, for calls and pages alike.
+    /// The cached counts of unfinished messages, shared by gRPC calls and console pages.
     pub(crate) backlog: BacklogCache,
     intake: Intake,
     provider_lists: Reloadable<ProviderLists>,
     notifier: Notifier,
     memory: MemoryBudget,
     settings: Reloadable<Settings>,
-    /// Set if this process sends.
+    /// Set only if this process has the dispatch role.
     checker: Option<Checker>,
     notice_sender: Option<NoticeSender>,
     process: SharedProcessState,
@@ -84,10 +84,10 @@ pub struct Operator {
     longest_wait: Duration,
 }
 
-/// A part of a list.
+/// One page of a paginated list.
 pub(crate) struct ListPage<T> {
     pub entries: Vec<T>,
-    /// Continues the list; `None` at its end.
+    /// The token for the next page; `None` on the last page.
     pub next_token: Option<String>,
 }
 
@@ -121,12 +121,12 @@ impl Operator {
         }
     }
 
-    /// Lets it test the providers of this process itself. Without a checker it asks the processes that send.
+    /// Sets the checker that tests this process's providers. Without one, tests are passed to a dispatcher process.
     pub fn with_checker(self, checker: Option<Checker>) -> Self {
         Self { checker, ..self }
     }
 
-    /// Lets it list the problems that the readiness of this process shows.
+    /// Sets the process state, so that the list of problems includes those that this process's readiness shows.
     pub fn with_process_state(self, process: SharedProcessState) -> Self {
         Self { process, ..self }
     }
@@ -137,7 +137,7 @@ impl Operator {
 }
 
 impl<T> ListPage<T> {
-    /// Takes up to `limit + 1` entries: one more tells whether there is another page.
+    /// Builds a page from up to `limit + 1` entries. The extra entry shows that there is another page.
     fn new(mut entries: Vec<T>, limit: usize, token: fn(&T) -> String) -> Self {
         let has_more = entries.len() > limit;
         entries.truncate(limit);

@@ -10,7 +10,7 @@ use crate::{
     store::{Actor, AuditAction, AuditTarget},
 };
 
-/// The test of one provider.
+/// The result of testing one provider.
 pub(crate) struct ProviderTest {
     pub provider: String,
     pub steps: Vec<CheckStep>,
@@ -42,7 +42,7 @@ impl Operator {
             None => target::described(format!("{which}: check")),
         };
         let (operator, actor) = (self.clone(), actor.clone());
-        // In a task of its own, so that a caller who stops waiting does not cut an email short.
+        // In a task of its own, so that a caller who stops waiting does not abort a test email midway.
         let tests = tokio::spawn(async move {
             let entry = operator.begin_audit(&actor, AuditAction::TestProvider, target).await?;
             let tests = try_join_all(names.into_iter().map(|name| operator.test_provider(name, email.as_ref()))).await;

@@ -1,4 +1,5 @@
-//! Describes the state of providers. It is read from the database, since a process that answers calls need not send.
+//! Describes the state of providers. The state is read from the database, since the process that serves the request may
+//! not have the dispatch role.
 
 use std::collections::BTreeMap;
 
@@ -20,11 +21,11 @@ pub(crate) struct ProviderSummary {
     pub kind: String,
     pub mode: ProviderMode,
     pub circuit: CircuitState,
-    /// Until when it gets no calls, if that is known.
+    /// The end of its cooldown, open circuit or other unavailability, if that is known.
     pub resting_until: Option<OffsetDateTime>,
     /// All reasons why it is not used; empty if there is none.
     pub reason: String,
-    /// The emails for which it comes behind the other providers. It is still used, so `reason` leaves them out.
+    /// Its current demotions. A demoted provider is still used, after the others, so `reason` leaves them out.
     pub demotions: Vec<Demotion>,
     pub assessment: Assessment,
     /// Whether a check has shown that its account is a sandbox.
@@ -35,7 +36,7 @@ pub(crate) struct ProviderSummary {
     pub last_event_at: Option<OffsetDateTime>,
     /// When its last check began, and how that ended.
     pub check: Option<(OffsetDateTime, StepResult)>,
-    /// The chains that have it, as the processes that send have stored them.
+    /// The names of the chains that include it, as the dispatchers have stored them.
     pub(super) chains: Vec<String>,
 }
 
@@ -45,7 +46,8 @@ impl Operator {
         self.summaries(&self.store.cluster.provider_states().await?).await
     }
 
-    /// The chains of the settings. A process without any has those of the processes that send.
+    /// The condition of each chain in the settings. If this process has no chains, it uses those that the dispatchers
+    /// have stored.
     pub(crate) fn chains<'a>(&self, providers: impl IntoIterator<Item = &'a ProviderSummary>) -> Vec<ChainCondition> {
         let (settings, providers) = (self.settings(), providers.into_iter().collect::<Vec<_>>());
         let mut chains: BTreeMap<&str, Vec<&str>> =
@@ -81,7 +83,7 @@ impl Operator {
 
 impl ProviderSummary {
     fn new(state: &ProviderStatus, record: ProviderRecord, now: OffsetDateTime) -> Self {
-        // Nobody knows when an operator will turn a provider on again.
+        // A provider that is off has no end time: it stays off until an operator turns it on.
         let unavailable = state.known.unavailable(now).filter(|_| state.mode != ProviderMode::Off);
         Self {
             name: state.provider.as_str().to_owned(),

@@ -1,4 +1,4 @@
-//! Finds the entries of the suppression list that keep a retry or a copy from its recipients, and removes them.
+//! Finds and removes the suppression entries that would block a retry or a copy.
 
 use super::{AddressRemoval, EntryRemoval, Error, Operator, PAGE_LIMIT, suppressions::RemovedAddress};
 use crate::{
@@ -8,17 +8,17 @@ use crate::{
     store::{Actor, MessageStatus, SuppressionCursor, SuppressionFilter},
 };
 
-/// The recipients that a retry would be for, as far as they are suppressed for the message's client.
+/// The recipients of a retry that are suppressed for the message's client.
 #[derive(Default)]
 pub(crate) struct SuppressedOnRetry {
-    /// Each with its entries: that of the client, that for all clients, or both.
+    /// Each address with its entries: the client's own, the one for all clients, or both.
     pub recipients: Vec<(EmailAddress, Vec<SuppressionEntry>)>,
-    /// Whether the retry would be for other recipients too.
+    /// Whether the retry also has recipients that are not suppressed.
     pub has_others: bool,
 }
 
 impl Operator {
-    /// Empty unless the message has failed.
+    /// Finds the suppressed recipients that a retry would skip. The result is empty unless the message has failed.
     pub(crate) async fn suppressed_on_retry(&self, message: &MessageStatus) -> Result<SuppressedOnRetry, Error> {
         let all = status::recipients(message);
         // As in `retry.sql`: if no recipient is open, the rejected ones are tried again.
@@ -30,7 +30,7 @@ impl Operator {
             return Ok(SuppressedOnRetry::default());
         }
         let entries = self.suppressions_of(&message.client, &addresses).await?;
-        // A message with a suppressed recipient does not ignore the list, so its content need not be read.
+        // If a recipient was suppressed before, the message does not ignore the list. That saves reading its content.
         if entries.is_empty() || (!all.iter().any(Recipient::is_suppressed) && self.ignores_list(message).await?) {
             return Ok(SuppressedOnRetry::default());
         }
@@ -43,7 +43,7 @@ impl Operator {
         Ok(SuppressedOnRetry { has_others: recipients.len() < addresses.len(), recipients })
     }
 
-    /// The entries of the suppression list that keep this client's emails from these addresses.
+    /// Returns the suppression entries that block this client's emails to these addresses.
     pub(crate) async fn suppressions_of(
         &self,
         client: &ClientId,
@@ -54,8 +54,8 @@ impl Operator {
         Ok(self.store.suppressions.list(&filter, &SuppressionCursor::default(), PAGE_LIMIT).await?)
     }
 
-    /// Lets a client write to an address again: removes its own entry and that for all clients. The entries of other
-    /// clients stay, and then the providers keep the address too.
+    /// Lets a client send to an address again, by removing the client's own entry and the one for all clients. If other
+    /// clients have entries, those stay, and the address also stays on the providers' lists.
     pub(crate) async fn remove_suppression_for(
         &self,
         actor: &Actor,

@@ -20,7 +20,7 @@ use crate::{
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::api::suppressions";
 
-/// The largest file of one call, which limits the memory for its entries.
+/// The maximum size of a CSV file in one call. It limits the memory that the parsed entries take.
 const FILE_LIMIT: usize = 4 * 1024 * 1024;
 
 /// A request to remove one address.
@@ -54,7 +54,7 @@ pub(crate) struct EntryRemoval {
 pub(crate) struct ImportRequest {
     pub csv: Bytes,
     pub options: ImportOptions,
-    /// If empty, it is derived from the file.
+    /// The ID that the added entries are tagged with. If it is empty, it is derived from the file.
     pub import_id: String,
     pub skip_invalid: bool,
     pub dry_run: bool,
@@ -161,7 +161,8 @@ impl Operator {
         if filter == SuppressionFilter::default() {
             return Err(Error::invalid("filter", "is empty, and so are the addresses"));
         }
-        // An entry for all clients also protects the others, which the request does not name.
+        // With a client, remove only its own entries. An entry for all clients also protects clients that the request
+        // does not name.
         filter.owner = match (filter.client.take(), only_for_all_clients) {
             (Some(_), true) => return Err(Error::invalid("only_for_all_clients", "contradicts filter.client")),
             (Some(client), false) => Some(client.to_string()),

@@ -43,7 +43,7 @@ impl Operator {
     }
 }
 
-/// The client and the position after which a page begins.
+/// Parses a page token into the client and the position after which the page begins.
 fn read_token(token: &str) -> Result<(&str, i64), Error> {
     if token.is_empty() {
         return Ok(("", 0));

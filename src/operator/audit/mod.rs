@@ -19,10 +19,10 @@ use crate::{
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::api::audit";
 
-/// How long a reading call waits for its entry. A database may answer reads while its commits hang.
+/// How long a read-only call waits for its audit entry. A database may answer reads while its commits hang.
 const READ_ENTRY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The entry of a change that has begun. If it is dropped, the entry stays without a result.
+/// The audit entry of a change in progress. If it is dropped without `close`, the entry stays without a result.
 #[must_use]
 pub(super) struct OpenEntry<'a> {
     log: &'a AuditLog,
@@ -41,7 +41,7 @@ impl Operator {
         Ok(OpenEntry { log, key: log.add_audit_entry(actor, action, &target, None).await? })
     }
 
-    /// Records that content is returned.
+    /// Records that the actor has viewed the content of a message.
     pub(super) async fn record_view(&self, actor: &Actor, id: MessageId) {
         let action = AuditAction::ViewContent;
         record_read(actor, action, self.store.audit.record(actor, action, Some(id))).await;
@@ -55,7 +55,8 @@ impl Operator {
 }
 
 impl OpenEntry<'_> {
-    /// Adds the result of the change, and returns it. The change has been made, so a failure here is only logged.
+    /// Records the result of the change, and returns that result. The change has already been made, so a failure to
+    /// record it is only logged.
     pub(super) async fn close<T>(
         self,
         result: Result<T, impl Into<Error>>,
@@ -67,7 +68,7 @@ impl OpenEntry<'_> {
         result
     }
 
-    /// Adds a message that the change has created, so that a search for that one finds the entry too.
+    /// Links the entry to a message that the change has created, so that a search for that message finds the entry.
     pub(super) async fn add_message(&self, id: MessageId) {
         warn_if_not_recorded(self.log.add_audit_message(self.key, id).await);
     }

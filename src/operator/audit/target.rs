@@ -116,7 +116,7 @@ impl Conditions {
         self
     }
 
-    /// A value that should not contain an address, but can.
+    /// Adds a caller-supplied value, which is treated as private if it may contain an address.
     fn free_text(self, name: &str, value: Option<&str>) -> Self {
         if value.is_some_and(|text| text.contains('@')) { self.private(name, value) } else { self.public(name, value) }
     }

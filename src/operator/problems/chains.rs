@@ -1,8 +1,8 @@
-//! Finds chains that send nothing, or that have no provider to fall back on. The entries of the providers give the
-//! causes.
+//! Finds chains that send nothing, or that have no provider to fall back on. The causes are listed as separate problems
+//! of the providers.
 //!
-//! It goes by what is known of the providers, so it needs no waiting message. One that nothing has tested yet counts as
-//! working: checks may be turned off.
+//! This uses only the known state of the providers, so it works without any waiting message. An untested provider
+//! counts as working, because checks may be turned off.
 
 use std::collections::BTreeSet;
 
@@ -22,12 +22,11 @@ const NEXT_STEP: &str = "Repair the providers, or turn them on. `postrider provi
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Ability {
     Sends,
-    /// It takes them, but its last test email has failed.
+    /// The provider takes emails, but its last test email has failed.
     Doubtful,
     Stopped,
 }
 
-/// A provider of a chain.
 struct Member<'a> {
     name: &'a str,
     ability: Ability,
@@ -35,7 +34,8 @@ struct Member<'a> {
     since: Option<OffsetDateTime>,
 }
 
-/// Without a dispatcher nothing is sent anyway, and nothing tests the providers.
+/// Finds the problems of all chains. Returns none if no dispatcher runs: then nothing is sent anyway, and nothing tests
+/// the providers.
 pub(super) fn find(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
     if !snapshot.has_dispatcher {
         return Vec::new();
@@ -45,8 +45,8 @@ pub(super) fn find(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
     problems_of(&chains)
 }
 
-/// Replaces the delayed lanes of chains that send nothing by the number of their messages, so that an outage does not
-/// cause further entries while it lasts.
+/// Folds the delayed lanes of a stopped chain into that chain's problem, as a count of waiting messages. Otherwise one
+/// outage would keep adding problems while it lasts.
 pub(super) fn absorb_delays(problems: &mut [Problem], lanes: &mut Vec<Problem>) {
     for stopped in problems.iter_mut().filter(|problem| problem.code == ProblemCode::NothingSent) {
         let chain = &stopped.subject.chain;
@@ -60,7 +60,7 @@ pub(super) fn absorb_delays(problems: &mut [Problem], lanes: &mut Vec<Problem>) 
     }
 }
 
-/// The providers of a chain, by name.
+/// The providers of a chain, sorted by name.
 fn members<'a>(chain: &'a ChainCondition, snapshot: &Snapshot) -> Vec<Member<'a>> {
     let names: BTreeSet<&String> =
         [&chain.working, &chain.failing, &chain.unknown, &chain.off].into_iter().flatten().collect();
@@ -88,7 +88,7 @@ fn problems_of(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
         let problem = if is_stopped(members) {
             nothing_sent(format!("Chain {chain} sends no email: none of its providers works"), &missing)
         } else if lacks_second && reported.insert((names(&sending), names(&missing))) {
-            // The first of the chains with the same providers stands for all.
+            // Of several chains with the same providers, only the first is reported.
             no_second_provider(chain, &missing)
         } else {
             continue;
@@ -130,8 +130,8 @@ impl Ability {
         Self::new(view.state, view.problem().map(|problem| problem.source))
     }
 
-    /// A provider that throttles has no failure. One that is demoted still sends, and its own entry says where the
-    /// emails go.
+    /// A provider that only throttles has no `failure`, and counts as sending. So does a demoted provider, whose own
+    /// problem says where the emails go.
     fn new(state: Availability, failure: Option<ProblemOrigin>) -> Self {
         match (state, failure) {
             (Availability::Off | Availability::Draining, _) => Self::Stopped,

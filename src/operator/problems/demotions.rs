@@ -16,14 +16,14 @@ use crate::{
     wording,
 };
 
-/// For how many ended demotions emails are looked for.
+/// How many ended demotions are searched for undelivered emails.
 const MAX_ENDED: u32 = 5;
 
-/// How long the emails of one period are searched for one without a copy, and how many are read at a time.
+/// The time limit and the page size for searching one period for an email that has no copy.
 const SEARCH_TIME: Duration = Duration::from_millis(300);
 const SEARCH_PAGE: usize = 200;
 
-/// How long a search that found no such email holds. The copies may be canceled after it.
+/// How long to cache that a search found no such email. The result expires because copies can be canceled later.
 const RESOLVED_FOR: Duration = Duration::from_mins(1);
 
 /// The keys of ended demotions whose emails need no attention, each with the time of its search.
@@ -41,7 +41,7 @@ pub(super) fn current(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> 
     problems
 }
 
-/// The demotions that have ended, and have left emails behind.
+/// Finds the ended demotions that have left undelivered emails behind.
 pub(super) async fn ended(operator: &Operator, snapshot: &Snapshot) -> Result<Vec<Problem>, ReadError> {
     let (resolved, mut problems) = (&operator.resolved_demotions, Vec::new());
     resolved.lock().retain(|_, searched_at| searched_at.elapsed() < RESOLVED_FOR);
@@ -70,7 +70,7 @@ fn demoted(operator: &Operator, snapshot: &Snapshot, name: &str, demotion: &Demo
             detail += &snapshot.affected_clients(&effect.chain);
         }
     }
-    // As for the alert PostriderProviderDemoted: the emails that the provider has are not being delivered.
+    // Critical in the same case as the alert PostriderProviderDemoted: the provider delivers none of its emails.
     let severity = if demotion.scope.is_all() { Severity::Critical } else { Severity::Warning };
     let messages = hit_emails(name, demotion, None);
     let next_step = format!("Check the account and the provider's status page. {}", resend_step(&messages));
@@ -83,7 +83,7 @@ fn demoted(operator: &Operator, snapshot: &Snapshot, name: &str, demotion: &Demo
     }
 }
 
-/// In the past tense, since a demotion outlasts its fault until the trials pass.
+/// The problem's summary. It is in the past tense, because a demotion outlasts its fault until the trials pass.
 fn title(name: &str, demotion: &Demotion) -> String {
     let emails = emails(demotion);
     match demotion.reason {
@@ -103,7 +103,7 @@ fn left_behind(ended: &EndedDemotion, now: OffsetDateTime) -> Problem {
     let summary = format!("{} were not delivered by provider {provider}", emails(demotion));
     let next_step = resend_step(&messages);
     Problem {
-        // A provider can be demoted for the same emails several times a day.
+        // The end time keeps the key unique: a provider can be demoted for the same scope several times a day.
         subject: ProblemSubject { name: Some(rfc3339(*ended_at)), ..subject(provider, demotion) },
         since: Some(demotion.since),
         detail: format!(
@@ -138,8 +138,7 @@ fn is_suspension(demotion: &Demotion) -> bool {
     demotion.reason == DemotionReason::Cause(EventCause::Account) && demotion.hit == 0
 }
 
-/// The cause in the events of the emails that were hit, whether they bounced or were deferred. `None` if they have no
-/// event.
+/// The cause in the bounce or deferral events of the affected emails. `None` if those emails have no event.
 fn reported_cause(demotion: &Demotion) -> Option<EventCause> {
     match demotion.reason {
         DemotionReason::Cause(cause) if !is_suspension(demotion) => Some(cause),
@@ -158,7 +157,7 @@ fn hit_emails(provider: &str, demotion: &Demotion, ended_at: Option<OffsetDateTi
     ])
 }
 
-/// Whether the problem of a current demotion lists its emails too.
+/// Whether a current demotion covers the ended one, so that its problem already lists the same emails.
 fn is_continued(ended: &EndedDemotion, providers: &[ProviderView]) -> bool {
     let view = providers.iter().find(|view| view.provider.name == ended.provider);
     view.into_iter().flat_map(|view| &view.provider.demotions).any(|current| {
@@ -168,7 +167,7 @@ fn is_continued(ended: &EndedDemotion, providers: &[ProviderView]) -> bool {
     })
 }
 
-/// Whether a short search finds an email that was hit and has no copy.
+/// Whether a time-limited search finds an affected email that has no copy.
 async fn has_open_email(operator: &Operator, ended: &EndedDemotion) -> Result<bool, Error> {
     let cause = reported_cause(&ended.demotion);
     let filter = Filter {
@@ -179,7 +178,8 @@ async fn has_open_email(operator: &Operator, ended: &EndedDemotion) -> Result<bo
         ..Filter::default()
     };
     let query = ListQuery { filter, search: None };
-    // Most of them are from before the traffic moved. A search from the end may not get that far.
+    // Search the time before the demotion first, since most affected emails are from then. A single search, newest
+    // first, might run out of time before it gets there.
     let Demotion { since, demoted_at, .. } = ended.demotion;
     Ok(has_email_without_copy(operator, query.clone(), since, demoted_at).await?
         || has_email_without_copy(operator, query, demoted_at, ended.ended_at).await?)

@@ -15,13 +15,13 @@ use crate::{
 /// A lane needs attention if a message has waited in it for longer.
 const LONG_WAIT: Duration = Duration::minutes(5);
 
-/// The same for a deferred message. Greylisting delays some emails for minutes every day.
+/// The limit for a deferred message. It is longer because greylisting delays some emails by minutes every day.
 const LONG_DEFERRAL: Duration = Duration::HOUR;
 
-/// The same for any bulk message. A newsletter can take hours.
+/// The limit for any bulk message. A newsletter can take hours.
 const LONG_BULK_WAIT: Duration = Duration::hours(4);
 
-/// First the paused lanes, then by client, chain and priority.
+/// Sorts lanes: the paused ones first, then by client, chain and priority.
 pub(super) fn sorted(mut lanes: Vec<LaneDue>) -> Vec<LaneDue> {
     lanes.sort_by_cached_key(|LaneDue { lane, .. }| {
         (Reverse(lane.paused), lane.client.to_string(), lane.chain.clone(), lane.priority)
@@ -54,8 +54,8 @@ fn blocked_lane(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Opt
     })
 }
 
-/// A delay is critical if nothing claims a message that is due, as for the alert PostriderMailLate. A message that only
-/// waits for its next attempt does not hold up the others.
+/// Returns `None` if the lane is not delayed. A delay is critical if a due message stays unclaimed, as in the alert
+/// PostriderMailLate. A message that only waits for its next attempt does not hold up the others.
 fn delay_severity(due: &LaneDue, backlog: LaneBacklog, now: OffsetDateTime) -> Option<Severity> {
     let is_older = |time: Option<OffsetDateTime>, limit: Duration| time.is_some_and(|time| now - time >= limit);
     let [oldest, not_deferred] = [backlog.oldest, backlog.oldest_not_deferred].map(|oldest| Some(oldest?.since));

@@ -1,5 +1,5 @@
-//! Finds messages that have failed or expired, and failed webhooks. Wrong addresses are a problem only above a rate.
-//! None of these is critical: they are results of the past, and stay until somebody deals with them.
+//! Finds messages that have failed or expired, and failed webhooks. Wrong addresses are a problem only above a certain
+//! rate. None of these problems is critical: they describe past failures, and stay until somebody deals with them.
 
 use time::{Date, Duration, OffsetDateTime};
 
@@ -12,17 +12,17 @@ use crate::{
     wording,
 };
 
-/// The statuses of failed messages. Those that a retry helps most come first.
+/// The statuses of failed messages, ordered by how likely a retry is to help.
 const FAILURES: [Status; 3] =
     [Status::FailedRetriesExhausted, Status::FailedOutcomeUnknown, Status::FailedNotRetryable];
 
-/// For how long messages with an unknown outcome need attention. They cannot be canceled, so an operator who has found
-/// that they arrived has no way to remove them.
+/// How long messages with an unknown outcome are listed as a problem. The time is limited because they cannot be
+/// canceled: an operator who has found that they arrived has no way to remove them.
 const UNKNOWN_OUTCOME_SHOWN: Duration = Duration::days(3);
 
-/// Wrong addresses need attention if there are this many, …
+/// Wrong addresses are a problem if there are at least this many, and they also reach `WRONG_ADDRESS_PERCENT`.
 const MANY_WRONG_ADDRESSES: u64 = 20;
-/// … and this many for 100 sent messages. The alert PostriderManyRefused has the same thresholds.
+/// The threshold for wrong addresses per 100 sent messages. The alert PostriderManyRefused has the same thresholds.
 const WRONG_ADDRESS_PERCENT: u64 = 5;
 
 /// Expired messages need attention if they are at least this percentage of those accepted today and yesterday.
@@ -64,7 +64,7 @@ fn count_of(counts: &[(Status, u64)], wanted: Status) -> u64 {
     counts.iter().find(|(status, _)| *status == wanted).map_or(0, |(_, count)| *count)
 }
 
-/// The groups of one status, the largest first.
+/// Returns a problem for each group of failed messages with this status, the largest group first.
 fn failed_groups(backlog: &Backlog, status: Status, now: OffsetDateTime) -> Vec<Problem> {
     let is_over = |group: &FailedGroup| {
         status == Status::FailedOutcomeUnknown && (group.retryable == 0 || now - group.latest > UNKNOWN_OUTCOME_SHOWN)

@@ -31,28 +31,28 @@ use crate::{
 pub(super) use demotions::ResolvedDemotions;
 pub(crate) use process::database_problem;
 
-/// A database that does not answer the first statement in this time counts as unavailable.
+/// The database counts as unavailable if it does not answer the first query in this time.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// The time for all other statements. What they have found by then is listed.
+/// The time limit for all other queries together. Problems found before it expires are still listed.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How many clients a sentence names. The rest are counted.
 const NAMED_CLIENTS: usize = 5;
 
-/// Keeps the text of a store's error, which the operator's error hides from callers. It is only logged.
+/// Keeps the text of a store error for the log. The operator's `Error` would drop it, to hide it from callers.
 type ReadError = Box<dyn std::error::Error + Send + Sync>;
 
 /// Logs why the list could not be read, at most once a minute. Clones share the limit.
 #[derive(Clone)]
 pub(super) struct ReadFailureLog(Arc<DefaultDirectRateLimiter>);
 
-/// What several kinds of problems are found in.
+/// The state that is read once and shared by the functions that find problems.
 struct Snapshot {
     now: OffsetDateTime,
-    /// By name, since not every process knows the order of the chains.
+    /// Sorted by name, since not every process knows the order of the chains.
     providers: Vec<ProviderView>,
-    /// The paused ones first.
+    /// Sorted with the paused lanes first.
     lanes: Vec<LaneDue>,
     has_dispatcher: bool,
 }
@@ -60,7 +60,7 @@ struct Snapshot {
 impl Operator {
     /// All problems of the cluster: the critical ones first, and then causes before their effects.
     ///
-    /// What cannot be read is a problem itself: see [`ProblemCode::hides_others`].
+    /// A failure to read the list is reported as a problem too: see [`ProblemCode::hides_others`].
     pub async fn problems(&self) -> Vec<Problem> {
         let mut problems: Vec<Problem> = self.process.get().and_then(process::find).into_iter().collect();
         let read = Box::pin(self.read_problems(&mut problems)).await;
@@ -77,7 +77,8 @@ impl Operator {
         problems
     }
 
-    /// Adds what the database shows. Fails with the problem that says why some of it is missing, and with its error.
+    /// Adds the problems found in the database. On failure, returns a problem that says why the list is incomplete, and
+    /// the error text for the log.
     async fn read_problems(&self, problems: &mut Vec<Problem>) -> Result<(), (Box<Problem>, String)> {
         let dispatchers = timeout(ANSWER_TIMEOUT, self.store.cluster.dispatchers())
             .await
@@ -92,7 +93,7 @@ impl Operator {
         Err((Box::new(process::list_incomplete(cause)), error))
     }
 
-    /// The quick statements come first, so that a slow count does not hide an outage.
+    /// Runs the fast queries first, so that a slow count does not hide an outage.
     async fn find_problems(&self, dispatchers: Dispatchers, problems: &mut Vec<Problem>) -> Result<(), ReadError> {
         let store = &self.store;
         let mut has_dispatcher = true;
@@ -151,7 +152,7 @@ impl ReadFailureLog {
 }
 
 impl Snapshot {
-    /// A sentence that names the clients of a chain, after a space; empty if it has none.
+    /// A sentence that names the clients of a chain, with a leading space. Empty if the chain has no clients.
     fn affected_clients(&self, chain: &str) -> String {
         let lanes = self.lanes.iter().map(|due| &due.lane).filter(|lane| lane.chain == chain);
         let clients: BTreeSet<&str> = lanes.map(|lane| lane.client.as_str()).collect();
@@ -168,7 +169,7 @@ fn has_database_problem(problems: &[Problem]) -> bool {
     problems.iter().any(|problem| problem.code == ProblemCode::DatabaseUnavailable)
 }
 
-/// A command for these messages, in backticks. It leaves out conditions for which the commands have no option.
+/// The CLI command that selects these messages, in backticks. Conditions without a CLI option are left out.
 fn command(verb: &str, messages: &AffectedMessages) -> String {
     let options = messages.filter.iter().filter_map(|(name, value)| {
         let option = match *name {
@@ -186,7 +187,7 @@ fn command(verb: &str, messages: &AffectedMessages) -> String {
     format!("`postrider {verb}{}`", options.collect::<String>())
 }
 
-/// A time as a filter has it.
+/// Formats a time for a message filter: RFC 3339, truncated to milliseconds.
 fn rfc3339(time: OffsetDateTime) -> String {
     time.truncate_to_millisecond().format(&Rfc3339).unwrap_or_default()
 }

@@ -9,12 +9,12 @@ use crate::{
     wording::capitalized,
 };
 
-/// What this process knows without asking the database.
+/// Returns the database problem that this process's readiness shows. It runs no query.
 pub(super) fn find(process: ProcessState) -> Option<Problem> {
     database_problem(process.readiness.database, process.database_since)
 }
 
-/// The problem of a database that has been in this state since then, unless it is healthy.
+/// The problem for a database that has been in `state` since `since`; `None` if it is healthy.
 pub(crate) fn database_problem(state: DatabaseState, since: OffsetDateTime) -> Option<Problem> {
     (state != DatabaseState::Healthy).then(|| Problem { since: Some(since), ..database(state) })
 }
@@ -32,7 +32,7 @@ fn database(state: DatabaseState) -> Problem {
     Problem::new(ProblemCode::DatabaseUnavailable, Severity::Critical, capitalized(&state.to_string()), next_step)
 }
 
-/// The list can notice an outage before the readiness does.
+/// The problem for a failed first query. The list can notice an outage before the readiness check does.
 pub(super) fn database_not_read() -> Problem {
     database(DatabaseState::Unreachable)
 }
@@ -57,7 +57,7 @@ pub(super) fn no_sweeper() -> Problem {
     Problem::new(ProblemCode::ContentStoreNotSwept, Severity::Warning, summary, "Start a process with that role.")
 }
 
-/// `failures` has each error with the number of its processes, the oldest first.
+/// `failures` holds each reload error with the number of processes that have it, oldest first.
 pub(super) fn reload_failed(failures: &[(u64, ReloadFailure)]) -> Option<Problem> {
     let (_, oldest) = failures.first()?;
     let summary = match failures.iter().map(|(processes, _)| processes).sum::<u64>() {

@@ -15,21 +15,22 @@ use crate::{
 /// A provider is slow if a message has been in process at it for longer.
 const LONG_CALL: Duration = Duration::seconds(30);
 
-/// A provider is slow if its median attempt takes longer, …
+/// A provider is slow if its median attempt takes longer than this.
 const SLOW_MEDIAN: Duration = Duration::seconds(10);
-/// … in at least this many attempts.
+/// The fewest attempts from which a slow median is reported.
 const SLOW_ATTEMPTS: u64 = 5;
 
-/// An available provider needs attention if in this many minutes …
+/// The window for the failure rate, in minutes. A slow median must also be this recent.
 const RECENT_MINUTES: usize = 5;
-/// … at least this many attempts have failed, …
+/// A failure rate is reported only if at least this many attempts have failed in the window.
 const MANY_FAILURES: u64 = 20;
-/// … and they are at least this percentage of its attempts.
+/// The percentage of failed attempts from which an available provider is reported.
 const FAILURE_PERCENT: u64 = 20;
 
-/// A client's bounces need attention if there are this many in an hour, …
+/// A client's bounces are reported only if there are at least this many in an hour.
 const MANY_BOUNCES: u32 = 20;
-/// … and they are at least this percentage of the client's events or, without those, of what the provider has sent.
+/// The bounce rate from which a client is reported, in percent of its delivery events. If the provider reports only
+/// bounces, the base is what the provider has sent.
 const BOUNCE_PERCENT: u64 = 5;
 
 const HALF_OPEN: &str =
@@ -37,15 +38,15 @@ const HALF_OPEN: &str =
 
 /// The providers that are off or do not work.
 pub(super) fn impaired(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
-    // Demotions have problems of their own.
+    // Demotions are reported separately, in `demotions.rs`.
     let others = [Availability::Available, Availability::Untested, Availability::Demoted, Availability::PartlyDemoted];
     let impaired = snapshot.providers.iter().filter(|view| !others.contains(&view.state));
     let impaired = impaired.filter(|view| !has_recovered(view.state, &view.provider.assessment, view.since));
     impaired.map(|view| impaired_provider(operator, snapshot, view)).collect()
 }
 
-/// Whether a half-open provider has worked since it became unavailable. A backup gets no emails that would close its
-/// circuit, so its problem would never end otherwise.
+/// Whether a half-open provider has worked since it became unavailable. A backup provider gets no emails that would
+/// close its circuit, so without this test its problem would never end.
 fn has_recovered(state: Availability, assessment: &Assessment, unavailable_since: Option<OffsetDateTime>) -> bool {
     let has_worked_since = assessment.worked_at.zip(unavailable_since).is_some_and(|(worked, since)| worked > since);
     state == Availability::Probing && assessment.condition == Condition::Working && has_worked_since
@@ -116,8 +117,8 @@ fn cause(view: &ProviderView) -> String {
     causes.map(|cause| format!("{}.", wording::capitalized(cause))).collect::<Vec<_>>().join(" ")
 }
 
-/// Whether a chain sends nothing because of a provider's state. A provider that throttles, or that waits for its next
-/// call, has not failed. One email with a wrong sender is enough to make it partly available.
+/// Whether this provider's state leaves a chain unable to send. A provider that throttles, or that waits for its next
+/// call, has not failed. `Partly` never stops a chain, since one email with a wrong sender is enough to cause it.
 fn stops_chain(state: Availability, condition: Condition, fallback: Fallback) -> bool {
     match state {
         Availability::Off | Availability::Draining => fallback == Fallback::None,
@@ -126,7 +127,8 @@ fn stops_chain(state: Availability, condition: Condition, fallback: Fallback) ->
     }
 }
 
-/// The start of the slow minutes up to now, and the median of the latest. Minutes without attempts are passed over.
+/// Returns when the current run of slow minutes began, and the median of the latest one. Minutes without attempts are
+/// skipped.
 fn slow_since(provider: &str, last_hour: &Statistics) -> Option<(OffsetDateTime, std::time::Duration)> {
     let minutes = last_hour.providers.get(provider)?;
     let median = |(index, minute): (usize, &AttemptCounts)| Some((index, minute.percentile(50)?));
@@ -140,7 +142,7 @@ fn slow_since(provider: &str, last_hour: &Statistics) -> Option<(OffsetDateTime,
     is_slow.then(|| (last_hour.start + last_hour.step * first as u32, median))
 }
 
-/// A call that hangs is in no statistics until it ends, so messages in process count too.
+/// Reports a slow provider. A hanging call is in no statistics until it ends, so messages in process count too.
 fn slow_provider(
     provider: &str,
     slow_since: Option<(OffsetDateTime, std::time::Duration)>,
@@ -162,7 +164,7 @@ fn slow_provider(
     })
 }
 
-/// Bounced messages keep the status `SUCCESS_SENT`, so no other problem shows them.
+/// Reports a high bounce rate. Bounced messages keep the status `SUCCESS_SENT`, so no other problem shows them.
 fn high_bounce_rate(bounces: &RecentBounces, last_hour: &Statistics) -> Option<Problem> {
     let RecentBounces { client, provider, count, events, reason, since, example } = bounces;
     let totals = last_hour.of_provider(provider);
@@ -186,7 +188,7 @@ fn high_bounce_rate(bounces: &RecentBounces, last_hour: &Statistics) -> Option<P
     })
 }
 
-/// Many failures do not always open the circuit: rejections and deferrals never do.
+/// Reports a high failure rate. The circuit breaker does not cover this: rejections and deferrals never open it.
 fn high_failure_rate(provider: &str, last_hour: &Statistics) -> Option<Problem> {
     let recent = last_hour.providers.get(provider)?.iter().rev().take(RECENT_MINUTES);
     let (failures, all) = recent

@@ -1,7 +1,8 @@
-//! The job of `policy.resend_blocked`: sends a copy through another provider after a bounce with a cause.
+//! The job behind `policy.resend_blocked`: after a bounce that is blamed on the provider (one with a cause), it sends a
+//! copy through another provider.
 //!
-//! The provider has given up, so the copy is no duplicate. But the fault may be the sender's own. So a domain gets few
-//! copies at first, and none once the other providers are demoted there.
+//! The first provider has given up, so the copy is not a duplicate. But the sender may be the one at fault. So a
+//! recipient domain gets few copies at first, and none once the other providers are demoted for it too.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -18,14 +19,14 @@ use crate::{
     store::{BlockedMessage, MessageStatus, ResendingClients, StoreError},
 };
 
-/// A domain gets this many copies in a run, and one more for each recent copy since the last refusal. So the number
-/// doubles with each run.
+/// In each run, a recipient domain may get this many copies, plus one for each recent copy since the last refusal. So
+/// the allowance doubles with each run.
 const FIRST_COPIES: u64 = 3;
 
-/// An email that was first sent longer ago gets no copy.
+/// An email gets no copy if its first attempt is older than this.
 const MAX_AGE: Duration = Duration::from_hours(24);
 
-/// What one run decides by.
+/// The settings and state that one run of the job uses.
 struct Run<'a> {
     settings: &'a Settings,
     clients: ResendingClients<'a>,
@@ -94,11 +95,11 @@ impl Operator {
                     run.count_copy(message, &recipients);
                     self.store.events.settle_blocked(id, &recipients, Some(copy)).await?;
                 }
-                // The bounce has arrived before the provider's answer was stored. The next run tries again.
+                // The bounce arrived before the provider's response to the send was stored. The next run tries again.
                 Ok(Err(ResendSkip::NotAccepted)) if first.status == Status::InProcess => {}
                 Ok(Err(skip)) => self.give_up(id, &recipients, &skip.to_string()).await?,
                 Err(Error::DatabaseUnavailable | Error::ContentStoreUnavailable | Error::MemoryFull) => {
-                    // The allowance ends the run soon, so that a fault does not make it try every message.
+                    // Use up the allowance anyway, so that a run does not try every message during an outage.
                     run.count_copy(message, &recipients);
                 }
                 Err(error) => self.give_up(id, &recipients, &error.to_string()).await?,
@@ -125,7 +126,7 @@ impl Run<'_> {
         if !self.clients.contains(first.client.as_str()) {
             return Err("policy.resend_blocked was turned off");
         }
-        // A scheduled email is as old as its first attempt.
+        // The age counts from the first attempt, since a scheduled email may have been accepted much earlier.
         if first.events.first().map_or(first.accepted_at, |entry| entry.at) + MAX_AGE < self.now {
             return Err("it is older than a day");
         }

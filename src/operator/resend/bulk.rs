@@ -22,11 +22,11 @@ use crate::{
     store::{Actor, AuditAction, Filter, MessageStatus, PageCursor},
 };
 
-/// The most copies, and the most bytes of content, in one commit. A larger message goes alone.
+/// The limits for one commit: the number of copies, and their content in bytes. A larger message is committed alone.
 const GROUP_MESSAGES: usize = 100;
 const GROUP_BYTES: usize = 2 << 20;
 
-/// After this time, a page ends with the group that it is at.
+/// After this time, a page ends as soon as its current group is done.
 const PAGE_TIME: Duration = Duration::from_secs(2);
 
 const MAX_WARNINGS: usize = 10;
@@ -44,22 +44,22 @@ const COPIES_LEFT_OUT: &str = "messages that are copies are left out; send such 
 /// A request to send the messages that match a filter again.
 #[derive(Clone)]
 pub(crate) struct BulkResendRequest {
-    /// It also selects the recipients.
+    /// Selects the messages, and also which of their recipients get a copy.
     pub filter: Filter,
-    /// `None` avoids the provider that has accepted each message, if its chain has another.
+    /// The provider to avoid. `None` avoids the one that accepted each message, if its chain has another.
     pub not_through: Option<ProviderName>,
     pub dry_run: bool,
-    /// The `next` of the page before.
+    /// Where to start: the `next` of the previous page.
     pub from: Option<PageCursor>,
     /// The most copies that this call sends.
     pub limit: Option<u64>,
 }
 
-/// What has become of a page of messages.
+/// The result of resending one page of messages.
 #[derive(Default)]
 pub(crate) struct BulkResendPage {
     pub counts: ResendCounts,
-    /// Sentences without their full stop. Other pages can have the same ones.
+    /// Sentences without a final full stop. The same warning can appear on several pages.
     pub warnings: Vec<String>,
     /// Where to continue; `None` at the end.
     pub next: Option<PageCursor>,
@@ -69,12 +69,12 @@ pub(crate) struct BulkResendPage {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ResendCounts {
     pub sent: u64,
-    /// They have a copy. The copies themselves are in no count.
+    /// Messages that already have a copy. Messages that are copies themselves are not counted in any field.
     pub already_sent: u64,
     pub delivered: u64,
     pub expired: u64,
     pub sensitive: u64,
-    /// The warnings have the reasons.
+    /// Messages skipped for other reasons, which the warnings name.
     pub other: u64,
 }
 
@@ -205,7 +205,7 @@ impl BulkResendPage {
         }
     }
 
-    /// The warnings about duplicates and providers are never left out.
+    /// Adds a warning unless it is already there. Warnings about duplicates and providers ignore `MAX_WARNINGS`.
     fn warn(&mut self, warning: &str) {
         let has_room =
             self.warnings.len() < MAX_WARNINGS || [MAY_ARRIVE_TWICE, SAME_PROVIDER, NO_PROVIDER_ON].contains(&warning);
@@ -222,7 +222,8 @@ impl ResendCounts {
     }
 }
 
-/// `None` if no recipient matches, because an event has arrived since the message was listed.
+/// The message with its recipients that match the filter. `None` if none does, which happens if an event has arrived
+/// since the message was listed.
 fn candidate<'a>(first: &'a MessageStatus, filter: &Filter) -> Option<Candidate<'a>> {
     let matching = status::matching_recipients(first, filter);
     let indexed = first.recipients.iter().zip((0..).map(RecipientIndex));
@@ -231,7 +232,8 @@ fn candidate<'a>(first: &'a MessageStatus, filter: &Filter) -> Option<Candidate<
     (!recipients.is_empty()).then_some(Candidate { first, recipients })
 }
 
-/// Why the providers that a copy can use may not help. A process without the chain cannot tell which those are.
+/// Warns if the copy may go through the same provider again, or if all its providers are off or draining. A process
+/// that lacks the chain in its settings cannot tell which providers the copy can use.
 fn provider_warning(
     sent: &Candidate<'_>,
     copy: &SentCopy,
@@ -252,7 +254,7 @@ fn provider_warning(
     must_wait.then_some(NO_PROVIDER_ON)
 }
 
-/// How many of the messages with these sizes make the next group: at least one, and otherwise at most `max`.
+/// How many of the messages with these sizes go into the next group: at most `max`, but at least one.
 fn group_length(sizes: &[usize], max: u64) -> usize {
     let max = usize::try_from(max).unwrap_or(usize::MAX).min(GROUP_MESSAGES);
     let mut bytes = 0;

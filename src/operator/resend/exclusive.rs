@@ -1,8 +1,8 @@
-//! Sends copies to recipients whose email a provider has accepted and not delivered. A recipient gets one at most,
-//! whoever asks for it and how often.
+//! Sends copies to recipients whose email a provider has accepted but not delivered. Each recipient gets at most one
+//! such copy, no matter who requests it or how often.
 //!
-//! The recipients are chosen without a lock. The store refuses a copy if another process has sent one of them a copy
-//! meanwhile, and they are then chosen again.
+//! The recipients are chosen optimistically, without a lock. If another process has sent one of them a copy in the
+//! meantime, the store refuses this copy and the recipients are chosen again.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,17 +16,18 @@ use crate::{
     store::{CopyKind, CopyLinks, CopyResult, MessageStatus, NewCopy, NewMessage, StoreError},
 };
 
-/// How many addresses are looked up in the suppression list together. Each can have two entries for a client.
+/// How many addresses one suppression query looks up. It is half a page, because each address can have two entries: the
+/// client's own, and one for all clients.
 const SUPPRESSION_LOOKUPS: usize = PAGE_LIMIT / 2;
 
-/// A message, and the recipients that are to get a copy unless something speaks against it.
+/// An original message, and the recipients for whom a copy is requested. Some of them may still be skipped.
 #[derive(Clone)]
 pub(super) struct Candidate<'a> {
     pub first: &'a MessageStatus,
     pub recipients: Vec<RecipientIndex>,
 }
 
-/// What applies to all copies of a call.
+/// The options that apply to all copies of a call.
 #[derive(Clone, Copy)]
 pub(super) struct CopyTerms<'a> {
     /// `None` avoids the provider that has accepted the first message, if the chain has another.
@@ -39,7 +40,7 @@ pub(super) struct CopyTerms<'a> {
 /// A copy that was accepted, or would be.
 pub(super) struct SentCopy {
     pub id: MessageId,
-    /// Those of the first message that get it.
+    /// The recipients of the copy, as indexes into the first message.
     pub recipients: Vec<RecipientIndex>,
     pub chain: String,
     /// The provider that it avoids.
@@ -72,9 +73,9 @@ pub(crate) enum ResendSkip {
 type Suppressed = BTreeSet<(ClientId, String)>;
 
 impl Operator {
-    /// Sends one copy of a message, with its priority, to those of `recipients` that have no copy and are not reported
-    /// as delivered. Without `not_through`, it avoids the provider that has accepted the message, if the chain has
-    /// another. The audit log gets no entry. After an `Error`, the call can be retried.
+    /// Sends one copy of a message, at the same priority, to those of `recipients` that have no copy and are not
+    /// reported as delivered. Without `not_through`, the copy avoids the provider that accepted the message, if the
+    /// chain has another. Writes no audit entry. After an `Error`, the call can be retried.
     pub(crate) async fn resend_to(
         &self,
         first: &MessageStatus,
@@ -87,8 +88,8 @@ impl Operator {
         Ok(result.map(|copy| copy.id))
     }
 
-    /// Sends a copy of each of these different messages, and returns the result of each, in their order. All their
-    /// contents are in memory together.
+    /// Sends a copy of each candidate, and returns the results in the same order. The candidates must be distinct
+    /// messages. All their contents are held in memory together.
     pub(super) async fn send_copies(
         &self,
         candidates: &[Candidate<'_>],
@@ -96,7 +97,7 @@ impl Operator {
     ) -> Result<Vec<Result<SentCopy, ResendSkip>>, Error> {
         let mut results = BTreeMap::new();
         let mut open = candidates.to_vec();
-        // A candidate stays open only if another copy has taken some of its recipients, so this ends.
+        // The loop terminates: a candidate stays open only if a concurrent copy has taken some of its recipients.
         while !open.is_empty() {
             let chosen = self.choose_recipients(&open, &mut results).await?;
             if !chosen.is_empty() {
@@ -107,7 +108,7 @@ impl Operator {
         Ok(candidates.iter().filter_map(|candidate| results.remove(&candidate.first.id)).collect())
     }
 
-    /// The candidates with those of their recipients that may get a copy. The others get their result.
+    /// Narrows each candidate to the recipients that may get a copy. If none is left, the reason goes into `results`.
     async fn choose_recipients<'a>(
         &self,
         candidates: &[Candidate<'a>],
@@ -144,7 +145,8 @@ impl Operator {
         Ok(suppressed)
     }
 
-    /// Makes the copies, and stores them in one commit. One that another copy rules out gets no result.
+    /// Builds the copies, and stores them in one commit. A copy that conflicts with a concurrent one gets no entry in
+    /// `results`, so that the caller retries it.
     async fn send_chosen(
         &self,
         chosen: &[Candidate<'_>],
@@ -229,7 +231,7 @@ impl Operator {
 }
 
 impl Candidate<'_> {
-    /// Those of its recipients that may get a copy. If there are none, it fails with the reason for one of them.
+    /// Returns the recipients that may get a copy. If there are none, returns why one of them was skipped.
     fn allowed_recipients(
         &self,
         links: &CopyLinks,
@@ -256,7 +258,7 @@ impl Candidate<'_> {
         if !allowed.is_empty() {
             return Ok(allowed);
         }
-        // That one recipient has the email does not say why the others get no copy.
+        // Prefer any reason over `Delivered`, which would not explain why the other recipients get no copy.
         Err(skips.into_iter().find(|skip| *skip != ResendSkip::Delivered).unwrap_or(ResendSkip::Delivered))
     }
 
@@ -265,20 +267,20 @@ impl Candidate<'_> {
         self.wanted().into_iter().find_map(|(_, recipient)| recipient.provider.cloned())
     }
 
-    /// What is known about its recipients.
+    /// The requested recipients, each with its index and delivery state.
     pub fn wanted(&self) -> Vec<(RecipientIndex, Recipient<'_>)> {
         let all = (0..).map(RecipientIndex).zip(status::recipients(self.first));
         all.filter(|(index, _)| self.recipients.contains(index)).collect()
     }
 }
 
-/// Only somebody who has an email can complain about it or unsubscribe.
+/// A complaint or an unsubscribe also proves delivery, since the recipient must have received the email.
 fn is_delivered(recipient: &Recipient<'_>) -> bool {
     use DeliveryEventKind::{Complained, Delivered, Unsubscribed};
     recipient.delivery.is_some_and(|event| matches!(event.kind, Delivered | Complained | Unsubscribed))
 }
 
-/// A refusal concerns one message. Any other error ends the call.
+/// Turns a refusal, which concerns one message, into a skip. Any other error ends the whole call.
 fn skip_of(error: Error) -> Result<ResendSkip, Error> {
     match error {
         Error::Resend(refusal) => Ok(ResendSkip::Refused(refusal.to_string())),

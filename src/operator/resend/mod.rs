@@ -1,7 +1,8 @@
 //! Sends a message again, as a copy: a separate message of the same client, linked to the first.
 //!
-//! Requests with the same key send one copy, because the copy has an idempotency key that is derived from it.
-//! `exclusive.rs` sends each recipient one copy at most: for a filter (`bulk.rs`), or after a block (`automatic.rs`).
+//! Requests with the same idempotency key send only one copy, because the copy's own key is derived from it. Bulk
+//! resends (`bulk.rs`) and automatic ones (`automatic.rs`) go through `exclusive.rs` instead, which sends each
+//! recipient at most one copy.
 
 mod automatic;
 mod bulk;
@@ -33,7 +34,7 @@ pub(crate) struct ResendRequest {
     pub to: Option<EmailAddress>,
     /// The provider that must not get the copy. `None` keeps the one that the message avoids, if it is a copy itself.
     pub not_through: Option<ProviderName>,
-    /// If empty, each request sends a copy.
+    /// Deduplicates requests. If it is empty, each request sends a copy.
     pub idempotency_key: String,
     /// Remove the recipients from the suppression list, instead of refusing.
     pub remove_suppression: bool,
@@ -44,18 +45,18 @@ pub(crate) struct ResendRequest {
 
 /// What a request has done, or would do.
 pub(crate) struct Resent {
-    /// `None` in a dry run, unless its key has sent a copy before.
+    /// The ID of the copy. `None` in a dry run, unless an earlier request with the same key has sent one.
     pub copy: Option<MessageId>,
     /// Whether an earlier request with the same key has sent the copy.
     pub is_repeat: bool,
     pub plan: ResendPlan,
-    /// Empty for a repeat, which does not read the content.
+    /// Empty for a duplicate request.
     pub subject: String,
     /// The entries that were removed. In a dry run: those that would stop the copy, or be removed.
     pub suppressions: Vec<SuppressionEntry>,
 }
 
-/// A copy that may be sent, once its recipients are not suppressed.
+/// A validated copy, with the suppression entries that must be removed before it can be sent.
 struct PreparedCopy {
     copy: NewMessage,
     subject: String,
@@ -73,7 +74,8 @@ impl Operator {
         // Outside the task, so that no copy is sent for a caller who gave up during this wait.
         let memory = self.reserve_content(&[self.message(request.id).await?.id]).await?;
         let (operator, actor) = (self.clone(), actor.clone());
-        // In a task of its own, so that a caller who stops waiting does not leave the first message to a retry.
+        // In a task of its own, so that a caller who stops waiting cannot leave the copy stored and the first message
+        // still retryable.
         let task = tokio::spawn(async move {
             let _memory = memory;
             Box::pin(operator.resend_once(&actor, &request)).await
@@ -89,9 +91,10 @@ impl Operator {
         }
         let key = copy_key(first.id, &request.idempotency_key, request.to.as_ref());
         let prepared = self.prepare_copy(&first, request, &plan).await;
-        // After the checks: a copy that was sent meanwhile may have bounced, and put its address on the list.
+        // Look for a duplicate after the checks and before using their result: a concurrent request's copy may already
+        // have bounced and put its address on the suppression list.
         if let Some(copy) = self.earlier_copy(&first.client, &key).await? {
-            // The warnings are about a further copy.
+            // Drop the warnings: they are about sending another copy, and this request sends none.
             let plan = ResendPlan { warnings: Vec::new(), ..plan };
             let plan = if request.dry_run { plan } else { self.cancel_replaced(first.id, plan).await };
             let (subject, suppressions) = Default::default();
@@ -161,7 +164,7 @@ impl Operator {
         self.intake.check_copy(first, options).await.map_err(|error| refusal::of_intake(error, &client))
     }
 
-    /// With a misspelled name, the copies would go through the provider that was meant.
+    /// Rejects an unknown provider. With a misspelled name, copies would go through the provider they should avoid.
     async fn check_not_through(&self, provider: Option<&ProviderName>) -> Result<(), Error> {
         let Some(provider) = provider else { return Ok(()) };
         if self.settings().providers.contains_key(provider.as_str()) {
@@ -239,7 +242,7 @@ impl Operator {
         let warning = match self.store.outbox.cancel(&[first], None).await.map(|mut statuses| statuses.pop().flatten())
         {
             Ok(Some(Status::Canceled)) => return plan,
-            // It counts as sent once a recipient has it.
+            // Canceling a partly sent message gives it the status `SuccessSent`, so this is a success too.
             Ok(Some(Status::SuccessSent)) if plan.is_partly_sent => return plan,
             Ok(_) => "the first message was retried meanwhile, so the email may arrive twice",
             Err(error) => {
@@ -263,7 +266,7 @@ fn audit_target(first: MessageId, request: &ResendRequest, plan: &ResendPlan) ->
     AuditTarget { messages: vec![first], address: request.to.clone(), ..described }
 }
 
-/// The end of a target in the audit log.
+/// The suffix of an audit log target that names the avoided provider; empty if there is none.
 fn avoided(provider: Option<&ProviderName>) -> String {
     provider.map(|provider| format!(", not through {provider}")).unwrap_or_default()
 }

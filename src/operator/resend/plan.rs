@@ -1,4 +1,4 @@
-//! What a copy would do: who gets it, and what becomes of the first message. It follows from the status alone.
+//! Plans a copy from the first message's status alone: who gets the copy, and what happens to the first message.
 
 use crate::{
     delivery::{DeliveryEventKind, RecipientState, Status},
@@ -12,7 +12,7 @@ pub(crate) struct ResendPlan {
     pub recipients: Vec<EmailAddress>,
     /// The recipients of the first message that count as sent again by the copy.
     pub covered_recipients: Vec<RecipientIndex>,
-    /// Whether the first message does not have the recipient of the copy.
+    /// Whether the copy goes to an address that is not a recipient of the first message.
     pub is_to_another_address: bool,
     /// The recipients of the first message that no provider has accepted, or that have bounced.
     pub not_reached: Vec<EmailAddress>,
@@ -31,7 +31,8 @@ impl ResendPlan {
         let is_to = |address: &EmailAddress| to.is_none_or(|to| is_same(to, address));
         let is_to_another_address = to.is_some() && !first.recipients.iter().any(is_to);
         let (reached, missed): (Vec<_>, Vec<_>) = status::recipients(first).into_iter().partition(was_reached);
-        // Another address corrects a rejected one. Otherwise somebody else gets a copy, and the first is still due.
+        // A copy to another address replaces the first message only if it corrects the one rejected address. Otherwise
+        // it is an extra copy, and the first message still has to be sent.
         let replaces_first = match is_to_another_address {
             true => matches!(&missed[..], [only] if only.state == RecipientState::Rejected),
             false => missed.iter().all(|recipient| is_to(recipient.address)),

@@ -10,7 +10,8 @@ use crate::{
     policy::Violations,
 };
 
-/// Why no copy is sent. Only the text of `Suppressed` has an address. It is found before the audit log is written.
+/// Why no copy is sent. Only the text of `Suppressed` contains an address. That refusal happens before an audit entry
+/// is written, so the address does not reach the audit log.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ResendRefusal {
     #[error("another recipient, or a removal from the suppression list, needs the scope operate")]
@@ -40,7 +41,7 @@ pub(crate) enum ResendRefusal {
     Overloaded { retry_after: Duration },
 }
 
-/// The error for a copy of that client which the intake has not accepted.
+/// Converts the error with which intake has refused a copy for `client`.
 pub(super) fn of_intake(error: intake::Error, client: &ClientId) -> Error {
     let client = client.clone();
     Error::Resend(match error {
@@ -50,7 +51,7 @@ pub(super) fn of_intake(error: intake::Error, client: &ClientId) -> Error {
         intake::Error::QuotaUsedUp { messages_per_day, retry_after } => {
             ResendRefusal::QuotaUsedUp { client, messages_per_day, retry_after }
         }
-        // Copies are not counted, so the intake does not refuse one for this.
+        // This does not happen in practice: copies do not count toward the limit per recipient.
         intake::Error::RecipientLimited(limited) => {
             ResendRefusal::Policy(client, Violations::one("email", limited.to_string()))
         }
@@ -64,13 +65,13 @@ fn earlier(copy: Option<MessageId>) -> String {
     copy.map(|copy| format!("; if that has not arrived, send message {copy} again")).unwrap_or_default()
 }
 
-/// The first violation: gRPC sends the text in a header.
+/// Names only the first violation and counts the rest, because gRPC sends the text in a header.
 fn listed(violations: &Violations) -> String {
     let first = violations.listed().first().map(|first| format!("{} {}", first.field, first.description));
     first.unwrap_or_default() + &more(violations.count())
 }
 
-/// The first entry, for the same reason.
+/// Names only the first entry and counts the rest, because gRPC sends the text in a header.
 fn named(entries: &[SuppressionEntry]) -> String {
     let first = entries.first().map(|SuppressionEntry { address, client, reason, created_at, .. }| {
         let clients = client.as_ref().map_or("all clients".to_owned(), |client| format!("client {client}"));
