@@ -79,7 +79,7 @@ impl PageError {
     }
 }
 
-/// Shown without signing in, like `/readyz`: sessions are in the database.
+/// The error page for a database outage. Like `/readyz`, it needs no sign-in, since sessions are in the database.
 fn database_page(process: ProcessState) -> Page {
     let is_known = process.readiness.database != DatabaseState::Healthy;
     let state =
@@ -104,7 +104,7 @@ fn error_page(status: StatusCode, title: &str, body: Markup) -> Page {
 impl From<operator::Error> for PageError {
     fn from(error: operator::Error) -> Self {
         match error {
-            // The parameters of pages have the names of the API's fields, without their path.
+            // Page parameters are named like the API's fields, but without the path prefix.
             operator::Error::Invalid(violations) => violations.listed().first().map_or(Self::Internal, |first| {
                 Self::invalid(first.field.rsplit('.').next().unwrap_or_default(), &first.description)
             }),

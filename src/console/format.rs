@@ -34,7 +34,7 @@ impl Severity {
         }
     }
 
-    /// The severity of a message. What a provider has reported counts once the message is sent.
+    /// The severity of a message. Once the message is sent, its delivery event decides, if it has one.
     pub fn of_state(status: Status, delivery: Option<DeliveryEventKind>) -> Self {
         delivery.filter(|_| status == Status::SuccessSent).map_or(Self::of(status), Self::of_delivery)
     }
@@ -54,8 +54,8 @@ impl Severity {
     }
 }
 
-/// The badge of a message: for a sent one what its provider has reported last, else its status. A status of `None` is
-/// one that only a later version knows.
+/// The badge of a message: the last delivery event of a sent message, otherwise its status. `status` is `None` for a
+/// status that only a newer version knows.
 pub(super) fn state(status: Option<Status>, delivery: Option<DeliveryEventKind>) -> Markup {
     let Some(status) = status else { return Severity::Neutral.badge("Unknown") };
     let word = delivery.filter(|_| status == Status::SuccessSent).map_or(status.as_str(), DeliveryEventKind::as_str);
@@ -67,7 +67,7 @@ pub(super) fn time(time: OffsetDateTime) -> Markup {
     html! { time datetime=[time.truncate_to_millisecond().format(&Rfc3339).ok()] { (time_text(time)) } }
 }
 
-/// The name of the zone that the page shows times in.
+/// The name of the time zone of the page. The script replaces it with the browser's.
 pub(super) fn zone() -> Markup {
     html! { span data-zone { "UTC" } }
 }
@@ -77,7 +77,7 @@ fn time_text(time: OffsetDateTime) -> String {
     time.format(format_description!("[year]-[month]-[day] [hour]:[minute]:[second]")).unwrap_or_default()
 }
 
-/// A text of the API, with its RFC 3339 times shown like all others.
+/// Renders a text from the API, and formats the RFC 3339 times in it like all other times.
 pub(super) fn with_times(text: &str) -> Markup {
     let separators = [' ', ',', ';'];
     html! {

@@ -8,7 +8,7 @@ use super::{
     session::Session,
 };
 
-/// A form that changes something. It has the session's token and the hidden values.
+/// A POST form with the session's CSRF token and these hidden fields.
 pub(super) fn post(session: &Session, page: &str, hidden: &Parameters, content: Markup) -> Markup {
     html! {
         form method="post" action=(page) {
@@ -19,7 +19,7 @@ pub(super) fn post(session: &Session, page: &str, hidden: &Parameters, content: 
     }
 }
 
-/// The buttons of a page that asks before an action. `class` is `primary` or `danger`.
+/// The buttons of a confirmation page. `class` is `primary` or `danger`.
 pub(super) fn confirm_buttons(class: &str, text: &str, back: &str) -> Markup {
     html! { div.buttons { button.(class) { (text) } a.button href=(back) { "Go back" } } }
 }
@@ -62,7 +62,7 @@ impl Fields<'_> {
         }
     }
 
-    /// A choice among words of the API, or none of them. Other values from the address bar are kept as one more option.
+    /// A dropdown of API enum values, plus "Any". An unlisted value from the URL is kept as an extra option.
     pub fn select(&self, name: &str, label: &str, words: &[&str]) -> Markup {
         let given = self.values.all(name).collect::<Vec<_>>().join(",").to_ascii_uppercase();
         let other = Some(given.as_str()).filter(|given| !given.is_empty() && !words.contains(given));
@@ -79,7 +79,7 @@ impl Fields<'_> {
         }
     }
 
-    /// Says what is wrong, if anything.
+    /// The error message of the invalid field; empty if all fields are valid.
     pub fn error(&self) -> Markup {
         self.invalid.map(InvalidField::notice).unwrap_or_default()
     }

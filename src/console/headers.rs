@@ -14,8 +14,8 @@ use crate::message::safe_filename;
 const PAGE_POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; \
     connect-src 'self'; frame-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
-/// The preview of an email is a document without an origin, which loads nothing and runs nothing. Only the email's own
-/// styles and embedded images apply.
+/// The email preview is a sandboxed document with an opaque origin, which loads nothing and runs no script. Only the
+/// email's own styles and embedded images apply.
 pub(super) const PREVIEW_HEADERS: [(&str, &str); 2] = [
     (
         "content-security-policy",
@@ -25,7 +25,7 @@ pub(super) const PREVIEW_HEADERS: [(&str, &str); 2] = [
     ("x-frame-options", "SAMEORIGIN"),
 ];
 
-/// A browser saves such a response. If one displayed it all the same, it would have no origin and run nothing.
+/// The content security policy of downloads. If a browser displays one anyway, it has no origin and runs no script.
 const FILE_POLICY: &str = "sandbox; default-src 'none'; frame-ancestors 'none'";
 
 const DEFAULT_HEADERS: [(&str, &str); 8] = [
@@ -48,8 +48,8 @@ pub(super) fn protect(mut response: Response) -> Response {
     response
 }
 
-/// A file from an email, to be saved and never displayed. Its name is in UTF-8 (RFC 6266, section 4.3), and in ASCII
-/// for programs that know only that.
+/// Serves an attachment as a download, never inline. The file name is given in UTF-8 (RFC 6266, section 4.3), with an
+/// ASCII fallback for older clients.
 pub(super) fn attachment(name: &str, content: Bytes) -> Response {
     let name = safe_filename(name);
     let ascii = name.replace(|c: char| !c.is_ascii_alphanumeric() && !" .-".contains(c), "_");
@@ -79,7 +79,7 @@ pub(super) fn asset(path: &str) -> Option<Response> {
     Some(([(CONTENT_TYPE, content_type)], text).into_response())
 }
 
-/// Whether the script has made the request, and not a person.
+/// Whether the request is an automatic refresh by the console's script, rather than an action of the user.
 pub(super) fn is_live_update(request: &HeaderMap) -> bool {
     request.contains_key("x-live-update")
 }
@@ -90,14 +90,14 @@ pub(super) fn is_https(request: &HeaderMap) -> bool {
     says_https(ORIGIN.as_str()) || says_https("x-forwarded-proto")
 }
 
-/// A cookie of the console. None names a path, so the browser limits it to the console's folder, whatever its prefix
-/// (RFC 6265, section 5.1.4).
+/// A cookie of the console. No cookie sets `Path`, so the browser limits each to the console's directory under any URL
+/// prefix (RFC 6265, section 5.1.4).
 #[derive(Clone, Copy)]
 pub(super) enum Cookie {
     Session,
-    /// The token of the sign-in form, for which there is no session yet.
+    /// The CSRF token of the sign-in form, which has no session yet.
     SignIn,
-    /// The result of an action, for the next page.
+    /// A flash message: the result of an action, shown once on the next page.
     Notice,
 }
 
@@ -121,7 +121,7 @@ impl Cookie {
     pub fn set(self, value: &str, request: &HeaderMap) -> HeaderValue {
         let secure = if is_https(request) { "; Secure" } else { "" };
         let age = if value.is_empty() { "; Max-Age=0" } else { "" };
-        // With `Strict`, a link in an alert would always lead to the sign-in page.
+        // With `SameSite=Strict`, a link in an alert would always lead to the sign-in page.
         let header = format!("{}={value}; HttpOnly; SameSite=Lax{secure}{age}", self.name());
         HeaderValue::try_from(header).expect("the values of cookies are encoded as ASCII")
     }

@@ -22,7 +22,8 @@ use super::{
 };
 use crate::{net::AnswerMemory, telemetry::version};
 
-/// The links of the navigation: text, who sees it, and the pages that belong to it. It leads to the first one.
+/// The navigation links: the text, the access needed to see the link, and the pages of its section. Each links to the
+/// first of its pages.
 const NAVIGATION: [(&str, Access, &[&str]); 6] = [
     ("Overview", Access::Monitor, &["", "clients", "webhooks", "retry-webhooks"]),
     (
@@ -73,7 +74,7 @@ impl Page {
     }
 }
 
-/// The answer to a request.
+/// A handler's response, before the layout is applied.
 pub(super) struct Reply {
     body: ReplyBody,
     cookies: Vec<(Cookie, String)>,
@@ -87,12 +88,12 @@ enum ReplyBody {
 }
 
 impl Reply {
-    /// Leads to a relative URL.
+    /// Redirects to a relative URL.
     pub fn redirect(to: &str) -> Self {
         Redirect::to(to).into_response().into()
     }
 
-    /// Leads to a page, which shows the text once.
+    /// Redirects to a page, which shows `text` once as a flash message.
     pub fn notice(to: &str, severity: Severity, text: &str) -> Self {
         let text = URL_SAFE_NO_PAD.encode(&text[..text.floor_char_boundary(NOTICE_BYTES)]);
         Self::redirect(to).with_cookie(Cookie::Notice, format!("{}.{text}", severity.class()))
@@ -121,7 +122,7 @@ impl From<Response> for Reply {
     }
 }
 
-/// What surrounds the page of one request, also an error page.
+/// The per-request state for rendering the layout around a page, including an error page.
 pub(super) struct Layout {
     pub session: Option<Session>,
     pub now: OffsetDateTime,
@@ -198,7 +199,7 @@ impl Layout {
     fn navigation(&self, session: &Session) -> Markup {
         let sign_out = html! {
             span.muted { (session.client) " (" (session.access.scope().as_str()) ")" }
-            // The proxy would sign the user in again at once.
+            // Users of a proxy get no button, since the proxy would sign them in again immediately.
             @if !session.is_by_proxy { button { "Sign out" } }
         };
         html! {
@@ -227,9 +228,9 @@ impl Layout {
     }
 }
 
-/// It is outside the parts that the script updates, so an update keeps what has been typed.
+/// The search box is outside the parts that the script updates, so an update keeps what has been typed.
 fn search_box(session: &Session, page: &Page) -> Markup {
-    // A page with that status is loaded again every few seconds, and a search would fail too.
+    // Hide the box on a 503 page: that page reloads every few seconds, and a search would fail too.
     let is_offered = session.access >= Access::Inspect && page.status != StatusCode::SERVICE_UNAVAILABLE;
     html! {
         @if is_offered {

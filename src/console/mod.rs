@@ -1,7 +1,7 @@
 //! The operator's console: web pages below `/console/`. This file routes requests and checks who may make them.
 //!
 //! The pages change things only through [`Operator`], so the console and gRPC have the same rules and the same audit
-//! log. All pages are in one folder and all links are relative, so any path prefix works.
+//! log. All page URLs are in one directory and all links are relative, so any path prefix works.
 //!
 //! To add a page:
 //!
@@ -46,7 +46,7 @@ use request::{Input, PageContext};
 pub(crate) use revocation::Revocations;
 use session::{Access, Sessions};
 
-/// The longest time for a page or an action, once the session is found. Common proxies wait for 30 s or more.
+/// The timeout of a page or an action, counted after the session lookup. Common proxies wait for 30 s or more.
 const PAGE_TIMEOUT: Duration = Duration::from_secs(25);
 
 const STILL_RUNNING: &str = "The action is still running. Its result will appear here.";
@@ -54,7 +54,8 @@ const STILL_RUNNING: &str = "The action is still running. Its result will appear
 /// How long a page waits for a database that is thought to be unreachable.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How many pages of each kind are built at once. They use the connections and the memory of a process that sends.
+/// How many pages are built concurrently under each of the two page semaphores. Pages share database connections and
+/// memory with the sending of email.
 const PAGES_AT_ONCE: usize = 2;
 
 /// The console of one process.
@@ -62,7 +63,7 @@ pub struct Console {
     operator: Operator,
     settings: Reloadable<Settings>,
     sessions: Sessions,
-    /// For searches and emails, which can be slow, and must not keep the other pages waiting.
+    /// Separate permits for searches and emails, which can be slow and must not keep the other pages waiting.
     message_permits: Semaphore,
     page_permits: Semaphore,
     /// Counting the messages of a filter can hold a connection for seconds, so only one count runs at a time.
@@ -118,7 +119,7 @@ impl Console {
             return timeout(PAGE_TIMEOUT, Box::pin(show(&context))).await.map_err(|_| PageError::TooSlow)?;
         }
         context.input.check_form_token(&context.session.form_token())?;
-        // In a task of its own, so that a closed browser does not stop it halfway.
+        // In a task of its own, so that closing the browser does not abort the action halfway.
         match timeout(PAGE_TIMEOUT, tokio::spawn(async move { change(&context).await })).await {
             Ok(ended) => ended.map_err(|_| PageError::Internal)?,
             Err(_) => Ok(Reply::notice("audit", Severity::Warning, STILL_RUNNING)),
@@ -134,10 +135,10 @@ impl Console {
     }
 }
 
-/// Answers a GET. The page of an action shows what it would do, and has the form that posts it.
+/// Answers a GET. For an action, this is the confirmation page: it shows the effect, and has the form to post.
 async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let _permit = match context.input.page.as_str() {
-        // They take `count_permit` if they need it.
+        // These pages take `count_permit` themselves if they need it.
         "retry" | "cancel" | "resend-all" => None,
         "messages" | "address" | "message" | "resend" | "preview" | "download" | "attachment" => {
             context.console.message_permits.acquire().await.ok()
@@ -175,7 +176,7 @@ async fn show(context: &PageContext) -> Result<Reply, PageError> {
     }
 }
 
-/// Who may post the form of this request.
+/// The access level that is needed to post the form of this request.
 fn access_to_change(context: &PageContext) -> Access {
     let given = context.parameters();
     match context.input.page.as_str() {

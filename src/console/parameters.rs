@@ -11,7 +11,7 @@ use crate::message::MessageId;
 pub(super) struct InvalidField {
     pub name: String,
     pub cause: String,
-    /// What the form calls it. Without one, the error has the name.
+    /// The field's label in the form. Without a label, the error shows `name`.
     label: Option<&'static str>,
 }
 
@@ -40,7 +40,7 @@ pub(super) fn page_name(request: &Request) -> &str {
 pub(super) struct Parameters(Vec<(String, String)>);
 
 impl Parameters {
-    /// Removes white space and a byte-order mark around values, which come with pasted text.
+    /// Parses URL-encoded pairs. Trims white space and byte-order marks, which often come with pasted text.
     pub fn parse(encoded: &[u8]) -> Result<Self, InvalidField> {
         form_urlencoded::parse(encoded).try_fold(Self::default(), |parameters, (name, value)| {
             if value.contains('\0') {
@@ -91,7 +91,7 @@ impl Parameters {
         self.all(name).map(read).collect()
     }
 
-    /// Refuses any other parameter: one that looks like a filter must not be ignored.
+    /// Refuses any parameter that is not in `names`, so that one that looks like a filter is never silently ignored.
     pub fn allow_only(&self, names: &[&str]) -> Result<(), InvalidField> {
         match self.pairs().find(|(name, _)| !names.contains(name)) {
             Some((name, _)) => Err(InvalidField::new(name, "is not a field of this form")),
@@ -136,7 +136,7 @@ pub(super) fn link(page: &str, pairs: &[(&str, &str)]) -> String {
     Parameters::of(pairs).link(page)
 }
 
-/// The relative URL if it stays in the console, else the overview.
+/// Returns `url` if it is a relative URL within the console, otherwise the overview. This prevents open redirects.
 pub(super) fn safe_return_url(url: &str) -> String {
     let (page, query) = url.split_once('?').unwrap_or((url, ""));
     match Parameters::parse(query.as_bytes()) {

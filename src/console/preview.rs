@@ -4,8 +4,8 @@
 //! connections: browsers open them early for links, frames and `<link rel=preconnect>`, which would tell the sender
 //! that the email was read.
 //!
-//! This builds no tree, because that can take quadratic time and memory. It writes each token anew, with all text
-//! escaped, so a browser cannot find an element in the result that is not listed here.
+//! This builds no DOM tree, because that can take quadratic time and memory. It serializes each token again, with all
+//! text escaped, so a browser cannot find an element in the result that is not listed here.
 
 use std::collections::HashMap;
 
@@ -19,7 +19,7 @@ use crate::message::Attachment;
 /// How much of the HTML is shown.
 pub(super) const HTML_BYTES: usize = 2 * 1024 * 1024;
 
-/// The most bytes of all embedded images together. An email can show one image many times.
+/// The limit on the total bytes of embedded images. Each use counts, since an email can show one image many times.
 const IMAGE_BYTES: usize = 8 * 1024 * 1024;
 
 const ELEMENTS: &str = "a abbr address article aside b bdi bdo big blockquote body br caption center cite code col \
@@ -33,7 +33,7 @@ const ATTRIBUTES: &str = "align alt bgcolor border cellpadding cellspacing class
 /// Elements whose text is not part of the email's body.
 const HIDDEN: &str = "desc iframe noembed script textarea title";
 
-/// Links have no target, so browsers would not mark them.
+/// The start of the document. It styles links, because browsers do not mark those that have no `href`.
 const START: &str = "<!doctype html><title>Email</title><style>a{color:#00e;text-decoration:underline}</style>";
 
 /// The document of the preview.
@@ -45,7 +45,8 @@ pub(super) fn document(html: &str, attachments: &[Attachment]) -> String {
     let mut open = String::new();
     while let Some(Ok(token)) = tokens.next() {
         match token {
-            // As in SVG, these have no end tag. Waiting for one would hide the rest of the email.
+            // Treat a self-closing raw-text element as empty, as SVG does. Waiting for its end tag would hide the rest
+            // of the email.
             Token::StartTag(tag) if tag.self_closing && naive_next_state(&tag.name).is_some() => {}
             Token::StartTag(tag) => {
                 open = String::from_utf8_lossy(&tag.name).into_owned();
@@ -59,7 +60,7 @@ pub(super) fn document(html: &str, attachments: &[Attachment]) -> String {
                 open.clear();
                 writer.output.extend(listed(ELEMENTS, &tag.name).into_iter().flat_map(|name| ["</", name, ">"]));
             }
-            // Entities mean nothing in a style sheet, so this is the escape of CSS.
+            // HTML entities are not decoded in a style sheet, so `<` is written as a CSS escape.
             Token::String(text) if open == "style" => {
                 writer.output += &String::from_utf8_lossy(&text).replace("<!--", "").replace('<', "\\3c ");
             }
@@ -78,7 +79,7 @@ fn listed(list: &'static str, name: &[u8]) -> Option<&'static str> {
 
 struct Writer<'a> {
     output: String,
-    /// By content ID.
+    /// The attachments, by content ID.
     images: HashMap<&'a str, &'a Attachment>,
     image_bytes_left: usize,
 }

@@ -26,7 +26,7 @@ const FORM_BYTES: usize = 48 * 1024;
 
 const FORM_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A request that has been read.
+/// A parsed HTTP request.
 pub(super) struct Input {
     pub method: Method,
     /// The path after `/console/`.
@@ -62,11 +62,11 @@ impl Input {
 /// A request of somebody who is signed in.
 pub(super) struct PageContext {
     pub console: Arc<Console>,
-    /// As they were when the request began.
+    /// The settings as they were when the request began.
     pub settings: Arc<Settings>,
     pub input: Input,
     pub session: Session,
-    /// By the database's clock.
+    /// When the request began, by the database's clock.
     pub now: OffsetDateTime,
 }
 
@@ -83,12 +83,14 @@ impl PageContext {
         if self.may(access) { Ok(self) } else { Err(PageError::ScopeMissing(access)) }
     }
 
-    /// An address, content, or a provider's text, which may quote either. The scope `monitor` does not see it.
+    /// Hides `text` from the scope `monitor`. Use it for addresses, content, and provider responses, which may quote
+    /// either.
     pub fn hide_from_monitor<'a>(&self, text: &'a str) -> &'a str {
         if self.may(Access::Inspect) || text.is_empty() { text } else { "(hidden)" }
     }
 
-    /// A text that should hold no address, but comes from a caller or a provider. It is hidden too if it may hold one.
+    /// Hides `text` from the scope `monitor` if it may contain an address. Use it for text from a caller or a provider
+    /// that normally has none.
     pub fn hide_if_address<'a>(&self, text: &'a str) -> &'a str {
         if may_hold_address(text) { self.hide_from_monitor(text) } else { text }
     }
@@ -103,7 +105,7 @@ impl PageContext {
         self.console.store()
     }
 
-    /// It checks no scope: the routes in `mod.rs` do.
+    /// The operator checks no scope. The routes in `mod.rs` do that.
     pub fn operator(&self) -> &Operator {
         &self.console.operator
     }

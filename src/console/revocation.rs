@@ -33,10 +33,10 @@ impl Revocations {
         Self { current: current.clone(), store, seen, is_due: !matches!(ended, Ok(Ok(()))) }
     }
 
-    /// Follows the reloads. Never returns.
+    /// Ends the sessions of keys that a reload removes. Never returns.
     pub(crate) async fn run(self) {
         let Self { current, store, mut seen, mut is_due } = self;
-        // The keys whose sessions stay: those that were in all settings since the last removal that succeeded.
+        // The keys whose sessions stay valid: those in every version of the settings since the last successful removal.
         let mut kept = key_ids(&seen);
         loop {
             tokio::select! {

@@ -1,9 +1,9 @@
 //! Sessions: who may sign in, and who is signed in.
 //!
-//! The cookie is a random value, signed with the hash of the key that was used. The key that verifies it identifies the
-//! client. So a session ends when its key is removed from the settings, and a made-up cookie costs no query. The
-//! database has the hash of the whole cookie, so that all processes know the session and its end.
-//! `revocation.rs` keeps a session ended if its key is put back.
+//! The cookie is a random value, signed with the hash of the API key that was used to sign in. The key that verifies
+//! the signature identifies the client. So a session ends when its key is removed from the settings, and a forged
+//! cookie costs no query. The database stores the hash of the whole cookie, so that all processes know the session and
+//! when it ends. `revocation.rs` keeps a session ended if its key is put back.
 //!
 //! A trusted proxy sends its key and the user's name with each request. The name is signed with the cookie, so such a
 //! session works only through the proxy, and only for that user.
@@ -28,7 +28,7 @@ use crate::{
 /// How long a page waits for the renewal of its session. A database may answer reads while its commits hang.
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The most bytes of a name that a proxy sends: as many as an email address can have.
+/// The maximum length in bytes of a user name from a proxy. It equals the maximum length of an email address.
 pub(super) const LONGEST_USER: usize = 254;
 
 /// What a session may do. Each level includes those before it.
@@ -62,7 +62,7 @@ pub(super) struct Session {
 }
 
 impl Session {
-    /// The token in each form that changes something.
+    /// The CSRF token that each POST form of this session carries.
     pub fn form_token(&self) -> String {
         URL_SAFE_NO_PAD.encode(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, self.cookie.as_bytes()), b"form"))
     }
@@ -87,7 +87,7 @@ pub(super) struct Sessions {
     log_lines: DefaultDirectRateLimiter,
 }
 
-/// Names a key in the database.
+/// Identifies an API key in the database.
 pub(super) type KeyId = Vec<u8>;
 
 /// A key that may sign in.
@@ -95,7 +95,7 @@ struct SignInKey {
     hash: KeyHash,
     client: ClientId,
     access: Access,
-    /// Set for the key of a proxy.
+    /// The header with the user's name. Set only for the key of a proxy.
     user_header: Option<String>,
 }
 
@@ -112,8 +112,8 @@ impl Sessions {
         }
     }
 
-    /// The keys that count for a request. If it comes from a proxy, that is only the proxy's key, for the user that it
-    /// names. Otherwise they are the keys of people.
+    /// The keys that may authenticate this request. For a request from a proxy, that is only the proxy's key, bound to
+    /// the user that it names. For any other request, it is all keys that do not belong to a proxy.
     fn keys_for(&self, request: &HeaderMap) -> Vec<SignInKey> {
         let keys = sign_in_keys(&self.settings.get()).into_iter();
         let Some(sent) = request.get(PROXY_KEY_HEADER) else {
@@ -159,7 +159,7 @@ impl Sessions {
         };
         let idle = self.store.session_idle_time(&session.hash()).await?;
         let Some(idle) = idle.filter(|idle| *idle < self.idle_timeout) else { return Ok(None) };
-        // Not every page causes a write, and pages can still be read if the write fails.
+        // Renew only occasionally, to save writes. A failed renewal is ignored, so that pages can still be read.
         if idle > self.idle_timeout / 60
             && !headers::is_live_update(request)
             && let Ok(Err(error)) = timeout(RENEWAL_TIMEOUT, self.store.renew_session(&session.hash())).await
@@ -179,9 +179,10 @@ impl Sessions {
         self.store.record_submission(&session.hash(), &Sha256::digest(form_key)).await
     }
 
-    /// Signs out, at all processes.
+    /// Ends the session for all processes.
     pub async fn end(&self, session: &Session) -> Result<(), StoreError> {
-        // Looked up first: a delete that is repeated after a lost answer would find nothing.
+        // Look the session up first: a delete that is retried after a lost response would find no row, so its result
+        // cannot tell whether the session existed.
         if self.store.session_idle_time(&session.hash()).await?.is_none() {
             return Ok(());
         }
@@ -204,7 +205,7 @@ impl Sessions {
 }
 
 impl SignInKey {
-    /// Not the hash itself, which signs cookies.
+    /// The key's ID in the database. It must differ from the key's hash, which is the secret that signs cookies.
     fn id(&self) -> KeyId {
         Sha256::digest(format!("console session {}", self.hash)).to_vec()
     }
@@ -245,7 +246,7 @@ pub(super) fn is_from_proxy(request: &HeaderMap) -> bool {
     request.contains_key(PROXY_KEY_HEADER)
 }
 
-/// The name in a proxy's header. With two such headers, one may be the browser's own.
+/// Reads the user name from a proxy's header. Duplicate headers are refused, since one may come from the browser.
 fn user_name<'a>(request: &'a HeaderMap, header: &str) -> Option<&'a str> {
     let mut values = request.get_all(header).iter();
     let name = str::from_utf8(values.next()?.as_bytes()).ok()?.trim();

@@ -12,7 +12,7 @@ const MAX_GAPS: u32 = 4;
 /// The vertical axis, with ticks at equal distances.
 #[derive(Clone, Copy)]
 pub(super) enum ValueAxis {
-    /// From zero.
+    /// A linear axis that starts at zero.
     Linear { step: f64, gaps: i32 },
     /// Milliseconds, from ten to the power of `lowest`. On a linear axis one timeout would hide all usual durations.
     Logarithmic { lowest: i32, gaps: i32 },
@@ -53,20 +53,21 @@ impl ValueAxis {
     }
 }
 
-/// The horizontal axis, with a point for each interval. `assets/times.js` writes its labels again in the browser's zone.
+/// The horizontal axis, with a point for each interval. `assets/times.js` rewrites its labels in the browser's time
+/// zone.
 #[derive(Clone, Copy)]
 pub(super) struct TimeAxis {
     pub(super) start: OffsetDateTime,
     pub(super) step: Duration,
     /// The index of the current interval.
     pub(super) last: usize,
-    /// The part of it that has passed, from 0 to 1.
+    /// The fraction of the current interval that has passed, from 0 to 1.
     pub(super) elapsed: f64,
 }
 
-/// The time per which rates are drawn.
+/// The time unit of a rate chart: per minute or per hour.
 pub(super) struct RateUnit {
-    /// How many of them an interval has.
+    /// How many of these units one interval has.
     pub(super) per_interval: f64,
     pub(super) caption: &'static str,
     pub(super) symbol: &'static str,

@@ -11,7 +11,7 @@ use crate::console::format::{decimal, milliseconds};
 /// The height of the inner SVG in its own units. An interval is one unit wide.
 const HEIGHT: f64 = 500.0;
 
-/// How many classes `charts.css` has of each. The numbers have no common divisor, which gives 42 combinations.
+/// How many color and dash classes `charts.css` defines. The two numbers are coprime, which gives 42 combinations.
 const COLORS: usize = 7;
 const DASHES: usize = 6;
 
@@ -29,9 +29,9 @@ pub(super) struct Chart<'a> {
 pub(super) enum Quantity {
     /// How often something happened in an interval. Drawn per minute or per hour.
     Rate,
-    /// How many there were at the end of an interval.
+    /// A gauge: the count at the end of an interval.
     Level,
-    /// Milliseconds.
+    /// A duration in milliseconds.
     Latency,
 }
 
@@ -41,11 +41,11 @@ pub(super) struct Series<'a> {
     pub(super) class: String,
     /// One for each interval; `None` leaves a gap.
     pub(super) values: Vec<Option<f64>>,
-    /// Its figure in the legend.
+    /// The number shown beside its name in the legend.
     pub(super) summary: String,
 }
 
-/// The style of a line among those of providers or clients.
+/// The CSS classes for the line of the provider or client with this index.
 pub(super) fn line_class(nth: usize) -> String {
     format!("color-{} dash-{}", nth % COLORS, nth % DASHES)
 }
@@ -128,7 +128,7 @@ impl Chart<'_> {
         points
     }
 
-    /// The values of an interval that are above zero, if there are any.
+    /// The tooltip of an interval, which lists its values above zero; `None` if there are none.
     fn tooltip(&self, nth: usize) -> Option<String> {
         let line = |series: &Series<'_>| {
             let value = series.values.get(nth)?.filter(|value| *value > 0.0)?;

@@ -29,7 +29,8 @@ pub(super) fn render_providers(statistics: &Statistics) -> Markup {
     html! { @for chart in provider_charts(statistics) { (chart.render()) } }
 }
 
-/// Draws the accepted emails of these clients. Colors follow the names, so that they stay when the ranks change.
+/// Draws the accepted emails of these clients. Colors are assigned in name order, so they do not change with the
+/// ranking.
 pub(super) fn render_clients(statistics: &ClientStatistics, clients: &[ClientActivity]) -> Markup {
     let mut senders: Vec<&ClientActivity> = clients.iter().filter(|activity| activity.total.accepted > 0).collect();
     senders.sort_by(|left, right| left.client.cmp(&right.client));
@@ -40,7 +41,8 @@ pub(super) fn render_clients(statistics: &ClientStatistics, clients: &[ClientAct
     Chart { title: "Accepted by client", quantity: Quantity::Rate, if_empty, time, series: series.collect() }.render()
 }
 
-/// Draws the emails of one client. Bounces and refusals would not be visible on the scale of accepted emails.
+/// Draws the emails of one client. Bounces and refusals get a second chart, since they would be invisible on the scale
+/// of accepted emails.
 pub(super) fn render_client(statistics: &ClientStatistics, activity: &ClientActivity, has_bounces: bool) -> Markup {
     let series = |name: &'static str, class: &str, count: fn(&ClientCounts) -> u64| {
         counted(name, class, activity.intervals.iter().map(count))
@@ -55,7 +57,7 @@ pub(super) fn render_client(statistics: &ClientStatistics, activity: &ClientActi
     html! { @for chart in charts { (chart.render()) } }
 }
 
-/// Draws the charts of the last 7 days. Bounces would not be visible on the scale of deliveries.
+/// Draws the last 7 days. Bounces get a second chart, since they would be invisible on the scale of deliveries.
 pub(super) fn render_deliveries(statistics: &DeliveryStatistics) -> Markup {
     let (start, step, last) = (statistics.start, DeliveryStatistics::STEP, statistics.hours.len().saturating_sub(1));
     let time = TimeAxis::new(start, step, last, statistics.now);
@@ -146,7 +148,7 @@ struct ProviderLines<'a> {
     totals: ProviderTotals,
 }
 
-/// The providers that were called. Colors are assigned first, so that they do not depend on the period.
+/// The providers that were called. Colors are assigned before filtering, so that they do not depend on the period.
 fn providers(statistics: &Statistics) -> Vec<ProviderLines<'_>> {
     let all = statistics.providers.iter().enumerate().map(|(nth, (name, intervals))| ProviderLines {
         name,

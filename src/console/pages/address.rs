@@ -93,7 +93,7 @@ async fn entries(context: &PageContext, address: &EmailAddress) -> Result<Vec<Su
     Ok(context.operator().list_suppressions(&filter, "", Some(PAGE_LIMIT)).await?.entries)
 }
 
-/// Whose emails these entries stop.
+/// Names the clients that these entries apply to.
 fn clients(entries: &[SuppressionEntry]) -> String {
     let names: Option<Vec<&str>> = entries.iter().map(|entry| Some(entry.client.as_ref()?.as_str())).collect();
     match names.as_deref() {

@@ -15,7 +15,7 @@ use crate::{
     store::{AuditAction, AuditEntry, AuditFilter, AuditSource},
 };
 
-/// How many messages of an entry have a link.
+/// How many of an entry's messages are shown as links.
 const LINKED: usize = 3;
 
 const LABELS: [(&str, &str); 3] = [("client", "Who"), ("action", "Action"), ("message", "Message ID")];
@@ -60,7 +60,7 @@ async fn results(context: &PageContext) -> Result<Markup, PageError> {
     };
     let before = given.all("page").next().map(str::parse::<i64>).transpose();
     let before = before.map_err(|_| PageError::invalid("page", "is not a number"))?;
-    // One more tells whether there is another page.
+    // The extra entry shows whether there is another page.
     let entries = context.store().audit.list(&filter, before, PAGE_SIZE + 1).await?;
     let next = (entries.len() > PAGE_SIZE).then(|| entries[PAGE_SIZE - 1].id.to_string());
     Ok(html! {

@@ -25,7 +25,7 @@ use crate::{
     store::Filter,
 };
 
-/// Shorter than the time for a page, so that the operator learns whether the action has begun.
+/// Shorter than the page timeout, so that after a slow count the operator learns that the action has not begun.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -35,7 +35,7 @@ pub enum BulkAction {
 }
 
 impl BulkAction {
-    /// Also the name of its page.
+    /// The action's verb, which is also the name of its page.
     fn verb(self) -> &'static str {
         match self {
             Self::Retry => "retry",
@@ -48,8 +48,8 @@ impl BulkAction {
 struct Plan {
     action: BulkAction,
     selection: Selection,
-    /// The parameters that give the same plan again. They include `counted_at`, the time of the first count, so they
-    /// also identify the form: a later form for the same messages has another time.
+    /// The parameters that reproduce this plan. They include `counted_at`, the time of the first count, so they also
+    /// identify the form: a later form for the same messages has a different time.
     parameters: Parameters,
     /// The page to return to.
     back: String,
@@ -150,7 +150,7 @@ impl Plan {
                 Selection::Filter(_) => context.console.count_permit.clone().acquire_owned().await.ok(),
                 Selection::Ids(_) => None,
             };
-            // The statement keeps its connection even if the page is abandoned, so it must keep the permit too.
+            // The query keeps its connection even if the page is abandoned, so the task must keep the permit too.
             let call = self.call(context, Mode::Count);
             tokio::spawn(async move {
                 let _permit = permit;
@@ -178,7 +178,7 @@ impl Plan {
         }
     }
 
-    /// `shown_before` is the smaller count that the operator has confirmed, if this asks again.
+    /// `shown_before` is set when the page asks again: it is the smaller count that the operator had confirmed.
     fn confirmation_page(
         &self,
         context: &PageContext,

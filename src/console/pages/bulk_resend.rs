@@ -26,14 +26,14 @@ use crate::{
 
 const PAGE: &str = "resend-all";
 
-/// How long messages are counted, and how long one step sends. The call that is running then is completed.
+/// The time limits for counting, and for one step of sending. A call in progress at the limit is completed.
 const COUNT_TIME: Duration = Duration::from_secs(10);
 const STEP_TIME: Duration = Duration::from_secs(5);
 
 /// The value of `count` if the time was too short to count all messages.
 const ALL: &str = "all";
 
-/// The fields of the form that are no conditions of the filter, besides [`SKIP_FIELDS`].
+/// The form fields that are not filter conditions, in addition to [`SKIP_FIELDS`].
 const FORM_FIELDS: [&str; 6] = ["token", "counted_at", "count", "not_through", "page", "sent"];
 
 /// Why messages are skipped, and the fields of the form that count them, in the order of [`skip_counts`].
@@ -41,9 +41,9 @@ const SKIP_REASONS: [&str; 5] = ["already sent again", "delivered", "expired", "
 const SKIP_FIELDS: [&str; 5] =
     ["skipped_already_sent", "skipped_delivered", "skipped_expired", "skipped_sensitive", "skipped_other"];
 
-/// The messages of a form.
+/// The messages that a form selects.
 struct Selection {
-    /// The filter as the list has it.
+    /// The filter parameters, as the message list uses them.
     given: Parameters,
     /// Limited to the messages that were accepted before they were counted.
     filter: Filter,
@@ -52,14 +52,14 @@ struct Selection {
 
 /// What the steps have done so far.
 struct Progress {
-    /// `None` if the operator has confirmed all that match.
+    /// The count that the operator has confirmed; `None` for all messages that match.
     confirmed: Option<u64>,
     sent: u64,
-    /// For each of [`SKIP_REASONS`].
+    /// The number of skipped messages for each of [`SKIP_REASONS`].
     skipped: [u64; 5],
 }
 
-/// The link to the confirmation, for those who may use it.
+/// The link to the confirmation page; empty without the scope `operate`.
 pub fn button(context: &PageContext, filter: &Parameters, text: &str) -> Markup {
     html! { @if context.may(Access::Operate) { a.button href=(filter.link(PAGE)) { (text) } } }
 }
@@ -74,7 +74,7 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
     Ok(selection.confirmation_page(context, &counted, choice).into())
 }
 
-/// Makes one step.
+/// Runs one step of the resend, and shows the progress or the final result.
 pub async fn send(context: &PageContext) -> Result<Reply, PageError> {
     let form = context.parameters();
     let counted_at = filter::time(form, "counted_at")?.unwrap_or(context.now);
@@ -179,7 +179,7 @@ impl Selection {
         Page::dialog(&if is_empty { "Nothing to send again".to_owned() } else { format!("{action}?") }, body)
     }
 
-    /// The script submits its form.
+    /// The page between two steps. The script submits its form automatically.
     fn progress_page(&self, context: &PageContext, progress: &Progress, next: PageCursor) -> Page {
         let kept = context.parameters().without(&["token", "page", "sent"]).without(&SKIP_FIELDS);
         let mut hidden = kept.with("page", &next.token()).with("sent", &progress.sent.to_string());
@@ -210,7 +210,7 @@ impl Selection {
     fn result_page(&self, progress: &Progress, last_step: &BulkResendPage) -> Page {
         let is_short = progress.remaining().is_some_and(|remaining| remaining > 0);
         let severity = if is_short { Severity::Warning } else { Severity::Good };
-        // Copies are newer than the count, and keep these properties of their emails.
+        // Link to the copies: they were accepted after the count, and share these fields with their originals.
         let kept = ["client", "recipient", "recipient_domain", "tag", "correlation_id", "document_type"];
         let since = Parameters::of(&kept.map(|name| (name, self.given.get(name))));
         let since = since.with("accepted_after", &filter::write_time(self.counted_at));

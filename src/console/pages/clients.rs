@@ -24,7 +24,7 @@ const BUSIEST: usize = 5;
 pub struct ClientsView {
     statistics: ClientStatistics,
     hours: u32,
-    /// Without delivery events, bounces are unknown and not zero.
+    /// `false` if delivery events are not set up. The number of bounces is then unknown, not zero.
     has_bounces: bool,
 }
 
@@ -130,7 +130,8 @@ impl ClientsView {
     }
 }
 
-/// No filter names the clients that are counted together, so their list has all messages of the period.
+/// The filter for a row's messages. No filter can select the row that combines several clients, so that row links to
+/// all messages of the period.
 fn message_filter(activity: &ClientActivity, start: OffsetDateTime) -> Parameters {
     let client = if activity.is_one_client() { activity.client.as_str() } else { "" };
     Parameters::of(&[("client", client), ("accepted_after", &filter::write_time(start))])

@@ -19,7 +19,7 @@ use crate::{
     operator::Content,
 };
 
-/// How much of the text and of the source the page shows.
+/// How many bytes of the text body and of the source the page shows.
 const SHOWN_BYTES: usize = 256 * 1024;
 
 const SENSITIVE: &str = "the caller has marked this email as sensitive, so nobody is shown its body";
@@ -28,7 +28,8 @@ pub fn message_id(context: &PageContext) -> Result<MessageId, PageError> {
     context.parameters().message_ids("id")?.pop().ok_or_else(|| PageError::invalid("id", "is missing"))
 }
 
-/// The section on the page of a message. If the content cannot be read, the rest of that page is still of use.
+/// The "Email" section of a message's page. An error is shown inside the section, since the rest of the page is still
+/// useful.
 pub fn section(context: &PageContext, id: &str, content: &Result<Content, PageError>) -> Markup {
     let body = match content {
         Ok(Content { message, .. }) if message.sensitive => html! {
@@ -46,17 +47,17 @@ pub fn section(context: &PageContext, id: &str, content: &Result<Content, PageEr
     html! { section #email .card { h2 { "Email" } (body) } }
 }
 
-/// The document in the frame.
+/// Serves the HTML document for the preview's iframe.
 pub async fn preview(context: &PageContext) -> Result<Reply, PageError> {
     let Content { message, memory, .. } = read_body(context, message_id(context)?).await?;
     let Email { html, attachments, .. } = message.email;
-    // The task owns the reservation, since it goes on after a timeout.
+    // The task owns the memory reservation, since it keeps running after the page has timed out.
     let rewrite = move || (preview::document(&html.unwrap_or_default(), &attachments), memory);
     let (document, memory) = tokio::task::spawn_blocking(rewrite).await.map_err(|_| PageError::Internal)?;
     Ok(Reply::from((PREVIEW_HEADERS, Html(document)).into_response()).with_memory(Some(memory)))
 }
 
-/// The email as a file.
+/// Serves the email as an `.eml` file.
 pub async fn download(context: &PageContext) -> Result<Reply, PageError> {
     let id = message_id(context)?;
     let Content { mime, memory, .. } = read_body(context, id).await?;
@@ -80,7 +81,7 @@ async fn read_body(context: &PageContext, id: MessageId) -> Result<Content, Page
     if content.message.sensitive { Err(PageError::NotFound(SENSITIVE.to_owned())) } else { Ok(content) }
 }
 
-/// Reads the content. The call records that in the audit log.
+/// Reads the content of a message, and records the read in the audit log.
 pub async fn read(context: &PageContext, id: MessageId) -> Result<Content, PageError> {
     let operator = context.require(Access::Inspect)?.operator();
     let (_, content) = operator.message_with_content(&context.session.actor(), id).await?;
@@ -131,7 +132,7 @@ fn mailbox(mailbox: &Mailbox) -> Markup {
     }
 }
 
-/// The view that the parameter `view` names, else the first one that the email has.
+/// Renders the view (HTML, text or source) that the parameter `view` names, or else the first one that the email has.
 fn views(context: &PageContext, id: &str, Content { message, mime, .. }: &Content) -> Markup {
     let [html, text] = [&message.email.html, &message.email.text].map(|body| body.as_deref().unwrap_or_default());
     let all = [("html", "HTML", html.as_bytes()), ("text", "Text", text.as_bytes()), ("source", "Source", mime)];

@@ -77,7 +77,7 @@ fn wrong_addresses(deliveries: &Deliveries, backlog: &Backlog) -> Markup {
     }
 }
 
-/// With two decimals below 1%: providers act on 0.1% of complaints.
+/// Formats a rate. Below 1% it has two decimals, because providers act on a complaint rate of 0.1%.
 fn percent(rate: f64) -> String {
     match rate * 100.0 {
         0.0 => "0%".to_owned(),

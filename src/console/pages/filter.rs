@@ -1,4 +1,4 @@
-//! A search and a filter of messages as parameters of a page: reading them, their form, and their description.
+//! Parses, renders and describes the search and filter parameters of the message list.
 
 use maud::{Markup, html};
 use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc3339};
@@ -19,7 +19,8 @@ use crate::{
     store::{DeliveryFilter, Filter, Lane, LastProvider, ListQuery, SearchText},
 };
 
-/// Name and label of each parameter, and who may use it. A search for an address would show whether it got email.
+/// The name and label of each parameter, and the access needed to use it. Searching for an address needs `Inspect`,
+/// because the result shows whether that address got email.
 const FIELDS: [(&str, &str, Access); 14] = [
     ("search", "Search", Access::Inspect),
     ("status", "Status", Access::Monitor),
@@ -37,7 +38,7 @@ const FIELDS: [(&str, &str, Access); 14] = [
     ("accepted_before", "Accepted before", Access::Monitor),
 ];
 
-/// The field that leads to a message, for those who have no search box.
+/// The field that opens a message by ID, for users who have no search box.
 const ID_FIELD: (&str, &str) = ("id", "Message ID");
 
 /// Stands for the three statuses of failed messages.
@@ -51,7 +52,7 @@ pub fn labels() -> impl Iterator<Item = (&'static str, &'static str)> {
     FIELDS.into_iter().map(|(name, label, _)| (name, label)).chain([ID_FIELD])
 }
 
-/// Reads what a list is to show.
+/// Parses the filter and the search text of a list.
 pub async fn read_query(context: &PageContext, given: &Parameters) -> Result<ListQuery, PageError> {
     let filter = read(context, given).await?;
     let search = given.all("search").next().map(SearchText::read).transpose();
@@ -59,7 +60,7 @@ pub async fn read_query(context: &PageContext, given: &Parameters) -> Result<Lis
     Ok(ListQuery { filter, search })
 }
 
-/// Reads which messages to retry or cancel. Ignoring a search would select too many.
+/// Parses the filter of a bulk action. A search is refused, because ignoring it would select too many messages.
 pub async fn read_for_action(context: &PageContext, given: &Parameters) -> Result<Filter, PageError> {
     let filter = if given.has("search") {
         Err(PageError::invalid("search", "cannot be used to retry or cancel. Select messages in the list"))
@@ -69,7 +70,7 @@ pub async fn read_for_action(context: &PageContext, given: &Parameters) -> Resul
     filter.map_err(|error| error.into_field().map_or_else(|other| other, |field| field.labeled(labels()).into()))
 }
 
-/// Refuses unknown parameters, since a misspelled one would select too many messages, and those of a higher scope.
+/// Refuses parameters that need a higher scope, and unknown ones: a misspelled filter would select too many messages.
 fn check_names(context: &PageContext, given: &Parameters) -> Result<(), PageError> {
     for (name, value) in given.pairs().filter(|(name, _)| *name != "lane") {
         let (name, _, access) = FIELDS
@@ -151,12 +152,13 @@ fn parse_time(text: &str) -> Option<OffsetDateTime> {
     OffsetDateTime::parse(&format!("{date}T{clock}{seconds}{offset}"), &Rfc3339).ok()?.checked_to_offset(UtcOffset::UTC)
 }
 
-/// A time as a field of type `datetime-local` has it.
+/// Formats a time for an input of type `datetime-local`.
 pub fn write_time(time: OffsetDateTime) -> String {
     time.truncate_to_millisecond().format(&Rfc3339).unwrap_or_default().replace('Z', "")
 }
 
-/// The form is folded, and says which filters are set. It keeps the search, which has its box in the layout.
+/// The collapsible filter form, whose summary shows the filters that are set. It carries the search text in a hidden
+/// field, since the search box is part of the layout.
 pub fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
     let field = |&(name, label, access): &(&str, &str, Access)| match name {
         _ if !context.may(access) => Markup::default(),
@@ -186,7 +188,7 @@ pub fn form(context: &PageContext, fields: &Fields<'_>) -> Markup {
     }
 }
 
-/// The script changes a valid field and its label to the browser's zone.
+/// A time input in UTC. If its value is valid, the script converts the value and the label to the browser's zone.
 fn time_field(fields: &Fields<'_>, name: &str, label: &str) -> Markup {
     let label = format!("{label} (UTC)");
     match time(fields.values, name) {

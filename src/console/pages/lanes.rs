@@ -26,7 +26,7 @@ pub async fn list(context: &PageContext) -> Result<Vec<Lane>, PageError> {
     Ok(lanes)
 }
 
-/// The button that leads to pausing or resuming, for those who may.
+/// The pause or resume button; empty without the scope `operate`.
 fn switch(context: &PageContext, lane: &Lane) -> Markup {
     let mode = if lane.paused { LaneMode::Open } else { LaneMode::Paused };
     html! {
@@ -36,7 +36,7 @@ fn switch(context: &PageContext, lane: &Lane) -> Markup {
     }
 }
 
-/// The button that leads to resuming the lane of a problem, for those who may.
+/// The resume button for the lane of a problem; empty without the scope `operate`.
 pub fn resume_button(context: &PageContext, lane: &ProblemSubject) -> Markup {
     let [client, chain, priority] =
         [&lane.client, &lane.chain, &lane.priority].map(|name| name.as_deref().unwrap_or_default());
@@ -44,12 +44,12 @@ pub fn resume_button(context: &PageContext, lane: &ProblemSubject) -> Markup {
     html! { @if context.may(Access::Operate) { a.button href=(Parameters::of(&pairs).link("lane-mode")) { "Resume…" } } }
 }
 
-/// The list of a lane's messages that have this status.
+/// The URL of the list of a lane's messages with this status.
 fn messages_link(lane: &Lane, status: &str) -> String {
     Parameters::of(&[("status", status), ("lane", &lane.id.to_string())]).link("messages")
 }
 
-/// Says when the messages were counted, if that was not for this page.
+/// Says how old the cached counts are, if they are older than a second.
 pub fn count_time(context: &PageContext, backlog: &Backlog) -> Markup {
     html! {
         @if backlog.counted_at < context.now - time::Duration::SECOND {

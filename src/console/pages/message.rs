@@ -25,7 +25,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let acceptance = context.operator().acceptance(&message).await?;
     let (id, addressees) = (message.id.to_string(), status::recipients(&message));
     let suppressed = suppressed::notice(context, &message).await?;
-    // The script updates neither title nor email: the content can be large, and the audit log records each reading.
+    // A live update skips the title and the email: the content can be large, and each read is audited.
     let content = match headers::is_live_update(&context.input.headers) {
         true => None,
         false => Some(content::read(context, message.id).await),
@@ -33,7 +33,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     let may_be_copied = match &content {
         Some(Ok(content)) => !content.message.sensitive,
         Some(Err(PageError::NotFound(_))) => false,
-        // An update changes only the parts that the page already has.
+        // This includes live updates. They change only elements that the page already has, so they add no button.
         _ => true,
     };
     let body = html! {
@@ -56,7 +56,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
         @if let Some(content) = &content { (content::section(context, &id, content)) }
     };
     let memory = content.and_then(Result::ok).map(|content| content.memory);
-    // Browsers keep the title of a tab in their history, where no erasure reaches it.
+    // The title leaves out the subject: browsers keep titles in their history, where erasure cannot reach them.
     Ok(Reply::from(Page::live("Message", body)).with_memory(memory))
 }
 
@@ -76,7 +76,7 @@ fn title(context: &PageContext, content: Option<&Content>, recipients: &[Recipie
     }
 }
 
-/// An address as a link to its view.
+/// An address as a link to its page, or hidden from the scope `monitor`.
 fn address(context: &PageContext, address: &EmailAddress) -> Markup {
     let address = address.as_str();
     html! {
@@ -268,7 +268,7 @@ pub(super) fn answer(context: &PageContext, code: &str, detail: &str) -> Markup 
 
 fn recipients(context: &PageContext, recipients: &[Recipient<'_>]) -> Markup {
     let state = |recipient: &Recipient<'_>| match recipient.state {
-        // What the provider has reported since then has the color.
+        // Neutral, because the badge of the delivery event carries the color.
         RecipientState::Accepted if recipient.delivery.is_some() => Severity::Neutral.badge("Accepted"),
         RecipientState::Accepted => Severity::Good.badge("Accepted"),
         RecipientState::Rejected if recipient.is_suppressed() => Severity::Bad.badge("Suppressed"),

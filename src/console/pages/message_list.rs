@@ -16,7 +16,7 @@ use crate::{
     store::{ListQuery, PageCursor, SearchText, Summary},
 };
 
-/// How long a page looks for more messages that match. The call that is running then has the rest of 2 s.
+/// How long a page keeps searching for more matches. This leaves the last call 0.8 s to finish within 2 s.
 const SEARCH_TIME: Duration = Duration::from_millis(1_200);
 
 /// The messages of one page.
@@ -63,7 +63,7 @@ impl MessageList {
         self.messages.iter().any(is_unfinished)
     }
 
-    /// Whether it has or may have a sent message that is not reported as delivered.
+    /// Whether this page has a sent message that is not reported as delivered, or further pages could have one.
     pub fn may_have_undelivered(&self) -> bool {
         self.has_next_page() || self.messages.iter().any(is_undelivered)
     }
@@ -200,7 +200,8 @@ fn subject(id: &str, subject: Option<&str>) -> Markup {
     }
 }
 
-/// The recipient that was searched for, else the one whose state is shown, else the first that the list is for.
+/// Shows one recipient and counts the rest. It prefers the one that was searched for, then the one whose delivery state
+/// is shown, then one at the filtered domain, then the first.
 fn recipients(context: &PageContext, message: &Summary, search: Option<&SearchText>) -> Markup {
     let recipients = &message.recipients;
     let containing = |name: &str| {

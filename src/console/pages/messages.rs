@@ -52,7 +52,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     Ok(Page::new("Messages", body).with_search(values.get("search")).with_status(status).into())
 }
 
-/// The message whose whole ID is given.
+/// The message to redirect to, if the parameter `id` or the search text is a complete message ID.
 async fn named_message(context: &PageContext) -> Result<Option<MessageId>, PageError> {
     let given = context.parameters();
     if let Ok([id]) = given.message_ids("id").as_deref() {
@@ -83,7 +83,7 @@ fn states(given: &Parameters) -> Markup {
 
 async fn results(context: &PageContext) -> Result<Markup, PageError> {
     let given = context.parameters();
-    // Reports an invalid ID. A valid one has led to its message.
+    // This only reports an invalid ID. A single valid one has already caused a redirect.
     given.message_ids("id")?;
     let query = filter::read_query(context, &given.without(&["page"])).await?;
     let list = MessageList::find(context, &query).await?;
@@ -110,7 +110,8 @@ fn searched_address(query: &ListQuery) -> Option<EmailAddress> {
     query.search.as_ref().and_then(SearchText::address).or_else(recipient)
 }
 
-/// The action takes no search, so a whole address becomes a filter, and any other search has no button.
+/// A bulk resend accepts no search. A search for a complete address becomes a recipient filter; any other search gets
+/// no button.
 fn resend_button(context: &PageContext, query: &ListQuery) -> Markup {
     let given = context.parameters().without(&["page", "search"]);
     let filter = match query.search.as_ref().map(SearchText::address) {
@@ -121,7 +122,8 @@ fn resend_button(context: &PageContext, query: &ListQuery) -> Markup {
     bulk_resend::button(context, &filter, "Send all that match again…")
 }
 
-/// Each leads to a page that shows the count and asks. The style sheet hides those for a selection until there is one.
+/// The bulk action buttons, each of which leads to a confirmation page. The style sheet hides the buttons for selected
+/// messages until one is selected.
 fn actions(context: &PageContext, query: &ListQuery, list: &MessageList) -> Markup {
     let statuses = &query.filter.statuses;
     let may_match = |is: fn(Status) -> bool| statuses.is_empty() || statuses.iter().copied().any(is);

@@ -44,7 +44,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
 }
 
 fn statuses(context: &PageContext, counts: &[(Status, u64)], backlog: &Backlog) -> Markup {
-    // Wrong addresses alone are no reason for a color.
+    // Do not highlight the tile if all its messages failed only because of wrong addresses.
     let is_ordinary = |status: Status| {
         status == Status::FailedNotRetryable && backlog.failed.iter().all(|group| group.status != status)
     };

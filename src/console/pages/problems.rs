@@ -1,4 +1,4 @@
-//! Shows the list of problems on the overview, with the buttons that lead on.
+//! Shows the list of problems on the overview, with buttons for the next steps.
 
 use maud::{Markup, html};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
@@ -48,13 +48,13 @@ pub fn list(context: &PageContext, providers: &[ProviderView], problems: &[Probl
     }
 }
 
-/// Emails that have failed or bounced are red, though they wake nobody.
+/// Failed and bounced emails are shown in red, although they are not critical problems.
 fn color(problem: &Problem) -> Severity {
     let is_lost = matches!(problem.code, ProblemCode::MessagesFailed | ProblemCode::ManyBounces);
     if is_lost || problem.severity == problem::Severity::Critical { Severity::Bad } else { Severity::Warning }
 }
 
-/// Each status is a kind of its own, so that none hides another.
+/// Whether two problems are grouped together. Each message status has its own group, so that none hides another.
 fn is_same_kind(one: &Problem, other: &Problem) -> bool {
     one.code == other.code && one.severity == other.severity && one.subject.status == other.subject.status
 }

@@ -27,7 +27,7 @@ pub fn problem_text(context: &PageContext, problem: &ProviderProblem) -> String 
     }
 }
 
-/// The entries of a provider's card on when it last worked and reported.
+/// The entries of a provider's card that say when it last worked, accepted an email, posted an event and was checked.
 pub fn times(context: &PageContext, provider: &ProviderSummary) -> Markup {
     let time_or = |at: Option<_>, otherwise: &str| {
         at.map_or_else(|| html! { (otherwise) }, |at| format::time_and_age(at, context.now))

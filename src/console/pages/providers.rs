@@ -230,7 +230,8 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
 
 pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
     let (name, mode) = read_mode(context)?;
-    // Setting `on` ends a cooldown. From a page that is outdated, that must not undo what another operator has set.
+    // These buttons set the mode `on` to end a cooldown. On a stale page, that must not undo another operator's `off`
+    // or `drain`.
     let ends_cooldown = context.parameters().has("only_if_on");
     let is_switched = |view: &ProviderView| view.provider.name == name && view.provider.mode != ProviderMode::On;
     if ends_cooldown && context.operator().provider_views().await?.iter().any(is_switched) {

@@ -1,6 +1,6 @@
 //! Sends a message again: shows who would get the copy and what stands in its way, then sends it.
 //!
-//! Each form has a key of its own, so a form that is submitted twice leads to the same copy.
+//! Each form has its own idempotency key, so submitting it twice sends only one copy.
 
 use http::StatusCode;
 use maud::{Markup, html};
@@ -30,17 +30,17 @@ const NOT_THROUGH: &str = "Do not send through";
 
 const LABELS: [(&str, &str); 3] = [("recipient", "Send to"), ("to", "Another address"), ("not_through", NOT_THROUGH)];
 
-/// The form, as it is shown.
+/// The data that the resend form shows.
 struct ResendForm<'a> {
     context: &'a PageContext,
     first: MessageStatus,
     /// The recipient that is selected; `None` for all.
     selected: Option<EmailAddress>,
     subject: String,
-    /// Those of the recipients, and of the other address if one was entered.
+    /// The suppression entries of the recipients, and of the other address if one was entered.
     suppressions: Vec<SuppressionEntry>,
     provider_choice: Markup,
-    /// Why the last submission has sent nothing, or why the next one would not.
+    /// Why the last form submit sent nothing, or why the next one would be refused.
     problem: Option<Problem>,
 }
 
@@ -84,7 +84,7 @@ pub async fn send(context: &PageContext) -> Result<Reply, PageError> {
     Ok(page(context, Some(problem)).await?.with_status(status).into())
 }
 
-/// The form or, if no choice of a recipient can help, the reason.
+/// Renders the form. If the resend is impossible for every choice of recipient, renders the reason instead.
 async fn page(context: &PageContext, mut problem: Option<Problem>) -> Result<Page, PageError> {
     let (operator, given) = (context.operator(), context.parameters());
     let first = operator.message(content::message_id(context)?).await?;
@@ -159,7 +159,8 @@ fn other_address(given: &Parameters) -> Result<Option<EmailAddress>, operator::E
     given.has("to").then(|| input::address("to", given.get("to"))).transpose()
 }
 
-/// The value of the button that removes suppressions. It names the address that was entered when it was shown.
+/// The value of the button that removes suppressions. It includes the other address as it was when the page was
+/// rendered, so that `send` can detect a later change.
 fn removal_value(given: &Parameters) -> String {
     format!("shown:{}", given.get("to"))
 }
@@ -172,7 +173,7 @@ fn sentence(text: &str) -> String {
     format!("{}.", format::capitalized(text))
 }
 
-/// Leads to the copy.
+/// Redirects to the copy, with a flash message about the result.
 fn notice(resent: &Resent) -> Reply {
     let mut text = "The email is being sent again. This is the copy.".to_owned();
     if !resent.suppressions.is_empty() {
@@ -277,7 +278,8 @@ impl ResendForm<'_> {
         html! { (recipient.address.as_str()) " " (severity.badge(&state)) }
     }
 
-    /// They hold for any selection, since the page does not change with it.
+    /// Describes the effects of the resend. The text must hold for any choice of recipient, since the page does not
+    /// change with the choice.
     fn consequences(&self) -> Markup {
         html! {
             @if let Some(last) = self.first.copies.last() {
@@ -313,7 +315,7 @@ impl ResendForm<'_> {
                 p.muted { "A removed address also leaves the lists of the providers, unless another client has an entry for it." }
             }
             div.buttons {
-                // The key Enter presses the first button, which must not remove anything.
+                // Pressing Enter triggers the first button, so that one must not remove any suppression.
                 @if !is_stopped {
                     button.primary { "Send again" }
                 } @else if may_operate {

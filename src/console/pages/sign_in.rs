@@ -14,7 +14,7 @@ use crate::console::{
     session::{LONGEST_USER, is_from_proxy, random_token},
 };
 
-/// Leads somebody without a session to the form, and afterwards to the page that they asked for.
+/// Redirects a user without a session to the sign-in form, which returns to the requested page afterwards.
 pub fn redirect(input: &Input) -> Reply {
     match (&input.method, input.page.as_str()) {
         (_, "sign-out") => Reply::redirect("sign-in"),
@@ -45,7 +45,7 @@ pub async fn answer(console: &Console, input: &Input) -> Result<Reply, PageError
     })
 }
 
-/// Removes the cookie even if the database cannot end the session.
+/// Ends the session. The cookie is removed even if the database cannot record that.
 pub async fn sign_out(console: &Console, input: &Input) -> Result<Reply, PageError> {
     let Some(session) = console.sessions.verify(&input.headers) else { return Ok(Reply::redirect("sign-in")) };
     input.check_form_token(&session.form_token())?;
@@ -71,7 +71,7 @@ fn form(console: &Console, input: &Input, status: StatusCode) -> Reply {
     // Forms in several tabs share one token.
     let token = Cookie::SignIn.read(&input.headers).filter(|token| token.is_ascii());
     let token = token.map_or_else(random_token, str::to_owned);
-    // Browsers send this header only over HTTPS and to their own machine.
+    // Browsers send `Sec-Fetch-Site` only over HTTPS or to localhost.
     let is_protected = input.headers.contains_key("sec-fetch-site") || headers::is_https(&input.headers);
     let body = html! {
         @if !console.sessions.has_keys() {

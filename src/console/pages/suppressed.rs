@@ -38,7 +38,7 @@ pub async fn notice(context: &PageContext, message: &MessageStatus) -> Result<Ma
     })
 }
 
-/// The warning before a retry, if it is that of one message.
+/// The warning about suppressed recipients before a retry. Empty unless exactly one message is selected by ID.
 pub async fn retry_warning(context: &PageContext, selection: &Selection) -> Result<Markup, PageError> {
     let Selection::Ids(ids) = selection else { return Ok(Markup::default()) };
     let [id] = ids[..] else { return Ok(Markup::default()) };

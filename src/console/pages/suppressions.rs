@@ -79,7 +79,7 @@ fn table(context: &PageContext, found: ListPage<SuppressionEntry>) -> Markup {
     }
 }
 
-/// The entries of one address, for its page. A removal leads back there.
+/// The table of one address's entries, for the page of that address. A removal redirects back to that page.
 pub fn table_of_address(context: &PageContext, entries: &[SuppressionEntry]) -> Markup {
     html! {
         table.rows {
@@ -188,7 +188,7 @@ pub async fn confirm_removal(context: &PageContext) -> Result<Reply, PageError> 
         .into())
 }
 
-/// The part of a form that every removal has.
+/// The warning and the checkbox that all removal forms share.
 pub(super) fn removal_options() -> Markup {
     html! {
         p { "Email to an address that bounces or has complained harms your reputation as a sender." }
@@ -196,7 +196,7 @@ pub(super) fn removal_options() -> Markup {
     }
 }
 
-/// Sentences about providers that still have the address, each after a space.
+/// Warnings about providers that may still list the address. Each sentence has a leading space.
 pub(super) fn removal_warnings(removed: &RemovedAddress) -> String {
     let failures = removed
         .failures()
