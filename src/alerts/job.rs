@@ -1,7 +1,8 @@
-//! Looks at the list of problems and sends notices, in the one process that has the lease.
+//! Polls the list of problems and sends notices. Only the process that holds the lease does this. One poll is called a
+//! look.
 //!
-//! The ledger is saved before a notice is sent, and again after it. So a notice is sent twice only if its process is
-//! killed in between, loses the database for longer than the lease, or stops and the send outlasts
+//! The ledger is saved before a notice is sent, and again after it. So a notice is sent twice only if, between the two
+//! saves, its process is killed, loses the database for longer than the lease, or shuts down while the send outlasts
 //! `dispatch.drain_limit`.
 
 use std::time::Duration;
@@ -27,26 +28,26 @@ use crate::{
     store::{AlertLease, StoreError},
 };
 
-/// The time limit for each statement during a stop.
+/// The time limit for each query during shutdown.
 const LAST_SAVE_LIMIT: Duration = Duration::from_secs(1);
 
-/// Sends the notices of the cluster while this process has the lease. Without `[alerts]` it makes no statement.
+/// Sends the cluster's notices while this process holds the lease. Without `[alerts]` it runs no query.
 pub struct AlertJob {
     settings: Reloadable<Settings>,
     operator: Operator,
     sender: NoticeSender,
     id: Uuid,
     tracker: Tracker,
-    /// The ledger as the database has it. `None` while this process does not have the lease.
+    /// The ledger's JSON as last read from or saved to the database. `None` while this process does not hold the lease.
     saved: Option<String>,
     has_warned: bool,
-    /// The fault of the current look. It is published when the look ends.
+    /// What has gone wrong in the current look. It is published when the look ends.
     fault: Option<Problem>,
     published_fault: watch::Sender<Option<Problem>>,
 }
 
 impl AlertJob {
-    /// The job of one process.
+    /// Creates the job for this process. It does nothing until it is run.
     pub fn new(settings: Reloadable<Settings>, operator: Operator, sender: NoticeSender) -> Self {
         let tracker = Tracker::new(operator.store.cluster.clock().clone());
         Self {
@@ -62,8 +63,8 @@ impl AlertJob {
         }
     }
 
-    /// What kept the last look from reading the list or using the ledger. The readiness may not show it, so
-    /// [`OutageAlerts`](super::OutageAlerts) tells of it.
+    /// Subscribes to the fault that kept the last look from reading the problems or using the ledger. The readiness
+    /// check may not show that fault, so [`OutageAlerts`](super::OutageAlerts) reports it.
     pub fn fault(&self) -> watch::Receiver<Option<Problem>> {
         self.published_fault.subscribe()
     }
@@ -77,12 +78,12 @@ impl AlertJob {
             drop(timeout(LAST_SAVE_LIMIT, self.save(limit + timing.lease())).await);
             self.tracker.finish(timing, limit).await;
         }
-        // This gives the lease up. If it fails, the next process waits until the lease expires.
+        // A duration of zero releases the lease. If this fails, the next process waits until the lease expires.
         drop(timeout(LAST_SAVE_LIMIT, self.save(Duration::ZERO)).await);
     }
 
-    /// Asks for the lease. With it, reads the problems and starts the sends that are due. Returns the time until the
-    /// next look.
+    /// Tries to claim the lease. If this process holds it, reads the problems and starts the sends that are due.
+    /// Returns the time until the next look.
     pub async fn look(&mut self) -> Duration {
         let timing = self.timing();
         let mut delay = timing.interval();
@@ -127,7 +128,7 @@ impl AlertJob {
     async fn send_due(&mut self, timing: Timing) {
         let mut problems = self.operator.problems().await;
         let is_complete = !problems.iter().any(|problem| problem.code.hides_others());
-        // Each process tells of its database itself.
+        // Leave database outages to `OutageAlerts`, which runs in each process.
         self.fault = problems.extract_if(.., |problem| problem.code == ProblemCode::DatabaseUnavailable).next();
         let seen = Observation { problems, is_complete };
         let now = self.tracker.clock.now();
@@ -136,13 +137,14 @@ impl AlertJob {
         if notices.is_empty() && self.unsaved().is_none() {
             return;
         }
-        // Also without a change: the lease may have ended while the problems were read.
+        // Save even if the ledger has not changed: the lease may have expired while the problems were read.
         if self.save(timing.lease()).await {
             self.tracker.send(&self.sender, notices);
         }
     }
 
-    /// Keeps the ledger in memory unless another process has written one, since it may have results that are not saved.
+    /// Loads the stored ledger if another process has written it. Otherwise keeps the one in memory, which may have
+    /// unsaved results.
     fn load(&mut self, stored: String) {
         if self.saved.as_ref() == Some(&stored) {
             return;
@@ -154,13 +156,13 @@ impl AlertJob {
         self.saved = Some(stored);
     }
 
-    /// The ledger as JSON, if the database has another one.
+    /// Returns the ledger as JSON if it differs from the saved one.
     fn unsaved(&self) -> Option<String> {
         let json = serde_json::to_string(&self.tracker.ledger).expect("texts and numbers can be written as JSON");
         (self.saved.as_ref() != Some(&json)).then_some(json)
     }
 
-    /// Saves the ledger, and lets the lease end after this time. Returns whether this process still had the lease.
+    /// Saves the ledger, and sets the lease to expire after `lease`. Returns whether this process still held it.
     async fn save(&mut self, lease: Duration) -> bool {
         if self.saved.is_none() {
             return false;
@@ -180,7 +182,7 @@ impl AlertJob {
 
     fn record_failure(&mut self, error: &StoreError) {
         if matches!(error, StoreError::Unavailable(_)) {
-            // The database monitor logs the outage, but may notice it later. Both must tell of the same problem.
+            // The database monitor logs the outage, but may notice it later. Report the same problem as it will.
             self.fault = database_problem(DatabaseState::Unreachable, self.tracker.clock.now());
             return;
         }

@@ -1,9 +1,10 @@
-//! Records which problems were seen and what each channel was told, and decides from that which notice is due. Pure.
+//! Records which problems were seen and which were reported on each channel, and decides from that which notice is due.
+//! It does no I/O.
 //!
-//! No notice is stored. Each is made from what a channel does not know yet, so a retry never brings stale news.
+//! Notices are not stored. Each is built from what a channel has not received yet, so a retry is never out of date.
 //!
-//! The ledger is stored as JSON, so the names of its fields are part of the stored data. Times are milliseconds since
-//! 1970. It keeps no detail and no reply, since they may quote an address.
+//! The ledger is stored as JSON, so the names of its fields are part of the stored data. Times are Unix milliseconds.
+//! It stores neither a problem's detail nor its reply, since they may quote an address.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,17 +20,18 @@ use crate::{
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
 };
 
-/// How long the ledger keeps an end that cannot be told, or a problem that only a newer version knows.
+/// How long the ledger keeps an ended problem whose notice cannot be sent, or a problem that only a newer version
+/// knows.
 const RETENTION: Duration = Duration::from_hours(7 * 24);
 
 /// The result of one look at the problems.
 pub(super) struct Observation {
     pub(super) problems: Vec<Problem>,
-    /// Whether a problem that is not listed is known to be absent.
+    /// Whether the list was read completely, so that a problem that is not listed is known to be absent.
     pub(super) is_complete: bool,
 }
 
-/// What was seen and told. Problems are stored by their keys, and channels by their names.
+/// Which problems were seen and reported. The maps are keyed by problem key or by channel name.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Ledger {
@@ -45,12 +47,12 @@ struct OpenProblem {
     description: Description,
     first_seen_at: i64,
     checked_at: i64,
-    /// The time between looks that both saw it. A short absence does not reset it.
+    /// The total time between consecutive looks that both saw the problem. A short absence does not reset it.
     present_for: Duration,
     critical_for: Duration,
-    /// `None` if the last look saw it, or a problem that supersedes it.
+    /// How long it has been absent. `None` if the last look saw it, or saw a problem that supersedes it.
     absent_for: Option<Duration>,
-    /// Whether it has lasted long enough to be told.
+    /// Whether it has lasted long enough to be reported.
     is_confirmed: bool,
     is_confirmed_critical: bool,
     /// How often it has come back soon after its end.
@@ -64,11 +66,11 @@ struct EndedProblem {
     description: Description,
     ended_at: i64,
     recurrences: u32,
-    /// The channels that have not been told of the end.
+    /// The channels on which the end has not been reported yet.
     untold: BTreeSet<String>,
 }
 
-/// What the notice of an end says about a problem.
+/// The parts of a problem that are needed to report its end.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Description {
@@ -94,7 +96,7 @@ struct Backoff {
 }
 
 impl Ledger {
-    /// Records a look. `channels` are those that are told of the ends that it finds.
+    /// Records the result of a look. Problems that end in it are to be reported on `channels`.
     pub(super) fn observe(&mut self, seen: &Observation, channels: &[Channel], timing: Timing, now: OffsetDateTime) {
         let now = millis(now);
         let present: BTreeMap<String, &Problem> = seen.problems.iter().map(|each| (each.key(), each)).collect();
@@ -113,7 +115,7 @@ impl Ledger {
         }
         let has_confirmed = self.confirm(timing);
         let has_ended = self.end(channels, timing, now);
-        // What has changed may be what made a channel fail.
+        // Retry failed channels immediately: the problem that began or ended may be related to their failure.
         if has_confirmed || has_ended {
             self.backoffs.clear();
         }
@@ -140,7 +142,7 @@ impl Ledger {
                 _ => notice.begun.push(problem),
             }
         }
-        // One reminder names all that last, so there is only one a day.
+        // A reminder lists all lasting problems together, so there is only one a day.
         if !is_reminder_due {
             notice.lasting.clear();
         }
@@ -175,7 +177,8 @@ impl Ledger {
         backoff.retry_at = millis(now + timing.backoff(backoff.failures));
     }
 
-    /// Confirms the problems that have lasted long enough, and those that began with them. Returns whether any has.
+    /// Confirms the problems that have lasted long enough, and those that began with them. Returns whether any was
+    /// confirmed.
     fn confirm(&mut self, timing: Timing) -> bool {
         let due = self.open.values().filter(|open| open.is_due(timing));
         let Some(latest_start) = due.map(|open| open.first_seen_at).max() else { return false };
@@ -192,7 +195,8 @@ impl Ledger {
         true
     }
 
-    /// Ends the problems that have been absent long enough, and those that nearly have. Returns whether any has.
+    /// Ends the problems that have been absent long enough, along with those that are close to it. Returns whether any
+    /// ended.
     fn end(&mut self, channels: &[Channel], timing: Timing, now: i64) -> bool {
         if !self.open.values().any(|open| open.ends_within(Duration::ZERO, timing)) {
             return false;
@@ -228,8 +232,8 @@ impl OpenProblem {
         self.absent_for.is_none() && self.description.is_known()
     }
 
-    /// One that is not confirmed just counts as absent. It could otherwise be confirmed with the problem that has
-    /// replaced it, and only its end would be told.
+    /// Whether one of `problems` has replaced this confirmed problem. An unconfirmed one counts as absent instead.
+    /// Otherwise it could be confirmed together with its replacement, and only its end would be reported.
     fn is_superseded(&self, problems: &[Problem]) -> bool {
         let is_replaced = |own: Problem| problems.iter().any(|problem| problem.supersedes(&own));
         self.is_confirmed && self.description.problem().is_some_and(is_replaced)
@@ -250,7 +254,7 @@ impl OpenProblem {
         self.absent_for = Some(self.absent_for.map_or(Duration::ZERO, |absent| absent + step));
     }
 
-    /// Whether it has just lasted long enough to be told, or to be told again as critical.
+    /// Whether it has just lasted long enough to be reported, or to be reported again as critical.
     fn is_due(&self, timing: Timing) -> bool {
         let is_critical = self.description.is_critical && self.critical_for >= timing.critical_after();
         let has_lasted = self.present_for >= timing.after;
@@ -273,7 +277,8 @@ impl Description {
         }
     }
 
-    /// This version cannot see a problem that only a newer one knows, so it must not end it.
+    /// Whether this version knows the problem's code. It cannot detect a problem of a newer version, so it must not end
+    /// one.
     fn is_known(&self) -> bool {
         ProblemCode::parse(&self.code).is_some()
     }
@@ -297,7 +302,7 @@ fn time_of(millis: i64) -> Option<OffsetDateTime> {
     OffsetDateTime::from_unix_timestamp_nanos(i128::from(millis) * 1_000_000).ok()
 }
 
-/// Zero if `to` is the earlier one.
+/// The time between two Unix times in milliseconds; zero if `to` is before `from`.
 fn elapsed(from: i64, to: i64) -> Duration {
     Duration::from_millis(u64::try_from(to.saturating_sub(from)).unwrap_or(0))
 }

@@ -1,7 +1,7 @@
 //! Decides when operators get a notice about a problem. [`notice`](crate::notice) sends it.
 //!
-//! `ledger.rs` has the rules, and `tracker.rs` sends what they find due. One process applies them to the list of
-//! problems for all (`job.rs`). That needs the database, so each process applies them to an outage of the database
+//! `ledger.rs` has the rules, and `tracker.rs` sends the notices that are due. One process applies the rules to the
+//! problems of the whole cluster (`job.rs`). That needs the database, so each process reports a database outage by
 //! itself (`outage.rs`).
 
 mod job;

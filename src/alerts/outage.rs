@@ -1,5 +1,5 @@
-//! Tells of an outage of the database, and of a fault that keeps the job from telling. Each process does that itself,
-//! with a ledger in its memory.
+//! Reports a database outage, or a fault that keeps the alert job from sending notices. Each process does this by
+//! itself, with a ledger in memory.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ use crate::{
 /// The delay between two attempts to connect, while the process starts.
 const CONNECT_INTERVAL: Duration = Duration::from_secs(2);
 
-/// What this process has seen and told of its database, from before its start on.
+/// Tracks and reports this process's database outages, including one during startup.
 pub struct OutageAlerts(Tracker);
 
 impl Default for OutageAlerts {
@@ -35,8 +35,8 @@ impl Default for OutageAlerts {
 }
 
 impl OutageAlerts {
-    /// Waits for as long as the database is unavailable, and tells of that. A process that gave up
-    /// would be restarted, and so tell never or again and again.
+    /// Waits until the database is available, and sends notices about the outage meanwhile. A process that exited
+    /// instead would be restarted with an empty ledger, and would report the outage either never or on every start.
     pub async fn wait_for_database(&mut self, settings: &Settings) {
         let Some(url) = settings.database.url.as_ref() else { return };
         let since = OffsetDateTime::now_utc();
@@ -53,8 +53,8 @@ impl OutageAlerts {
         }
     }
 
-    /// Follows the readiness of the running process, and the [fault of its job](super::AlertJob::fault), until `stop`.
-    /// It makes no statement.
+    /// Watches the readiness of the running process, and the [fault of its job](super::AlertJob::fault), until `stop`.
+    /// It runs no query to do so.
     pub async fn run(
         mut self,
         settings: Reloadable<Settings>,
@@ -96,7 +96,7 @@ impl OutageAlerts {
     }
 }
 
-/// Why the database is unavailable, if it is. The start itself reports other errors.
+/// Tries to connect, and returns the error if the database is unavailable. Startup reports all other errors itself.
 async fn unavailability(settings: &Settings, url: &SecretString) -> Option<StoreError> {
     match Box::pin(Store::connect(&settings.database, url)).await {
         Ok(store) => {

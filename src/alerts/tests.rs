@@ -17,9 +17,9 @@ const START: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 const TIMING: Timing = Timing { after: Duration::from_mins(5) };
 const DAY: u64 = 24 * 60;
 
-/// What happens from one minute until another. A small letter is a warning, and its capital the same problem as a
-/// critical one. During `?` the list cannot be read, and during `!` no email is accepted. `N` supersedes the
-/// other letters.
+/// A problem and the minutes in which it is present. A lowercase letter is a warning, and its capital is the same
+/// problem as a critical one. During `?` the list cannot be read, and during `!` no email is accepted. `N` supersedes
+/// the other letters.
 type Span = (char, Range<u64>);
 
 fn problem(letter: char) -> Problem {

@@ -1,14 +1,14 @@
-//! The times of the alerts. All follow from `alerts.after`; the docs give them for its default.
+//! The intervals and delays of alerts. All derive from `alerts.after`; the values in the comments are for its default.
 
 use std::time::Duration;
 
-/// How often a problem that lasts is told again.
+/// How often a lasting problem is reported again.
 pub(super) const REMINDER_INTERVAL: Duration = Duration::from_hours(24);
 
 /// The times for one value of `alerts.after`.
 #[derive(Clone, Copy)]
 pub(super) struct Timing {
-    /// How long a warning lasts before it is told.
+    /// How long a warning must last before it is reported.
     pub(super) after: Duration,
 }
 
@@ -18,7 +18,7 @@ impl Timing {
         (self.after / 10).clamp(Duration::from_secs(1), Duration::from_secs(30))
     }
 
-    /// How long a critical problem lasts before it is told: a minute.
+    /// How long a critical problem must last before it is reported: a minute.
     pub(super) fn critical_after(self) -> Duration {
         self.after / 5
     }
@@ -28,12 +28,12 @@ impl Timing {
         self.critical_after().max(2 * self.interval())
     }
 
-    /// The most time that counts between two looks. Nobody knows what happened during a longer gap.
+    /// The cap on the time that is counted between two looks, since the state during a longer gap is unknown.
     pub(super) fn max_step(self) -> Duration {
         3 * self.interval()
     }
 
-    /// How long a problem must be absent to be over: 5 minutes, and four times as long each time that it has come back.
+    /// How long a problem must be absent to count as ended: 5 minutes, multiplied by four for each recurrence.
     pub(super) fn end_after(self, recurrences: u32) -> Duration {
         self.after.saturating_mul(4_u32.saturating_pow(recurrences)).min(self.max_delay())
     }
@@ -49,13 +49,14 @@ impl Timing {
         12 * self.after
     }
 
-    /// How long the others wait for a process that has stopped looking.
+    /// The duration of the lease: how long other processes wait before they take over from one that has stopped
+    /// looking.
     pub(super) fn lease(self) -> Duration {
         self.max_step() + Duration::from_secs(5)
     }
 
-    /// How long a process waits before it asks for the lease again. On average, all that wait ask once in an interval
-    /// together. `random`, from 0 to 1, spreads those that have started together.
+    /// How long a standby process waits before it tries to claim the lease again. Together, the standby processes make
+    /// one attempt per interval on average. `random`, from 0 to 1, is jitter for processes that started together.
     pub(super) fn standby(self, processes: u32, random: f64) -> Duration {
         let others_waiting = f64::from(processes.saturating_sub(2));
         self.interval().mul_f64(1.0 + 2.0 * random * others_waiting)

@@ -1,6 +1,6 @@
 //! Sends the notices that a ledger finds due, and records their results in it.
 //!
-//! Each send is a task, so a channel that hangs delays neither the other one nor the next look.
+//! Each send runs in its own task, so a channel that hangs delays neither the other channel nor the next look.
 
 use std::{collections::BTreeSet, future::pending, time::Duration};
 
@@ -26,7 +26,7 @@ impl Tracker {
         Self { ledger: Ledger::default(), clock, sends: JoinSet::new(), busy: BTreeSet::new() }
     }
 
-    /// The notices that are due in the channels without a send under way.
+    /// Returns the notices that are due, skipping channels that have a send in progress.
     pub(super) fn due(&self, sender: &NoticeSender, problems: &[Problem]) -> Vec<(Channel, Notice)> {
         let idle = sender.channels().into_iter().filter(|channel| !self.busy.contains(channel));
         idle.filter_map(|channel| Some((channel, self.ledger.due(channel, problems, self.clock.now())?))).collect()
@@ -44,7 +44,7 @@ impl Tracker {
         }
     }
 
-    /// Waits until a send ends, and records its result. Waits for ever if none is under way. Safe to cancel.
+    /// Waits until a send ends, and records its result. Never completes if no send is in progress. Cancel-safe.
     pub(super) async fn record_next(&mut self, timing: Timing) {
         let Some(joined) = self.sends.join_next().await else { return pending().await };
         let (channel, notice, result) = match joined {
