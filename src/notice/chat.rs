@@ -1,8 +1,8 @@
 //! The JSON of a notice: fields for programs, and a `text` that Slack and Mattermost show.
 //!
-//! Their markups differ, and Mattermost's cannot be turned off. Both show a code span as it is, so whatever could be
-//! markup goes into one. Both translate `<!channel>` and `<URL|label>`, and Mattermost always links `@name`
-//! (docs.mattermost.com, "Slack compatibility"), so these signs are replaced even there.
+//! The two use different markup, and Mattermost's cannot be turned off. Both show a code span literally, so any text
+//! that could be markup is put in one. Both translate `<!channel>` and `<URL|label>`, and Mattermost always links
+//! `@name` (docs.mattermost.com, "Slack compatibility"), so these characters are replaced even inside code spans.
 
 use serde_json::{Map, Value, json};
 use time::format_description::well_known::Rfc3339;
@@ -12,11 +12,12 @@ use super::{
     wording::{Entry, Installation, TEST_TEXT, clean, entries},
 };
 
-/// No further problem is added to a text of this many bytes. With the longest problem it stays below the 16,383
-/// characters at which Mattermost splits a post.
+/// Once the text has this many bytes, no further problem is added. Even with the longest problem, the text then stays
+/// below the 16,383 characters at which Mattermost splits a post.
 const FULL_TEXT: usize = 3_000;
 
-/// Mattermost gives a meaning to `type`, `channel`, `priority` and `props`, so no field has these names.
+/// Builds the webhook's body. No field may be named `type`, `channel`, `priority` or `props`, since Mattermost
+/// interprets those.
 pub(super) fn payload(notice: &Notice, installation: &Installation) -> Value {
     let entries = entries(notice);
     json!({
@@ -71,7 +72,7 @@ fn text(notice: &Notice, entries: &[Entry<'_>], installation: &Installation) -> 
     text
 }
 
-/// Keeps what stands between backticks together as code.
+/// Escapes a text, and keeps each command in backticks as one code span.
 fn escape_around_commands(text: &str) -> String {
     let mut escaped = String::new();
     for (index, part) in text.split('`').enumerate() {
@@ -90,7 +91,7 @@ fn escape(text: &str) -> String {
     words.collect::<Vec<_>>().join(" ")
 }
 
-/// A dot or a colon inside a word could make a link or an emoji.
+/// Whether a word is safe outside a code span. A dot or a colon inside a word could create a link or an emoji.
 fn is_plain(word: &str) -> bool {
     let inner = word.trim_start_matches('(').trim_end_matches(['.', ':', ',', ';', ')']);
     let is_number = inner.chars().all(|c| c.is_ascii_digit() || c == '.');

@@ -1,5 +1,5 @@
-//! Sends a notice by email: through one provider after the other, the healthiest first, until each recipient is
-//! accepted. After an unknown outcome the next provider is asked too, since a duplicate is better than silence.
+//! Sends a notice by email. It tries one provider after another, the healthiest first, until all recipients are
+//! accepted. It also fails over after an unknown outcome, since a duplicate notice is better than none.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,27 +21,27 @@ use crate::{
     store::{ProviderRecord, StoreError},
 };
 
-/// How long a notice waits for what the database knows about providers.
+/// How long a notice waits to read the providers' state from the database.
 const DATABASE_WAIT: Duration = Duration::from_secs(3);
 
-/// What became of an email.
+/// The result of sending a notice by email.
 pub(super) struct SentEmail {
     recipients: usize,
     /// The recipients that no provider has accepted.
     open: Vec<String>,
-    /// Each provider that was asked, with what it said.
+    /// Each provider that was tried, with its replies.
     attempts: Vec<(String, String)>,
 }
 
-/// How likely a provider is to deliver, the best first. One that fails says so, and the next is asked. So it comes
-/// before one that accepts emails and may lose them.
+/// How likely a provider is to deliver, best first. A failing provider ranks above a demoted one: it returns an error,
+/// so the next provider is tried, while a demoted one accepts the email and may lose it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
     Healthy,
     Failing,
     Draining,
     Demoted,
-    /// It discards all emails, so it is used only by a test system that has no other.
+    /// The provider discards all emails, so it is used only in a test system that has no other provider.
     Sandbox,
 }
 
@@ -55,7 +55,7 @@ struct Candidate {
     is_in_use: bool,
 }
 
-/// What the database knows about providers; empty if it is down.
+/// The providers' state from the database; empty if the database is down.
 #[derive(Default)]
 struct SharedState {
     states: BTreeMap<String, ProviderState>,
@@ -63,7 +63,7 @@ struct SharedState {
     in_use: Vec<String>,
 }
 
-/// Why notices cannot be sent by email, if the policy does not allow their addresses.
+/// Returns a warning if the policy refuses the addresses of notices, so that none could be sent by email.
 pub fn email_warning(settings: &Settings) -> Option<String> {
     let email = email_of(&Notice::test(), settings)?;
     let violations = notice_message(settings, &email, OffsetDateTime::now_utc()).err()?;
@@ -71,7 +71,7 @@ pub fn email_warning(settings: &Settings) -> Option<String> {
 }
 
 impl NoticeSender {
-    /// Fails if no provider was asked.
+    /// Tries the providers in order. Returns an error only if none could be tried.
     pub(super) async fn send_email(&self, notice: &Notice) -> Result<SentEmail, String> {
         let settings = self.settings.get();
         let mut email = email_of(notice, &settings).ok_or("alerts.from is not set")?;
@@ -99,12 +99,13 @@ impl NoticeSender {
         Ok(SentEmail { recipients, open: email.to, attempts })
     }
 
-    /// A process that does not send may be unable to reach providers, so it first asks one that does.
+    /// Sends the email through one provider. A process without the dispatch role may be unable to reach providers, so
+    /// it first asks a dispatcher to send it.
     async fn send_through(&self, candidate: &Candidate, settings: &Settings, email: &NoticeEmail) -> Vec<CheckStep> {
         let sends_itself = settings.process.roles.has(Role::Dispatch) && candidate.adapter.is_some();
         if let Some((store, notifier)) = self.cluster.as_ref().filter(|_| candidate.is_in_use && !sends_itself) {
             let request = ProviderRequest::Notice(email.clone());
-            // An older version answers with the steps of a check.
+            // Check the step names: an older version treats the request as a check, and sends no notice.
             if let Ok(Some(steps)) = ask_another_process(&store.checks, notifier, &candidate.name, &request).await
                 && steps.iter().all(|step| step.name == NOTICE_STEP)
             {
@@ -168,7 +169,7 @@ impl NoticeSender {
 }
 
 impl SentEmail {
-    /// Without replies, since the error is logged.
+    /// Fails if no recipient was accepted. The error is logged, so it leaves out the providers' replies.
     pub(super) fn into_result(self) -> Result<(), String> {
         if self.open.len() == self.recipients {
             let providers: Vec<String> = self.attempts.into_iter().map(|(provider, _)| provider).collect();
@@ -184,7 +185,7 @@ impl SentEmail {
         Ok(())
     }
 
-    /// With the replies. Fails if any recipient was not accepted.
+    /// The result of a test, including the providers' replies. Fails if any recipient was not accepted.
     pub(super) fn into_test_result(self) -> Result<String, String> {
         let attempts = self.attempts.iter().map(|(provider, reply)| format!("{provider}: {reply}"));
         let attempts = attempts.collect::<Vec<_>>().join("; ");
@@ -226,7 +227,7 @@ fn domain_of(address: &str) -> String {
     EmailAddress::parse(address).map(|address| address.domain().to_owned()).unwrap_or_default()
 }
 
-/// The providers to ask, in their order.
+/// Returns the providers to try, best first.
 fn usable(mut candidates: Vec<Candidate>) -> Vec<Candidate> {
     if candidates.iter().any(|candidate| candidate.rank != Rank::Sandbox) {
         candidates.retain(|candidate| candidate.rank != Rank::Sandbox);

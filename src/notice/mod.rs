@@ -1,6 +1,6 @@
-//! Sends notices about problems to operators, by email and to a webhook. Others decide when.
+//! Sends notices about problems to operators, by email and to a webhook. The `alerts` module decides when.
 //!
-//! `wording.rs` says what a notice says, `chat.rs` makes the JSON for the webhook, and `email.rs` chooses the provider.
+//! `wording.rs` writes the text, `chat.rs` builds the JSON for the webhook, and `email.rs` chooses the provider.
 
 mod chat;
 mod email;
@@ -24,30 +24,30 @@ pub use email::email_warning;
 /// What operators are told in one email or chat message.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Notice {
-    /// Problems that are told for the first time, or have become critical.
+    /// Problems that are reported for the first time, or have become critical.
     pub begun: Vec<Problem>,
-    /// Problems that were told before, and still last.
+    /// Problems that were reported before and are still present.
     pub lasting: Vec<Problem>,
     /// Problems that are over, as they were last seen.
     pub ended: Vec<Problem>,
-    /// Whether an operator has asked for it, to see that notices arrive.
+    /// Whether this is a test notice, which an operator requests to see that notices arrive.
     pub is_test: bool,
 }
 
 named_enum! {
-    /// A way by which notices go out.
+    /// How a notice is delivered.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub enum Channel {
-        /// To `alerts.to`.
+        /// An email to the addresses in `alerts.to`.
         Email = "email",
-        /// To `alerts.webhook_url`.
+        /// A POST request to `alerts.webhook_url`.
         Webhook = "webhook",
     }
 }
 
 /// What became of a test notice in one channel. No `Debug`, since the detail may hold an address.
 pub struct ChannelTest {
-    /// The channel.
+    /// The channel that was tested.
     pub channel: Channel,
     /// Whether the webhook, or any recipient, was not reached.
     pub has_failed: bool,
@@ -73,7 +73,7 @@ impl Notice {
 }
 
 impl NoticeSender {
-    /// For a running process of any role. It also works while the database is down.
+    /// Creates the sender for a running process of any role. It also works while the database is down.
     pub fn new(
         settings: Reloadable<Settings>,
         providers: ManagedProviders,
@@ -84,7 +84,8 @@ impl NoticeSender {
         Self { settings, providers, registry, cluster: Some((store, notifier)) }
     }
 
-    /// For a process that cannot start without its database. Leaves out providers that cannot be built.
+    /// Creates the sender for a process that is still waiting for its database at startup. Providers whose adapter
+    /// cannot be built are left out.
     pub fn without_database(settings: &Settings) -> Self {
         let registry = ProviderRegistry::default();
         let adapters = settings.providers.iter().filter_map(|(name, own)| Some((build(name, own).ok()?, own.clone())));

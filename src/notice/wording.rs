@@ -1,5 +1,5 @@
-//! What a notice says, and its subject and text as an email. All text of a problem passes [`Entry::new`], which removes
-//! addresses.
+//! Writes the text of a notice, and the subject and body of its email. All text of a problem goes through
+//! [`Entry::new`], which removes addresses.
 
 use time::{OffsetDateTime, UtcOffset};
 use url::Url;
@@ -22,7 +22,7 @@ const MASK: &str = "[address]";
 
 pub(super) const TEST_TEXT: &str = "This is a test. Notices about problems arrive here.";
 
-/// Which Postrider a notice is about.
+/// Identifies the Postrider installation that a notice is about.
 pub(super) struct Installation {
     /// The host of the console, or else the name of this machine.
     pub(super) name: String,
@@ -41,7 +41,7 @@ pub(super) struct Entry<'a> {
     pub(super) state: State,
     pub(super) problem: &'a Problem,
     pub(super) summary: String,
-    /// Empty if the problem is over, like the next step.
+    /// Empty if the problem has ended, as is `next_step`.
     pub(super) detail: String,
     pub(super) next_step: String,
 }
@@ -94,7 +94,7 @@ impl<'a> Entry<'a> {
     }
 }
 
-/// The problems of a notice: those that last before those that are over, and the most urgent first.
+/// The problems of a notice: ongoing ones before ended ones, and the most severe first within each group.
 pub(super) fn entries(notice: &Notice) -> Vec<Entry<'_>> {
     let lists = [(State::Begun, &notice.begun), (State::Lasting, &notice.lasting), (State::Ended, &notice.ended)];
     let mut entries = Vec::new();
@@ -129,7 +129,7 @@ pub(super) fn email_text(notice: &Notice, installation: &Installation) -> String
     paragraphs.join("\n\n")
 }
 
-/// One line of limited length, without addresses and control characters.
+/// Reduces a text to one line of limited length, with addresses masked and without control characters.
 pub(super) fn clean(text: &str) -> String {
     let mut words: Vec<&str> = Vec::new();
     for word in text.split_whitespace() {
@@ -147,7 +147,7 @@ pub(super) fn clean(text: &str) -> String {
     shorten(&printable(&words.join(" ")), MAX_TEXT)
 }
 
-/// The sign alone is no address: refusals quote it.
+/// Whether a word may hold an address. A lone `@`, which some error messages quote, does not count.
 fn has_address(word: &str) -> bool {
     may_hold_address(word) && word.contains(char::is_alphanumeric)
 }
