@@ -6,16 +6,16 @@ use time::{Duration, OffsetDateTime};
 use super::{Demotion, ProviderHealth, ProviderMode, UnavailableReason, with_cause};
 use crate::delivery::{HealthCause, Outcome, OutcomeClass, ProviderSignal, StepResult, named_enum};
 
-/// A failed email counts once the provider has accepted none for this long. So a busy provider that fails now and then
-/// is not reported.
+/// A failed email counts as a problem only if the provider has accepted no email for this long. So a busy provider that
+/// fails occasionally is not reported.
 const QUIET: Duration = Duration::seconds(10);
 
-/// An outage is over if a check passes this long after the last failed email. Sooner, the provider may only accept
-/// logins. With the wait for that check it stays below the default of `alerts.after`, so one failed email causes no
-/// notice.
+/// An outage is over if a check passes at least this long after the last failed email. An earlier check may only show
+/// that the provider accepts logins. This time plus the wait for the next check stays below the default of
+/// `alerts.after`, so a single failed email causes no notice.
 const OUTAGE_LASTS: Duration = Duration::minutes(3);
 
-/// A check that failed up to this long before an email did has the same cause.
+/// A check that failed at most this long before an email is assumed to have failed for the same cause.
 const SAME_CAUSE_WITHIN: Duration = Duration::MINUTE;
 
 named_enum! {
@@ -32,7 +32,7 @@ named_enum! {
 }
 
 named_enum! {
-    /// Why an email failed, by what can show that the cause is gone.
+    /// Why an email failed. The kind decides what evidence shows that the cause is gone.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum FailureKind {
         /// The provider was down, which can pass by itself.
@@ -66,16 +66,16 @@ impl FailureKind {
 }
 
 named_enum! {
-    /// What has shown a problem.
+    /// The kind of evidence that revealed a provider's problem.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum ProblemOrigin {
-        /// A check.
+        /// A check of the connection and the login, which sends no email.
         Check = "check",
         /// The emails of clients.
         Emails = "emails",
         /// A test email, or its delivery.
         TestEmail = "test_email",
-        /// The delivery events, or their absence, for which it is demoted for all emails.
+        /// Delivery events, or their absence, that got the provider demoted for all emails.
         Demotion = "demotion",
     }
 }
@@ -83,7 +83,7 @@ named_enum! {
 /// Why a provider does not work. No `Debug`, since the reply may hold an address.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ProviderProblem {
-    /// What has shown it.
+    /// The kind of evidence that revealed the problem.
     pub source: ProblemOrigin,
     /// When it was last seen, if that is known.
     pub at: Option<OffsetDateTime>,
@@ -93,10 +93,10 @@ pub struct ProviderProblem {
     pub reply: String,
 }
 
-/// Something that has failed.
+/// A failed check, email or test email.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Failure {
-    /// When.
+    /// When the failure happened.
     pub at: OffsetDateTime,
     /// Its cause, in text that is safe to log.
     pub cause: String,
@@ -104,7 +104,7 @@ pub struct Failure {
     pub reply: String,
 }
 
-/// What is recorded about a provider.
+/// The recorded results of a provider's checks, emails and test emails.
 #[derive(Clone, Default)]
 pub struct Evidence {
     /// When its last check began, and how that ended.
@@ -115,11 +115,11 @@ pub struct Evidence {
     pub sandbox_at: Option<OffsetDateTime>,
     /// When a check last passed.
     pub passed_at: Option<OffsetDateTime>,
-    /// When the first check with the settings of some process last passed.
+    /// When a process last passed its first check after a start or a change of the provider's settings.
     pub first_passed_at: Option<OffsetDateTime>,
     /// When it last accepted an email or a test email.
     pub accepted_at: Option<OffsetDateTime>,
-    /// The last email that failed because of it. The reply is in the history of the message.
+    /// The last email that failed through the provider's fault. The reply is in the history of the message.
     pub failed_email: Option<(FailureKind, Failure)>,
     /// The last test email, if that was not accepted.
     pub failed_test_email: Option<(FailureKind, Failure)>,
@@ -131,19 +131,19 @@ pub struct Evidence {
     pub account_changed_at: Option<OffsetDateTime>,
 }
 
-/// Whether a provider works, and since when that is known.
+/// Whether a provider works, and when it last did.
 #[derive(Clone)]
 pub struct Assessment {
-    /// Whether it works.
+    /// Whether the provider is working, failing or untested.
     pub condition: Condition,
     /// When it last passed a check or accepted an email with its present account.
     pub worked_at: Option<OffsetDateTime>,
-    /// Set if, and only if, it is failing.
+    /// The problem. It is set exactly when `condition` is `Failing`.
     pub problem: Option<ProviderProblem>,
 }
 
 impl Evidence {
-    /// Whether the provider works. `health` is what its circuit breaker and cooldowns know.
+    /// Decides whether the provider works. `health` is the state of its circuit breaker and cooldowns.
     pub fn assess(&self, health: &ProviderHealth, demotions: &[Demotion], now: OffsetDateTime) -> Assessment {
         let problem = self
             .check_problem()
@@ -193,7 +193,7 @@ impl Evidence {
         Some(failure.problem(ProblemOrigin::Check, check_summary(&failure.cause)))
     }
 
-    /// A sandbox accepts emails, so they do not end this problem. Nor can an operator clear it.
+    /// A sandbox accepts emails, so an accepted email does not end this problem. An operator cannot clear it either.
     fn sandbox_problem(&self) -> Option<ProviderProblem> {
         let at = self.sandbox_at.filter(|at| !self.is_of_earlier_account(*at))?;
         let summary = format!("the check failed: {}", HealthCause::SANDBOX);
@@ -209,7 +209,7 @@ impl Evidence {
         Some(failure.problem(ProblemOrigin::TestEmail, summary))
     }
 
-    /// That the provider accepts other emails does not show that it delivers them.
+    /// Accepted emails do not end this problem, since they do not show that the provider delivers them.
     fn delivery_problem(&self) -> Option<ProviderProblem> {
         let failure = self.failed_delivery.as_ref()?;
         if self.is_discarded(failure) {
@@ -252,7 +252,8 @@ impl Evidence {
         }
     }
 
-    /// Whether checks have seen both the failure of an email or a test email, and its end. They cannot see a refusal.
+    /// Whether a check failed around the time of this email failure or later, and the last check since then did not
+    /// fail. Always `false` for a refusal, which checks cannot detect.
     fn has_recovered(&self, kind: FailureKind, failure: &Failure) -> bool {
         let has_noticed = self.failed_check.as_ref().is_some_and(|check| check.at > failure.at - SAME_CAUSE_WITHIN);
         let is_checked_since = self.checked_at().is_some_and(|at| at > failure.at);
@@ -274,7 +275,7 @@ impl Evidence {
         !self.is_discarded(failure) && !self.accepted_since(failure.at)
     }
 
-    /// Whether an operator has cleared the failure, or it is that of an earlier account.
+    /// Whether an operator has cleared the failure, or it happened before the account changed.
     fn is_discarded(&self, failure: &Failure) -> bool {
         self.cleared_at.into_iter().chain(self.account_changed_at).any(|at| at >= failure.at)
     }
@@ -300,8 +301,8 @@ fn demotion_problem(demotions: &[Demotion]) -> Option<ProviderProblem> {
     Some(ProviderProblem { source: ProblemOrigin::Demotion, at, summary, reply: String::new() })
 }
 
-/// Describes a failed check by its stored cause, such as "TLS (certificate expired)". The step `login` is also the one
-/// request to an API, so it is named only if the credentials are the cause.
+/// Describes a failed check by its stored cause, such as "TLS (certificate expired)". For an HTTP API, the check's only
+/// request is also called `login`, so the text names that step only if the credentials were refused.
 fn check_summary(step_and_cause: &str) -> String {
     match step_and_cause.strip_prefix("login (").and_then(|rest| rest.strip_suffix(')')) {
         Some(code) if code.starts_with(|first: char| first.is_ascii_digit()) => {
@@ -318,7 +319,7 @@ impl Failure {
     }
 }
 
-/// The providers of a chain, by whether they would carry its messages.
+/// The providers of a chain, grouped by their mode and condition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ChainCondition {
     /// The name of the chain.
@@ -334,7 +335,7 @@ pub struct ChainCondition {
 }
 
 impl ChainCondition {
-    /// Sorts the providers of a chain. `state` returns `None` for one that no process sends through.
+    /// Groups the providers of a chain. `state` returns `None` for one that no process sends through.
     pub fn new<'a>(
         chain: &str,
         providers: impl IntoIterator<Item = &'a str>,
@@ -353,7 +354,7 @@ impl ChainCondition {
         sorted
     }
 
-    /// Whether a provider that is known to work is left if any one fails.
+    /// Whether at least two providers are known to work, so that the chain survives the failure of one.
     pub fn has_second_provider(&self) -> bool {
         self.working.len() >= 2
     }

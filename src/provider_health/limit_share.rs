@@ -1,10 +1,10 @@
 //! How the processes divide the limits of a provider account.
 
-/// One process's share of the limits of an account: its slots, and its messages per second. The shares of all processes
-/// add up to the whole.
+/// One process's share of an account's limits: its concurrency slots, and its messages per second. The shares of all
+/// processes add up to the whole.
 ///
-/// Shares go by rank, so all processes get the same result without asking each other. With fewer slots than processes,
-/// the first ones have one slot each and the others none. No message waits for that, since any process may claim it.
+/// Shares are assigned by rank, so the processes agree without coordinating. With fewer slots than processes, the first
+/// ones get one slot each and the others none. That delays no message, since any process may claim it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LimitShare {
     rank: usize,
@@ -15,7 +15,7 @@ impl LimitShare {
     /// The share of a single process.
     pub const WHOLE: LimitShare = LimitShare { rank: 0, of: 1 };
 
-    /// The share of a process that ranks behind `before` of the `others`.
+    /// The share of a process that has `others` peers, `before` of which rank ahead of it.
     pub fn new(before: usize, others: usize) -> Self {
         Self { rank: before.min(others), of: others + 1 }
     }
@@ -25,7 +25,7 @@ impl LimitShare {
         self.of
     }
 
-    /// Whether this process does the tasks that only one does for all.
+    /// Whether this process ranks first, and so runs the tasks that only one process should run.
     pub fn is_first(self) -> bool {
         self.rank == 0
     }

@@ -67,20 +67,21 @@ impl CircuitState {
 pub struct OpenCircuit<T = OffsetDateTime> {
     /// When it becomes half-open.
     pub until: T,
-    /// How often it re-opened since it was last closed.
+    /// How many times the circuit has reopened since it was last closed.
     pub reopened: u32,
 }
 
-/// A time in which a provider takes no messages.
+/// A period in which a provider takes no messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cooldown<T = OffsetDateTime> {
-    /// Why.
+    /// Why the cooldown began.
     pub reason: UnavailableReason,
     /// When it ends.
     pub until: T,
 }
 
-/// What is known about a provider. A time that has passed stays until a call shows whether the provider has recovered.
+/// The state of a provider's circuit breaker, cooldown and misconfigurations. An expired time stays set until a call
+/// shows whether the provider has recovered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProviderHealth<T = OffsetDateTime> {
     /// Its circuit, unless it is closed.
@@ -106,9 +107,9 @@ pub struct HealthChange<T = OffsetDateTime> {
     pub misconfigured_until: Option<Option<T>>,
     /// Sender domains that are misconfigured, or work again.
     pub domains: BTreeMap<String, Option<T>>,
-    /// Causes that changed; `None` for one that does not apply any more.
+    /// The causes that changed; `None` for one that was removed.
     pub causes: BTreeMap<UnavailableReason, Option<HealthCause>>,
-    /// The last [version](ProviderStatus::version) that the process had read; `None` stands for the newest.
+    /// The last [version](ProviderStatus::version) that the process had read; `None` means the newest.
     pub known_version: Option<i64>,
 }
 
@@ -121,13 +122,13 @@ pub struct ProviderStatus {
     pub kind: String,
     /// The mode set by an operator.
     pub mode: ProviderMode,
-    /// Its health.
+    /// The shared state of its circuit breaker, cooldown and misconfigurations.
     pub known: ProviderHealth,
-    /// For which emails it is asked after the others.
+    /// Its current demotions: the emails for which it is tried after the other providers.
     pub demotions: Vec<Demotion>,
-    /// Grows with each change.
+    /// A counter that increases with each change.
     pub version: i64,
-    /// The version at which an operator last re-enabled it. Earlier findings do not count.
+    /// The version at which an operator last re-enabled the provider. Changes based on an older version are ignored.
     pub reenabled_at_version: i64,
 }
 
@@ -174,7 +175,7 @@ impl<T: Copy + Ord> ProviderHealth<T> {
         }
     }
 
-    /// Whether it is unavailable for this reason, or was until the time passed.
+    /// Whether this reason is recorded for the provider, even if its time has expired.
     pub fn is_unavailable_for(&self, reason: &UnavailableReason) -> bool {
         match reason {
             UnavailableReason::CircuitOpen => self.circuit.is_some(),
@@ -203,7 +204,8 @@ impl<T: Copy + Ord> ProviderHealth<T> {
         }
     }
 
-    /// Why and until when it is unavailable for every sender domain. Of several reasons the one that lasts longest.
+    /// Why and until when the provider is unavailable for all sender domains. If there are several reasons, returns the
+    /// one that lasts longest.
     pub fn unavailable(&self, now: T) -> Option<(UnavailableReason, T)> {
         let cooldown = self.rest.as_ref().map(|cooldown| (cooldown.reason.clone(), cooldown.until));
         let misconfigured = self.misconfigured_until.map(|until| (UnavailableReason::Misconfigured, until));
@@ -303,7 +305,7 @@ pub enum UnavailableReason {
     CircuitOpen,
     /// Its circuit is half-open, or it was misconfigured, and all probes are in progress.
     BeingProbed,
-    /// It asked us to wait.
+    /// It is in a cooldown that it asked for (Retry-After).
     AskedToWait,
     /// It throttled us.
     Throttled,
@@ -317,7 +319,7 @@ pub enum UnavailableReason {
     TurnedOff,
     /// An operator is draining it.
     Draining,
-    /// It has as many messages at once as the settings allow.
+    /// It has as many concurrent sends as the settings allow.
     ConcurrencyLimit,
     /// It gets as many messages per second as the settings allow.
     RateLimit,
@@ -329,7 +331,7 @@ impl UnavailableReason {
         matches!(self, UnavailableReason::ConcurrencyLimit | UnavailableReason::RateLimit)
     }
 
-    /// Whether the provider itself takes no messages for a while, though it works.
+    /// Whether this is a cooldown: the provider works, but takes no messages for a while.
     pub fn is_cooldown(&self) -> bool {
         use UnavailableReason::{AskedToWait, QuotaUsedUp, Throttled};
         matches!(self, AskedToWait | Throttled | QuotaUsedUp)

@@ -1,6 +1,6 @@
 //! The last known state of every provider, for status queries.
 //!
-//! The chain publishes each change. It does not publish that a time has passed, so readers pass the current time.
+//! The chain publishes each change, but not the expiry of a time. So readers pass in the current time.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -13,11 +13,11 @@ use crate::delivery::ProviderName;
 /// The state of one provider when it last changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProviderState {
-    /// Its health.
+    /// The state of its circuit breaker, cooldown and misconfigurations.
     pub health: ProviderHealth,
     /// The mode set by an operator.
     pub mode: ProviderMode,
-    /// The emails for which it comes behind the other providers.
+    /// Its current demotions: the emails for which it is tried after the other providers.
     pub demotions: Vec<Demotion>,
 }
 
@@ -34,7 +34,7 @@ impl ProviderRegistry {
         self.chains.write().insert(chain.to_owned(), providers);
     }
 
-    /// Forgets the chains that are not to be kept.
+    /// Removes the chains for which `keep` returns `false`.
     pub fn retain_chains(&self, keep: impl Fn(&str) -> bool) {
         self.chains.write().retain(|name, _| keep(name));
     }
@@ -49,7 +49,7 @@ impl ProviderRegistry {
         self.states.write().insert(provider.clone(), state);
     }
 
-    /// Publishes the providers of other processes, in a process that has none of its own.
+    /// Replaces all states with the shared ones. It is for a process that has no providers of its own.
     pub fn publish_shared(&self, providers: &[ProviderStatus]) {
         let state = |shared: &ProviderStatus| ProviderState {
             health: shared.known.clone(),
@@ -103,7 +103,7 @@ impl ProviderRegistry {
     }
 }
 
-/// Formats a time as RFC 3339 in UTC, rounded up to the second, so that nobody comes back too early.
+/// Formats a time as RFC 3339 in UTC. It rounds up to the second, so that a caller who waits until then is not early.
 pub fn rfc3339_rounded_up(time: OffsetDateTime) -> String {
     let up = (time + Duration::nanoseconds(999_999_999)).to_utc().truncate_to_second();
     up.format(&Rfc3339).unwrap_or_else(|_| up.to_string())

@@ -1,7 +1,8 @@
-//! Finds the emails that a provider cannot deliver through its own fault, by the causes in its events.
+//! Finds faults of a provider from the causes in its bounce and deferral events. An address whose event has such a
+//! cause is called a hit.
 //!
-//! Each scope in which an address was hit has a window of its last addresses, which lasts from one decision to the
-//! next. So a small domain is judged by its own addresses, however many emails go elsewhere.
+//! Each scope with a hit keeps a sliding window of its latest addresses from one decision to the next. So a small
+//! domain is judged by its own addresses, however many emails go elsewhere.
 
 use std::{
     cmp::Reverse,
@@ -12,12 +13,12 @@ use std::{
 use super::{AddressResult, Demotion, DemotionReason, DemotionScope, Input, Memory, Report, Window, decide::Cutoffs};
 use crate::delivery::{DeliveryEventKind, EventCause};
 
-/// `hits` of the last `of` addresses have a cause, and these are at `domains` domains or more.
+/// A rule is met if at least `hits` of the last `of` addresses are hits, spread over at least `domains` domains.
 struct Rule {
     hits: usize,
     of: usize,
     domains: usize,
-    /// The only cause that counts.
+    /// If set, only hits with this cause count.
     cause: Option<EventCause>,
 }
 
@@ -28,8 +29,9 @@ const FOR_ALL: &[Rule] = &[
 
 const FOR_A_DOMAIN: &[Rule] = &[Rule { hits: 3, of: 6, domains: 1, cause: None }];
 
-/// A rule applies only if one in this many of the scope's results since the last decision is a hit. With little traffic
-/// that is the hit itself. With much traffic it rules out a few hits that are close together by chance.
+/// A rule applies only if at least one in this many of the scope's results since the last decision is a hit. With
+/// little traffic, a single hit satisfies this. With much traffic, it rules out a few hits that are close together by
+/// chance.
 const AT_LEAST_ONE_IN: usize = 4;
 
 /// The most windows that are kept.
@@ -83,7 +85,8 @@ fn new_results(memory: &Memory, input: &Input) -> Vec<AddressResult> {
     results
 }
 
-/// The scopes that a result counts against. An IP address is the same for all senders; other causes may concern one.
+/// The scopes that a result counts against. An IP block affects all senders; other causes may affect only one sender
+/// domain.
 fn scopes_hit_by(result: &AddressResult) -> Vec<DemotionScope> {
     let senders = match result.cause {
         None => return Vec::new(),
@@ -116,12 +119,12 @@ fn drop_windows(memory: &mut Memory) {
 }
 
 impl Window {
-    /// Puts newer results in front, and keeps the last one of `max` different addresses.
+    /// Prepends newer results, keeps only the latest result of each address, and truncates the window to `max`.
     fn add(&mut self, newer: &[&AddressResult], max: usize, cutoffs: &Cutoffs) {
         let had_hits = self.hits().next().is_some();
         self.results.retain(|result| cutoffs.is_evidence(&result.email));
         if had_hits && self.hits().next().is_none() {
-            // The earlier hits were another incident.
+            // All earlier hits have been dropped, so the newer ones start a separate incident.
             let hits = newer.iter().filter(|result| result.cause.is_some());
             self.since = hits.map(|hit| hit.email.accepted_at).min().unwrap_or(self.since);
         }
@@ -155,7 +158,8 @@ impl Rule {
 }
 
 impl Hits<'_> {
-    /// The demotion is limited to a sender domain if the fault may concern only that one, and there are others.
+    /// Builds the demotion. It is limited to one sender domain if all hits are from that domain, the cause is not the
+    /// IP address, and the provider also sends for other domains.
     fn demotion(&self, window: &DemotionScope, has_several_senders: bool, input: &Input) -> Demotion {
         let cause = self.most_frequent_cause();
         let sender_domain = self.only_sender_domain().filter(|_| has_several_senders && cause != EventCause::Ip);

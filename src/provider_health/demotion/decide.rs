@@ -27,16 +27,16 @@ use super::{
 };
 use crate::delivery::{DeliveryEventKind, EventCause};
 
-/// The most demotions of a provider, besides one for all emails.
+/// The maximum number of demotions of a provider. A demotion for all emails may exceed it.
 const MAX_DEMOTIONS: usize = 100;
 
-/// How many trials in a row end a demotion.
+/// How many consecutive trials must pass to end a demotion.
 const TRIALS_TO_PASS: u32 = 2;
 
 /// A demotion ends if its fault was not seen for this long.
 const EXPIRES_AFTER: Duration = Duration::from_hours(24);
 
-/// A demotion that begins this soon after another has ended gets trials half as often.
+/// If a scope is demoted again within this time after its demotion ended, the trial interval doubles.
 const RELAPSE_WITHIN: Duration = Duration::from_hours(1);
 
 /// The time between trials does not double beyond this.
@@ -50,11 +50,11 @@ const DELIVERIES_EXPECTED_FOR: Duration = Duration::from_hours(7 * 24);
 pub struct Decision {
     /// The demotions that are in effect.
     pub demotions: Vec<Demotion>,
-    /// What the next decision needs.
+    /// The state to pass to the next decision.
     pub memory: Memory,
-    /// The demotions that have begun.
+    /// The demotions that this decision has begun.
     pub begun: Vec<Demotion>,
-    /// The demotions that have ended.
+    /// The demotions that this decision has ended, each with the reason.
     pub ended: Vec<(Demotion, DemotionEnd)>,
 }
 
@@ -116,7 +116,7 @@ pub fn decide(demotions: Vec<Demotion>, memory: Memory, input: &Input) -> Decisi
 
 impl Decision {
     fn keep_or_end(&mut self, mut demotion: Demotion, input: &Input) {
-        // Silence does not pass for a delivery, however long it lasts.
+        // A demotion for silence always needs a reported delivery to pass a trial, however long the silence lasts.
         let is_silent = input.settings.can_report_deliveries && demotion.reason == DemotionReason::Silent;
         trials::advance(&mut demotion, input, is_silent || self.memory.expects_deliveries(input));
         let Some(end) = end_of(&demotion, input) else {
@@ -169,7 +169,8 @@ fn find_suspension(input: &Input, cutoffs: &Cutoffs) -> Option<Demotion> {
     Some(Demotion { since: suspended_at - input.settings.slow_after, ..found })
 }
 
-/// Notes further emails that the demotion's fault has hit. Their events may arrive in any order.
+/// Extends the demotion's `since` and `confirmed_at` to cover further emails that its fault has hit. Their events may
+/// arrive in any order.
 fn confirm(demotion: &mut Demotion, input: &Input, cutoffs: &Cutoffs) {
     let hits: Vec<(&EmailFacts, OffsetDateTime)> = match demotion.reason {
         DemotionReason::Cause(cause) => {
@@ -189,7 +190,8 @@ fn confirm(demotion: &mut Demotion, input: &Input, cutoffs: &Cutoffs) {
     }
 }
 
-/// Up to when sent emails are no evidence: they are too old, or a demotion for them has ended since.
+/// The times up to which sent emails are ignored as evidence, because they are too old or a demotion for them has ended
+/// since.
 pub(super) struct Cutoffs {
     for_all: OffsetDateTime,
     ended: Vec<RememberedEnd>,
@@ -216,7 +218,8 @@ impl Input {
 }
 
 impl Memory {
-    /// Whether the provider reports on every email. Some can, and are set up to post only bounces.
+    /// Whether the provider is expected to report on every email. Some providers could, but are set up to post only
+    /// bounces.
     pub(super) fn expects_deliveries(&self, input: &Input) -> bool {
         input.settings.can_report_deliveries && self.deliveries.is_some()
     }
@@ -233,7 +236,7 @@ impl Memory {
             self.note_event(&report.email, report.kind == DeliveryEventKind::Delivered);
             self.note_sender(&report.email.sender_domain, input.now);
         }
-        // Only these include test emails, and the emails of a provider that reports only bounces.
+        // Reports are not enough: only `emails` has test emails, and the emails that a bounce-only provider delivered.
         for sent in &input.emails {
             if sent.has_event {
                 self.note_event(&sent.email, sent.delivered_at.is_some());
@@ -261,7 +264,7 @@ impl Memory {
         }
     }
 
-    /// Whether the last decision did not get this one of [`Input::emails`].
+    /// Whether this one of [`Input::emails`] was sent after the last decision's sample.
     pub(super) fn is_newly_sampled(&self, email: &EmailFacts) -> bool {
         self.sampled_until.is_none_or(|until| email.sent_at > until)
     }

@@ -1,4 +1,5 @@
-//! What a decision about one provider reads: what has happened since the last decision, and what that one remembered.
+//! The input of a demotion decision: what has happened at a provider since the last decision, and the state that the
+//! last decision saved.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -14,7 +15,7 @@ pub const MAX_REPORTS: usize = 2_000;
 /// The most sent emails that a decision gets.
 pub const MAX_EMAILS: usize = 100;
 
-/// Emails that were sent longer ago are no evidence.
+/// Emails older than this are ignored as evidence.
 pub const EVIDENCE_LASTS: Duration = Duration::from_hours(24);
 
 /// The longest time between two decisions.
@@ -38,7 +39,7 @@ pub struct EmailFacts {
     pub sender_domain: String,
     /// The domain of the address.
     pub recipient_domain: String,
-    /// Tells a few addresses apart, and is too short to identify one.
+    /// A hash of the address. It can tell a few addresses apart, but is too short to identify one.
     pub address_hash: u16,
     /// When Postrider accepted the email.
     pub accepted_at: OffsetDateTime,
@@ -49,9 +50,9 @@ pub struct EmailFacts {
 /// An event that reports a delivery, a delay or a bounce.
 #[derive(Clone, Debug)]
 pub struct Report {
-    /// What it is about.
+    /// The email and address that the event is about.
     pub email: EmailFacts,
-    /// What happened.
+    /// Whether the email was delivered, delayed or bounced.
     pub kind: DeliveryEventKind,
     /// Set if the provider is at fault.
     pub cause: Option<EventCause>,
@@ -62,9 +63,9 @@ pub struct Report {
 /// An email or a test email that the provider has accepted, with what it has reported so far.
 #[derive(Clone, Debug)]
 pub struct SentEmail {
-    /// Its ID.
+    /// The ID of the message or test email.
     pub id: Uuid,
-    /// One recipient stands for all.
+    /// The facts for one recipient, which represents all recipients of the email.
     pub email: EmailFacts,
     /// Whether it has any event.
     pub has_event: bool,
@@ -77,9 +78,9 @@ pub struct SentEmail {
 /// What is known about one provider at one moment.
 #[derive(Clone, Debug)]
 pub struct Input {
-    /// That moment.
+    /// The time of the decision.
     pub now: OffsetDateTime,
-    /// The settings.
+    /// The provider's settings for demotion.
     pub settings: DemotionSettings,
     /// The events that have arrived since the last decision, newest first: [`MAX_REPORTS`] at most.
     pub reports: Vec<Report>,
@@ -93,22 +94,22 @@ pub struct Input {
     pub reenabled_at: Option<OffsetDateTime>,
 }
 
-/// What a decision leaves for the next one. Its size does not depend on the traffic.
+/// The state that a decision saves for the next one. Its size does not depend on the traffic.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Memory {
-    /// Up to when the last decision got sent emails.
+    /// The send time up to which the last decision sampled emails.
     pub sampled_until: Option<OffsetDateTime>,
     /// When the newest email that has an event was sent.
     pub reported_until: Option<OffsetDateTime>,
-    /// When the first and the last email were sent whose delivery was reported; `None` after a week without one.
+    /// The send times of the first and the last email that were reported as delivered; `None` after a week without one.
     pub deliveries: Option<(OffsetDateTime, OffsetDateTime)>,
     /// The last recipient domains at which an email was reported as delivered within `slow_after`, oldest first.
     pub on_time_domains: Vec<String>,
     /// The sender domain of the last event.
     pub last_sender_domain: Option<String>,
-    /// When that last changed; `None` after a day without a change.
+    /// When `last_sender_domain` last changed; `None` after a day without a change.
     pub sender_changed_at: Option<OffsetDateTime>,
-    /// The last addresses of each scope in which one of them has an event with a cause.
+    /// The window of each scope that has a recent event with a cause.
     pub windows: BTreeMap<DemotionScope, Window>,
     /// The demotions that have ended within a day, oldest first.
     pub ended: Vec<RememberedEnd>,
@@ -126,15 +127,15 @@ pub struct Window {
 /// What became of the last email to an address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AddressResult {
-    /// The email.
+    /// The email's domains, address hash and times.
     pub email: EmailFacts,
-    /// Set if it was hit.
+    /// The cause, if the email bounced or was deferred through the provider's fault.
     pub cause: Option<EventCause>,
     /// Whether the provider is still trying to deliver it.
     pub is_deferral: bool,
 }
 
-/// A demotion that has ended. Emails that were sent before are no evidence for another one.
+/// A demotion that has ended. Emails in its scope that were sent before its end cannot cause another demotion.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RememberedEnd {
     /// The emails that it applied to.
@@ -151,7 +152,8 @@ impl DemotionSettings {
         if slow_after.is_zero() { MAX_DECISION_INTERVAL } else { MAX_DECISION_INTERVAL.min(slow_after / 4) }
     }
 
-    /// Up to when [`Input::emails`] were sent. If deliveries can be reported, these are the emails whose event is due.
+    /// The latest send time of [`Input::emails`]. If the provider can report deliveries, this is `slow_after` ago, so
+    /// that only emails whose event is due are sampled.
     pub fn sample_until(&self, now: OffsetDateTime) -> OffsetDateTime {
         if self.can_report_deliveries { now - self.slow_after } else { now }
     }

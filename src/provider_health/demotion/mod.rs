@@ -1,4 +1,4 @@
-//! Demotion: a provider that accepts emails and does not deliver them is asked after the others of its chain.
+//! Demotion: a provider that accepts emails but does not deliver them is tried after the other providers of its chain.
 //!
 //! [`decide()`] says when a demotion begins and ends. The table of its rules is at the top of `decide.rs`.
 
@@ -25,9 +25,9 @@ pub use input::{
 /// The emails that a demotion applies to. The default is all emails.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DemotionScope {
-    /// Only those to this domain.
+    /// If set, the scope has only emails to this domain.
     pub recipient_domain: Option<String>,
-    /// Only those from this domain.
+    /// If set, the scope has only emails from this domain.
     pub sender_domain: Option<String>,
 }
 
@@ -53,9 +53,9 @@ pub struct Demotion {
     pub demoted_at: OffsetDateTime,
     /// When the fault was last seen.
     pub confirmed_at: OffsetDateTime,
-    /// How many addresses were hit when it began; zero if an event has suspended the account.
+    /// How many addresses were affected when it began; zero if it began with an event about a suspended account.
     pub hit: u32,
-    /// Among how many addresses.
+    /// How many addresses were examined to find the `hit` ones.
     pub of: u32,
     /// Whether most of these emails were deferred, so that the provider may still deliver them.
     pub is_deferral: bool,
@@ -79,18 +79,18 @@ pub struct Trial {
 }
 
 impl DemotionScope {
-    /// Whether it has all emails.
+    /// Whether the scope covers all emails.
     pub fn is_all(&self) -> bool {
         self.recipient_domain.is_none() && self.sender_domain.is_none()
     }
 
-    /// Whether it has the emails between these domains, which are in lower case.
+    /// Whether the scope covers emails between these domains, which must be lowercase.
     pub fn covers(&self, sender_domain: &str, recipient_domain: &str) -> bool {
         self.sender_domain.as_deref().is_none_or(|domain| domain == sender_domain)
             && self.recipient_domain.as_deref().is_none_or(|domain| domain == recipient_domain)
     }
 
-    /// Whether it has every email of the other scope.
+    /// Whether this scope covers every email of the other scope.
     pub fn includes(&self, other: &Self) -> bool {
         (self.sender_domain.is_none() || self.sender_domain == other.sender_domain)
             && (self.recipient_domain.is_none() || self.recipient_domain == other.recipient_domain)
@@ -147,8 +147,8 @@ impl Demotion {
         Self { hit, of, ..self }
     }
 
-    /// What it began with, in text that is safe to log: "3 of the last 6 addresses were blocked or deferred because
-    /// of its IP address".
+    /// The evidence that began the demotion, in text that is safe to log: "3 of the last 6 addresses were blocked or
+    /// deferred because of its IP address".
     pub fn evidence(&self) -> String {
         let Self { hit, of, .. } = *self;
         let addresses =

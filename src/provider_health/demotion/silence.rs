@@ -13,18 +13,19 @@ use time::OffsetDateTime;
 
 use super::{Demotion, DemotionReason, DemotionScope, Input, MAX_EMAILS, Memory, SentEmail, decide::Cutoffs};
 
-/// `overdue` addresses demote a provider for all emails, if `elsewhere` of them are not at the domain that has the most.
-/// Otherwise they demote it for that domain, if it alone has `overdue`.
+/// A provider is demoted for all emails if at least `overdue` addresses are overdue, and at least `elsewhere` of them
+/// are outside the domain that has the most. Otherwise it is demoted for that domain, if the domain alone has
+/// `overdue`.
 struct Rule {
     overdue: usize,
     elsewhere: usize,
 }
 
-/// For the addresses since the last email that has an event. The more traffic there is, the more emails were sent
-/// after these, and one event for any of them ends the series.
+/// The rule for the addresses since the last email that has an event. It gets stricter with traffic: more emails follow
+/// the overdue ones, and an event for any of them ends the series.
 const SINCE_THE_LAST_EVENT: Rule = Rule { overdue: 4, elsewhere: 2 };
 
-/// For the last [`LAST_ADDRESSES`] addresses. It finds a provider that still delivers some emails.
+/// The rule for the last [`LAST_ADDRESSES`] addresses. It detects a provider that still delivers some emails.
 const AMONG_THE_LAST: Rule = Rule { overdue: 15, elsewhere: 12 };
 
 const LAST_ADDRESSES: usize = 50;
@@ -32,10 +33,10 @@ const LAST_ADDRESSES: usize = 50;
 /// The most domains that are remembered as delivering on time.
 const MAX_ON_TIME_DOMAINS: usize = 100;
 
-/// While fewer are known, it says nothing that a domain is not among them.
+/// A domain that is missing from the on-time list counts as always slow only if the list has at least this many.
 const MIN_ON_TIME_DOMAINS: usize = 10;
 
-/// The last decisions may have seen the start of a silence, and too little of it for a rule.
+/// A safety margin: earlier decisions may have seen the start of a silence, but too little of it to meet a rule.
 const UNNOTICED_FOR: Duration = Duration::from_secs(60);
 
 /// Returns a demotion for each rule that is met.
@@ -101,8 +102,8 @@ impl Rule {
     }
 }
 
-/// How long before its oldest sampled email a silence may have begun: a busy provider gets more emails between two
-/// decisions than one of them reads.
+/// How long before the oldest sampled email a silence may have begun. A busy provider gets more emails between two
+/// decisions than a decision samples.
 fn unseen_time(memory: &Memory, input: &Input) -> time::Duration {
     let oldest: Option<OffsetDateTime> = input.emails.get(MAX_EMAILS - 1).map(|sent| sent.email.sent_at);
     let Some((oldest, seen_until)) = oldest.zip(memory.sampled_until) else { return time::Duration::ZERO };

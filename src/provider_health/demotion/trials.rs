@@ -6,7 +6,8 @@ enum TrialResult {
     Open,
     Passed,
     Failed,
-    /// It shows nothing: it went through another provider, or bounced or was deferred through no fault of this one.
+    /// The trial is inconclusive: it went through another provider, or bounced or was deferred through no fault of this
+    /// one.
     Void,
 }
 
@@ -23,12 +24,13 @@ pub(super) fn advance(demotion: &mut Demotion, input: &Input, expects_deliveries
     }
     demotion.trial = None;
     if let Some(sent) = sent {
-        // However long it took to send, it is not adopted as the next trial.
+        // Count from the send time, so that `adopt_trial` cannot reuse this email, however late it was sent.
         demotion.next_trial_at = demotion.next_trial_at.max(sent.email.sent_at + demotion.trial_interval);
     }
 }
 
-/// An email that the provider got while a trial was due is the trial: a test email, or one that no other provider took.
+/// Uses an email that the provider got while a trial was due as the trial. That is a test email, or one that no other
+/// provider took.
 fn adopt_trial(demotion: &mut Demotion, input: &Input) {
     let is_eligible =
         |sent: &&SentEmail| demotion.is_trial_due(sent.email.sent_at) && sent.email.is_in(&demotion.scope);
