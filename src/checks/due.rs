@@ -7,16 +7,16 @@ use time::OffsetDateTime;
 use super::steps::LIMIT;
 use crate::{config, provider_health::Demotion, store::ProviderRecord};
 
-/// After a failure, the next check or test email is due this many times sooner.
+/// After a failure, the interval to the next check or test email is divided by this.
 pub(super) const SOONER: u32 = 5;
 
-/// A check that was claimed and has no result after this long is due again: its process has stopped.
+/// A claimed check without a result is due again after this time, since its process must have stopped.
 const CLAIM_LASTS: Duration = LIMIT.saturating_add(Duration::from_secs(10));
 
 /// Whether this process should check now. `own_failure` is the age of its last check, if that failed.
 ///
-/// A provider may fail for one process only, which has an old key or another network. So that process retries its
-/// check, and the others, whose success would hide the failure, wait twice as long.
+/// A provider may fail for only one process, for example one with an old key or in another network. So that process
+/// retries the check itself. The others wait twice as long, since their success would hide the failure.
 pub(super) fn is_own_turn(
     interval: Duration,
     own_failure: Option<Duration>,
@@ -40,7 +40,8 @@ pub(super) fn is_email_due(interval: Duration, record: &ProviderRecord, now: Off
 /// Whether a provider that is demoted for all emails needs a test email as its trial.
 pub(super) fn is_trial_due(demotions: &[Demotion], record: &ProviderRecord, now: OffsetDateTime) -> bool {
     let Some(demotion) = demotions.iter().find(|demotion| demotion.scope.is_all()) else { return false };
-    // A test email is noted as the trial only once its event is due, and never if it was refused.
+    // Check `email_claimed_at` too: a test email is recorded as the trial only once its event is due, and never if it
+    // was refused.
     demotion.is_trial_due(now) && !happened_within(record.email_claimed_at, demotion.trial_interval, now)
 }
 
@@ -62,7 +63,7 @@ fn is_check_due(interval: Duration, provider: &config::Provider, record: &Provid
             && !happened_within(evidence.accepted_at, interval, now);
         return is_idle || evidence.is_failed_check_cleared();
     }
-    // Some relays count even a temporary failure of the login.
+    // Do not retry early: some relays count even a temporary login failure toward a ban.
     if provider.counts_failed_logins() && record.failed_step == "login" {
         return !happened_within(evidence.checked_at(), interval, now);
     }
@@ -75,7 +76,7 @@ fn has_unanswered_claim(record: &ProviderRecord) -> bool {
     record.evidence.checked_at().is_none_or(|checked_at| checked_at < claimed_at)
 }
 
-/// Whether something has happened, and less than `period` ago.
+/// Whether `time` is set and less than `period` ago.
 pub(super) fn happened_within(time: Option<OffsetDateTime>, period: Duration, now: OffsetDateTime) -> bool {
     time.is_some_and(|at| at > now - period)
 }
@@ -173,7 +174,8 @@ mod tests {
 
     #[test]
     fn the_process_that_has_seen_a_failure_checks_before_the_others() {
-        // Each row: how long before the last check its own one failed, the last check's failed step, when it is due.
+        // Each row has the seconds from this process's failed check to the last check, the step at which the last check
+        // failed, and the seconds until the next one is due.
         for (own_failure, step, due) in [(None, "", 300), (Some(0), "TLS", 60), (None, "TLS", 120), (Some(9), "", 291)]
         {
             let evidence = if step.is_empty() { passed() } else { failed() };

@@ -1,8 +1,8 @@
 //! Finds out whether providers work before they are needed: by checks without an email, and by test emails.
 //!
-//! `steps.rs` talks to the provider, [`Checker`] also records what it said, `schedule.rs` starts what `due.rs` and
-//! `refused_logins.rs` find due, and `report.rs` logs and exports the results. [`crate::provider_health::Evidence`] has
-//! the rules for what counts as working.
+//! `steps.rs` talks to the provider, and [`Checker`] records the results. `due.rs` and `refused_logins.rs` decide what
+//! is due, `schedule.rs` starts it, and `report.rs` logs and exports the results. [`crate::provider_health::Evidence`]
+//! has the rules for what counts as working.
 
 mod due;
 mod notices;
@@ -40,7 +40,7 @@ pub struct Checker {
 }
 
 impl Checker {
-    /// It does nothing until it is asked, or [run](Self::run).
+    /// Creates a checker. It does nothing until a test is requested or it is [run](Self::run).
     pub fn new(
         settings: Reloadable<Settings>,
         providers: ManagedProviders,
@@ -50,7 +50,8 @@ impl Checker {
         Self { settings, providers, registry, store }
     }
 
-    /// Checks a provider now, and sends a test email if there are addresses. `None` if this process does not have it.
+    /// Checks a provider immediately, and sends a test email if `email` is set. Returns `None` if this process does not
+    /// have the provider.
     pub async fn test(&self, provider: &str, email: Option<&TestAddresses>) -> Option<Vec<CheckStep>> {
         let adapter = self.providers.adapters().into_iter().find(|adapter| adapter.name().as_str() == provider)?;
         let deadline = Instant::now() + steps::LIMIT;
@@ -65,14 +66,14 @@ impl Checker {
         Some(steps)
     }
 
-    /// `is_first`: this process has not checked this adapter before.
+    /// Runs a check and records its result. `is_first` says that this process has not checked this adapter before.
     async fn check(&self, adapter: &Arc<dyn Provider>, is_first: bool) -> Check {
         let began_at = self.store.database.clock().now();
-        // A check that retries a refused login shows as much about the settings as the first one.
+        // A check that retries a refused login validates the settings just as a first check does.
         let is_first = is_first || has_stopped_logins(&**adapter);
         let check = steps::check(&**adapter).await;
         self.providers.note_check(adapter, &check);
-        // Before the result, which lets other processes claim the next check.
+        // Share refusals before saving the result, because the result lets other processes claim the next check.
         if let Err(error) = self.share_refused_logins(&**adapter).await {
             tracing::debug!(provider = adapter.name().as_str(), %error, "a refused login was not recorded; will retry");
         }
@@ -82,7 +83,7 @@ impl Checker {
         check
     }
 
-    /// Adds the logins that this adapter was refused to those of all processes.
+    /// Adds this adapter's refused logins to the count that all processes share.
     async fn share_refused_logins(&self, adapter: &dyn Provider) -> Result<(), StoreError> {
         let Some(gate) = adapter.login_gate() else { return Ok(()) };
         let count = gate.take_unshared();
@@ -95,7 +96,7 @@ impl Checker {
         added.inspect_err(|_| gate.restore_unshared(count))
     }
 
-    /// Fails only if the email was not sent.
+    /// Sends a test email and records the result. An error means that the email was not sent.
     async fn send_test_email(
         &self,
         adapter: &dyn Provider,

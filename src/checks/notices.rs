@@ -1,6 +1,6 @@
-//! Sends the email of a notice through one provider. Like a test email it goes to the adapter itself, but nothing is
-//! recorded: neither its refusal nor its events count for the provider. Only a refused login counts, since further ones
-//! could get our address banned.
+//! Sends the email of a notice through one provider. Like a test email, it goes directly to the adapter. But nothing is
+//! recorded, so neither a refusal nor its delivery events affect the provider's health. Only a refused login is
+//! counted, since further ones could get our IP address banned.
 
 use std::{panic::AssertUnwindSafe, sync::Arc};
 
@@ -20,7 +20,7 @@ use crate::{
 /// The name of each step that [`send_notice`] returns.
 pub const NOTICE_STEP: &str = "notice";
 
-/// The message for a notice. Fails where [`test_message`](super::test_message) does.
+/// Builds the message for a notice. Fails in the same cases as [`test_message`](super::test_message).
 pub fn notice_message(settings: &Settings, email: &NoticeEmail, now: OffsetDateTime) -> Result<Message, Violations> {
     let mailbox = |address: &String| DraftMailbox { address: address.clone(), name: String::new() };
     let draft = Draft {
@@ -37,7 +37,7 @@ pub fn notice_message(settings: &Settings, email: &NoticeEmail, now: OffsetDateT
 
 /// Returns a step for each recipient, in their order; or one failed step if the provider gave no verdicts.
 ///
-/// The suppression list does not apply: it may be out of reach, and one bounce must not silence all later notices.
+/// The suppression list does not apply: the database may be down, and one bounce must not silence all later notices.
 pub async fn send_notice(
     adapter: &dyn Provider,
     settings: &Settings,

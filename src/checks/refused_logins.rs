@@ -1,7 +1,7 @@
-//! Decides when a refused login is tried again. All processes count their refusals together, so that a relay sees
-//! fewer than five in an hour: firewalls of hosters ban an address at the fifth.
+//! Decides when a refused login is retried. All processes share one count of refusals, so that a relay sees fewer than
+//! five in an hour: the firewalls of hosting companies ban an IP address at the fifth.
 //!
-//! The series does not end with an accepted login, which may be that of a process with another password.
+//! An accepted login does not end a series of refusals, since it may come from a process with a different password.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use time::OffsetDateTime;
 use super::due::{SOONER, happened_within, is_check_running};
 use crate::store::{ProviderRecord, RefusedLogins};
 
-/// After this many refusals in a series, the delay is the longest one.
+/// After this many refusals in a series, the backoff is at its maximum.
 const MAX_PER_HOUR: u32 = 4;
 
 const HOUR: Duration = Duration::from_secs(60 * 60);
@@ -22,8 +22,8 @@ pub(super) fn series_gap(account_rest: Duration) -> Duration {
 
 /// Whether a process that was not refused itself must stop logging in, since only one refusal is left for this hour.
 ///
-/// `trusted_at` is when it read its settings or last logged in. If that was during the series, its password may be
-/// another one.
+/// `trusted_at` is when the process read its settings or last logged in. If that was after the series began, it may
+/// have a different password, and need not stop.
 pub(super) fn must_stop_logins(
     account_rest: Duration,
     trusted_at: OffsetDateTime,
@@ -34,8 +34,8 @@ pub(super) fn must_stop_logins(
     refused.count + 1 >= MAX_PER_HOUR && trusted_at < refused.first_at && now < retry_at(account_rest, refused, record)
 }
 
-/// Whether a process that has stopped logging in should try it with a check. `own_check_at` is when its last check
-/// began.
+/// Whether a process that has stopped logging in should retry the login with a check. `own_check_at` is when its last
+/// check began.
 pub(super) fn is_retry_due(
     account_rest: Duration,
     own_check_at: Option<OffsetDateTime>,
@@ -54,11 +54,11 @@ pub(super) fn is_retry_due(
             return true;
         }
     }
-    // Its last check did not get as far as the login.
+    // The last check did not get as far as the login, so retry after a short delay.
     !happened_within(own_check_at, account_rest / SOONER, now)
 }
 
-/// An operator who sets the provider to `on` ends the delay.
+/// When the next login may be tried. An operator can end the backoff early by setting the provider to `on`.
 fn retry_at(account_rest: Duration, refused: &RefusedLogins, record: &ProviderRecord) -> OffsetDateTime {
     match record.evidence.cleared_at {
         Some(cleared_at) if cleared_at > refused.last_at => cleared_at,

@@ -1,4 +1,5 @@
-//! Passes a test or a notice to a process that sends through the provider, and carries out those of other processes.
+//! Passes a test or a notice to a process that sends through the provider, and handles such requests from other
+//! processes.
 
 use std::time::Duration;
 
@@ -10,8 +11,8 @@ use crate::{
     store::{CheckStore, Notifier, StoreError},
 };
 
-/// How long another process has to see a request, and then 20 s for the work. It is below the limits of a call and of a
-/// page.
+/// How long to wait for another process: 4 s for it to see the request, plus 20 s for the work. This is shorter than
+/// the timeouts of a gRPC call and of a console page.
 const ANSWER_LIMIT: Duration = Duration::from_secs(24);
 
 const ANSWER_POLL: Duration = Duration::from_millis(200);
@@ -35,7 +36,7 @@ pub async fn ask_another_process(
 }
 
 impl Checker {
-    /// `None` if this process does not have the provider.
+    /// Runs a request from another process. Returns `None` if this process does not have the provider.
     pub(super) async fn carry_out(&self, provider: &ProviderName, request: &ProviderRequest) -> Option<Vec<CheckStep>> {
         match request {
             ProviderRequest::Test(email) => self.test(provider.as_str(), email.as_ref()).await,

@@ -1,7 +1,7 @@
 //! Starts checks and test emails when they are due.
 //!
-//! No process is in charge. Each reads the records of its own providers regularly, and claims what is due by changing
-//! the record. So the checks go on whichever process stops, and whatever providers or version the others have.
+//! There is no leader. Each process regularly reads the records of its own providers, and claims what is due by
+//! updating the record. So checks continue if any process stops, and if processes have different providers or versions.
 
 use std::{
     collections::BTreeMap,
@@ -37,11 +37,11 @@ use crate::{
 /// How often the records are read, unless checks are due more often.
 const READ_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The same while this process gets no notifications, so that it answers the requests of others in time, and while it
-/// waits to retry a refused login.
+/// The shorter read interval. It applies while this process gets no database notifications, so that it still answers
+/// the requests of others in time, and while it waits to retry a refused login.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
-/// How often to look for refused logins, and for providers that a reload has added or changed. It takes no statement.
+/// How often to look for refused logins, and for providers that a reload has added or changed. This needs no query.
 const TICK: Duration = Duration::from_secs(1);
 
 /// What this process has done for one adapter.
@@ -84,7 +84,7 @@ impl Checker {
                 let longest = if notifier.is_listening() && !awaits_retry { READ_INTERVAL } else { POLL_INTERVAL };
                 read_at = Instant::now() + read_interval(&settings, longest);
             }
-            // A reload may replace them meanwhile.
+            // Do not hold the adapters while waiting, since a reload may replace them.
             drop(providers);
             tokio::select! {
                 () = sleep(TICK) => continue,
@@ -98,7 +98,7 @@ impl Checker {
 }
 
 impl Schedule {
-    /// Returns whether one of them is new.
+    /// Updates `progress` to match the current adapters. Returns whether any adapter was added.
     fn note_adapters(&mut self, providers: &[ProviderInUse]) -> bool {
         let adapters = || providers.iter().map(|provider| &provider.adapter);
         self.progress
@@ -134,7 +134,7 @@ impl Schedule {
             if let Some((is_sandbox, at)) = record.evidence.sandbox_finding() {
                 self.checker.providers.note_sandbox(&provider.adapter, is_sandbox, at);
             }
-            // Nobody expects a call to a provider that is in no chain.
+            // Do not check a provider that is in no chain: the operator expects no calls to it.
             if !chains.is_empty() && mode != ProviderMode::Off {
                 self.check_if_due(&settings.checks, provider, record).await?;
             }
@@ -149,7 +149,8 @@ impl Schedule {
         Ok(())
     }
 
-    /// Once for each adapter, so that processes with different settings do not keep discarding each other's successes.
+    /// Saves the account's fingerprint. This happens only once for each adapter, so that processes with different
+    /// settings do not keep discarding each other's successes.
     async fn save_account(&mut self, provider: &ProviderInUse) -> Result<(), StoreError> {
         let (name, store) = (provider.adapter.name(), &self.checker.store);
         let Some(progress) = self.progress.get_mut(name).filter(|progress| !progress.is_account_saved) else {
@@ -163,7 +164,7 @@ impl Schedule {
         Ok(())
     }
 
-    /// Keeps this process from adding a refused login to those of others.
+    /// Closes the login gate if other processes have been refused so often that this one must not risk another refusal.
     fn stop_logins_if_needed(&self, provider: &ProviderInUse, record: &ProviderRecord) {
         let Some(gate) = provider.adapter.login_gate() else { return };
         let now = self.checker.store.database.clock().now();
@@ -185,7 +186,7 @@ impl Schedule {
         let now = store.database.clock().now();
         let own_age = progress.checked_at.map(|at| at.elapsed());
         let (is_first, is_due) = if has_stopped_logins(&**adapter) {
-            // Nothing else opens the gate, so this check is made even if the regular ones are off.
+            // Only a check reopens the login gate, so this one runs even if regular checks are off.
             let is_due = is_retry_due(provider.settings.account_rest, own_age.map(|age| now - age), record, now);
             (false, is_due && !has_unshared_refusals(provider))
         } else if settings.interval.is_zero() {
@@ -197,7 +198,7 @@ impl Schedule {
         if !is_first && !is_due {
             return Ok(());
         }
-        // The settings of this process may differ from those of the last check, so its first one needs no claim.
+        // The first check runs even if the claim fails: this process's settings may differ from those last checked.
         if store.checks.claim_check(adapter.name(), record).await? || is_first {
             progress.checked_at = Some(Instant::now());
             let (checker, adapter, has_failed) = (self.checker.clone(), adapter.clone(), progress.has_failed.clone());
@@ -248,7 +249,8 @@ impl Schedule {
         Ok(())
     }
 
-    /// Only when they change in this process, so that processes with different chains do not keep writing.
+    /// Saves the names of the provider's chains, but only when they change in this process. Otherwise processes with
+    /// different chains would keep overwriting each other.
     async fn save_chains(
         &mut self,
         provider: &ProviderName,

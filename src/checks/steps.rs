@@ -1,6 +1,7 @@
 //! Checks one provider and sends it a test email, each within a time limit. Nothing is recorded here.
 //!
-//! The calls go to the adapter itself. So they reach a provider that is off or left out, and never open its circuit.
+//! The calls go directly to the adapter. So they also reach a provider that is off or unavailable, and never open its
+//! circuit.
 
 use std::{panic::AssertUnwindSafe, sync::Arc, time::Duration};
 
@@ -18,14 +19,14 @@ use crate::{
     store::{StoreError, TestEmailAnswer},
 };
 
-/// The longest time for a test: a check, a test email, or both together. It is below the limits of a gRPC call and of a
-/// page of the console.
+/// The time limit of a test: a check, a test email, or both together. It is shorter than the timeouts of a gRPC call
+/// and of a console page.
 pub(super) const LIMIT: Duration = Duration::from_secs(20);
 
-/// With less time left, an email could fail only because of our limit.
+/// The minimum time that must be left to send a test email. With less, our own deadline could make it fail.
 const TIME_FOR_EMAIL: Duration = Duration::from_secs(10);
 
-/// The client that providers are told as the origin of a test email.
+/// The client name that test emails and notices carry.
 const CLIENT: &str = "postrider";
 
 const EMAIL: &str = "email";
@@ -67,7 +68,7 @@ pub fn test_message(
     own_message(settings, draft, now)
 }
 
-/// An email of Postrider itself. Of the policy, only the rules about addresses apply.
+/// Builds an email that Postrider itself sends. Only the policy's rules about addresses apply to it.
 pub(super) fn own_message(settings: &Settings, draft: Draft, now: OffsetDateTime) -> Result<Message, Violations> {
     let (sender_domains, recipients) = (all_sender_domains(settings), settings.policy.recipients.clone());
     let policy = Policy::new(&config::Policy { sender_domains, recipients, ..config::Policy::default() });
@@ -82,7 +83,8 @@ pub(super) fn own_message(settings: &Settings, draft: Draft, now: OffsetDateTime
     Ok(Message::new(ClientId::new(CLIENT), now, email))
 }
 
-/// The sender domains of the general policy and of all clients. Empty, which means any, if one of the lists is.
+/// The sender domains of the general policy and of all clients. If any of those lists is empty, which allows every
+/// domain, the result is empty too.
 fn all_sender_domains(settings: &Settings) -> Vec<String> {
     let of_clients = settings.clients.values().filter_map(|client| client.policy.sender_domains.as_ref());
     let lists: Vec<&Vec<String>> = of_clients.chain([&settings.policy.sender_domains]).collect();
@@ -102,8 +104,8 @@ pub async fn test_unrecorded(adapter: &dyn Provider, email: Option<Message>, is_
     steps
 }
 
-/// The step of an email that is not sent because its check was slow. After any other failed check the email is sent,
-/// since only it can show that the check is wrong.
+/// Returns a failed step if the check took so long that no time is left for the test email. After any other failed
+/// check the email is still sent, since only an email can show that the check was wrong.
 pub(super) fn too_late_for_email(deadline: Instant) -> Option<CheckStep> {
     let detail = format!("not sent: the check took more than {} s", LIMIT.saturating_sub(TIME_FOR_EMAIL).as_secs());
     (deadline < Instant::now() + TIME_FOR_EMAIL).then(|| CheckStep::new(EMAIL, StepResult::Failed, detail))
