@@ -102,7 +102,7 @@ impl EmailAddress {
         Ok(Self { at: local.len(), text: format!("{local}@{domain}") })
     }
 
-    /// The part before the "@".
+    /// The local part: everything before the last "@".
     pub fn local(&self) -> &str {
         &self.text[..self.at]
     }
@@ -134,10 +134,11 @@ impl fmt::Debug for EmailAddress {
     }
 }
 
-/// Two addresses are the same if their keys are equal. `address` has the form of [`EmailAddress::as_str`].
+/// The key by which addresses are compared: two addresses are the same if their keys are equal. `address` has the form
+/// of [`EmailAddress::as_str`].
 ///
-/// Keys are stored, in the suppression list and in hashes, so this must not change between versions. Statements compare
-/// by the patterns of `store/address_pattern.rs`, which are derived from it.
+/// Keys are stored, in the suppression list and in hashes, so this function must not change between versions. SQL
+/// statements compare addresses with the patterns of `store/address_pattern.rs`, which are derived from it.
 pub fn address_key(address: &str) -> String {
     address.to_lowercase()
 }
@@ -145,9 +146,9 @@ pub fn address_key(address: &str) -> String {
 /// An address with an optional display name.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Mailbox {
-    /// The display name.
+    /// The display name, such as `Ada Lovelace`, without quotes or encoding.
     pub name: Option<String>,
-    /// The address.
+    /// The address itself, which a header writes in angle brackets after the name.
     pub address: EmailAddress,
 }
 
@@ -273,7 +274,7 @@ fn parse_domain(text: &str) -> Result<String, AddressError> {
     if last.bytes().all(|b| b.is_ascii_digit()) { Err(AddressError::AddressLiteral) } else { Ok(domain) }
 }
 
-/// Whether a text has an at sign, also as a URL, HTML or JSON writes it. Such a text is hidden like an address.
+/// Whether a text has an at sign, plain or escaped as in a URL, HTML or JSON. Such a text is masked like an address.
 pub fn may_hold_address(text: &str) -> bool {
     ["@", "%40", "&#64;", "\\u0040"].iter().any(|sign| text.contains(sign))
 }

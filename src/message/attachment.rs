@@ -13,7 +13,7 @@ pub struct Attachment {
     pub filename: String,
     /// The media type, for example `application/pdf`.
     pub content_type: String,
-    /// The file's content.
+    /// The bytes of the file, without any transfer encoding.
     pub content: Bytes,
     /// For an image shown in the HTML body: the id that `cid:` refers to, without angle brackets.
     pub content_id: Option<String>,
@@ -146,11 +146,11 @@ pub(crate) fn is_content_id(id: &str) -> bool {
     id.len() <= MAX_CONTENT_ID && id.chars().all(is_part)
 }
 
-/// A name in lowercase and a value.
+/// A parameter of a media type: its name in lowercase, and its value.
 type Parameter = (String, String);
 
-/// Parses ` name=value ` up to the next semicolon or the end. Returns the rest too. Some programs write a parameter
-/// without a value, or only its semicolon: these are left out.
+/// Parses ` name=value ` up to the next semicolon or the end, and returns it with the remaining text. Some programs
+/// write a parameter without a value, or only its semicolon: such a parameter is `None`.
 fn parse_parameter(text: &str) -> Result<(Option<Parameter>, &str), MediaTypeError> {
     let text = text.trim_start_matches([' ', '\t']);
     if text.is_empty() || text.starts_with(';') {

@@ -30,8 +30,8 @@ impl Clock {
         self.offset_us.store(us, Ordering::Relaxed);
     }
 
-    /// Corrects the clock if the database's time `at` lies outside `between`, the times of this clock before and after
-    /// it was read. Returns by how much the clock was ahead (positive) or behind (negative).
+    /// Corrects the clock if the database's time `at` lies outside `between`, which holds this clock's readings from
+    /// before and after the query. Returns by how much the clock was ahead (positive) or behind (negative).
     pub fn correct_by(&self, at: OffsetDateTime, between: RangeInclusive<OffsetDateTime>) -> Duration {
         let wrong_by = (*between.start() - at).max(Duration::ZERO) + (*between.end() - at).min(Duration::ZERO);
         let us = i64::try_from(wrong_by.whole_microseconds()).unwrap_or(0);

@@ -5,7 +5,7 @@ use std::{fmt, str::FromStr};
 use time::OffsetDateTime;
 use uuid::{NoContext, Timestamp, Uuid};
 
-/// The last bytes of the id of a notice. In other ids they are random.
+/// The last bytes of the id of a notice (an email about problems). In other ids these bytes are random.
 const NOTICE_MARK: &[u8; 6] = b"notice";
 
 /// The id of a message: a UUIDv7 (RFC 9562, section 5.7) with the time at which it was accepted.
@@ -15,7 +15,7 @@ pub struct MessageId(Uuid);
 /// Why a text is not a message id.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum MessageIdError {
-    /// Not a UUID.
+    /// The text cannot be parsed as a UUID.
     #[error("not a UUID")]
     NotAUuid,
     /// A UUID of another version.
@@ -31,15 +31,15 @@ impl MessageId {
         Self(Uuid::new_v7(Timestamp::from_unix(NoContext, seconds, time.nanosecond())))
     }
 
-    /// Creates an id for the email of a notice. Any process recognises it without a record, since a notice may be sent
-    /// while the database is down.
+    /// Creates an id for the email of a notice. The id carries a mark, so that any process recognises it without a
+    /// lookup: a notice may be sent while the database is down.
     pub fn for_notice(time: OffsetDateTime) -> Self {
         let mut bytes = Self::new_at(time).0.into_bytes();
         bytes[10..].copy_from_slice(NOTICE_MARK);
         Self(Uuid::from_bytes(bytes))
     }
 
-    /// Whether it looks like an id from [`for_notice`](Self::for_notice). The id of a stored message can too.
+    /// Whether the id has the mark of [`for_notice`](Self::for_notice). The id of a stored message can have it too.
     pub fn has_notice_mark(self) -> bool {
         self.0.as_bytes().ends_with(NOTICE_MARK)
     }
@@ -49,7 +49,7 @@ impl MessageId {
         if uuid.get_version_num() == 7 { Ok(Self(uuid)) } else { Err(MessageIdError::NotVersion7) }
     }
 
-    /// The UUID.
+    /// The id as a plain UUID, as the database stores it.
     pub fn as_uuid(self) -> Uuid {
         self.0
     }

@@ -36,7 +36,7 @@ pub use structured::{HeaderKind, MAX_TOKEN, NotAscii, unfold};
 /// A message as it was accepted. It never changes.
 #[derive(Clone)]
 pub struct Message {
-    /// Its id.
+    /// The id that the caller gets back. Its date decides in which partition the message is stored.
     pub id: MessageId,
     /// The client that sent it.
     pub client: ClientId,
@@ -46,19 +46,20 @@ pub struct Message {
     pub correlation_id: String,
     /// The trace context of the call that submitted it.
     pub trace: TraceContext,
-    /// Its priority.
+    /// The priority, which decides its share of the sending capacity.
     pub priority: Priority,
     /// What to do when it is unknown whether the message was sent.
     pub unknown_outcome: UnknownOutcome,
     /// Whether it is also sent to recipients on the suppression list.
     pub ignores_suppression: bool,
-    /// Whether the caller has marked it as sensitive: only providers get its body, which is removed once it is finished.
+    /// Whether the caller marked it as sensitive. Only providers then see the body, and the body is deleted when the
+    /// message is finished.
     pub sensitive: bool,
-    /// The time after which it must not be sent. `None` also if an older version has accepted it.
+    /// The time after which it must not be sent. It is also `None` if an older version accepted the message.
     pub expire_at: Option<OffsetDateTime>,
-    /// For a copy: the name of the provider that must not get it.
+    /// For a copy of another message: the name of the provider through which it must not be sent.
     pub not_through: Option<String>,
-    /// The email.
+    /// The sender, the recipients and the content.
     pub email: Email,
 }
 
@@ -174,7 +175,7 @@ pub struct Email {
     pub bcc: Vec<Mailbox>,
     /// The header Reply-To.
     pub reply_to: Vec<Mailbox>,
-    /// The subject.
+    /// The subject, without encoding. It may be empty.
     pub subject: String,
     /// The plain text body.
     pub text: Option<String>,
@@ -184,13 +185,13 @@ pub struct Email {
     pub attachments: Vec<Attachment>,
     /// The caller's own headers, in order.
     pub headers: Vec<EmailHeader>,
-    /// Labels to search for.
+    /// The caller's labels, by which messages can be searched.
     pub tags: Vec<String>,
-    /// The caller's own data about it.
+    /// The caller's own keys and values. They appear in no header.
     pub metadata: BTreeMap<String, String>,
     /// The caller's name for the kind of document it carries.
     pub document_type: Option<String>,
-    /// How it came in.
+    /// Whether it arrived as fields or as MIME, which decides where its content is.
     pub origin: Origin,
 }
 
@@ -215,8 +216,8 @@ impl Email {
         }
     }
 
-    /// What people may see of a sensitive email: its mailboxes, subject, tags and document type. An original is
-    /// replaced by an empty line.
+    /// Keeps only what people may see of a sensitive email: its mailboxes, subject, tags and document type. The
+    /// original MIME of a submitted email is replaced by an empty line.
     pub fn without_body(self) -> Self {
         let Self { from, to, cc, bcc, reply_to, subject, tags, document_type, mut origin, .. } = self;
         if let Origin::Submitted(original) = &mut origin {
@@ -267,9 +268,9 @@ impl fmt::Debug for Email {
 /// A header besides those that Postrider writes itself.
 #[derive(Clone, PartialEq, Eq)]
 pub struct EmailHeader {
-    /// Its name.
+    /// The field name, without the colon.
     pub name: String,
-    /// Its value.
+    /// The field value, without encoding.
     pub value: String,
 }
 

@@ -46,18 +46,18 @@ pub enum Unreadable {
     Malformed,
 }
 
-/// How many bytes may be scanned and decoded before an email is refused for having too many parts.
+/// The work that parsing an email may still cost, in bytes. An email that uses it up is refused as `TooManyParts`.
 struct Budget(usize);
 
 impl Budget {
     /// The parser keeps a few hundred bytes for each part.
     const PART: usize = 512;
-    /// It keeps this much for each header field and each parameter, however short.
+    /// The parser keeps this many bytes for each header field and each parameter, however short.
     const FIELD: usize = 200;
     /// Decoded content is kept in addition to the email.
     const DECODED_BYTE: usize = 2;
 
-    /// Normal emails have at most a few parts per kilobyte, and close them.
+    /// The budget grows with the size of the email: a normal one has at most a few parts per kilobyte, and closes them.
     fn for_email(email: &[u8]) -> Self {
         Self(8 * email.len() + 8192 * Self::PART)
     }

@@ -7,12 +7,13 @@ use super::{Email, EmailAddress, Repairs};
 /// How an email came in, which decides where its content is.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub enum Origin {
-    /// As fields.
+    /// It arrived as separate fields, from which the MIME is rendered.
     #[default]
     Fields,
-    /// As MIME. The email has no bodies, attachments or headers of its own: they are in the original.
+    /// It was submitted as MIME by SMTP. Its bodies, attachments and headers are in the original, not in the fields.
     Submitted(Box<Original>),
-    /// As MIME, from which the fields were read for a provider that cannot carry the original. It is never stored.
+    /// It was submitted as MIME and converted to fields, for a provider that cannot send the original. This form is
+    /// never stored.
     Converted(Box<Converted>),
 }
 
@@ -33,8 +34,9 @@ impl Email {
         }
     }
 
-    /// The address for bounces: that of `MAIL FROM` if its domain is the sender's or below it, else the sender's. The
-    /// policy checks only the sender, and a client must not direct bounces to any other domain.
+    /// The envelope sender, to which bounces go. It is the address of `MAIL FROM` if that is in the domain of From or
+    /// in a subdomain, and otherwise From. The policy checks only From, and a client must not direct bounces to any
+    /// other domain.
     pub fn envelope_sender(&self) -> &EmailAddress {
         let mail_from = match &self.origin {
             Origin::Fields => None,
@@ -45,12 +47,12 @@ impl Email {
             let below = address.domain().strip_suffix(self.from.address.domain());
             below.is_some_and(|labels| labels.is_empty() || labels.ends_with('.'))
         };
-        // Otherwise the email would need SMTPUTF8 in either form.
+        // A non-ASCII `MAIL FROM` is ignored: with it, even the converted email would need SMTPUTF8.
         mail_from.filter(|address| address.is_ascii()).filter(is_of_sender).unwrap_or(&self.from.address)
     }
 }
 
-/// An email as a client has submitted it, after the repairs.
+/// The MIME email that a client submitted by SMTP, with the repairs applied.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Original {
     /// Headers and body. Each line ends in CRLF, and may begin with a dot.
@@ -59,22 +61,22 @@ pub struct Original {
     pub requirement: Requirement,
     /// The address of `MAIL FROM`, if it is a valid one.
     pub mail_from: Option<EmailAddress>,
-    /// The addresses in its headers that are in no mailbox of the email. Erasure searches them too.
+    /// The addresses that occur in its headers but in none of the email's mailbox fields. Erasure searches them too.
     /// The policy refuses an email with more than [`MAX_OTHER_ADDRESSES`](crate::policy::MAX_OTHER_ADDRESSES).
     pub other_addresses: Vec<EmailAddress>,
 }
 
-/// What a provider must support to carry an original. Each includes those before it.
+/// What a provider must support to send an original unchanged. Each level includes those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Requirement {
-    /// Nothing: it is ASCII.
+    /// The email is all ASCII, so it needs no extension.
     SevenBit,
-    /// Other bytes than ASCII in the body (RFC 6152).
+    /// The body has non-ASCII bytes, which needs 8BITMIME (RFC 6152).
     EightBitBody,
-    /// UTF-8 in the headers (RFC 6532).
+    /// The headers have UTF-8 (RFC 6532), which needs SMTPUTF8.
     Utf8Headers,
-    /// No provider carries it as it is: it has a line of over 998 bytes, a NUL, a header that is not UTF-8, or something
-    /// in To or Cc that is no address.
+    /// No provider can send it unchanged: it has a line of over 998 bytes, a NUL, a header that is not UTF-8, or an
+    /// entry in To or Cc that is not an address.
     Conversion,
 }
 
@@ -97,10 +99,10 @@ pub enum ConversionError {
     /// A conversion would break a signature.
     #[error("a part is signed")]
     Signed,
-    /// The content cannot be read.
+    /// A part is encrypted, so its content cannot be read.
     #[error("a part is encrypted")]
     Encrypted,
-    /// Its parts cannot be read, although they could when it was accepted.
+    /// The MIME structure cannot be parsed, although it could be when the email was accepted.
     #[error("its parts cannot be read")]
     Unreadable,
 }

@@ -13,7 +13,7 @@ pub use super::nesting::Unreadable;
 /// How deeply multiparts and messages may be nested.
 pub const DEEPEST: usize = nesting::LIMIT;
 
-/// Parses an email; `None` if it is not one.
+/// Parses an email, after checking its nesting, and turns a panic into an error. Returns `None` if it is not an email.
 pub fn parse<'a>(parser: &MessageParser, email: &'a [u8]) -> Result<Option<Message<'a>>, Unreadable> {
     let read = || nesting::check(email).map(|()| parser.parse(email));
     catch_unwind(AssertUnwindSafe(read)).unwrap_or(Err(Unreadable::Malformed))

@@ -1,4 +1,4 @@
-//! Puts a number into a text for people.
+//! Formats a count with the singular or plural of its noun.
 
 /// "1 message" or "2 messages".
 pub(crate) fn counted(count: u64, one: &str, many: &str) -> String {

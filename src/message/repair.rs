@@ -1,34 +1,34 @@
-//! The changes that let a submitted email arrive. The history of a message names them.
+//! The repairs that make a submitted email deliverable. The history of a message lists them.
 
 use std::collections::BTreeSet;
 
-/// The repairs of one form of an email.
+/// The repairs made to one form of an email: the original, or its conversion to fields.
 pub type Repairs = BTreeSet<Repair>;
 
-/// A change to a submitted email.
+/// A change made to a submitted email. The doc of each variant says what made it necessary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Repair {
     /// A line break in a header had ended the headers early.
     BrokenHeader,
     /// From had no valid address, or occurred several times.
     FromRewritten,
-    /// A report returned an email with a part that the policy refuses.
+    /// A report, such as a bounce, included an email with a part that the policy refuses.
     ReturnedPart,
     /// A line of a header had more than 998 bytes.
     FoldedHeader,
     /// A header had bytes that the provider does not carry.
     EncodedHeader,
-    /// A list of addresses had an entry that is no address, or that the provider does not carry.
+    /// An address header had an entry that is not an address, or that the provider does not support.
     AddressHeader,
     /// A header occurred several times.
     RepeatedHeader,
-    /// A header was past a limit, had an invalid value, or would have shown hidden recipients.
+    /// A header exceeded a limit, had an invalid value, or would have revealed Bcc recipients.
     HeaderLeftOut,
-    /// A provider that takes originals could not carry this one.
+    /// The provider accepts raw MIME, but could not send this original unchanged.
     Converted,
     /// Fields cannot express a report (RFC 6522).
     Report,
-    /// A text was not in its charset.
+    /// A text had bytes that are invalid in its declared charset.
     Charset,
     /// The email had several alternatives of one type.
     Alternatives,
@@ -38,7 +38,7 @@ pub enum Repair {
     SubjectCut,
     /// The provider requires a subject.
     SubjectAdded,
-    /// The provider takes no empty file.
+    /// The provider refuses empty attachments.
     EmptyFile,
     /// A file name was invalid, or the provider refuses its extension.
     FileRenamed,
@@ -46,7 +46,7 @@ pub enum Repair {
     FileZipped,
     /// An image cannot be shown inside the HTML.
     ImageAttached,
-    /// A display name was past a limit.
+    /// A display name exceeded a limit.
     NameCut,
     /// Reply-To had too many addresses, or one that the provider does not carry.
     ReplyTo,
@@ -57,7 +57,7 @@ pub enum Repair {
 }
 
 impl Repair {
-    /// What the history says. It has no content of the email.
+    /// The text that the history shows for this repair. It has no content of the email.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::BrokenHeader => "broken header joined",

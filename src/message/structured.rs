@@ -67,8 +67,8 @@ pub(super) fn split_name(value: &str) -> Option<(&str, &str)> {
     (!name.contains(['<', '>', '"'])).then_some((name, identifier))
 }
 
-/// Joins the lines of a folded value. Each further line begins with a space or a tab (RFC 5322, section 2.2.3), which is
-/// not a part of a URL in angle brackets (RFC 2369, section 2).
+/// Joins the lines of a folded value. Each continuation line begins with a space or a tab (RFC 5322, section 2.2.3).
+/// Inside angle brackets that white space is dropped, because it is not part of the URL (RFC 2369, section 2).
 pub fn unfold(value: &str) -> String {
     let value = value.replace("\r\n", "\n").replace('\t', " ");
     let (mut joined, mut is_inside) = (String::with_capacity(value.len()), false);
@@ -105,7 +105,7 @@ fn spaced(value: &str, escape: &str) -> String {
     out
 }
 
-/// Adds missing angle brackets around the parts, if every part is of the kind that needs them.
+/// Puts each part of the value in angle brackets, if it has none yet and every part passes `is_part`.
 fn bracketed(value: String, separator: &str, is_part: impl Fn(&str) -> bool) -> String {
     let parts: Vec<&str> = value.split([' ', ',']).filter(|part| !part.is_empty()).collect();
     if value.contains(['<', '>', '(', '"']) || !parts.iter().all(|part| is_part(part)) {

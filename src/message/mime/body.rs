@@ -1,7 +1,7 @@
 //! Encodes bodies and attachments as quoted-printable or base64 (RFC 2045, section 6).
 //!
 //! This is most of the work of sending a large email. The crates for quoted-printable go character by character; the
-//! encoder here looks at 32 bytes at once, and copies whole runs that need no escape.
+//! encoder here scans 32 bytes at a time with SIMD, and copies whole runs that need no escape.
 
 use std::borrow::Cow;
 
@@ -15,7 +15,7 @@ const QUOTED_LINE: usize = 76 - 2;
 const BASE64_LINE: usize = 76;
 const BASE64_LINE_BYTES: usize = BASE64_LINE / 4 * 3;
 
-/// How many lines of base64 are encoded at once: enough for vector instructions, few enough for the processor's cache.
+/// How many lines of base64 are encoded in one batch: enough for SIMD, few enough to fit into the CPU cache.
 const BASE64_LINES_AT_ONCE: usize = 128;
 
 /// The longest line of a message, without the line end (RFC 5322, section 2.1.1).
@@ -47,8 +47,8 @@ pub(super) fn write_base64(bytes: &[u8], out: &mut String) {
     }
 }
 
-/// The text of a forwarded email with CRLF line ends, if it can be sent unencoded: ASCII, with no line that a server
-/// could misread, and without `seed`, which the boundaries contain.
+/// The text of a forwarded email with CRLF line ends, if it can be sent unencoded. For that it must be ASCII, have no
+/// line that a server could misread, and not contain `seed`, which is part of every MIME boundary.
 pub(super) fn unencoded<'a>(content: &'a [u8], seed: &str) -> Option<Cow<'a, str>> {
     let text = std::str::from_utf8(content).ok().filter(|text| text.is_ascii() && !text.contains(['\0', '\x1a']))?;
     let text = with_crlf(text);
@@ -128,7 +128,7 @@ impl QuotedPrintable<'_> {
     }
 }
 
-/// How long a line may become. Unless the text has a line end next, the "=" of a soft line break must still fit.
+/// The maximum length of the current line. Unless a line end follows, it leaves room for the "=" of a soft line break.
 fn line_limit(is_line_end_next: bool) -> usize {
     QUOTED_LINE - usize::from(!is_line_end_next)
 }
@@ -148,13 +148,13 @@ fn literal_length(bytes: &[u8]) -> usize {
     blocks.len() * 32 + rest.iter().take_while(|byte| matches!(byte, b'\t' | b' '..=b'<' | b'>'..=b'~')).count()
 }
 
-/// Counts in blocks whose sum fits into a byte, which the compiler turns into vector instructions.
+/// Counts the non-ASCII bytes. The sum of each block fits into a byte, so that the compiler can vectorize the loop.
 fn count_non_ascii(text: &str) -> usize {
     text.as_bytes().chunks(128).map(|block| usize::from(block.iter().map(|byte| byte >> 7).sum::<u8>())).sum()
 }
 
-/// SMTP would have to double a dot at the start of a line, and mailbox files take "From " for the start of the next
-/// message (RFC 2049, section 3).
+/// Whether the start of a line must be escaped. SMTP would have to double a leading dot (dot-stuffing), and mbox files
+/// take "From " for the start of the next message (RFC 2049, section 3).
 fn has_unsafe_start(line: &str) -> bool {
     line.starts_with('.') || line.starts_with("From ")
 }

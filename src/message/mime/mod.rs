@@ -25,7 +25,7 @@ use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc2822};
 use super::{Attachment, EMAIL_TYPE, Email, EmailHeader, Mailbox, MediaType, Message, RecipientIndex};
 use body::{unencoded, write_base64, write_text};
 
-/// The header To of an email that names no recipient.
+/// The To header of an email whose headers name no recipient.
 pub(crate) const UNDISCLOSED: &str = "To: undisclosed-recipients:;\r\n";
 
 /// Why a message cannot be rendered. A message that passed [`crate::policy`] always can.
@@ -53,8 +53,8 @@ pub enum MimeError {
 pub struct MimeCache(Arc<OnceLock<Result<Bytes, MimeError>>>);
 
 impl MimeCache {
-    /// The original of a submitted email, else the result of [`render`]. All calls must pass a form of the same
-    /// message.
+    /// Returns the original of an email submitted by SMTP, and otherwise the result of [`render`]. Every call on one
+    /// cache must pass the same message, converted or not.
     pub fn get_or_render(&self, message: &Message) -> Result<Bytes, MimeError> {
         if let Some(original) = message.email.original() {
             return Ok(original.mime.clone());
@@ -72,7 +72,7 @@ pub fn render(message: &Message) -> Result<Vec<u8>, MimeError> {
     render_naming(message, [&message.email.to, &message.email.cc, &[]])
 }
 
-/// Like [`render`], for a provider that takes the recipients from the headers: they name only these, also in Bcc.
+/// Like [`render`], for a provider that takes the envelope from the headers: To, Cc and Bcc list only `recipients`.
 pub fn render_for(message: &Message, recipients: &[RecipientIndex]) -> Result<Vec<u8>, MimeError> {
     let email = &message.email;
     let mut named = email.recipients().map(|(index, _)| recipients.contains(&index));
@@ -118,7 +118,7 @@ fn render_naming(message: &Message, [to, cc, bcc]: [&[Mailbox]; 3]) -> Result<Ve
 /// The value of the header Message-ID: the client's for a converted email, else the message's id at the sender's
 /// domain. It is the same whichever provider sends the message, so that a recipient's server can recognize duplicates.
 pub fn message_id_header(message: &Message) -> String {
-    // Gateways are promised the form `<left@right>`.
+    // Gateways rely on the form `<left@right>`, so a client's Message-ID of any other form is not used.
     let is_whole = |id: &&String| id.matches('@').count() == 1 && !id.starts_with("<@") && !id.ends_with("@>");
     let of_client = message.email.converted().and_then(|converted| converted.message_id.as_ref()).filter(is_whole);
     of_client.cloned().unwrap_or_else(|| format!("<{}@{}>", message.id, message.email.from.address.domain()))
