@@ -2,7 +2,7 @@
 
 use std::{borrow::Cow, fmt};
 
-/// In bytes.
+/// The longest code that is accepted as a cause, in bytes.
 const LONGEST: usize = 80;
 
 /// Why a provider is unhealthy: "certificate expired", "sender not verified", or the provider's own code.
@@ -17,13 +17,13 @@ impl HealthCause {
     pub const CERTIFICATE_EXPIRED: Self = Self::new("certificate expired");
     /// The provider's certificate is not valid yet: one of the clocks is wrong, or it was installed too early.
     pub const CERTIFICATE_NOT_YET_VALID: Self = Self::new("certificate not yet valid");
-    /// The provider's certificate was not issued by a trusted authority.
+    /// The provider's certificate was not issued by a trusted CA.
     pub const CERTIFICATE_ISSUER_UNKNOWN: Self = Self::new("certificate of an unknown issuer");
     /// The provider's certificate is for another host name.
     pub const CERTIFICATE_FOR_ANOTHER_NAME: Self = Self::new("certificate for another host name");
     /// The provider's certificate was revoked.
     pub const CERTIFICATE_REVOKED: Self = Self::new("certificate revoked");
-    /// The provider presents the certificate of a certificate authority instead of a server certificate.
+    /// The provider presents a CA certificate instead of a server certificate.
     pub const CERTIFICATE_OF_AN_AUTHORITY: Self = Self::new("certificate of an authority, not of a server");
     /// The provider's certificate is invalid for another reason.
     pub const CERTIFICATE_INVALID: Self = Self::new("certificate invalid");
@@ -33,7 +33,7 @@ impl HealthCause {
     pub const ACCOUNT_BLOCKED: Self = Self::new("account may not send");
     /// Our account is in the provider's sandbox, which sends to verified recipients only.
     pub const ACCOUNT_IN_SANDBOX: Self = Self::new("account in the sandbox, recipient not verified");
-    /// A check shows that our account is for trials: it accepts emails, and delivers none or only some.
+    /// A check found that our account is a trial account: it accepts emails, but delivers none or only some.
     pub const SANDBOX: Self = Self::new("account is a sandbox");
     /// The sender's address or domain is not verified with the provider.
     pub const SENDER_NOT_VERIFIED: Self = Self::new("sender not verified");
@@ -52,7 +52,7 @@ impl HealthCause {
         fits.then(|| Self(Cow::Owned(code.to_owned())))
     }
 
-    /// The text.
+    /// The cause as text, which is safe to log.
     pub fn as_str(&self) -> &str {
         &self.0
     }

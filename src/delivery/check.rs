@@ -9,12 +9,13 @@ use super::{HealthCause, ProviderSignal};
 pub struct Check {
     /// The steps in their order, at least one. Only the last one can have failed.
     pub steps: Vec<CheckStep>,
-    /// [`ProviderSignal::Healthy`]: our credentials are accepted, or none are needed. [`ProviderSignal::Misconfigured`]:
-    /// the account is not set up. Any other signal: only a message can tell whether the account is set up.
+    /// What the check says about our account. [`ProviderSignal::Healthy`] means that our credentials are accepted, or
+    /// that none are needed. [`ProviderSignal::Misconfigured`] means that the account is not set up. With any other
+    /// signal, only sending a message can tell.
     pub signal: ProviderSignal,
     /// Why a step failed, in text that is safe to log.
     pub cause: Option<HealthCause>,
-    /// Set if our credentials may not make a check: how long to wait before the next one.
+    /// How long to wait before the next check. It is set if our credentials lack the permission for a check.
     pub backoff: Option<Duration>,
 }
 
@@ -24,7 +25,7 @@ impl Check {
         self.steps.iter().find(|step| step.result == StepResult::Failed)
     }
 
-    /// How it ended as a whole: it has passed only if every step has.
+    /// The overall result: a check has passed only if every step has.
     pub fn result(&self) -> StepResult {
         let has = |result: &StepResult| self.steps.iter().any(|step| step.result == *result);
         [StepResult::Failed, StepResult::Inconclusive].into_iter().find(has).unwrap_or(StepResult::Passed)
@@ -36,7 +37,7 @@ impl Check {
 pub struct CheckStep {
     /// What was tried, in a word or two: `connection`, `TLS`, `greeting`, `token`, `login`, `email`.
     pub name: String,
-    /// How it ended.
+    /// Whether the step passed, failed or was inconclusive.
     pub result: StepResult,
     /// One line for operators, with the provider's reply and its text. It may name the account or an address, so it is
     /// not logged. It holds no secret.
@@ -44,7 +45,7 @@ pub struct CheckStep {
 }
 
 impl CheckStep {
-    /// A step that has ended in that way.
+    /// Creates a step from its name, its result and a line for operators.
     pub fn new(name: &str, result: StepResult, detail: impl Into<String>) -> Self {
         Self { name: name.to_owned(), result, detail: detail.into() }
     }
@@ -53,9 +54,9 @@ impl CheckStep {
 /// The sender and the recipient of a test email, as an operator wrote them.
 #[derive(Clone)]
 pub struct TestAddresses {
-    /// The sender.
+    /// The sender's address, not yet parsed.
     pub from: String,
-    /// The recipient.
+    /// The recipient's address, not yet parsed.
     pub to: String,
 }
 
@@ -72,11 +73,11 @@ pub struct NoticeEmail {
     pub text: String,
 }
 
-/// What a process asks of one that sends through a provider.
+/// A request from one process to another that sends through the provider.
 pub enum ProviderRequest {
-    /// A check, and a test email if there are addresses.
+    /// Check the provider, and send a test email if addresses are given.
     Test(Option<TestAddresses>),
-    /// To send a notice.
+    /// Send this notice through the provider.
     Notice(NoticeEmail),
 }
 
@@ -88,7 +89,7 @@ named_enum! {
         Passed = "PASSED",
         /// It did not work, and an email would not be sent either.
         Failed = "FAILED",
-        /// Only an email can tell. For example, the provider has no request for a check, or throttles it.
+        /// Only sending an email can tell: for example, the provider has no endpoint for a check, or throttles it.
         Inconclusive = "INCONCLUSIVE",
     }
 }

@@ -42,7 +42,7 @@ named_enum! {
 }
 
 named_enum! {
-    /// What is wrong at the provider, if that is why an email bounced or is delayed. Another provider may deliver it.
+    /// The fault at the provider that made an email bounce or be delayed. Another provider may be able to deliver it.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
     pub enum EventCause {
         /// The receiving server blocks or defers the provider's IP address.
@@ -89,7 +89,7 @@ pub struct DeliveryEvent {
     pub cause: Option<EventCause>,
     /// When it happened, by the provider's clock.
     pub at: OffsetDateTime,
-    /// `None` if the provider does not say for certain which recipient it means.
+    /// The recipient that the event is about; `None` if the provider does not identify one for certain.
     pub recipient: Option<EmailAddress>,
     /// The provider that reports it.
     pub provider: ProviderName,
@@ -110,10 +110,10 @@ impl fmt::Debug for DeliveryEvent {
 /// A delivery event as it arrives, before its message has been looked up.
 #[derive(Clone, PartialEq, Eq)]
 pub struct IncomingEvent {
-    /// The event.
+    /// What the provider reported.
     pub event: DeliveryEvent,
-    /// The same text each time the provider repeats this event, such as its event ID. Events that differ in provider,
-    /// message, kind or recipient may share it. Only a hash of it is stored.
+    /// A key that is the same for every duplicate of this event, such as the provider's event ID. It need not be unique
+    /// across providers, messages, kinds or recipients. Only a hash of it is stored.
     pub deduplication_key: String,
     /// Our ID of the message, if the provider returns it.
     pub message_id: Option<MessageId>,
@@ -122,7 +122,7 @@ pub struct IncomingEvent {
 }
 
 impl IncomingEvent {
-    /// Whether it is about the whole account and no email: the provider has suspended it.
+    /// Whether the event says that the provider has suspended the whole account. Such an event names no email.
     pub fn suspends_account(&self) -> bool {
         let names_email =
             self.message_id.is_some() || self.provider_message_id.is_some() || self.event.recipient.is_some();
@@ -140,7 +140,7 @@ impl fmt::Debug for IncomingEvent {
 /// A delivery event in the history of a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordedEvent {
-    /// The event.
+    /// What the provider reported.
     pub event: DeliveryEvent,
     /// Which recipient of the message it is about, if that is known.
     pub recipient_index: Option<RecipientIndex>,
@@ -149,8 +149,8 @@ pub struct RecordedEvent {
 }
 
 impl DeliveryEvent {
-    /// The place of its recipient among those of the message. An event that names nobody is about the only recipient,
-    /// if there is only one.
+    /// The index of the event's recipient among the recipients of the message. An event that names no recipient matches
+    /// only if the message has exactly one.
     pub fn find_recipient(&self, recipients: &[String]) -> Option<usize> {
         let Some(named) = &self.recipient else { return (recipients.len() == 1).then_some(0) };
         recipients.iter().position(|recipient| recipient == named.as_str()).or_else(|| {
@@ -161,10 +161,10 @@ impl DeliveryEvent {
     }
 }
 
-/// The event that says what is known last about a recipient, in whichever order the events arrived.
+/// The latest event of a recipient, regardless of the order in which the events arrived.
 ///
-/// Providers' times are too coarse to decide alone. So a reaction of the recipient comes after a delivery or a bounce,
-/// and these come after a delay. Within each of these stages the time decides, and at the same time the worse event.
+/// Providers' timestamps are too coarse to sort by alone, so events are sorted by stage first: a delay, then a delivery
+/// or a bounce, then a complaint or an unsubscribe. Within a stage the later event wins, and on a tie the worse one.
 /// The view `outbox` sorts in the same way.
 pub fn latest_event(events: &[RecordedEvent], recipient: RecipientIndex) -> Option<&DeliveryEvent> {
     use DeliveryEventKind::{Bounced, Complained, Delayed, Delivered, Unsubscribed};

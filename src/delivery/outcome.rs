@@ -46,7 +46,7 @@ named_enum! {
         MessageRejected = "MESSAGE_REJECTED",
         /// This provider cannot carry this message: the next one that can is tried immediately.
         UnfitHere = "UNFIT_HERE",
-        /// Deferred (greylisting): the same provider is tried again after the pause, for a limited number of rounds.
+        /// Deferred (greylisting): the same provider is retried after the backoff, for a limited number of rounds.
         Deferred = "DEFERRED",
         /// The provider is down and the message was certainly not sent: the next provider is tried immediately.
         Unavailable = "UNAVAILABLE",
@@ -113,7 +113,7 @@ named_enum! {
 /// The outcome for one recipient.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Verdict {
-    /// The class.
+    /// What the outcome means for the recipient, which decides what happens next.
     pub class: OutcomeClass,
     /// What it applies to.
     pub scope: OutcomeScope,
@@ -155,8 +155,8 @@ impl Verdict {
         Self { class, scope, code: code.into(), about_content: false, detail }
     }
 
-    /// Whether an attempt with this outcome counts as a round. A refused account counts if the provider accepts other
-    /// messages: then the reason lies in this one.
+    /// Whether an attempt with this verdict counts as a round. Even a refusal of our account counts if the provider
+    /// accepts other messages, because the cause is then this message.
     pub fn spends_round(&self) -> bool {
         self.class.spends_round() || self.scope == OutcomeScope::MessageAtProvider
     }
@@ -207,19 +207,19 @@ pub enum ProviderSignal {
         /// How long it asked us to wait.
         retry_after: Option<Duration>,
     },
-    /// It deferred the message for no reason that lies in the message. Several such answers in a row mean that it is
-    /// unhealthy.
+    /// It deferred the message, for a reason that has nothing to do with the message. Several such answers in a row
+    /// mean that it is unhealthy.
     Deferring,
     /// It refused the message because of our account or because of the message: the reply does not say which. Several
     /// such answers in a row mean that our account is not set up.
     Refusing,
-    /// It accepts no more concurrent connections: it is healthy, but gets fewer messages at once.
+    /// Its connection limit is reached: it is healthy, but gets fewer messages concurrently.
     Crowded {
         /// How many other connections this process has to it.
         others: usize,
     },
-    /// It is healthy but accepts nothing more for a while (throttling, quota). It gets no traffic for that time, or for
-    /// the default of its settings for the class.
+    /// It is healthy but needs a cooldown (throttling, quota). It gets no traffic for `retry_after`, or else for the
+    /// default cooldown that its settings give for the outcome class.
     Resting {
         /// How long it asked us to wait.
         retry_after: Option<Duration>,
@@ -228,7 +228,7 @@ pub enum ProviderSignal {
     Misconfigured,
     /// One sender domain is not set up: the provider gets no traffic for that domain.
     MisconfiguredForSenderDomain,
-    /// Nothing: we ended the attempt before the provider could answer.
+    /// The attempt says nothing about its health: we ended it before the provider could answer.
     Neutral,
 }
 
@@ -275,8 +275,9 @@ impl Outcome {
         self
     }
 
-    /// The verdict shown for the whole attempt: an unknown outcome first, then one that leaves a recipient open, then
-    /// an acceptance, then a rejection. `None` only for an attempt without recipients, which no adapter makes.
+    /// The verdict shown for the whole attempt. The order of preference is an unknown outcome, a verdict that leaves a
+    /// recipient open, an acceptance, a rejection. `None` only for an attempt without recipients, which no adapter
+    /// makes.
     pub fn overall_verdict(&self) -> Option<&Verdict> {
         let rank = |class: OutcomeClass| match class {
             OutcomeClass::OutcomeUnknown => 0,

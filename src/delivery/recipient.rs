@@ -11,7 +11,7 @@ named_enum! {
         Open = "OPEN",
         /// A provider has accepted the message for it.
         Accepted = "ACCEPTED",
-        /// It does not get the message.
+        /// The recipient was rejected permanently and does not get the message.
         Rejected = "REJECTED",
     }
 }
@@ -19,18 +19,18 @@ named_enum! {
 /// A verdict in the history of a message.
 #[derive(Clone, Copy, Debug)]
 pub struct RecordedVerdict<'a> {
-    /// Whom it is about.
+    /// The recipient that the verdict is about.
     pub recipient: RecipientIndex,
-    /// The verdict.
+    /// The outcome of the attempt for that recipient.
     pub verdict: &'a Verdict,
     /// The provider that gave it.
     pub provider: Option<&'a ProviderName>,
-    /// Whether it arrived after its lease was lost.
+    /// Whether it is a late outcome: one that arrived after the dispatcher had lost its lease on the message.
     pub is_late: bool,
 }
 
 impl RecipientState {
-    /// The state that follows from the verdict that counts, and from the status of the message.
+    /// Derives the state from the recipient's effective verdict (see `latest_verdicts`) and the status of the message.
     pub fn of(verdict: Option<&Verdict>, status: Status) -> Self {
         match verdict.map(|verdict| verdict.class) {
             Some(OutcomeClass::Accepted) => Self::Accepted,
@@ -42,7 +42,7 @@ impl RecipientState {
     }
 }
 
-/// The verdict that counts for each of `recipients` recipients. `history` has the oldest verdict first.
+/// The effective verdict of each recipient, by index. `recipients` is their number; `history` is sorted oldest first.
 pub fn latest_verdicts<'a>(
     recipients: usize,
     history: impl Iterator<Item = RecordedVerdict<'a>>,

@@ -1,4 +1,4 @@
-//! The retry policy: how many rounds a message gets, the pauses between them, and how long a provider may defer it.
+//! The retry policy: how many rounds a message gets, the backoff between them, and how long a provider may defer it.
 //!
 //! The defaults are in `config/dispatch.rs` (`Retry`).
 
@@ -7,20 +7,20 @@ use std::time::Duration;
 use super::ProviderName;
 use crate::config::{self, Growth};
 
-/// How often a message is tried, and the pauses between the rounds.
+/// How often a message is tried, and the backoff between the rounds.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RetryPolicy {
     /// The maximum number of rounds.
     pub max_rounds: u32,
-    /// The pause after the first round.
+    /// The delay after the first round, from which the backoff grows.
     pub pause: Duration,
-    /// How the pause grows from round to round.
+    /// Whether the backoff grows linearly or exponentially.
     pub growth: Growth,
-    /// The longest pause.
+    /// The longest delay, before the jitter is applied.
     pub ceiling: Duration,
-    /// The random variation of a pause, as a fraction of it: 0.1 turns 10 minutes into 9 to 11.
+    /// The random variation of a delay, as a fraction of it: 0.1 turns 10 minutes into 9 to 11.
     pub jitter: f64,
-    /// How often a provider that defers a message is tried again before the others go first.
+    /// How often a provider that defers a message is retried before the other providers are tried first.
     pub asked_again: u32,
 }
 
@@ -38,7 +38,7 @@ impl From<&config::Retry> for RetryPolicy {
 }
 
 impl RetryPolicy {
-    /// The pause after that many rounds. `random`, from 0 to 1, determines the jitter.
+    /// The backoff after that many rounds. `random`, from 0 to 1, determines the jitter.
     pub(super) fn pause_after(&self, rounds: u32, random: f64) -> Duration {
         let rounds = rounds.max(1);
         let factor = match self.growth {
@@ -51,10 +51,10 @@ impl RetryPolicy {
     }
 }
 
-/// How often a provider that defers a message is tried again before the next one of its chain.
+/// How often a provider that defers a message is retried before the message moves to the next one of its chain.
 ///
-/// Greylisting accepts a message when the same sender tries again, usually after 5 minutes; with the default pauses,
-/// the third of these tries comes after 6. If the relay still defers the message then, the next provider gets it a few
+/// Greylisting accepts a message when the same sender retries, usually after 5 minutes. With the default backoff, the
+/// third retry comes after 6 minutes. If the relay still defers the message then, the next provider gets it a few
 /// minutes later.
 pub(super) const ASKED_AGAIN: u32 = 3;
 
@@ -74,7 +74,7 @@ impl Deferral {
         Self { by: by.clone(), rounds: rounds.saturating_add(1) }
     }
 
-    /// Whether the provider was tried again as often as allowed: from then on the others go first.
+    /// Whether the provider has had all its retries. From then on the other providers are tried first.
     pub(super) fn is_used_up(&self, asked_again: u32) -> bool {
         self.rounds > asked_again
     }

@@ -18,7 +18,7 @@ pub struct Attempt {
     pub duration: Duration,
     /// How long the provider recognizes the message by its idempotency key; `None` if it supports no key.
     pub recognizes_key_for: Option<Duration>,
-    /// The outcome.
+    /// The verdict for each recipient, and what the attempt says about the provider's health.
     pub outcome: Outcome,
     /// The providers skipped since the previous attempt of the round.
     pub skipped: Vec<Skip>,
@@ -49,9 +49,9 @@ pub fn unknown_since(attempts: &[Attempt]) -> Option<OffsetDateTime> {
 /// A provider that was considered but not tried.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Skip {
-    /// The provider.
+    /// The provider that was skipped.
     pub provider: ProviderName,
-    /// Why, without addresses or content: "circuit is open".
+    /// Why it was skipped, such as "circuit is open". The text has no addresses or content.
     pub reason: String,
     /// When it can be tried again.
     pub until: SkipEnd,
@@ -64,7 +64,7 @@ pub struct Skip {
 pub enum SkipEnd {
     /// At this time.
     At(OffsetDateTime),
-    /// Nobody knows: an operator turned it off, or it is busy.
+    /// The time is unknown: an operator turned the provider off, or it is busy.
     Unknown,
     /// The message does not wait for it: it cannot carry the message, or a demotion has put another provider first.
     Never,
@@ -106,7 +106,7 @@ impl Round {
         self.attempts.iter().any(|attempt| attempt.left_any(class))
     }
 
-    /// Those of these recipients that have no final outcome.
+    /// The recipients in `open` that got no final outcome in this round.
     pub fn still_open(&self, open: &[RecipientIndex]) -> Vec<RecipientIndex> {
         open.iter().copied().filter(|&one| !self.last_class(one).is_some_and(OutcomeClass::is_final)).collect()
     }
@@ -136,7 +136,8 @@ impl Round {
     }
 }
 
-/// What keeps a message from every provider that could carry it. Messages with equal obstacles wait together.
+/// Why a message is blocked: no provider that could send it is available. Messages that are blocked for the same reason
+/// wait together.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Obstacle {
     /// The chain of the messages.

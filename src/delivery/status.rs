@@ -6,11 +6,11 @@ named_enum! {
     /// The status of a message.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
     pub enum Status {
-        /// Accepted, never tried. The dispatcher acts next, once it is due.
+        /// Accepted but never tried. The dispatcher claims it once it is due.
         NotYetSent = "NOT_YET_SENT",
-        /// Claimed by a dispatcher under a lease. That dispatcher acts next; any other one after the lease has expired.
+        /// Claimed by a dispatcher under a lease. Another dispatcher may claim it only after the lease has expired.
         InProcess = "IN_PROCESS",
-        /// The last round failed temporarily. The dispatcher acts next, once it is due.
+        /// The last round failed temporarily. The dispatcher retries it once it is due.
         RequiredResend = "REQUIRED_RESEND",
         /// Failed permanently: no recipient was accepted and none is left to try. An operator acts next.
         FailedNotRetryable = "FAILED_NOT_RETRYABLE",

@@ -4,7 +4,8 @@ use time::OffsetDateTime;
 
 use super::{ProviderName, RecipientState, RecordedVerdict, Status, Verdict, latest_verdicts};
 
-/// The most recipients of one event that have the provider's text. With more, it might not fit into a response.
+/// The maximum number of recipients in one event that keep the provider's text. With more, the event might not fit into
+/// a response.
 const MOST_DETAILS: usize = 100;
 
 named_enum! {
@@ -23,7 +24,7 @@ named_enum! {
 }
 
 impl StatusEventKind {
-    /// The kind of an end with that status; `None` for a message that is still to be sent.
+    /// The kind of event for a message that ends with that status; `None` for a message that is still to be sent.
     pub fn of(status: Status) -> Option<Self> {
         match status {
             Status::SuccessSent => Some(Self::Sent),
@@ -34,7 +35,7 @@ impl StatusEventKind {
     }
 }
 
-/// One end of a message. A message that has failed may end again.
+/// The event that records the end of a message. A failed message can end again later, so it can have several.
 #[derive(Clone)]
 pub struct StatusEvent {
     /// How it ended.
@@ -43,7 +44,7 @@ pub struct StatusEvent {
     pub status: Status,
     /// When it ended, by the database's clock.
     pub at: OffsetDateTime,
-    /// In the order to, cc, bcc. Empty once the message is removed.
+    /// The result of each recipient, in the order to, cc, bcc. It is empty once the message is removed.
     pub recipients: Vec<RecipientResult>,
 }
 
@@ -60,8 +61,9 @@ pub struct RecipientResult {
     pub provider: Option<ProviderName>,
 }
 
-/// The result of each recipient, from the verdicts up to an end with that status, oldest first. Of more than 100
-/// recipients, only the first 100 that were not accepted keep the provider's text.
+/// The result of each recipient of a message that ended with `status`. `history` has the verdicts up to that end,
+/// oldest first. If there are more than 100 recipients, only the first 100 that were not accepted keep the provider's
+/// text.
 pub fn recipient_results<'a>(
     addresses: Vec<String>,
     status: Status,

@@ -17,7 +17,7 @@ pub const SUPPRESSED: &str = "SUPPRESSED";
 const NOT_ALLOWED: &str = "NOT_ALLOWED";
 
 impl DeliveryEvent {
-    /// Why its recipient must get no more email; `None` if it may.
+    /// Why the event puts its recipient on the suppression list; `None` if it does not.
     pub fn suppression_reason(&self) -> Option<SuppressionReason> {
         match (self.kind, self.bounce) {
             (_, Some(Bounce { permanent: true, reason: BounceReason::NoSuchAddress })) => {
@@ -34,11 +34,11 @@ impl DeliveryEvent {
 pub struct SuppressionEntry {
     /// The address, as [`EmailAddress::key`] returns it.
     pub address: String,
-    /// The client that may not write to it; `None` for all clients.
+    /// The client to which the entry applies; `None` if it applies to all clients.
     pub client: Option<ClientId>,
     /// Why it is suppressed.
     pub reason: SuppressionReason,
-    /// Since when.
+    /// When the address was suppressed.
     pub created_at: OffsetDateTime,
     /// The provider that reported it.
     pub provider: Option<ProviderName>,
@@ -77,8 +77,8 @@ impl SuppressedRecipients {
         (self, allowed)
     }
 
-    /// The entry of the history that rejects them, and those that the policy forbids; `None` if there are none. It is
-    /// an attempt without a provider, which every version can read.
+    /// The history entry that rejects these recipients and those in `forbidden`, which the policy does not allow;
+    /// `None` if there are none. It is recorded as an attempt without a provider, a form that every version can read.
     pub fn rejection(&self, forbidden: &[RecipientIndex], now: OffsetDateTime) -> Option<Attempt> {
         let mut verdicts: Vec<_> = self.0.iter().map(|&(recipient, reason)| (recipient, verdict(reason))).collect();
         verdicts.extend(forbidden.iter().map(|&recipient| (recipient, not_allowed())));
@@ -94,7 +94,7 @@ impl SuppressedRecipients {
     }
 }
 
-/// The details of the entry are left out: they may come from the email of another client.
+/// The verdict for a suppressed recipient. It omits the entry's details, which may come from another client's email.
 fn verdict(reason: SuppressionReason) -> Verdict {
     let detail = format!("the address is on the suppression list ({})", reason.as_str());
     Verdict::new(OutcomeClass::RecipientRejected, OutcomeScope::Recipient, SUPPRESSED, &detail)

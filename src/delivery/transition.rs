@@ -1,8 +1,8 @@
 //! Decides what happens to a message: [`next`] after a round, [`reclaim`] when a claim finds that its lease has
 //! expired, its time is over, or it was canceled. Pure: time and randomness are arguments.
 //!
-//! These rules are in SQL under `store/outbox/`. They depend on what other processes write, so they are decided under
-//! the lock of the row, by the statement that takes it:
+//! Some rules are in SQL under `store/outbox/` instead. They depend on what other processes write, so the statement
+//! that locks the row decides them:
 //!
 //! - `dispatch/settle_late.sql` and `dispatch/settle.sql`: a recipient that a late outcome shows as accepted is closed,
 //!   and a message without open recipients is sent.
@@ -20,11 +20,11 @@ use super::{
 };
 use crate::message::{RecipientIndex, UnknownOutcome};
 
-/// A message blocked by an obstacle is tried after this time even if no process noticed that the obstacle is gone.
+/// A blocked message is retried after this time, even if no process has noticed that it is unblocked.
 const OBSTACLE_RECHECK: Duration = Duration::from_secs(60 * 60);
 
-/// A message that waits for its whole chain is due after this time at the latest. It is not claimed until a provider of
-/// the chain is available, but then immediately, however long the others are unavailable.
+/// The longest delay for a message that waits for its whole chain. The message is not claimed while no provider of the
+/// chain is available. The short delay lets it be claimed as soon as one is, however long the others stay unavailable.
 const CHAIN_PAUSE: Duration = Duration::from_secs(1);
 
 /// The delivery state of a message when the round began.
@@ -59,7 +59,7 @@ pub enum Next {
     Finished(Status),
     /// An operator must act: one of the FAILED statuses.
     Failed {
-        /// The status.
+        /// Which of the FAILED statuses the message gets.
         status: Status,
         /// The recipients that are not finished.
         open: Vec<RecipientIndex>,
@@ -68,7 +68,7 @@ pub enum Next {
     Retry {
         /// NOT_YET_SENT if it was never tried, otherwise REQUIRED_RESEND.
         status: Status,
-        /// When: the next try or `expire_at`, whichever comes first.
+        /// When the message is due: at the next try, at `give_up_at` or at `expire_at`, whichever comes first.
         due_at: OffsetDateTime,
         /// The recipients left to try.
         open: Vec<RecipientIndex>,
@@ -77,14 +77,14 @@ pub enum Next {
         ask_first: Option<ProviderName>,
         /// Which provider deferred it last, and for how many rounds; `None` if that has not changed.
         deferral: Option<Deferral>,
-        /// What blocks this message but not its whole chain. The message is tried as soon as the obstacle is gone, and
-        /// at `due_at` at the latest.
+        /// What blocks this message but not its whole chain. The message is tried as soon as it is unblocked, and at
+        /// `due_at` at the latest.
         obstacle: Option<Obstacle>,
     },
 }
 
 impl Next {
-    /// For a round that ends early and goes on at once, with the provider that was to be tried next.
+    /// Ends a round early and makes the message due immediately, starting with the provider that was to be tried next.
     pub fn resume(open: &[RecipientIndex], provider: &ProviderName, now: OffsetDateTime) -> Self {
         let (open, ask_first) = (open.to_vec(), Some(provider.clone()));
         Next::Retry { status: Status::RequiredResend, due_at: now, open, ask_first, deferral: None, obstacle: None }
@@ -94,7 +94,7 @@ impl Next {
 /// What a reclaim needs to know besides the delivery state.
 #[derive(Clone, Copy, Debug)]
 pub struct ReclaimFacts {
-    /// When an attempt began whose lease expired before its outcome was stored.
+    /// The start of the interrupted attempt, if any: one whose lease expired before its outcome was stored.
     pub interrupted_at: Option<OffsetDateTime>,
     /// Whether the provider of that attempt recognizes the message by its idempotency key.
     pub recognizes_key: bool,
@@ -130,13 +130,13 @@ pub enum EndReason {
     NoRoundLeft,
 }
 
-/// Whether any recipient was sent the message.
+/// Whether the message was sent to any recipient.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Sent {
     No,
-    /// At least one was.
+    /// It was sent to at least one recipient.
     Partly,
-    /// Unknown for at least one.
+    /// The outcome is unknown for at least one recipient.
     Perhaps,
 }
 
@@ -152,7 +152,7 @@ impl Sent {
 
 /// Decides what happens to a message after a round for the recipients in `open`.
 ///
-/// `random`, from 0 to 1, determines the jitter of the pause.
+/// `random`, from 0 to 1, determines the jitter of the backoff.
 pub fn next(
     state: &DeliveryState,
     open: &[RecipientIndex],
@@ -239,15 +239,16 @@ fn status_without_provider(round: &Round, open: &[RecipientIndex], sent: Sent) -
     }
 }
 
-/// After how many rounds the pause is taken if this one does not count. A message that is refused again, though nothing
-/// shows that our account is misconfigured, may go on for days and waits longer.
+/// The number of rounds from which the backoff is computed when this round does not count. A message that is refused
+/// again, although nothing shows that our account is misconfigured, may be retried for days, so it waits longer.
 fn uncounted_pauses(state: &DeliveryState, round: &Round) -> u32 {
     let is_refused = round.attempts.iter().any(|attempt| attempt.outcome.signal == ProviderSignal::Refusing);
     if is_refused && !state.untried { 5 } else { 1 }
 }
 
-/// When the next try is due. If the round counts: after the pause, or as soon as a provider is available if all those
-/// tried asked us to wait at least that long. If it does not count: as soon as a provider is available.
+/// When the next try is due. After a round that counts, it is due after the backoff, unless every provider tried sent a
+/// Retry-After at least that long. In that case, and after a round that does not count, it is due as soon as a provider
+/// is available.
 fn due_at(round: &Round, rounds: u32, policy: &RetryPolicy, now: OffsetDateTime, random: f64) -> OffsetDateTime {
     if round.counts() {
         let pause = policy.pause_after(rounds, random);
@@ -284,8 +285,8 @@ impl DeliveryState {
         }
     }
 
-    /// The provider to try after all others: it may have the message and its outcome stayed unknown when it was tried
-    /// again, or it has deferred the message as often as allowed.
+    /// The provider to try after all others. It is either one that may have the message and whose outcome stayed
+    /// unknown on a retry, or one that has deferred the message as often as allowed.
     pub fn ask_last(&self, policy: &RetryPolicy) -> Option<&ProviderName> {
         let ended = self.deferral.as_ref().filter(|deferral| deferral.is_used_up(policy.asked_again));
         // A deferral does not move a message to another provider if one may already have sent it.
@@ -361,9 +362,9 @@ fn provider_bound_to(round: &Round, open: &[RecipientIndex]) -> Option<ProviderN
 
 /// With [`UnknownOutcome::Resend`]: the provider that deferred the message or may have it.
 ///
-/// A provider that may have the message is tried again first only once. If the outcome is unknown again, it may never
-/// work for this message, although its circuit stays closed because other messages succeed or there are few of them. So
-/// after the pause the next provider is tried first, and this one last.
+/// A provider that may have the message is retried first only once. If the outcome is unknown again, it may never work
+/// for this message, although its circuit stays closed because other messages succeed or there are few of them. So
+/// after the backoff the next provider is tried first, and this one last.
 fn provider_to_ask_first(state: &DeliveryState, round: &Round, open: &[RecipientIndex]) -> Option<ProviderName> {
     let keeps = |attempt: &Attempt, class| match class {
         OutcomeClass::Deferred => true,

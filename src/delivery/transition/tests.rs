@@ -258,7 +258,7 @@ fn with_hold_an_unknown_outcome_fails_unless_the_provider_recognizes_the_key() {
     let long_ago = DeliveryState { unknown_since: Some(NOW - 25 * 60 * MINUTE), ..hold.clone() };
     assert_eq!(summary(&long_ago, &unknown), "FAILED_OUTCOME_UNKNOWN open=1");
 
-    // Tried again, the provider did not accept it this time, but still knows whether it had before.
+    // The provider did not accept the retry, but it still knows whether it accepted the earlier attempt.
     let before = DeliveryState { unknown_since: Some(NOW - MINUTE), untried: false, rounds: 1, ..hold.clone() };
     let mut down = round(&[("a", Unavailable)]);
     assert_eq!(summary(&before, &down), "FAILED_OUTCOME_UNKNOWN open=1", "it has no idempotency keys");
