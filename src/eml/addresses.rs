@@ -1,7 +1,7 @@
 //! Reads the lists of addresses in the headers of a submitted email (RFC 5322, section 3.4).
 //!
-//! The parser of .eml files makes the best of a malformed list: it joins `<a@b><.c>` to one address, and takes an
-//! encoded word for one. An original is sent as it is, so here an address counts only if every program would read it
+//! The parser of .eml files guesses at a malformed list: it joins `<a@b><.c>` into one address, and takes an encoded
+//! word for an address. An original is sent unchanged, so here an address counts only if every program would read it
 //! the same way.
 
 use std::iter;
@@ -12,22 +12,22 @@ use crate::{
     policy::MAX_DISPLAY_NAME,
 };
 
-/// The most bytes of a display name that are decoded.
+/// The maximum number of bytes of a display name that are decoded.
 const MAX_NAME_BYTES: usize = 4 * 1024;
 
-/// What stands between two commas of a list.
+/// One entry of an address list: the text between two commas.
 #[derive(Default)]
 pub(super) struct Entry {
-    /// What is outside angle brackets and comments, as written.
+    /// The bytes outside angle brackets and comments, as written.
     outside: Vec<u8>,
-    /// The same without quotation marks and backslashes.
+    /// The bytes of `outside` without quotation marks and escaping backslashes.
     phrase: Vec<u8>,
-    /// The same without quoted strings.
+    /// The bytes of `outside` without its quoted strings.
     unquoted: Vec<u8>,
     comment: Vec<u8>,
-    /// What is in angle brackets.
+    /// The bytes inside the angle brackets, if there are any brackets.
     bracketed: Option<Vec<u8>>,
-    /// Whether something is not closed, or follows the angle brackets.
+    /// Whether a quote, comment or bracket is not closed, or text follows the angle brackets.
     is_malformed: bool,
     has_at: bool,
 }
@@ -55,12 +55,11 @@ impl Entry {
         Some(EmailAddress::parse(str::from_utf8(written).ok().filter(|_| !self.is_malformed)?))
     }
 
-    /// Whether it has angle brackets.
     pub(super) fn is_bracketed(&self) -> bool {
         self.bracketed.is_some()
     }
 
-    /// Whether its display name has a character that must be in quotation marks, and is not.
+    /// Whether its display name has an unquoted character that must be quoted.
     pub(super) fn lacks_quotes(&self) -> bool {
         self.is_bracketed() && self.unquoted.iter().any(|byte| b",;:@[]\\>)".contains(byte))
     }
@@ -70,7 +69,7 @@ impl Entry {
         self.has_at
     }
 
-    /// The addresses in a display name without quotation marks. Some programs take the first for the entry's address.
+    /// The addresses in the unquoted part of the display name. Some programs take the first for the entry's address.
     pub(super) fn addresses_in_name(&self) -> impl Iterator<Item = EmailAddress> {
         let words = self.unquoted.split(u8::is_ascii_whitespace).filter(|_| self.bracketed.is_some());
         words.filter_map(|word| EmailAddress::parse(str::from_utf8(word).ok()?).ok())
@@ -84,7 +83,7 @@ impl Entry {
         Some(name.trim().chars().take(MAX_DISPLAY_NAME).collect::<String>()).filter(|name| !name.is_empty())
     }
 
-    /// Takes the first entry from a list. The bytes of `in_name` do not end a display name.
+    /// Reads the first entry and advances `list` past it. The bytes in `in_name` do not end a display name.
     fn read(list: &mut &[u8], in_name: &[u8]) -> Self {
         let (mut entry, mut is_in_brackets) = (Self::default(), false);
         while let Some((&byte, after)) = list.split_first() {

@@ -1,4 +1,4 @@
-//! Makes the attachments and the inline images of an email, with their names and media types.
+//! Builds the attachments and the inline images of an email, with their names and media types.
 
 use std::collections::HashSet;
 
@@ -11,7 +11,7 @@ use crate::{message::MediaType, policy::DraftAttachment};
 /// Alternative text formats that only some programs show.
 pub(super) const OTHER_FORMS: [&str; 4] = ["text/enriched", "text/richtext", "text/watch-html", "text/x-amp-html"];
 
-/// The name of a file that has none, and no well-known type.
+/// The default name of a file that has no name and no well-known type.
 pub(super) const NO_NAME: &str = "attachment";
 
 /// The files of an email. The HTML is changed to refer to each inline image by its Content-ID.
@@ -70,8 +70,8 @@ fn attachment(source: &Source, message: &Message<'_>, part: &MessagePart<'_>, sh
     }
 }
 
-/// Keeps the first copy of each inline image, and of each invitation: calendars send it as an alternative of the text
-/// and as a file.
+/// Removes duplicates of inline images and of invitations, keeping the first. Calendar programs send an invitation
+/// twice: as an alternative of the text, and as a file.
 fn remove_copies(attachments: &mut Vec<DraftAttachment>) {
     let mut images = HashSet::new();
     attachments

@@ -1,4 +1,4 @@
-//! Makes the text and the HTML of an email. It may have several bodies of both kinds, with files between them.
+//! Builds the text body and the HTML body of an email, which may have several parts of each kind with files between.
 
 use std::borrow::Cow;
 
@@ -22,8 +22,8 @@ impl Body {
         text
     }
 
-    /// The body of this part with LF as line end, and a line for each flowed paragraph. Returns `None` for a blank one,
-    /// which some programs put around files.
+    /// Converts the line ends to LF, and joins each `format=flowed` paragraph into one line. Returns `None` for a blank
+    /// body, which some programs put around files.
     pub(super) fn normalized(mut self, part: &MessagePart<'_>) -> Option<Self> {
         let (Self::Text(text) | Self::Html(text)) = &mut self;
         // An email must give the same request whatever line ends it was saved with.
@@ -38,12 +38,12 @@ impl Body {
     }
 }
 
-/// The text of a file.
+/// The text body of an .eml file.
 pub(super) fn text(source: &Source, message: &Message<'_>) -> Result<String, String> {
     Ok(as_text(&read(source, message, &message.text_body)?.iter().collect::<Vec<_>>()))
 }
 
-/// The HTML of a file.
+/// The HTML body of an .eml file.
 pub(super) fn html(source: &Source, message: &Message<'_>) -> Result<String, String> {
     Ok(as_html(&read(source, message, &message.html_body)?.iter().collect::<Vec<_>>()))
 }
@@ -68,7 +68,7 @@ pub(super) fn as_html(bodies: &[&Body]) -> String {
     pages.collect::<Vec<_>>().join("\n")
 }
 
-/// The most bytes that a text has after [`as_html`] has escaped it.
+/// An upper bound on the length of a text after [`as_html`] has escaped it, in bytes.
 pub(super) fn escaped_length(text: &str) -> usize {
     text.len() + 4 * text.bytes().filter(|byte| matches!(byte, b'&' | b'<' | b'>' | b'\n')).count()
 }
@@ -92,13 +92,13 @@ fn to_html(text: &str) -> String {
     format!("<div>{}</div>", escaped.replace('\n', "<br>\n"))
 }
 
-/// Elements that stand on lines of their own.
+/// The block elements, which get lines of their own in the text.
 const BLOCKS: [&str; 12] = ["blockquote", "div", "h1", "h2", "h3", "h4", "li", "ol", "p", "table", "tr", "ul"];
 
 /// The text that HTML shows, with the URL of each link after it.
 fn to_text(html: &str) -> String {
     let (mut text, mut link, mut rest) = (String::new(), String::new(), html);
-    // What was not found up to the end is not searched for again, which would take quadratic time.
+    // A closing quote or end tag that was not found once is not searched for again: that would take quadratic time.
     let (mut has_open_quote, mut hidden) = (false, vec!["head", "style", "script"]);
     while !rest.is_empty() {
         let (shown, tag) = rest.split_at(tag_start(rest));
@@ -173,14 +173,14 @@ fn tag_end(html: &str) -> Option<usize> {
     None
 }
 
-/// The HTML from the end tag of this element on, if it has one.
+/// Skips the content of the element `name`: returns the HTML from its end tag on, or `None` if there is no end tag.
 fn behind_content<'a>(html: &'a str, name: &str) -> Option<&'a str> {
     let tag = format!("</{name}");
     let found = html.as_bytes().windows(tag.len()).position(|word| word.eq_ignore_ascii_case(tag.as_bytes()));
     found.map(|at| &html[at..])
 }
 
-/// Replaces character references. The parser's function also changes white space, so it gets single words.
+/// Decodes HTML character references. `html_to_text` also changes white space, so it is called word by word.
 fn unescaped(text: &str) -> String {
     let mut words = String::with_capacity(text.len());
     for word in text.replace('<', "&lt;").split(char::is_whitespace) {

@@ -1,16 +1,17 @@
-//! Decodes texts by the charset that each one names.
+//! Decodes text by its declared charset.
 //!
-//! In an .eml file, text that cannot be decoded is an error. A submitted email is read as a mail client shows it.
+//! In an .eml file, text that cannot be decoded is an error. A submitted email is decoded leniently, as by a mail
+//! client.
 
 use mail_parser::decoders::charsets::map::charset_decoder;
 
-/// Decodes text of this charset. Without one, it is UTF-8, or ISO-2022-JP if it has the escape sequences by which old
-/// Japanese programs switch to that (RFC 1468).
+/// Decodes text in this charset. Without a charset, the text is read as UTF-8, or as ISO-2022-JP if it has the escape
+/// sequences by which old Japanese programs switch to that (RFC 1468).
 pub(super) fn decode(bytes: &[u8], charset: Option<&str>) -> Result<String, String> {
     let named = charset.map(str::trim).filter(|name| !name.is_empty());
     let is_japanese = || bytes.windows(2).any(|pair| matches!(pair, b"\x1b$" | b"\x1b("));
     let charset = named.filter(|name| !is_unknown(name));
-    // The coloured output of a program has one of these sequences too.
+    // Coloured terminal output has one of these escape sequences too, so a failure here falls through to UTF-8.
     if let Some(text) = (charset.is_none() && is_japanese()).then(|| read(bytes, "iso-2022-jp")).flatten() {
         return Ok(text);
     }
@@ -25,8 +26,8 @@ pub(super) fn decode(bytes: &[u8], charset: Option<&str>) -> Result<String, Stri
     })
 }
 
-/// Reads text that [`decode`] refuses. If it is damaged UTF-8, or names another known charset, each wrong sequence
-/// becomes U+FFFD. Any other text is read as windows-1252.
+/// Decodes text that [`decode`] refuses. If it is damaged UTF-8, or declares another known charset, each invalid
+/// sequence becomes U+FFFD. Any other text is read as windows-1252.
 pub(super) fn decode_lossy(bytes: &[u8], charset: Option<&str>) -> String {
     let named = charset.map(str::trim).filter(|name| !name.is_empty() && !is_unknown(name) && !is_utf8(name));
     match named.and_then(|name| read_lossy(bytes, name)) {
@@ -36,7 +37,8 @@ pub(super) fn decode_lossy(bytes: &[u8], charset: Option<&str>) -> String {
     }
 }
 
-/// Whether the text has no more wrong sequences than characters of UTF-8 outside ASCII, or only a cut one at its end.
+/// Whether the text looks like damaged UTF-8: it has no more invalid sequences than valid non-ASCII characters, or its
+/// only invalid sequence is a truncated character at the end.
 fn is_damaged_utf8(bytes: &[u8]) -> bool {
     let bytes = bytes.trim_ascii_end();
     let right: usize = bytes.utf8_chunks().map(|chunk| chunk.valid().chars().filter(|c| !c.is_ascii()).count()).sum();
@@ -58,7 +60,8 @@ pub(super) fn of_page(html: &[u8]) -> Option<String> {
     named(&beginning[meta..]).next()
 }
 
-/// The charsets that are named after `charset=` in an email or a page. Not UTF-16: its text has no such bytes.
+/// The charsets that follow `charset=` in an email or an HTML page. UTF-16 is skipped: in text that really is UTF-16,
+/// these ASCII bytes would not occur.
 pub(super) fn named(text: &[u8]) -> impl Iterator<Item = String> {
     const MARK: &[u8] = b"charset=";
     let marks = text.windows(MARK.len()).enumerate().filter(|(_, word)| word.eq_ignore_ascii_case(MARK));
@@ -98,7 +101,7 @@ fn read(bytes: &[u8], charset: &str) -> Option<String> {
     read_lossy(bytes, charset).filter(|text| !text.contains('\u{fffd}'))
 }
 
-/// Returns `None` if the charset is unknown.
+/// Decodes text, with U+FFFD for each invalid sequence. Returns `None` if the charset is unknown.
 fn read_lossy(bytes: &[u8], charset: &str) -> Option<String> {
     let lower = charset.to_ascii_lowercase();
     let alias = ALIASES.iter().find(|(_, names)| names.split(' ').any(|name| name == lower));

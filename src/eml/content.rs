@@ -1,4 +1,4 @@
-//! Makes the text, the HTML and the attachments of a converted email from the parts of its original.
+//! Builds the text, the HTML and the attachments of a converted email from the parts of its original.
 
 use std::{
     borrow::Cow,
@@ -19,13 +19,14 @@ use crate::{
     policy::{self, DraftAttachment, PartRole, filled},
 };
 
-/// The most bytes that texts may add to the HTML. Escaping makes a text up to five times as large.
+/// The maximum number of bytes that plain text parts may add to the HTML. Escaping makes a text up to five times as
+/// large.
 const MAX_ESCAPED_BYTES: usize = 1024 * 1024;
 
 /// The longest file name in bytes, as in most file systems.
 const MAX_FILENAME: usize = 255;
 
-/// What an email shows.
+/// The bodies and attachments of an email, as a mail client shows them.
 pub(super) struct Content {
     pub(super) text: Option<String>,
     pub(super) html: Option<String>,
@@ -64,7 +65,7 @@ pub(super) fn read(parts: &[Part], repairs: &mut Repairs) -> Option<Content> {
     Some(Content { attachments: attachments.collect(), text: filled(text), html: filled(html) })
 }
 
-/// The wanted bodies that are not blank.
+/// Decodes the body parts that pass `is_wanted`, and drops the blank ones.
 fn read_bodies(parts: &[Part], is_wanted: impl Fn(&Part) -> bool, repairs: &mut Repairs) -> Option<Vec<Numbered>> {
     let mut bodies = Vec::new();
     for (index, part) in parts.iter().enumerate() {
@@ -109,7 +110,7 @@ fn keep_last_alternatives(parts: &[Part], bodies: &mut Vec<Numbered>) -> bool {
     bodies.len() < count
 }
 
-/// Takes out the texts that belong to the HTML too, as files, if they would add too much to it.
+/// Turns the plain text parts that would be copied into the HTML into attachments, if they would add too much to it.
 fn take_large_texts(bodies: &mut Vec<Numbered>, is_alone: impl Fn(&Numbered) -> bool) -> Vec<DraftAttachment> {
     if !bodies.iter().any(|(_, body)| body.is_html()) {
         return Vec::new();
@@ -128,7 +129,8 @@ fn take_large_texts(bodies: &mut Vec<Numbered>, is_alone: impl Fn(&Numbered) -> 
     bodies.extract_if(.., |body| is_escaped(body)).map(file).collect()
 }
 
-/// The files, made as from an .eml file. `in_html` are the indexes of the parts that the HTML was made of.
+/// Builds the attachments with the code for .eml files. `in_html` has the indexes of the parts that the HTML was made
+/// of.
 fn read_files(parts: &[Part], in_html: Vec<u32>, html: &mut String) -> Option<Vec<DraftAttachment>> {
     let is_file = |part: &Part| part.role.is_some_and(|role| role != PartRole::Body);
     let contents = parts.iter().map(|part| if is_file(part) { part.content().ok() } else { Some(Bytes::new()) });
@@ -144,7 +146,7 @@ fn read_files(parts: &[Part], in_html: Vec<u32>, html: &mut String) -> Option<Ve
 /// The file with a name, a type and a Content-ID that `SendEmail` would accept.
 fn attachment(mut file: DraftAttachment, content_ids: &mut HashSet<String>, repairs: &mut Repairs) -> Attachment {
     let essence = file.content_type.split(';').next().unwrap_or_default();
-    // The parts of a report are texts whose types no attachment may have.
+    // The parts of a report are text, but their media types are not allowed for attachments.
     let of_report = essence.strip_prefix("message/").or((essence == "text/rfc822-headers").then_some("headers"));
     if let Some(kind) = of_report.filter(|_| essence != EMAIL_TYPE) {
         if file.filename == attachments::NO_NAME {
@@ -172,6 +174,6 @@ fn valid_name(name: &str) -> String {
         return name.to_owned();
     }
     let (stem, extension) = split_extension(name);
-    // Without dots, the cut makes no extension that the policy has not seen.
+    // Dots are replaced, so that truncating the name cannot create an extension that the policy has not checked.
     stem[..stem.floor_char_boundary(MAX_FILENAME - extension.len())].replace('.', "_") + extension
 }

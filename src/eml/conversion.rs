@@ -1,4 +1,4 @@
-//! Converts a submitted email to fields, for a provider that cannot carry its original, and for people to look at.
+//! Converts a submitted email to fields, for a provider that cannot send its original, and for previews.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -20,13 +20,13 @@ use crate::{
     policy::{self, MAX_HEADER_BYTES, MAX_HEADERS, MAX_SUBJECT},
 };
 
-/// The most bytes of a header that is decoded. `SendEmail` refuses a larger one, however it was encoded.
+/// The maximum size of a header that is decoded, in bytes. `SendEmail` refuses a larger one, however it was encoded.
 const MAX_ENCODED_BYTES: usize = 40 * 1024;
 
 /// The converted form of a submitted email, with [`Origin::Converted`]. It has the same mailboxes in the same order. It
 /// does not depend on the settings, so an email that could be converted when it was accepted always can.
 ///
-/// Fails if it is signed or encrypted. Any other email than a submitted one is returned as it is.
+/// Fails if the email is signed or encrypted. An email that was not submitted as MIME is returned unchanged.
 pub fn convert(email: &Email) -> Result<Email, ConversionError> {
     let Some(original) = email.original() else { return Ok(email.clone()) };
     let mut converted = read(email, original, protection)?;
@@ -37,14 +37,15 @@ pub fn convert(email: &Email) -> Result<Email, ConversionError> {
     Ok(converted)
 }
 
-/// What can be read of a submitted email as fields, for people to look at. It also reads one that cannot be converted:
-/// signatures and encrypted parts are attachments.
+/// Converts as much of a submitted email as possible to fields, for display. It also reads an email that `convert`
+/// refuses: signatures and encrypted parts become attachments.
 pub fn preview(email: &Email) -> Email {
     let Some(original) = email.original() else { return email.clone() };
     convert(email).or_else(|_| read(email, original, |_| None)).unwrap_or_else(|_| email.clone())
 }
 
-/// Fails with the first error that `check` returns for a part. A panic of a decoder is an error too.
+/// Converts the original, or fails with the first error that `check` returns for a part. A panic of a decoder is an
+/// error too.
 fn read(
     email: &Email,
     original: &Original,

@@ -8,14 +8,16 @@ use super::{
 };
 use crate::{message::Mailbox, policy::own_headers};
 
-/// Mailboxes drop an email whose Message-ID they have. The repairs of a submitted email write both headers again.
+/// The headers that a copy gets afresh, because mailboxes drop an email with a known Message-ID as a duplicate. The
+/// repairs at intake add both again.
 const RENEWED: [&str; 2] = ["Message-ID", "Date"];
 
-/// The headers that name the recipients of the first email.
+/// The headers that name the recipients of the email that is copied.
 const RECIPIENTS: [&str; 7] = ["To", "Cc", "Resent-To", "Resent-Cc", "Apparently-To", "Delivered-To", "X-Original-To"];
 
-/// The original without its Message-ID and Date, and without the signatures that this breaks. With `to`, that is the
-/// only recipient that its headers name. `None` if it has too many headers to be read.
+/// Copies an original without its Message-ID and Date, and without the DKIM and ARC signatures that this breaks. If
+/// `to` is given, it replaces all recipients in the headers. Returns `None` if the email has too many headers to be
+/// read.
 pub fn copy_of_original(mime: &[u8], to: Option<&Mailbox>) -> Option<Vec<u8>> {
     let head = Head::read(mime, OtherLine::BeginsBody)?;
     let changed: Vec<&str> = RENEWED.into_iter().chain(RECIPIENTS.into_iter().filter(|_| to.is_some())).collect();
@@ -29,11 +31,11 @@ pub fn copy_of_original(mime: &[u8], to: Option<&Mailbox>) -> Option<Vec<u8>> {
     Some(copy)
 }
 
-/// Whether the header is a signature that does not hold after the change. The headers of ARC (RFC 8617) are valid only
-/// together, and describe the way of the first email.
+/// Whether the header is a signature that the change invalidates. The ARC headers (RFC 8617) always count: they are
+/// valid only together, and describe the route of the email that is copied.
 fn is_broken(field: &Field<'_>, changed: &[&str]) -> bool {
     let is_changed = |name: &[u8]| {
-        // Postrider writes its own ID again too.
+        // The header with Postrider's own ID changes too.
         changed.iter().chain(&[own_headers::ID]).any(|it| it.as_bytes().eq_ignore_ascii_case(name))
     };
     match field.is("DKIM-Signature") {

@@ -1,5 +1,5 @@
-//! Reads what the `Content-` headers of a submitted part say. Headers that mail clients read in different ways are
-//! refused, or all readings are kept for the policy.
+//! Parses the `Content-` headers of a part of a submitted email. If mail clients read a header in different ways, it is
+//! refused, or all its readings are kept for the policy to check.
 
 use mail_parser::{ContentType, Encoding, Header, HeaderName, HeaderValue, parsers::MessageStream};
 use percent_encoding::percent_decode;
@@ -11,15 +11,15 @@ use super::{
 };
 use crate::message::{EMAIL_TYPE, MediaType};
 
-/// The most bytes of one of these headers.
+/// The maximum size of a `Content-` header's value, in bytes.
 const MAX_VALUE_BYTES: usize = 4 * 1024;
 
-/// The most file names in one header.
+/// The maximum number of file names in one header.
 const MAX_NAMES: usize = 4;
 
 pub(super) const NO_BOUNDARY: &str = "is a multipart without exactly one valid boundary parameter";
 
-/// What a part is.
+/// What the `Content-` headers say about a part.
 #[derive(Clone)]
 pub(super) struct Description {
     /// Type and subtype in lower case; empty if the header has no valid ones.
@@ -29,9 +29,9 @@ pub(super) struct Description {
     pub(super) encoding: Encoding,
     /// Whether its encoding is `binary`, in which CR and LF are data.
     pub(super) is_binary: bool,
-    /// Whether it has a file name, or is not to be shown inline.
+    /// Whether it is an attachment: it has a file name, or a disposition other than `inline`.
     pub(super) is_file: bool,
-    /// Every name that a mail client may give the file. The first is that of the converted form.
+    /// Every name that a mail client may give the file. The converted email uses the first.
     pub(super) filenames: Vec<String>,
     /// The decoded headers, as the parser would return them.
     pub(super) headers: Vec<Header<'static>>,
@@ -80,8 +80,8 @@ impl Description {
     }
 }
 
-/// The first value of a header, or nothing. Of several, some mail clients read the first and others the last, so they
-/// must be equal or `agree` on what the parts are.
+/// The first value of a header, or an empty slice. If the header occurs several times, some mail clients read the first
+/// and others the last, so the values must be equal or pass `agree`.
 fn first<'a>(head: &Head<'a>, name: &str, agree: fn(&[u8], &[u8]) -> bool) -> Result<&'a [u8], String> {
     if head.all(name).any(|value| value.trim_ascii().len() > MAX_VALUE_BYTES) {
         return Err(format!("has a {name} header of more than {MAX_VALUE_BYTES} bytes"));
@@ -94,7 +94,8 @@ fn first<'a>(head: &Head<'a>, name: &str, agree: fn(&[u8], &[u8]) -> bool) -> Re
     Ok(value)
 }
 
-/// Whether both types name no file, and are bodies, or the same type with the same boundary.
+/// Whether two Content-Type values are equivalent: neither names a file, and both are either a text or HTML body, or
+/// the same type with the same boundary.
 fn is_same_type(one: &[u8], other: &[u8]) -> bool {
     let kind = |declared: &[u8]| {
         let essence = essence(declared).ok().filter(|essence| !essence.is_empty())?;
@@ -106,7 +107,7 @@ fn is_same_type(one: &[u8], other: &[u8]) -> bool {
     kind(one).is_some_and(|one| kind(other) == Some(one))
 }
 
-/// Whether both leave the content as it is, or differ only in case.
+/// Whether two transfer encodings are equivalent: they differ only in case, or each is `7bit` or `8bit`.
 fn is_same_encoding(one: &[u8], other: &[u8]) -> bool {
     let is_plain = |encoding: &[u8]| encoding.eq_ignore_ascii_case(b"7bit") || encoding.eq_ignore_ascii_case(b"8bit");
     one.eq_ignore_ascii_case(other) || (is_plain(one) && is_plain(other))
@@ -135,7 +136,7 @@ pub(super) fn contains(text: &[u8], word: &str) -> bool {
     text.windows(word.len()).any(|window| window.eq_ignore_ascii_case(word.as_bytes()))
 }
 
-/// The boundary, if there is one way to read it.
+/// The boundary parameter. Fails if it is missing or ambiguous.
 fn boundary(declared: &[u8]) -> Result<String, String> {
     let declared = String::from_utf8_lossy(declared);
     let mut mentions = headers::split_parameters(&declared).filter(|part| contains(part.as_bytes(), "boundary"));
@@ -161,8 +162,8 @@ fn parse(value: &[u8], decoder: &Decoder<'_>) -> ContentType<'static> {
     }
 }
 
-/// What follows each `name=` or `name*=` in a header: also a second parameter of the same name, the plain one beside
-/// that of RFC 2231, and one after a missing semicolon.
+/// Every file name that follows `name=` or `name*=` in a header. That includes a duplicate parameter, the plain
+/// fallback beside an RFC 2231 parameter, and a parameter after a missing semicolon.
 fn possible_names(value: &[u8], decoder: &Decoder<'_>) -> Result<Vec<String>, String> {
     let unclear = || "has a file name that can be read in several ways".to_owned();
     if !headers::has_clear_sections(&String::from_utf8_lossy(value)) {

@@ -2,13 +2,13 @@
 
 use std::borrow::Cow;
 
-/// The most bytes of headers in an email, those of all its parts included.
+/// The maximum size of all headers of an email, including those of its parts, in bytes.
 pub(super) const MAX_BYTES: usize = 1024 * 1024;
 
-/// The most fields in the headers of one part.
+/// The maximum number of header fields in one part.
 const MAX_FIELDS: usize = 1_000;
 
-/// The violation of an email past these limits.
+/// The description of the violation for an email that exceeds these limits.
 pub(super) const TOO_MANY: &str = "has more than 1000 headers in one place, or more than 1 MiB of headers";
 
 /// A header with all its lines.
@@ -17,7 +17,7 @@ pub(super) struct Field<'a> {
     pub(super) name: &'a str,
     /// What follows the colon, with its line ends.
     pub(super) value: &'a [u8],
-    /// Name, colon and value.
+    /// The whole field as written: name, colon and value.
     pub(super) bytes: &'a [u8],
 }
 
@@ -27,17 +27,17 @@ impl Field<'_> {
     }
 }
 
-/// What a line among the headers means that is not a header.
+/// How to treat a line in the header section that is not a header.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum OtherLine {
     BeginsBody,
     IsSkipped,
 }
 
-/// The headers at the beginning of an email or a part.
+/// The header section of an email or a part.
 pub(super) struct Head<'a> {
     pub(super) fields: Vec<Field<'a>>,
-    /// What follows them. It begins with the empty line, if there is one.
+    /// Everything after the header fields. It begins with the empty line, if there is one.
     pub(super) rest: &'a [u8],
 }
 
@@ -70,7 +70,7 @@ impl<'a> Head<'a> {
         self.all(name).next()
     }
 
-    /// What follows the empty line.
+    /// The body: everything after the empty line.
     pub(super) fn body(&self) -> &'a [u8] {
         self.rest.strip_prefix(b"\r\n").unwrap_or(self.rest)
     }
@@ -85,7 +85,7 @@ pub(super) fn name(text: &[u8]) -> Option<(&str, usize)> {
     (length > 0 && text[colon] == b':').then_some((name, colon))
 }
 
-/// The length of the first line and of those that continue it.
+/// The length of the first line with its continuation lines.
 fn field_length(text: &[u8]) -> usize {
     let mut ends = memchr::memchr_iter(b'\n', text).map(|at| at + 1);
     ends.find(|end| !matches!(text.get(*end), Some(b' ' | b'\t'))).unwrap_or(text.len())

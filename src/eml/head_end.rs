@@ -8,11 +8,11 @@ use crate::{
     policy::{Violation, own_headers},
 };
 
-/// How much of a body may be headers that an empty line in a value has cut off.
+/// How many bytes at the start of a body are searched for headers that an empty line in a value has cut off.
 pub(super) const MAX_CUT_OFF_BYTES: usize = 16 * 1024;
 
-/// The headers of an email. One that was saved as a file may begin with a byte-order mark, or with the separator line
-/// of a mailbox (RFC 4155). These are dropped, since all headers would be sent as text otherwise.
+/// Reads the header section of an email. An email that was saved as a file may begin with a byte-order mark, or with
+/// the `From ` line of an mbox file (RFC 4155). These are dropped, since all headers would be sent as text otherwise.
 pub(super) fn read_head(data: &[u8]) -> Result<Head<'_>, Violation> {
     let too_many = || Violation { field: "email".to_owned(), description: fields::TOO_MANY.to_owned() };
     let read = |text| Head::read(text, OtherLine::BeginsBody).ok_or_else(too_many);
@@ -27,7 +27,7 @@ pub(super) fn read_head(data: &[u8]) -> Result<Head<'_>, Violation> {
     Ok(head)
 }
 
-/// The email after the repair that it needs if its headers end early; `None` if it needs none.
+/// Repairs an email whose header section ends early. Returns `None` if it needs no repair.
 pub(super) fn repair(head: &Head<'_>) -> Option<(Vec<u8>, Repair)> {
     match rejoined(head) {
         Some(email) => Some((email, Repair::BrokenHeader)),
@@ -35,8 +35,9 @@ pub(super) fn repair(head: &Head<'_>) -> Option<(Vec<u8>, Repair)> {
     }
 }
 
-/// The email with each line among its headers that is not a header as a continuation of the header before it. Returns
-/// `None` unless such a line has cut off a header that hardly any text has.
+/// Repairs a header that a stray line break has split: each line among the headers that is not a header becomes a
+/// continuation of the header before it. Returns `None` unless the cut-off lines include a header that is rare in
+/// ordinary text, such as Bcc or MIME-Version.
 fn rejoined(head: &Head<'_>) -> Option<Vec<u8>> {
     // After a delimiter, the `Content-` headers are those of a part.
     let has_delimiter = cut_off(head).any(|line| line.starts_with(b"--"));
@@ -49,7 +50,7 @@ fn rejoined(head: &Head<'_>) -> Option<Vec<u8>> {
     let mut copied = 0;
     for line in cut_off(head).take(last) {
         if fields::name(line).is_none() {
-            // Before the first header, the line continues nothing.
+            // Give up if no header precedes the line, since there is nothing to continue.
             email.first()?;
             email.push(b' ');
         }
@@ -72,7 +73,8 @@ fn is_header(line: &[u8], wanted: &str) -> bool {
     fields::name(line).is_some_and(|(name, _)| name.eq_ignore_ascii_case(wanted))
 }
 
-/// An email that has no headers, without the header Bcc that recipients would see as text; `None` if it has none.
+/// Removes Bcc from the first lines of an email without headers, where recipients would see it as text. Returns `None`
+/// if there is no Bcc.
 fn without_bcc(head: &Head<'_>) -> Option<Vec<u8>> {
     if !cut_off(head).any(is_bcc) {
         return None;
@@ -99,7 +101,8 @@ pub(super) fn has_sensitive_mark(text: &[u8]) -> bool {
     })
 }
 
-/// The lines up to the next empty one, if the headers have ended without one or there are none.
+/// The lines that may be cut-off headers: those up to the next empty line, if the header section is missing or ended
+/// without an empty line.
 fn cut_off<'a>(head: &Head<'a>) -> impl Iterator<Item = &'a [u8]> {
     let has_ended_early = head.fields.is_empty() || !head.rest.starts_with(b"\r\n");
     let body = if has_ended_early { head.body() } else { &[] };

@@ -17,12 +17,13 @@ use crate::message::{Email, Mailbox, Original, Repair, Repairs, Requirement, mim
 const ADDRESS_LISTS: [&str; 9] =
     ["From", "Sender", "Reply-To", "To", "Cc", "Resent-From", "Resent-Sender", "Resent-To", "Resent-Cc"];
 
-/// The headers that allow no encoded words, and that an email cannot lose. Only a conversion repairs them.
+/// The headers that allow no encoded words and cannot be dropped. Only a conversion can repair them.
 const NOT_ENCODABLE: [&str; 5] =
     ["Content-Type", "Content-Disposition", "Content-Transfer-Encoding", "Date", "Message-ID"];
 
-/// The original of a submitted email with headers that require no more than `supported`, and what was changed.
-/// `may_repeat` gets the name of a header in lowercase. Returns `None` if other headers are not enough.
+/// Rewrites the headers of a submitted email's original so that it requires no more than `supported`, and returns it
+/// with the repairs made. `may_repeat` gets a header name in lowercase and says whether the provider allows duplicates
+/// of it. Returns `None` if rewriting the headers is not enough.
 pub fn repair_headers(
     email: &Email,
     supported: Requirement,
@@ -53,7 +54,7 @@ pub fn file_names(original: &Original) -> Vec<String> {
     parts.into_iter().flat_map(|part| part.description.filenames).collect()
 }
 
-/// The headers as far as they are written.
+/// Writes the repaired header section, and collects the repairs.
 struct HeaderWriter<'a> {
     email: &'a Email,
     decoder: Decoder<'a>,
@@ -84,7 +85,7 @@ impl HeaderWriter<'_> {
         requirement(header, header.len()) <= self.supported
     }
 
-    /// Whether the headers of this name need no more than folding.
+    /// Whether the provider can send the address headers of this name without any repair other than folding.
     fn carries_list(&self, head: &Head<'_>, name: &str) -> bool {
         let names_recipients = matches!(name, "To" | "Cc");
         head.fields.iter().filter(|field| field.is(name)).all(|field| {
@@ -113,7 +114,7 @@ impl HeaderWriter<'_> {
         Some(())
     }
 
-    /// Writes one header with the addresses of all headers of this name that the provider carries.
+    /// Merges all headers of this name into one, with only the addresses that the provider supports.
     fn write_list(&mut self, head: &Head<'_>, name: &str) -> Option<()> {
         let named = head.all(name).flat_map(entries);
         let named =
@@ -138,7 +139,7 @@ impl HeaderWriter<'_> {
     }
 }
 
-/// The header with a line end before a blank wherever a line would be too long (RFC 5322, section 2.2.3).
+/// Folds a header: inserts a line end before a blank wherever a line would be too long (RFC 5322, section 2.2.3).
 fn folded(header: &[u8]) -> Vec<u8> {
     let is_blank = |byte: u8| matches!(byte, b' ' | b'\t');
     let mut folded = Vec::with_capacity(header.len());

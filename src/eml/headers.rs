@@ -21,10 +21,10 @@ const TEXTS: [&str; 2] = ["Subject", "Content-Transfer-Encoding"];
 const MAX_LINES: usize = 200;
 const URLS: [&str; 2] = ["Content-ID", "Content-Location"];
 
-/// How many of the charsets that an email names are tried for a header that names none.
+/// How many of an email's declared charsets are tried for a header that declares none.
 const MAX_CHARSETS: usize = 8;
 
-/// Reads bytes in the charset that a header names. The error is that charset.
+/// A function that decodes bytes in the charset that a header declares. Its error is the name of that charset.
 type Read = fn(&[u8], &str) -> Result<String, String>;
 
 /// Decodes the headers of a submitted email. It never fails: see [`charset::decode_lossy`].
@@ -38,9 +38,10 @@ impl<'a> Decoder<'a> {
         Self { email, charsets: OnceCell::new() }
     }
 
-    /// Text that names no charset. Besides UTF-8, programs write headers in the charset of the body.
+    /// Decodes header bytes that declare no charset. It tries UTF-8, then the charsets of the body, which programs use
+    /// too.
     pub(super) fn utf8<'t>(&self, bytes: &'t [u8]) -> Cow<'t, str> {
-        // An escape may begin ISO-2022-JP.
+        // An ESC byte may begin ISO-2022-JP, which is valid UTF-8 too.
         if let Some(text) = str::from_utf8(bytes).ok().filter(|text| !text.contains('\x1b')) {
             return Cow::Borrowed(text);
         }
@@ -50,12 +51,12 @@ impl<'a> Decoder<'a> {
         Cow::Owned(text.unwrap_or_else(|| charset::decode_lossy(bytes, None)))
     }
 
-    /// A value without its line ends and encoded words.
+    /// Unfolds a value and decodes its encoded words.
     pub(super) fn text(&self, value: &[u8]) -> String {
         self.joined(value, " ")
     }
 
-    /// The same for an id or a URL, whose lines are joined without a space.
+    /// Like `text`, for an id or a URL, whose lines are joined without a space.
     pub(super) fn url(&self, value: &[u8]) -> String {
         self.joined(value, "")
     }
@@ -78,9 +79,9 @@ pub(super) fn name(line: &[u8]) -> Option<&str> {
     str::from_utf8(name).ok().map(str::trim_end).filter(|name| !name.is_empty() && !name.contains([' ', '\t']))
 }
 
-/// Whether headers go on after a line of blanks (RFC 5322, section 4.2): up to the next empty line there are only
-/// headers, among them a registered one or an extension (`X-…`), and none says again what the headers `before` say, as
-/// a quoted email does.
+/// Whether the header section continues after a line of only blanks (RFC 5322, section 4.2). It does if all lines up to
+/// the next empty one are headers, at least one of them is registered or an extension (`X-…`), and none duplicates
+/// the From or Subject in `before`, as a quoted email would.
 pub(super) fn go_on<'a>(before: &[u8], lines: impl Iterator<Item = &'a [u8]>) -> bool {
     let is_blank = |line: &&[u8]| (line.starts_with(b" ") || line.starts_with(b"\t")) && line.trim_ascii().is_empty();
     let block = lines.take(MAX_LINES).skip_while(is_blank).take_while(|line| !line.trim_ascii().is_empty());
@@ -94,7 +95,7 @@ pub(super) fn go_on<'a>(before: &[u8], lines: impl Iterator<Item = &'a [u8]>) ->
         && !["From", "Subject"].into_iter().any(is_repeated)
 }
 
-/// Whether a line begins a registered header or an extension, as hardly any line of a text does.
+/// Whether a line begins a registered header or an extension (`X-…`), which is rare in ordinary text.
 fn is_known(line: &[u8]) -> bool {
     match name(line).and_then(HeaderName::parse) {
         Some(HeaderName::Other(name)) => name.to_ascii_lowercase().starts_with("x-"),
@@ -130,7 +131,7 @@ fn rewrite(name: &str, value: &[u8], email: &[u8]) -> Result<Vec<u8>, String> {
         },
         _ => return Ok(value.to_vec()),
     };
-    // Besides UTF-8, programs write headers in the charset of the text, and file names in that of Western Windows.
+    // Besides UTF-8, programs write headers in the charset of the body, and file names in windows-1252.
     let of_files = is_one_of(&WITH_PARAMETERS).then(|| "windows-1252".to_owned());
     let mut charsets = iter::once(None).chain(charset::named(email).chain(of_files).map(Some));
     let value = with_escaped_words(value);
@@ -174,7 +175,7 @@ struct Word<'a> {
     bytes: Vec<u8>,
 }
 
-/// Joins a text with encoded words into a single one, since the parser puts a space around each.
+/// Re-encodes a value with encoded words as one encoded word, since the parser puts a space around each.
 fn as_one_word(value: &str) -> Result<String, String> {
     let unfolded = value.lines().map(str::trim).collect::<Vec<_>>().join(" ");
     let text = join_words(&unfolded, str::to_owned, read)?;
@@ -243,9 +244,9 @@ fn next_word(text: &str) -> Option<(&str, Word<'_>, &str)> {
 pub(super) const TEXT_TYPES: [(&str, &str); 4] =
     [("text", "text/plain"), ("plain", "text/plain"), ("plain/text", "text/plain"), ("html", "text/html")];
 
-/// Prepares a header with parameters for the parser: registers text types by their right names and escapes the
-/// backslashes of paths. In a `multipart/related` the parser takes only the first part for the text; with `start` it
-/// can be a later one, as in `multipart/mixed`.
+/// Prepares a header with parameters for the parser: replaces unregistered text types by the registered ones, and
+/// escapes the backslashes of paths. A `multipart/related` with a `start` parameter becomes `multipart/mixed`, because
+/// its text may be a later part, and the parser would take only the first.
 fn as_parser_reads(value: &str) -> String {
     let essence = value.split(';').next().unwrap_or_default().trim();
     let has_start = split_parameters(value).any(|part| part.trim().to_ascii_lowercase().starts_with("start="));
@@ -325,8 +326,8 @@ fn read_lossy(bytes: &[u8], charset: &str) -> Result<String, String> {
     read(bytes, charset).or_else(|_| Ok(charset::decode_lossy(bytes, Some(charset))))
 }
 
-/// Whether the sections of each parameter are numbered without a gap or a repetition. Otherwise mail clients differ in
-/// which of them they join.
+/// Whether the RFC 2231 sections of each parameter are numbered without a gap or a duplicate. Otherwise mail clients
+/// differ in which of them they join.
 pub(super) fn has_clear_sections(value: &str) -> bool {
     let mut sections: Vec<_> =
         split_parameters(value).filter_map(section).map(|(name, index, _)| (name, index)).collect();

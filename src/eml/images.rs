@@ -9,15 +9,16 @@ use url::Url;
 
 use crate::message::is_content_id;
 
-/// How many references to images are read. Each is compared with all parts; an image that only a later one shows
-/// becomes an ordinary attachment.
+/// The maximum number of image references that are read, since each is compared with all parts. An image that only a
+/// later reference shows becomes an ordinary attachment.
 const MOST_REFERENCES: usize = 10_000;
 
-/// The most bytes of a `cid:` URL that are read: more than the longest Content-ID has with every byte percent-encoded.
+/// The maximum number of bytes of a `cid:` URL that are read. The longest Content-ID fits, even fully percent-encoded.
 const LONGEST_REFERENCE: usize = 512;
 
-/// Replaces each URL of an image that is the Content-Location of a part, as in saved web pages, by a `cid:` URL, and
-/// each Content-ID that the service refuses by another one. Returns the Content-IDs of these parts.
+/// Rewrites the image URLs in the HTML as valid `cid:` URLs, and returns the Content-IDs of the parts concerned. It
+/// replaces a URL that is the Content-Location of a part, as in saved web pages, and a Content-ID that the service
+/// refuses.
 pub(super) fn refer_by_id(html: &mut String, message: &Message<'_>) -> HashMap<MessagePartId, String> {
     let base = base(message);
     // Programs differ in which characters they encode.
@@ -45,16 +46,16 @@ pub(super) fn refer_by_id(html: &mut String, message: &Message<'_>) -> HashMap<M
     ids
 }
 
-/// What relative URLs refer to: the Content-Location of the HTML or of the whole email, else the email itself.
+/// The base for relative URLs: the Content-Location of the HTML or of the whole email, else `thismessage:/`.
 fn base(message: &Message<'_>) -> Url {
     let parts = message.html_body.iter().chain([&0]).filter_map(|part| message.part(*part));
     let mut locations = parts.filter_map(|part| Url::parse(part.content_location()?).ok());
     locations.next().unwrap_or_else(|| Url::parse("thismessage:/").expect("it is a URL"))
 }
 
-/// Where URLs stand in HTML: in the attributes of these names, and in CSS after `url(`. They do not overlap.
+/// The byte ranges of the URLs in HTML. `marks` has attribute names, and `url(` for CSS. The ranges do not overlap.
 pub(super) fn urls(html: &str, marks: &[&str]) -> Vec<Range<usize>> {
-    // All positions stay the same.
+    // ASCII lowercasing keeps all byte offsets valid for `html`.
     let lower = html.to_ascii_lowercase();
     let mut marks: Vec<(usize, &str)> = marks.iter().flat_map(|mark| lower.match_indices(*mark)).collect();
     marks.sort_unstable();
@@ -89,7 +90,7 @@ pub(super) fn shown_ids(html: &str) -> Vec<String> {
     ids.flatten().collect()
 }
 
-/// Replaces the character references that URLs in HTML have.
+/// Decodes the HTML character references that are common in URLs.
 fn unescaped(html: &str) -> String {
     let references = [
         ("&quot;", "\""),
@@ -98,7 +99,7 @@ fn unescaped(html: &str) -> String {
         ("&#39;", "'"),
         ("&#64;", "@"),
         ("&#x40;", "@"),
-        // Last, so that what it makes is not replaced again.
+        // This comes last, so that its output is not decoded a second time.
         ("&amp;", "&"),
     ];
     references.iter().fold(html.to_owned(), |html, (reference, character)| html.replace(reference, character))

@@ -1,8 +1,8 @@
 //! Reads emails of RFC 5322: an .eml file as a [`Draft`], and an email that was submitted by SMTP.
 //!
 //! [`read_submitted`] repairs a submitted email and finds its parts; [`repair_headers`] adapts it to a provider that
-//! takes MIME, and [`convert`] makes fields of it. Files and conversions share the code that decodes headers and makes
-//! bodies and attachments.
+//! takes MIME, and [`convert`] turns it into fields. Reading a file and converting share the code that decodes headers
+//! and builds bodies and attachments.
 
 mod addresses;
 mod attachments;
@@ -46,7 +46,8 @@ use crate::{
     policy::{Draft, DraftHeader, DraftMailbox},
 };
 
-/// Further headers to keep. The others mostly record the delivery of the original email.
+/// The headers that are kept besides the addresses and the subject. The others mostly record the delivery of the
+/// original email.
 const FURTHER_HEADERS: [&str; 6] =
     ["In-Reply-To", "References", "List-Unsubscribe", "List-Unsubscribe-Post", "List-Id", "Auto-Submitted"];
 
@@ -64,7 +65,7 @@ pub fn read(file: Vec<u8>) -> Result<Draft, EmlError> {
     panic::catch_unwind(|| parse(&source)).unwrap_or_else(|_| Err(Unreadable::Malformed.to_string())).map_err(EmlError)
 }
 
-/// Whether a file has the header that marks a sensitive email, even among its text.
+/// Whether an .eml file has the header that marks a sensitive email. A match in the body counts too.
 pub fn is_sensitive(file: Vec<u8>) -> bool {
     Source::new(file).is_ok_and(|source| head_end::has_sensitive_mark(&source.bytes))
 }
@@ -144,7 +145,8 @@ fn on_one_line(text: &str) -> String {
     text.replace(|c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}'), " ")
 }
 
-/// The charset of a text. A part without a transfer encoding was converted with the file when that was saved.
+/// The charset of a text part. If the file was saved with a byte-order mark or as UTF-16, a part without a transfer
+/// encoding was transcoded with it and is UTF-8 here, whatever it declares.
 fn declared_charset<'a>(source: &Source, part: &'a MessagePart<'_>) -> Option<&'a str> {
     if source.is_utf8_throughout && part.encoding == Encoding::None {
         return Some("utf-8");

@@ -20,14 +20,14 @@ struct Part {
     is_email: bool,
 }
 
-/// The email as far as it is repaired, and what the next line belongs to.
+/// The state of the repair: the output so far, and what the next line belongs to.
 struct Repair<'a> {
     original: &'a [u8],
     email: Vec<u8>,
     around: Vec<Multipart>,
     /// Where the current headers begin; `None` in a body.
     headers: Option<usize>,
-    /// The number of multiparts around an attached email, whose headers stay as they are.
+    /// Inside an attached email, the number of multiparts around it. Its headers are left unchanged.
     attached: Option<usize>,
     is_quoted_printable: bool,
 }
@@ -59,7 +59,7 @@ pub(super) fn repaired(email: &[u8]) -> Result<Vec<u8>, String> {
             repair.email.extend(line.iter().filter(|byte| !b" \t".contains(byte)));
             repair.end_headers()?;
             if repair.around.len() > DEEPEST {
-                // It is nested too deeply, which the parser reports.
+                // The email is nested too deeply. Return it unrepaired, and the parser reports that.
                 return Ok(email.to_vec());
             }
         } else if repair.headers.is_some() {
@@ -150,8 +150,8 @@ fn delimited(line: &[u8], around: &[Multipart]) -> Option<(usize, bool)> {
     })
 }
 
-/// Rejects a line that is neither a header, nor its continuation, nor the first line of a mailbox file. Otherwise the
-/// text that begins with it would be lost.
+/// Rejects a line that is not a header, a continuation line or the `From ` line of an mbox file. Otherwise the text
+/// that begins with it would be lost.
 fn check_header(line: &[u8]) -> Result<(), String> {
     if headers::name(line).is_some()
         || [&b" "[..], b"\t", b"From ", b">From "].iter().any(|beginning| line.starts_with(beginning))
@@ -162,7 +162,8 @@ fn check_header(line: &[u8]) -> Result<(), String> {
     Err(format!("{line:?} is not a header; there must be an empty line before the text"))
 }
 
-/// Appends a line of quoted-printable text. A `=` at its end is a soft line break, unless another `=` precedes it.
+/// Appends a line of quoted-printable text, and encodes each stray `=` as `=3D`. A `=` at the end of the line is a soft
+/// line break, unless another `=` precedes it.
 pub(super) fn encode_marks(email: &mut Vec<u8>, line: &[u8]) {
     let (mut copied, length) = (0, line.trim_ascii_end().len());
     for at in memchr::memchr_iter(b'=', line) {

@@ -1,5 +1,5 @@
-//! Removes the parts that the policy refuses from the email that a report returns. Refusing the whole report would
-//! hide from its recipient that an email has failed.
+//! Removes the parts that the policy refuses from the returned email inside a report, such as a bounce. Refusing the
+//! whole report would hide from its recipient that an email has failed.
 
 use std::ops::Range;
 
@@ -12,7 +12,7 @@ use super::{
 };
 use crate::policy::{PartRole, Policy};
 
-/// What stands in place of a part.
+/// The placeholder for a removed part.
 const NOTICE: &str = "Content-Type: text/plain\r\n\r\n[A part of the returned email was left out: it may not be sent.]";
 
 /// The email without the returned parts that the policy refuses; `None` if it has none. Signed parts stay as
@@ -45,7 +45,8 @@ impl Check<'_> {
         drafts.is_ok_and(|drafts| drafts.iter().all(|draft| self.policy.allows_part(draft)))
     }
 
-    /// A part that returns what the policy allows of the email; `None` if its parts are unclear.
+    /// Rebuilds the returned email as a part with only what the policy allows; `None` if its structure is ambiguous or
+    /// the result is still refused.
     fn allowed_rest(&self, returned: &Part) -> Option<Vec<u8>> {
         let email = Bytes::from(with_crlf(&returned.content().ok()?).into_owned());
         let parts = Reader::new(self.decoder).read(&email).ok()?;
@@ -56,20 +57,21 @@ impl Check<'_> {
     }
 }
 
-/// The part may be the whole returned email, whose other headers say which one has failed.
+/// The placeholder for a refused part. It keeps all headers except `Content-` ones: the part may be the whole returned
+/// email, whose headers say which email has failed.
 fn notice_for(part: &Part) -> Vec<u8> {
     let fields = Head::read(&part.text, OtherLine::IsSkipped).map(|head| head.fields).unwrap_or_default();
     let kept = fields.iter().filter(|field| !field.name.to_ascii_lowercase().starts_with("content-"));
     kept.flat_map(|field| field.bytes).copied().chain(NOTICE.bytes()).collect()
 }
 
-/// Where a slice of the text is. It must not be empty.
+/// The byte range of `slice` within `text`. The slice must not be empty.
 fn place(text: &[u8], slice: &[u8]) -> Range<usize> {
     let start = slice.as_ptr().addr() - text.as_ptr().addr();
     start..start + slice.len()
 }
 
-/// The places must be in order, and must not overlap.
+/// Replaces byte ranges of the text. The ranges must be in order, and must not overlap.
 fn replaced(text: &[u8], replacements: Vec<(Range<usize>, Vec<u8>)>) -> Bytes {
     let (mut replaced, mut copied) = (Vec::new(), 0);
     for (place, replacement) in replacements {

@@ -11,8 +11,8 @@ pub(super) struct Source {
 }
 
 impl Source {
-    /// Accepts files as editors and mail programs save them: with a byte order mark or in UTF-16, with the line ends of
-    /// old Macs, with empty lines or the line of a mailbox file (`From …`) before the headers.
+    /// Accepts files as editors and mail programs save them: with a byte order mark or in UTF-16, with the CR line ends
+    /// of old Macs, and with empty lines or the `From ` line of an mbox file before the headers.
     pub(super) fn new(bytes: Vec<u8>) -> Result<Self, String> {
         if bytes.trim_ascii().is_empty() {
             return Err("is empty".to_owned());
@@ -58,8 +58,8 @@ fn without_apples_data(bytes: Vec<u8>) -> Result<Vec<u8>, String> {
     }
 }
 
-/// Whether another email of a mailbox file follows: after an empty line, a line `From …` and a header (RFC 4155). Some
-/// programs write `From` alone.
+/// Whether an mbox file has a second email: an empty line, a `From ` line and a header (RFC 4155). Some programs write
+/// `From` alone.
 fn has_another_email(mailbox: &[u8]) -> bool {
     let lines: Vec<&[u8]> = mailbox.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end).collect();
     let separates = |line: &[u8]| line == b"From" || line.starts_with(b"From ");

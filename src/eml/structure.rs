@@ -1,8 +1,8 @@
 //! Finds the parts of a submitted email, without decoding them. The policy and the conversion both read these parts, so
-//! nothing can leave in one form that was not checked in the other.
+//! a converted email cannot contain anything that the policy has not checked.
 //!
 //! The parser of .eml files is not used for this: it decodes every part, and also takes a boundary in the middle of a
-//! line for a delimiter, which mail clients do not. An email in which they could find different parts is refused.
+//! line for a delimiter, which mail clients do not. An email is refused if mail clients could disagree about its parts.
 
 use std::borrow::Cow;
 
@@ -28,10 +28,10 @@ use crate::{
 /// How deeply multiparts and forwarded emails may be nested. Each level is searched for its own delimiters.
 const MAX_DEPTH: usize = 30;
 
-/// The most parts, multiparts included: twice the highest value of `policy.max_attachments`.
+/// The maximum number of parts, multiparts included: twice the highest value of `policy.max_attachments`.
 const MAX_PARTS: usize = 2_000;
 
-/// How many times its own size may be decoded to read the emails that an email forwards.
+/// The limit on the bytes decoded to read forwarded emails, as a multiple of the size of the largest part.
 const MAX_DECODING: usize = 4;
 
 const UNENDED_HEADERS: &str = "has a line among its headers that is not a header; an empty line must end them";
@@ -39,7 +39,7 @@ const UNENDED_HEADERS: &str = "has a line among its headers that is not a header
 const SIGNATURES: [&str; 3] =
     ["application/pgp-signature", "application/pkcs7-signature", "application/x-pkcs7-signature"];
 
-/// The types of S/MIME content that is encrypted, or enclosed in its signature.
+/// The media types of S/MIME content that is encrypted or opaque-signed.
 pub(super) const SMIME: [&str; 2] = ["application/pkcs7-mime", "application/x-pkcs7-mime"];
 
 /// The parts of reports besides their text (RFC 3464, 5965, 6522, 6533 and 8098).
@@ -72,7 +72,7 @@ pub(super) struct Part {
     pub(super) depth: usize,
 }
 
-/// Where in an email a part is.
+/// The position of a part in the MIME tree.
 #[derive(Clone, Default)]
 struct Place {
     number: String,
@@ -82,7 +82,7 @@ struct Place {
     index: usize,
     alternative: Option<usize>,
     depth: usize,
-    /// The delimiters around it that also occur outside a delimiter line.
+    /// The delimiters of enclosing multiparts that also occur outside a delimiter line.
     repeated: Vec<String>,
 }
 
@@ -116,7 +116,8 @@ impl<'a> Reader<'a> {
         self.draft_all(vec![(part, is_forwarded)], Bodies::Encoded)
     }
 
-    /// `left` has the first part last, each with whether it is inside a forwarded email.
+    /// Drafts the parts on the stack `left`, last element first. The flag says whether a part is inside a forwarded
+    /// email.
     fn draft_all(&mut self, mut left: Vec<(Part, bool)>, bodies: Bodies) -> Result<Vec<DraftPart>, Violation> {
         let budget = MAX_DECODING * left.iter().map(|(part, _)| part.body.len()).max().unwrap_or_default();
         let mut drafts = Vec::new();
@@ -126,11 +127,12 @@ impl<'a> Reader<'a> {
                 (PartRole::Body, Bodies::Encoded) => part.body.clone(),
                 _ => part.content()?,
             };
-            // The policy reads such an email too, with the parser of .eml files. This finds what that one overlooks.
+            // The policy also reads a forwarded email with the parser of .eml files. This pass finds what that parser
+            // misses.
             if part.is_email() {
                 let inside = self.read_forwarded(&part, &content, budget)?;
                 left.extend(inside.into_iter().rev().map(|part| (part, true)));
-                // The policy reads an outer email with all that is in it.
+                // A nested email needs no content here: the policy reads the outermost one with everything in it.
                 content = if is_forwarded { Bytes::new() } else { content };
             }
             let (label, Description { essence, filenames, .. }) = (label(&part.number), part.description);
@@ -158,7 +160,8 @@ impl<'a> Reader<'a> {
         let head = self.read_head(text, place).map_err(|description| refused(&description))?;
         let default_type = if place.parent == "multipart/digest" { EMAIL_TYPE } else { "text/plain" };
         let description = Description::read(&head, default_type, self.decoder).map_err(|it| refused(&it))?;
-        // Mail clients differ in where such a part begins. That matters unless it is a text.
+        // Without an empty line after the headers, mail clients differ in where the content begins. That is harmless
+        // only for a text or HTML body.
         let is_unended = !head.fields.is_empty() && !head.rest.is_empty() && !head.rest.starts_with(b"\r\n");
         if is_unended && (description.is_file || !matches!(description.essence.as_str(), "text/plain" | "text/html")) {
             return Err(refused(UNENDED_HEADERS));
@@ -184,7 +187,7 @@ impl<'a> Reader<'a> {
         let (children, is_repeated) = match found {
             Ok(found) => found,
             Err(description) if has_headers(&body) => return Err(refused(description)),
-            // No mail client can find more than text in it.
+            // It has no part headers, so no mail client can find more than text in it.
             Err(_) => {
                 (part.description.essence, part.description.boundary) = ("text/plain".to_owned(), None);
                 parts.push(part.into_leaf(place)?);
@@ -214,7 +217,7 @@ impl<'a> Reader<'a> {
         if place.depth > MAX_DEPTH {
             return Err(format!("is nested more than {MAX_DEPTH} deep"));
         }
-        // A forwarded email may begin with the line of a mailbox file, or have a header that was folded wrongly.
+        // A forwarded email may begin with the `From ` line of an mbox file, or have a header that was folded wrongly.
         let other_line = if place.parent.is_empty() { OtherLine::IsSkipped } else { OtherLine::BeginsBody };
         let head = Head::read(text, other_line).ok_or(fields::TOO_MANY)?;
         self.header_bytes += text.len() - head.rest.len();
@@ -247,12 +250,12 @@ impl Part {
     pub(super) fn content(&self) -> Result<Bytes, Violation> {
         let decoded = match self.description.encoding {
             Encoding::None => return Ok(self.body.clone()),
-            // The policy does not check a text, so nothing can hide in it.
+            // The policy does not check the content of a text body, so lenient decoding cannot hide anything from it.
             Encoding::Base64 if self.role == Some(PartRole::Body) && !self.is_other_form() => {
                 base64_decode(&self.body).or_else(|| Some(text_after_base64(&self.body)))
             }
             Encoding::Base64 => {
-                // Some mail clients end a file at the padding, and would get another one than was checked.
+                // Some mail clients stop decoding at the padding, and would get a different file from the one checked.
                 let padding = &self.body[memchr::memchr(b'=', &self.body).unwrap_or(self.body.len())..];
                 let is_whole = padding.iter().all(|byte| b"= \t\r\n".contains(byte));
                 (is_whole || self.role == Some(PartRole::Body)).then(|| base64_decode(&self.body)).flatten()
@@ -266,7 +269,7 @@ impl Part {
         decoded.map(Bytes::from).ok_or_else(|| self.undecodable())
     }
 
-    /// Whether the repair of line ends would change its data.
+    /// Refuses a non-text part with the encoding `binary`, whose data the repair of line ends would corrupt.
     pub(super) fn check_binary(&self) -> Result<(), Violation> {
         let is_text = ["text/", "message/", "multipart/"].iter().any(|it| self.description.essence.starts_with(it));
         match self.description.is_binary && !is_text {
@@ -299,7 +302,7 @@ impl Part {
         self.into_file_if_binary()
     }
 
-    /// Another form of the text is a file if it has a NUL, as archives and programs do.
+    /// Treats an alternative text format as a file if it has a NUL, as archives and programs do.
     fn into_file_if_binary(mut self) -> Result<Self, Violation> {
         if self.is_other_form() && self.content()?.contains(&0) {
             self.role = Some(PartRole::File);
@@ -307,7 +310,7 @@ impl Part {
         Ok(self)
     }
 
-    /// Whether it is a form of the text that is neither plain text nor HTML.
+    /// Whether it is a body in an alternative text format, such as `text/enriched`.
     pub(super) fn is_other_form(&self) -> bool {
         self.role == Some(PartRole::Body) && OTHER_FORMS.contains(&self.description.essence.as_str())
     }
@@ -324,7 +327,8 @@ impl Part {
     }
 }
 
-/// Whether a mail client that decodes the body of a multipart could read other parts than one that does not.
+/// Whether the body of a multipart is really encoded, so that a mail client that decodes it could find different parts
+/// from one that does not.
 fn is_encoded(body: &[u8], encoding: Encoding) -> bool {
     if encoding != Encoding::QuotedPrintable {
         return encoding == Encoding::Base64;
@@ -374,7 +378,7 @@ fn split<'t>(body: &'t [u8], delimiter: &str) -> Result<(Vec<&'t [u8]>, bool), &
         let piece = &body[start..at];
         pieces.push(piece.strip_suffix(b"\r\n").unwrap_or(piece));
         (start, is_closed) = (body.len() - next_line.len(), closes);
-        // The caller refuses the part that is one too many.
+        // Stop just past the limit: the caller refuses the first part too many.
         if is_closed || pieces.len() > MAX_PARTS {
             break;
         }

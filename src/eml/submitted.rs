@@ -35,26 +35,27 @@ use crate::{
 /// The longest line without its CRLF (RFC 5322, section 2.1.1).
 pub(super) const MAX_LINE: usize = 998;
 
-/// The most bytes of a subject that are decoded: enough for the longest one in encoded words.
+/// The maximum number of bytes of a subject that are decoded: enough for the longest allowed subject in encoded words.
 pub(super) const MAX_SUBJECT_BYTES: usize = 20 * 1024;
 
-/// The most bytes of one of Postrider's own headers.
+/// The maximum size of the value of an `X-Postrider-` header, in bytes.
 const MAX_OWN_BYTES: usize = 8 * 1024;
 
-/// The headers besides From that say who sends.
+/// The headers besides From that name a sender.
 const SENDERS: [&str; 3] = ["Sender", "Resent-From", "Resent-Sender"];
 
-/// The header that names a repair in the original, for the history. It is near the top.
+/// The header that records a repair in the original, for the history. It is written near the top.
 pub(super) const REPAIRED: &str = "X-Repaired-By-Postrider";
 
-/// The repairs that this header names.
+/// The repairs that are recorded in that header.
 const NOTED_REPAIRS: [Repair; 4] =
     [Repair::BrokenHeader, Repair::HeaderLeftOut, Repair::FromRewritten, Repair::ReturnedPart];
 
 /// Repairs a submitted email, and reads it for the policy. `id` and `now` are written into its headers. The bodies are
 /// decoded only for an idempotency key, or if the email is larger than the policy allows and their size matters.
 ///
-/// Fails if it has no single sender, or if its parts are unclear. A panic of a decoder is such a failure too.
+/// Fails if the email does not have exactly one sender, or if its MIME structure is ambiguous. A panic of a decoder is
+/// returned as a violation too.
 pub fn read_submitted(
     request: &MimeRequest,
     id: MessageId,
@@ -109,7 +110,8 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     Ok(MimeDraft { email, request: own, senders: further_senders(&head), parts, has_id_and_date })
 }
 
-/// The parts of the original, and the reader that has counted them. A report first loses what the policy refuses.
+/// Reads the parts of the original, and returns them with the reader that has counted them. Parts that the policy
+/// refuses are first removed from the returned email of a report.
 fn read_parts<'a>(
     mime: &mut Bytes,
     decoder: &'a Decoder<'a>,
@@ -125,7 +127,7 @@ fn read_parts<'a>(
     Ok((reader, parts))
 }
 
-/// The original with the repair named after its first header.
+/// Inserts the header that records a repair after the first line of the original.
 fn noted(mime: &[u8], repair: Repair) -> Bytes {
     let (first, rest) = mime.split_at(memchr::memchr(b'\n', mime).map_or(0, |end| end + 1));
     [first, note_of(repair).as_bytes(), rest].concat().into()
@@ -135,7 +137,7 @@ fn note_of(repair: Repair) -> String {
     format!("{REPAIRED}: {}\r\n", repair.as_str())
 }
 
-/// The sender, and whether the header From stays as it is. Without a valid address there, it has that of `MAIL FROM`.
+/// The sender, and whether the From header stays unchanged. If From has no valid address, that of `MAIL FROM` is used.
 fn sender(
     head: &Head<'_>,
     mail_from: &Result<EmailAddress, AddressError>,
@@ -155,8 +157,8 @@ fn sender(
     Ok((Mailbox { name: entry.name(decoder), address }, head.all("From").count() == 1 && !entry.lacks_quotes()))
 }
 
-/// Whether a list has this address and no other sender. Entries before it may be the beginning of a display name that
-/// lacks its quotation marks.
+/// Whether an address list names this address and no other sender. Entries before it are allowed if they can be the
+/// beginning of a display name that lacks its quotation marks.
 fn names_only(list: &[u8], address: &EmailAddress) -> bool {
     let is_same = |other: EmailAddress| other.key() == address.key();
     let (mut all, mut has_name) = (entries(list), false);
@@ -171,7 +173,7 @@ fn names_only(list: &[u8], address: &EmailAddress) -> bool {
     is_alone && entry.address().is_some_and(is_same) && entry.addresses_in_name().all(is_same)
 }
 
-/// `of_mail_from` is why the address of `MAIL FROM` is invalid.
+/// The violation for an email without a valid sender. `of_mail_from` is why the address of `MAIL FROM` is invalid.
 fn no_sender(head: &Head<'_>, of_mail_from: AddressError) -> Violation {
     const NEEDS_DOT: &str = "an address whose domain needs a dot, as in example.com";
     let of_header = head.all("From").flat_map(entries).filter(Entry::has_at).find_map(|entry| entry.parsed()?.err());
@@ -186,7 +188,7 @@ fn no_sender(head: &Head<'_>, of_mail_from: AddressError) -> Violation {
     violation("From", &description)
 }
 
-/// The domains that the other headers of senders name; `None` for an entry without a valid address.
+/// The domains in Sender, Resent-From and Resent-Sender, each with its header; `None` for an invalid address.
 fn further_senders(head: &Head<'_>) -> Vec<(&'static str, Option<String>)> {
     let of_header = |name: &'static str| {
         let addresses = head.all(name).flat_map(entries).flat_map(|entry| {
@@ -237,7 +239,8 @@ fn is_own(field: &Field<'_>) -> bool {
     field.name.get(..own_headers::PREFIX.len()).is_some_and(|start| start.eq_ignore_ascii_case(own_headers::PREFIX))
 }
 
-/// Puts each recipient of the envelope into one list of the email. Returns whether To and Cc have only addresses.
+/// Puts each envelope recipient into `to`, `cc` or `bcc` of the email. Returns whether every entry of the To and Cc
+/// headers is a valid address.
 fn read_recipients(head: &Head<'_>, envelope: &[EmailAddress], decoder: &Decoder<'_>, email: &mut Email) -> bool {
     // In reverse, so that the first spelling of an address is kept.
     let mut left: HashMap<String, &EmailAddress> = envelope.iter().rev().map(|it| (it.key(), it)).collect();
@@ -271,7 +274,8 @@ pub(super) fn subject(head: &Head<'_>, decoder: &Decoder<'_>) -> String {
     on_one_line(&decoder.text(value.get(..MAX_SUBJECT_BYTES).unwrap_or(value)))
 }
 
-/// The addresses that only the headers of the original name, up to one more than the policy allows.
+/// The addresses that occur only in the headers of the original. It stops at one more than the policy allows, so that
+/// the policy can refuse the email.
 fn other_addresses(head: &Head<'_>, email: &Email) -> Vec<EmailAddress> {
     let has_addresses = |field: &&Field<'_>| {
         let name = field.name.to_ascii_lowercase();
@@ -286,7 +290,7 @@ fn other_addresses(head: &Head<'_>, email: &Email) -> Vec<EmailAddress> {
     named.filter(|address| seen.insert(address.key())).take(MAX_OTHER_ADDRESSES + 1).collect()
 }
 
-/// Finds the addresses of a malformed list too, and those in display names.
+/// Finds addresses word by word, which also works in a malformed list and in display names.
 fn words_that_are_addresses(value: &[u8]) -> impl Iterator<Item = EmailAddress> {
     let words = value.split(|byte| byte.is_ascii_whitespace() || b"<>,;:\"()".contains(byte));
     words.filter(|word| word.contains(&b'@')).filter_map(|word| EmailAddress::parse(str::from_utf8(word).ok()?).ok())
@@ -304,7 +308,8 @@ fn is_removed(field: &Field<'_>) -> bool {
         || is_provider_instruction(field.name)
 }
 
-/// The original.
+/// Builds the original that is stored: adds the ID and any missing Date, Message-ID or From, and drops the removed
+/// headers.
 fn repaired(head: &Head<'_>, from: &Mailbox, is_from_kept: bool, id: MessageId, now: OffsetDateTime) -> Bytes {
     let mut added = format!("{}: {id}\r\n", own_headers::ID);
     if !is_written(head, "Date") {
@@ -363,7 +368,8 @@ pub(super) fn requirement(mime: &[u8], head_bytes: usize) -> Requirement {
     }
 }
 
-/// Goes from the beginning of a line to the last line end within the limit, so most bytes are not read.
+/// Whether a line exceeds the limit. It jumps to the last line end within the limit each time, so most bytes are not
+/// read.
 fn has_long_line(mut text: &[u8]) -> bool {
     while let Some(longest) = text.get(..MAX_LINE + 2) {
         let Some(end) = memchr::memrchr(b'\n', longest) else { return true };

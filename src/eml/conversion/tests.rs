@@ -1,4 +1,4 @@
-//! Tests of what a converted email has, and of which emails cannot be converted.
+//! Tests of the content of a converted email, and of which emails cannot be converted.
 
 use super::*;
 use crate::{

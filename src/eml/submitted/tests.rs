@@ -16,7 +16,7 @@ use crate::{
 
 const NOW: OffsetDateTime = datetime!(2026-12-01 12:00 UTC);
 
-/// The headers that make the repairs add only the ID.
+/// With these headers present, the repairs add only the ID.
 const COMPLETE: &str = "From: a@shop.example\r\nDate: Mon, 5 Jan 2026 10:00:00 +0100\r\nMessage-ID: <1@shop>\r\n";
 
 pub(in crate::eml) fn request(recipients: &[&str], data: impl AsRef<[u8]>) -> MimeRequest {
@@ -382,7 +382,7 @@ const MIXED: &str = "From: =?utf-8?q?Ad=C3=A1?= <a@shop.example>\r\nTo: ada@exam
     --z\r\n\r\nb\r\n--z--\r\n\
     --x\r\nContent-Type: application/pdf; name*0=a; name*1=\"b.pdf\"\r\n\r\n%PDF-1.4\r\n--x--\r\n";
 
-/// What is inserted into it.
+/// Pieces of syntax that are inserted into that email.
 const PIECES: [&[u8]; 24] = [
     b"\r\n",
     b"\n",
