@@ -22,7 +22,7 @@ const CHANGES_DIRECTION: &str = "has a character that changes the direction of t
 #[derive(Clone, Debug)]
 pub(super) struct AttachmentRules {
     pub(super) allowed: AllowedTypes,
-    /// The setting that allows this client more.
+    /// The name of the setting that allows more types for this client, for error messages.
     pub(super) setting: String,
 }
 
@@ -129,7 +129,8 @@ fn content_type(draft: &DraftAttachment, declared: Option<&MediaType>, checked: 
     if MediaType::parse(&complete).is_ok() { complete } else { essence.to_owned() }
 }
 
-/// `field` returns what to call the `content`, the `filename` or the `content_type` of the file.
+/// Adds a violation for each problem that the check found. `field` maps `content`, `filename` and `content_type` to the
+/// field name in the violation.
 fn report(
     field: impl Fn(&str) -> String,
     checked: &MediaTypeCheck<'_>,
@@ -158,7 +159,7 @@ fn report(
     // If the content has the same type, the problem has been reported already.
     let is_named = |declared: &str| !checked.content_allowed && declared == *found;
     if let Some(declared) = declared.filter(|declared| !checked.declared_allowed && !is_named(declared)) {
-        // No setting lets a file pass as an email if it is none.
+        // No setting lets a file pass as an email if it is not one.
         let is_mislabeled = declared == EMAIL_TYPE && *needed != EMAIL_TYPE;
         let advice = if is_mislabeled { "declare that type".to_owned() } else { rules.advice(declared) };
         violations.add(field("content_type"), format!("is {declared}, but the file is detected as {found}; {advice}"));

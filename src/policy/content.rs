@@ -30,7 +30,8 @@ const MAX_NAME: usize = 76;
 /// The longest value of a text header, in characters. Lists of message ids and URLs are limited only by the total.
 const MAX_VALUE: usize = 2_000;
 
-/// The most bytes of all names and values: mail servers refuse messages with more than about 100 KB of headers.
+/// The maximum size of all names and values, in bytes: mail servers refuse messages with more than about 100 KB of
+/// headers.
 pub(crate) const MAX_TOTAL_BYTES: usize = 32 * 1024;
 
 /// Headers that Postrider writes, that describe how a message was transported, or that change its recipients.
@@ -116,7 +117,7 @@ pub(super) fn parse(drafts: Vec<DraftHeader>, violations: &mut Violations) -> Ve
 fn parse_value(field: &str, name: &str, value: &str, violations: &mut Violations) -> String {
     let kind = HeaderKind::of(name);
     let max_chars = if kind == HeaderKind::Text { MAX_VALUE } else { MAX_TOTAL_BYTES };
-    // It has too many characters in any case, and each step below would make another copy.
+    // A value this long exceeds the limit in any case. Return early, because each step below would copy it.
     if value.len() > 4 * MAX_TOTAL_BYTES {
         check_line(field, value, max_chars, violations);
         return String::new();
@@ -188,13 +189,15 @@ pub(super) fn check_metadata(metadata: &BTreeMap<String, String>, violations: &m
     }
 }
 
-/// The path of a value. The key is the caller's text, so it is included only if it is short and plain.
+/// The field path of a metadata value, for a violation. The key is the caller's text, so it is included only if it is
+/// short and plain.
 fn metadata_path(key: &str) -> String {
     let plain = key.len() <= MAX_METADATA_KEY && key.chars().all(|c| c.is_ascii_alphanumeric() || "_-.".contains(c));
     if plain { format!("email.metadata[\"{key}\"]") } else { "email.metadata".to_owned() }
 }
 
-/// `listed` are the types that the settings allow; an empty list allows any or none.
+/// Checks the document type. `listed` has the types that the settings allow; if it is empty, any type or none is
+/// allowed.
 pub(super) fn check_document_type(document_type: &str, listed: &HashSet<String>, violations: &mut Violations) {
     let field = "email.document_type";
     let is_word = |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit() || b == b'_';

@@ -11,7 +11,7 @@ use crate::message::{EmailAddress, Mailbox, address_key};
 /// The longest display name in characters.
 pub(crate) const MAX_DISPLAY_NAME: usize = 256;
 
-/// The most reply-to addresses.
+/// The maximum number of reply-to addresses.
 pub(crate) const MAX_REPLY_TO: usize = 25;
 
 pub(super) const SENDER_NOT_ALLOWED: &str =
@@ -34,8 +34,8 @@ pub(super) fn sender(
     Some(from)
 }
 
-/// The recipients of the three lists, each given with its field name. An address that occurs several times gets the
-/// email once, at its first place: mailboxes drop duplicates, and some providers refuse repeated addresses.
+/// Parses the three recipient lists, each given with its field name, and deduplicates them. An address keeps only its
+/// first position: mailboxes drop duplicate emails, and some providers refuse duplicate addresses.
 pub(super) fn recipients(
     lists: [(&str, Vec<DraftMailbox>); 3],
     max: usize,
@@ -49,7 +49,7 @@ pub(super) fn recipients(
     if count > max {
         let description = format!("names {count} recipients together with email.cc and email.bcc; the limit is {max}");
         violations.add("email.to", description);
-        // Thousands of recipients are not checked one by one: each may be valid.
+        // Return early, so that thousands of recipients, which may all be valid, are not checked one by one.
         return Default::default();
     }
     let mut seen: HashSet<String> = HashSet::with_capacity(count);
@@ -88,11 +88,12 @@ fn parse(field: &str, draft: DraftMailbox, violations: &mut Violations) -> Optio
     Some(Mailbox { address: address.ok()?, name: filled(draft.name) })
 }
 
-/// Domains, each alone or with all its subdomains. An empty list matches every domain.
+/// Domain patterns: `example.com` matches that domain, and `*.example.com` matches its subdomains. An empty list
+/// matches every domain.
 #[derive(Clone, Debug)]
 pub(crate) struct DomainPatterns {
     alone: BTreeSet<String>,
-    /// With the leading dot: `.example.com`.
+    /// The suffixes of the wildcard patterns, with the leading dot: `.example.com`.
     below: Vec<String>,
 }
 

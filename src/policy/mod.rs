@@ -1,7 +1,7 @@
 //! Checks what may be sent, before a message is stored.
 //!
 //! [`Policies`] has the policy of each client. [`Policy::check`] takes an [`EmailRequest`] as the caller wrote it, and
-//! returns the parsed [`Email`] or all problems at once. [`Policy::check_mime`] checks one that was submitted by SMTP.
+//! returns the parsed [`Email`] or every problem found. [`Policy::check_mime`] checks an email submitted by SMTP.
 
 mod attachments;
 mod content;
@@ -59,7 +59,7 @@ impl Policies {
         Self { all: Arc::new(Policy::new(&settings.policy)), own: Arc::new(own.collect()) }
     }
 
-    /// The general policy.
+    /// The general policy, which applies to clients that are not in the settings.
     pub fn of_all(&self) -> &Arc<Policy> {
         &self.all
     }
@@ -83,20 +83,20 @@ pub struct Policy {
     attachment_types: AttachmentRules,
 }
 
-/// The most entries in each list of an email.
+/// The maximum number of entries in each list of an email.
 #[derive(Clone, Copy, Debug)]
 pub struct ListLimits {
-    /// `to`, `cc` and `bcc` together.
+    /// The limit for `to`, `cc` and `bcc` together.
     pub recipients: usize,
-    /// Reply-to addresses.
+    /// The limit for Reply-To addresses, which is fixed.
     pub reply_to: usize,
-    /// Attachments.
+    /// The limit for attachments, including inline images (`policy.max_attachments`).
     pub attachments: usize,
-    /// The caller's own headers.
+    /// The limit for the caller's own headers, which is fixed.
     pub headers: usize,
-    /// Tags.
+    /// The limit for tags, which is fixed.
     pub tags: usize,
-    /// Metadata entries.
+    /// The limit for metadata keys, which is fixed.
     pub metadata: usize,
 }
 
@@ -116,17 +116,17 @@ impl Policy {
         }
     }
 
-    /// The most bytes of bodies and attachments together, before encoding.
+    /// The maximum size of bodies and attachments together, in bytes before encoding.
     pub fn max_message_bytes(&self) -> usize {
         self.max_message_bytes
     }
 
-    /// The most emails of one client to one address in an hour; 0 if there is no limit.
+    /// How many emails one client may send to one address in an hour; 0 if there is no limit.
     pub fn emails_per_recipient_per_hour(&self) -> u32 {
         self.emails_per_recipient_per_hour
     }
 
-    /// The most entries in each list of an email.
+    /// The maximum number of entries in each list of an email.
     pub fn list_limits(&self) -> ListLimits {
         ListLimits {
             recipients: self.max_recipients,

@@ -19,9 +19,9 @@ pub const MAX_SEND_AHEAD: Duration = Duration::days(30);
 /// A request to send an email, as the caller wrote it. An empty text means that the field is not set.
 #[derive(Default)]
 pub struct EmailRequest {
-    /// The idempotency key.
+    /// The caller's key, by which a retry of this request is recognized as a duplicate.
     pub idempotency_key: String,
-    /// The email.
+    /// The email to send. A request without one is refused.
     pub email: Option<Draft>,
     /// The earliest time to send.
     pub send_at: Option<OffsetDateTime>,
@@ -37,9 +37,10 @@ pub struct EmailRequest {
     pub validate_only: bool,
     /// Whether to send it to recipients on the suppression list too.
     pub ignore_suppression: bool,
-    /// Whether nobody is to be shown its body.
+    /// Whether the body must not be shown to anyone, not even to operators.
     pub sensitive: bool,
-    /// Values that have no meaning here, such as a time after the year 9999. Their fields are not set.
+    /// The violations for values that could not be parsed, such as a time after the year 9999. Their fields are left
+    /// unset.
     pub unreadable: Violations,
 }
 
@@ -80,7 +81,7 @@ pub fn is_correlation_id(text: &str) -> bool {
 /// means that the field is not set.
 #[derive(Clone, Default)]
 pub struct Draft {
-    /// The sender.
+    /// The sender, for the header From. It is required.
     pub from: Option<DraftMailbox>,
     /// The recipients in the header To.
     pub to: Vec<DraftMailbox>,
@@ -90,41 +91,41 @@ pub struct Draft {
     pub bcc: Vec<DraftMailbox>,
     /// Where replies go.
     pub reply_to: Vec<DraftMailbox>,
-    /// The subject.
+    /// The subject: one line, without encoding.
     pub subject: String,
     /// The body as plain text.
     pub text: String,
     /// The body as HTML.
     pub html: String,
-    /// The attachments.
+    /// Files, and images shown in the HTML body.
     pub attachments: Vec<DraftAttachment>,
     /// Additional headers.
     pub headers: Vec<DraftHeader>,
     /// Tags, to find the message by.
     pub tags: Vec<String>,
-    /// The caller's metadata.
+    /// The caller's own keys and values.
     pub metadata: BTreeMap<String, String>,
-    /// The document type.
+    /// The caller's name for the kind of document, checked against `policy.document_types`.
     pub document_type: String,
 }
 
 /// An address and a name as the caller wrote them.
 #[derive(Clone, Default)]
 pub struct DraftMailbox {
-    /// The address.
+    /// The address alone, as `local@domain`.
     pub address: String,
-    /// The display name.
+    /// The display name; empty if there is none.
     pub name: String,
 }
 
 /// An attachment as the caller gave it.
 #[derive(Clone, Default)]
 pub struct DraftAttachment {
-    /// Its name.
+    /// The file name that the recipient sees, without a path.
     pub filename: String,
-    /// Its media type.
+    /// The declared media type. If it is empty, the type is detected from the content.
     pub content_type: String,
-    /// Its bytes.
+    /// The bytes of the file, without any transfer encoding.
     pub content: Bytes,
     /// The id that `cid:` links in the HTML refer to.
     pub content_id: String,
@@ -133,9 +134,9 @@ pub struct DraftAttachment {
 /// A header as the caller wrote it.
 #[derive(Clone, Default)]
 pub struct DraftHeader {
-    /// Its name.
+    /// The field name, without the colon.
     pub name: String,
-    /// Its value.
+    /// The field value, without encoding.
     pub value: String,
 }
 
@@ -145,17 +146,17 @@ impl fmt::Debug for Draft {
     }
 }
 
-/// The most bytes of problems to list: enough for any genuine request, and few enough for an answer. gRPC sends them in
-/// headers, and grpc-java refuses more than 8 KiB of those by default, after base64.
+/// The maximum total size of the listed problems, in bytes: enough for any genuine request, and small enough for a
+/// response. gRPC sends them in headers, and grpc-java by default refuses more than 8 KiB of headers, after base64.
 const LISTED_BYTES: usize = 4_000;
 
-/// What an answer needs for a problem besides its texts.
+/// The encoding overhead of one problem in a response, in bytes.
 const FRAME_BYTES: usize = 9;
 
-/// The most bytes of a problem's field, and of its description. Both may quote the request.
+/// The maximum size of a problem's field, and of its description, in bytes. Both may quote the request.
 const TEXT_BYTES: usize = 230;
 
-/// The most bytes of a summary, which gRPC sends in a header.
+/// The maximum size of a summary in bytes. gRPC sends it in a header.
 const SUMMARY_BYTES: usize = 500;
 
 /// A problem in a request. It contains no content of the email, so it may be logged.
@@ -168,7 +169,7 @@ pub struct Violation {
     pub description: String,
 }
 
-/// The problems of a request: a list of the first ones, and the number of all.
+/// The problems of a request: a list of the first ones, and the total count.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Violations {
     listed: Vec<Violation>,
@@ -185,7 +186,7 @@ impl Violations {
         violations
     }
 
-    /// Adds a problem. Those that do not fit into an answer are only counted.
+    /// Adds a problem. Once the list is too large for a response, further problems are only counted.
     pub fn add(&mut self, field: impl Into<String>, description: impl Into<String>) {
         let all_are_listed = self.listed.len() == self.count;
         self.count += 1;
@@ -212,32 +213,32 @@ impl Violations {
         self.is_too_large |= other.is_too_large;
     }
 
-    /// The value, or `None` after adding its problem.
+    /// Unwraps a result: returns the value, or adds the problem and returns `None`.
     pub fn take<T>(&mut self, value: Result<T, Violation>) -> Option<T> {
         value.map_err(|Violation { field, description }| self.add(field, description)).ok()
     }
 
-    /// Whether there are none.
+    /// Whether no problem was found.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
 
-    /// Whether one of them is that the email exceeds `policy.max_message_bytes`.
+    /// Whether one of the problems is that the email exceeds `policy.max_message_bytes`.
     pub fn is_too_large(&self) -> bool {
         self.is_too_large
     }
 
-    /// How many there are.
+    /// The total number of problems, including those that are not listed.
     pub fn count(&self) -> usize {
         self.count
     }
 
-    /// The first ones, as many as fit into an answer.
+    /// The first problems, as many as fit into a response.
     pub fn listed(&self) -> &[Violation] {
         &self.listed
     }
 
-    /// A sentence that names the first ones.
+    /// One sentence that names the first problems, for the message of an error.
     pub fn summary(&self) -> String {
         let start = match self.count {
             1 => "the request is invalid: ".to_owned(),
@@ -248,14 +249,15 @@ impl Violations {
     }
 }
 
-/// Checks that a time is in the range of `google.protobuf.Timestamp`. `None` stands for a value that is no time at all.
+/// Checks that a time is in the range of `google.protobuf.Timestamp`. `None` stands for a value that is not a valid
+/// time.
 pub fn check_time(field: &str, time: Option<OffsetDateTime>) -> Result<OffsetDateTime, Violation> {
     let description = "is not a time between the years 1 and 9999";
     time.filter(|time| time.year() >= 1)
         .ok_or_else(|| Violation { field: field.into(), description: description.into() })
 }
 
-/// Cuts the text to `limit` bytes.
+/// Truncates a text that is longer than `limit` bytes, and then appends "…".
 pub fn cut(mut text: String, limit: usize) -> String {
     if text.len() > limit {
         text.truncate(text.floor_char_boundary(limit));

@@ -9,13 +9,14 @@ use super::{
 };
 use crate::message::{Email, EmailAddress};
 
-/// The most addresses that only the headers of a submitted email name. They are stored, so that erasure finds them.
+/// The maximum number of addresses that occur only in the headers of a submitted email. They are stored, so that
+/// erasure finds them.
 pub const MAX_OTHER_ADDRESSES: usize = 1_000;
 
 /// The names of the headers that stand for fields of a request.
 pub(crate) mod own_headers {
     pub(crate) const PREFIX: &str = "X-Postrider-";
-    /// Postrider writes it, and drops that of a client.
+    /// The header with the message's ID. Postrider writes it, and drops one that a client has set.
     pub(crate) const ID: &str = "X-Postrider-Id";
     pub(crate) const IDEMPOTENCY_KEY: &str = "X-Postrider-Idempotency-Key";
     pub(crate) const PRIORITY: &str = "X-Postrider-Priority";
@@ -23,17 +24,17 @@ pub(crate) mod own_headers {
     pub(crate) const CORRELATION_ID: &str = "X-Postrider-Correlation-Id";
     pub(crate) const DOCUMENT_TYPE: &str = "X-Postrider-Document-Type";
     pub(crate) const SENSITIVE: &str = "X-Postrider-Sensitive";
-    /// Those that a client may set.
+    /// The headers that a client may set.
     pub(crate) const ALL: [&str; 6] = [IDEMPOTENCY_KEY, PRIORITY, TAGS, CORRELATION_ID, DOCUMENT_TYPE, SENSITIVE];
 }
 
 /// An email as a client has submitted it by SMTP.
 pub struct MimeRequest {
-    /// The path of `MAIL FROM` without its brackets. It may be empty, or no valid address.
+    /// The path of `MAIL FROM` without its brackets. It may be empty or invalid.
     pub mail_from: String,
-    /// The recipients of the envelope, in their order. One may be named twice.
+    /// The envelope recipients in their order. The list may have duplicates.
     pub recipients: Vec<EmailAddress>,
-    /// The data without the dots of SMTP, and otherwise unchanged.
+    /// The content of `DATA` with the dot-stuffing removed, and otherwise unchanged.
     pub data: Vec<u8>,
 }
 
@@ -41,7 +42,7 @@ pub struct MimeRequest {
 pub struct MimeDraft {
     /// The email to store, with its original.
     pub email: Email,
-    /// What its `X-Postrider-` headers ask for. It has no email.
+    /// The options from its `X-Postrider-` headers. The `email` of this request is `None`.
     pub request: EmailRequest,
     /// The headers besides From that name a sender, each with its domain; `None` if the address is invalid.
     pub senders: Vec<(&'static str, Option<String>)>,
@@ -53,7 +54,7 @@ pub struct MimeDraft {
 
 /// A part of a submitted email.
 pub struct DraftPart {
-    /// What a violation calls it: `part 2.1`.
+    /// The name of the part in a violation, such as `part 2.1`.
     pub label: String,
     /// What it is for.
     pub role: PartRole,
@@ -63,8 +64,8 @@ pub struct DraftPart {
     pub content_type: String,
     /// Every name that a mail client may give it, the usual one first.
     pub filenames: Vec<String>,
-    /// Its decoded content. That of a body may be still encoded, if the email is within the limit of size anyway and
-    /// has no idempotency key.
+    /// Its decoded content. A body may still be encoded, if the email is within the size limit anyway and has no
+    /// idempotency key.
     pub content: Bytes,
 }
 
@@ -77,9 +78,9 @@ pub enum PartRole {
     File,
     /// An S/MIME or PGP signature beside its text.
     Signature,
-    /// The status in a report, or the email that it is about.
+    /// A part of a report such as a bounce: the delivery status, or the email that it is about.
     Report,
-    /// Content that cannot be checked. The settings must name this type.
+    /// Encrypted content, which cannot be checked. The settings must allow this type by name.
     Encrypted(&'static str),
 }
 
@@ -112,7 +113,7 @@ impl Policy {
         if !self.senders.matches(email.from.address.domain()) {
             violations.add("From", SENDER_NOT_ALLOWED);
         }
-        // Only an empty list of domains matches an invalid address.
+        // An invalid address is checked as an empty domain, which passes only if `policy.sender_domains` is empty.
         let refused = senders.iter().find(|(_, domain)| !self.senders.matches(domain.as_deref().unwrap_or_default()));
         if let Some((header, _)) = refused {
             violations.add(*header, SENDER_NOT_ALLOWED);
@@ -140,7 +141,7 @@ impl Policy {
         if count > max {
             return violations.add("email", format!("has {count} attachments; the limit is {max}"));
         }
-        // A reply has one line, so the first part at fault is enough.
+        // The SMTP reply has one line, so the first part at fault is enough.
         let before = violations.count();
         for part in parts {
             attachments::check_part(part, &self.attachment_types, violations);

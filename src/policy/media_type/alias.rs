@@ -93,7 +93,7 @@ pub(super) fn registered(essence: &str) -> &str {
     ALIASES.iter().find(|(_, names)| stands_for(names)).map_or(essence, |(media, _)| *media)
 }
 
-/// Whether the name is generic.
+/// Whether the name is a wildcard or a generic one, which says nothing about the file.
 pub(super) fn is_generic(essence: &str) -> bool {
     GENERIC.contains(&essence) || essence.ends_with("/*")
 }

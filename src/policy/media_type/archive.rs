@@ -37,7 +37,7 @@ pub(super) fn recognizes(essence: &str) -> bool {
     office::recognizes(essence) || NAMED.contains(&essence) || other.contains(&essence)
 }
 
-/// The media type of a zip file.
+/// Detects the media type of a zip file from its entries.
 pub(super) fn form(content: &[u8]) -> &'static str {
     let Some(entries) = entries(content) else { return ZIP };
     let find = |name: &str| entries.iter().find(|entry| entry.name == name);

@@ -71,7 +71,7 @@ pub(super) fn form(text: &str) -> Option<&'static str> {
     }
 }
 
-/// Whether the HTML in a text is no whole page, and has no form and nothing that runs.
+/// Whether the HTML in a text is only formatting: it is not a whole page, and has no form and nothing that runs.
 pub(super) fn is_only_layout(text: &str) -> bool {
     let text = text.to_ascii_lowercase();
     let is_active = |tag: &str| {
@@ -142,7 +142,7 @@ struct Document {
     is_of_office: bool,
     /// Whether it has an element that is not HTML.
     has_data: bool,
-    /// Whether it has HTML or SVG elements, and any that run code.
+    /// Whether it declares the XHTML or SVG namespace. `has_script` says whether anything in it runs code.
     has_page: bool,
     has_script: bool,
     /// Whether a stylesheet or entities can create elements that are not in the text.
@@ -186,7 +186,7 @@ impl Document {
         }
         self.has_data |= !ELEMENTS.contains(&format!(" {} ", name.to_ascii_lowercase()));
         self.has_script |= RUNNING.iter().any(|running| name.eq_ignore_ascii_case(running));
-        // The checks would compare each attribute with all others, which is slow for many attributes.
+        // The reader's checks for duplicate attributes take quadratic time, so they are off.
         for attribute in element.attributes().with_checks(false).flatten() {
             self.take_attribute(&attribute);
         }

@@ -61,7 +61,7 @@ const PROGRAM_TYPES: [&str; 26] = [
 pub(super) struct AllowedTypes {
     names: HashSet<String>,
     kinds: HashSet<String>,
-    /// Whether every type counts as named, also those that can carry a program.
+    /// Whether `*/*` is set. Every type then counts as named, even those that can carry a program.
     all: bool,
 }
 
@@ -86,12 +86,12 @@ impl AllowedTypes {
         Self { all: true, ..Self::default() }
     }
 
-    /// Whether the check of types is off.
+    /// Whether every type is allowed, which turns the check of types off.
     pub(super) fn is_all(&self) -> bool {
         self.all
     }
 
-    /// Whether the settings name this type itself.
+    /// Whether the settings allow this type by name or by `*/*`, and not merely by a wildcard such as `image/*`.
     pub(super) fn names(&self, essence: &str) -> bool {
         self.all || self.names.contains(essence)
     }
@@ -128,13 +128,13 @@ const BEGINNINGS: [(&[u8], &str); 6] = [
 /// What `infer` reports for every ASN.1 file: certificates, but also signed and encrypted documents.
 const ASN1: &str = "application/x-x509-ca-cert";
 
-/// The magic number of the old Office formats, Windows installers and Outlook messages.
+/// The magic number of OLE compound files: the old Office formats, Windows installers and Outlook messages.
 const OLE: &[u8] = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1";
 
-/// The type of such a file if it does not name its own.
+/// The type of an OLE file that is not recognized as a more specific one.
 const OLE_STORAGE: &str = "application/x-ole-storage";
 
-/// The streams that hold macros in such a file, as in its directory (UTF-16).
+/// The names of the streams that hold macros in an OLE file, in UTF-16 as in its directory.
 const VBA_STREAMS: [&[u8]; 2] = [b"_\0V\0B\0A\0_\0P\0R\0O\0J\0E\0C\0T\0", b"V\0B\0A\0\0\0"];
 
 /// Detects the type of binary content.
@@ -164,8 +164,8 @@ fn ole(content: &[u8]) -> &'static str {
     found.unwrap_or(OLE_STORAGE)
 }
 
-/// Whether the directory lists macros. If it cannot be read, another program may still be able to, so the name counts
-/// anywhere in the file.
+/// Whether the directory of an OLE file lists macros. If we cannot read the directory, another program still may, so
+/// the whole file is searched for the stream names.
 fn has_macros(content: &[u8]) -> bool {
     let is_macro =
         |name: &str| name.eq_ignore_ascii_case("vba") || name.to_ascii_uppercase().starts_with("_VBA_PROJECT");
@@ -238,8 +238,8 @@ const DATA: [(&str, &str); 6] = [
     ("asice", "application/vnd.etsi.asic-e+zip"),
 ];
 
-/// Extensions of files that can be an OLE file without the name of its type. Those of newer Office documents are among
-/// them, since a password makes them one.
+/// Extensions of OLE files whose content may not show their type. Those of newer Office documents are included, because
+/// a password-protected one is stored as an OLE file.
 const OLE_FILES: [(&str, &str); 9] = [
     ("doc", "application/msword"),
     ("docx", DOCX),
@@ -252,8 +252,8 @@ const OLE_FILES: [(&str, &str); 9] = [
     ("xlsx", XLSX),
 ];
 
-/// Extensions of programs that also end the names of domains, as in `Invoice shop.example.com`. No interpreter runs
-/// such a file, as one would for `.pl` or `.sh`.
+/// Program extensions that are also top-level domains, as in the file name `Invoice shop.example.com`. No interpreter
+/// runs such a file, as one would for `.pl` or `.sh`.
 pub(super) const DOMAIN_EXTENSIONS: [&str; 2] = ["com", "app"];
 
 /// The first bytes of PDF files, Office documents and images.
@@ -365,7 +365,8 @@ pub(super) fn check_exempt<'a>(
 
 /// The extension of a file, if it makes the file executable and such files may not be sent.
 pub(super) fn refused_extension(filename: &str, content: &[u8], allowed: &AllowedTypes) -> Option<ProgramExtension> {
-    // DOS runs a `.com` file from its first byte, whatever that is. So the content alone does not clear `setup.com`.
+    // DOS runs a `.com` file whatever its first bytes are. So harmless content does not clear `setup.com`: the name
+    // must also have a space in it.
     let is_document = || filename.trim_matches(['.', ' ']).contains(' ') && begins_as_document(content);
     program_extensions(filename)
         .filter(|program| !(DOMAIN_EXTENSIONS.contains(&program.extension) && is_document()))
@@ -393,7 +394,7 @@ fn names_program(declared: &MediaType, content: &[u8], allowed: &AllowedTypes) -
 fn type_of<'a>(detected: Detected, filename: &str, declared: Option<&'a str>, allowed: &AllowedTypes) -> &'a str {
     let of_ole = declared.filter(|essence| OLE_FILES.iter().any(|(_, media)| media == essence));
     let declared = declared.filter(|essence| !is_recognizable(essence));
-    // Only the caller vouches for such a type, so the settings must name it.
+    // Nothing but the caller's word supports such a type, so the settings must allow it by name.
     let is_named = |essence: &&str| allowed.names(essence);
     let vouched = || declared.or_else(|| of_extension(&DATA, filename)).filter(is_named);
     match detected {
@@ -410,7 +411,7 @@ fn type_of<'a>(detected: Detected, filename: &str, declared: Option<&'a str>, al
     }
 }
 
-/// Many formats are ZIP archives, but no text is, nor anything of PGP.
+/// Whether a file of this type can be a ZIP archive. Many formats are, but no text format, email or PGP data is.
 fn can_be_archive(essence: &str) -> bool {
     let is_text = essence.starts_with("text/") || essence.ends_with("json") || essence == "application/yaml";
     !is_text && essence != EMAIL_TYPE && !essence.starts_with("application/pgp-")

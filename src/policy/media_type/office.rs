@@ -9,7 +9,7 @@ use quick_xml::{Reader, XmlVersion, events::Event};
 
 use super::zip::Entry;
 
-/// The type of a document, without and with macros. That of its main part is the first with `.main+xml` added.
+/// The type of each document without and with macros. The type of its main part is the first plus `.main+xml`.
 const DOCUMENTS: [(&str, &str); 7] = [
     (DOCX, DOCM),
     ("application/vnd.openxmlformats-officedocument.wordprocessingml.template", DOCM),
@@ -67,14 +67,15 @@ fn is_program(name: &str) -> bool {
 /// The media types of the parts, in lower case.
 #[derive(Default)]
 struct Types {
-    /// By extension.
+    /// The default type for each extension.
     defaults: HashMap<String, String>,
-    /// By part name, which begins with a slash.
+    /// The type of single parts, by part name, which begins with a slash.
     overrides: HashMap<String, String>,
 }
 
 impl Types {
-    /// `None` if the XML is not well-formed, or has a document type declaration, which Office refuses.
+    /// Parses `[Content_Types].xml`. Returns `None` if it is not well-formed, or has a document type declaration, which
+    /// Office refuses.
     fn read(xml: &[u8]) -> Option<Self> {
         let text = String::from_utf8_lossy(xml);
         let mut reader = Reader::from_str(text.strip_prefix('\u{feff}').unwrap_or(&text));

@@ -69,7 +69,7 @@ pub(super) fn read(content: &[u8]) -> Option<Cow<'_, str>> {
     match content {
         [0xff, 0xfe, units @ ..] => read_utf16(units, u16::from_le_bytes),
         [0xfe, 0xff, units @ ..] => read_utf16(units, u16::from_be_bytes),
-        // UTF-16 without a mark, if it begins with an ASCII character.
+        // UTF-16 without a byte-order mark is recognized if it begins with an ASCII character.
         [first, 0, _, ..] if *first != 0 => read_utf16(content, u16::from_le_bytes),
         _ if end == 0 && !content.is_empty() => None,
         _ if content[..end].iter().any(|b| b.is_ascii_control() && !is_layout(char::from(*b))) => None,

@@ -8,9 +8,9 @@ use std::io::Read;
 use flate2::read::DeflateDecoder;
 use memchr::memmem;
 
-/// The most entries that are read.
+/// The maximum number of entries. An archive with more is not read.
 const MAX_ENTRIES: usize = 20_000;
-/// The most bytes to decompress of an entry. A larger entry is not read at all.
+/// The maximum decompressed size of an entry, in bytes. A larger entry is not read at all.
 const MAX_ENTRY: u64 = 1024 * 1024;
 /// Marks a 32-bit field whose value is in the ZIP64 extra field.
 const ELSEWHERE: usize = 0xffff_ffff;
@@ -28,7 +28,7 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    /// The entry's complete content; `None` if it is too long. A part of it could be misleading.
+    /// The entry's complete content. Returns `None` if it is too long, since a truncated entry could be misleading.
     pub(super) fn read(&self, archive: &[u8]) -> Option<Vec<u8>> {
         let stored = archive.get(self.start..self.end)?;
         let mut content = Vec::new();
@@ -76,7 +76,7 @@ fn entry(files: &[u8], name: &[u8], method: usize, offset: usize, size: usize) -
     Some(Entry { name: text.trim_start_matches('/').to_owned(), method, start, end })
 }
 
-/// Whether no two entries overlap, and the directory lists every file between them.
+/// Whether no two entries overlap, and no unlisted file is hidden in a gap between them.
 fn hides_nothing(files: &[u8], mut places: Vec<(usize, usize)>) -> bool {
     places.sort_unstable();
     places.push((files.len(), files.len()));
