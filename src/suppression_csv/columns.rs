@@ -29,7 +29,7 @@ impl Column {
         Self::Tags,
     ];
 
-    /// Its names as [`letters`], the preferred one first.
+    /// The header names of the column, normalized by [`letters`], with the preferred one first.
     fn names(self) -> &'static [&'static str] {
         match self {
             Self::Address => &["email", "emailaddress", "address", "recipient", "recipientemail", "contact"],
@@ -51,7 +51,7 @@ impl Column {
 #[derive(PartialEq, Eq)]
 pub(super) struct Columns {
     names: Vec<String>,
-    /// The place of each of [`Column::ALL`].
+    /// The position in the file of each of [`Column::ALL`].
     indexes: [Option<usize>; Column::ALL.len()],
 }
 
@@ -67,7 +67,7 @@ impl Columns {
         Self { names, indexes }
     }
 
-    /// Reads a header; `None` if it has no column of addresses, or if it has an address and so is a row.
+    /// Parses a header row. Returns `None` if it names no address column, or if it contains an address and so is data.
     pub(super) fn named<'a>(cells: impl Iterator<Item = &'a str>) -> Option<Self> {
         let names = cells.map(|cell| cell.rfind('@').is_none_or(|at| at == 0).then(|| letters(cell)));
         Some(Self::new(names.collect::<Option<_>>()?)).filter(|columns| columns.index(Column::Address).is_some())
@@ -86,8 +86,8 @@ impl Columns {
         self.indexes[column as usize]
     }
 
-    /// Whether the file has only addresses, or also a column that is called "reason". With IDs, names or times alone it
-    /// may be a list of customers.
+    /// Whether the file has only an address column, or besides it a column called "reason" and at most a time and a
+    /// detail. A file with IDs, names or times but no reasons may be a list of customers.
     pub(super) fn are_plain(&self) -> bool {
         let is_of = |index: usize, column: Column| self.index(column) == Some(index);
         let is_plain = |(index, name): (usize, &String)| {
@@ -97,7 +97,7 @@ impl Columns {
         self.names.iter().enumerate().all(is_plain)
     }
 
-    /// Whether the column of reasons is called so. One such as "type" or "origin" may mean something else.
+    /// Whether the reason column has "reason" in its name. One called "type" or "origin" may mean something else.
     pub(super) fn name_reasons(&self) -> bool {
         self.index(Column::Reason).is_some_and(|index| self.names[index].contains("reason"))
     }

@@ -15,10 +15,10 @@ pub const CSV_HEADER: &str = "address,client,reason,created_at,provider,message_
 /// The characters with which a formula begins, also in full width.
 const FORMULA: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 
-/// The most entries of a part. That many of the largest entries fit into a call.
+/// The maximum number of entries in one file. That many entries of the largest size fit into one API call.
 const PART: usize = 1_000;
 
-/// Entries as files that fit into a call each. They take less memory than the entries would.
+/// Collects entries as CSV files that each fit into one API call. The files take less memory than the entries would.
 #[derive(Default)]
 pub struct CsvParts {
     parts: Vec<Vec<u8>>,
@@ -70,8 +70,9 @@ pub fn csv_rows(entries: &[SuppressionEntry]) -> Vec<u8> {
     writer.into_inner().expect("a vector grows as needed")
 }
 
-/// Puts an apostrophe before each formula: at the beginning of the cell, and wherever a spreadsheet that expects
-/// another separator would begin one. An apostrophe in such a place gets another, so that the import can undo it.
+/// Escapes formulas (CSV injection) with an apostrophe: at the start of the cell, and wherever a spreadsheet that
+/// expects another separator would start a cell. An apostrophe in such a place is doubled, so that the import can undo
+/// the escape.
 fn escape(cell: &str) -> String {
     let cell = cell.trim();
     let (mut escaped, mut copied) = (String::from(if is_escaped_at_start(cell) { "'" } else { "" }), 0);

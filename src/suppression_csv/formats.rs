@@ -1,7 +1,8 @@
-//! Recognizes whose export a file is.
+//! Recognizes which provider's export a file is.
 //!
-//! A list of customers may share some column names with an export, and would be suppressed as a whole. So a file is
-//! taken for an export only if it has all of its columns, no other, and values as the provider writes them.
+//! A list of customers may share some column names with an export, and importing it would suppress them all. So a file
+//! counts as an export only if it has all required columns of the format, no column that the format rules out, and
+//! values as the provider writes them.
 
 use super::{
     columns::{Column, Finding},
@@ -13,32 +14,33 @@ use crate::delivery::SuppressionReason::{self, Manual, Unsubscribe};
 /// How many rows are compared with a format. More than half of them have to fit.
 const SAMPLE: usize = 100;
 
-/// What a row without a known word for its reason means.
+/// The kind of a file, which decides the meaning of a row that has no known word for its reason.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum FileKind {
     /// An export of Postrider, which also names clients, providers and messages.
     Own,
-    /// All events of sent emails, so that the row may be a delivery.
+    /// A log of all events of sent emails, so a row may be a delivery.
     Log,
-    /// A bounce or a block, as the reply says.
+    /// Each row is a bounce or a block; the server's reply says which.
     BouncesOrBlocks,
-    /// A bounce, unless the reply names another cause.
+    /// Each row is a bounce, unless the server's reply names another cause.
     Bounces,
-    /// The same for each row.
+    /// Every row has this reason.
     AllOf(SuppressionReason),
     /// A provider's list with a word for each reason.
     Reasons,
-    /// Nothing is known.
+    /// An unrecognized file.
     Other,
 }
 
 /// The export of a provider. Names of columns are in lower case, without spaces and punctuation.
 pub(super) struct Format {
-    /// Completes "read as …".
+    /// The name of the format for people. It completes the phrase "read as …".
     pub(super) name: &'static str,
     pub(super) kind: FileKind,
     required: &'static [&'static str],
-    /// The other columns that it may have. `None` for any, where each row states its own reason.
+    /// The other columns that the file may have. `None` allows any, for formats in which each row states its own
+    /// reason.
     optional: Option<&'static [&'static str]>,
     fits: fn(&Table, &Row) -> bool,
 }
@@ -86,7 +88,7 @@ static FORMATS: [Format; 11] = [
         kind: FileKind::AllOf(Unsubscribe),
         required: &["address", "tags"],
         optional: Some(&["createdat"]),
-        // The tag for all emails, or a time as in RFC 2822.
+        // The tag is `*` (all emails), or the time is written as in RFC 2822.
         fits: |table, row| {
             let time = table.cell(row, Column::CreatedAt);
             table.cell(row, Column::Tags) == "*" || time.starts_with(char::is_alphabetic) && time.ends_with("UTC")
@@ -126,7 +128,7 @@ static FORMATS: [Format; 11] = [
     },
 ];
 
-/// Exports that have the columns of a list of customers or of sign-ups, and the reason that imports them.
+/// Exports whose columns look like a list of customers or sign-ups, each with advice on the `--reason` that imports it.
 const AMBIGUOUS: [(&[&str], &str); 4] = [
     (&["email", "created"], "SendGrid's unsubscribes, use --reason unsubscribe"),
     (&["email", "created", "ip"], "SendGrid's spam reports, use --reason complaint"),
@@ -150,7 +152,7 @@ impl Format {
     }
 }
 
-/// What to add to the refusal of a file that may be an export: "; if it has …". Otherwise empty.
+/// The advice to append to an error if the file may be an ambiguous export: "; if it has …". Otherwise it is empty.
 pub(super) fn advice(table: &Table) -> String {
     let fits = |names: &[&str]| table.columns.has(&names[..2]) && table.columns.are_among(names);
     let export = AMBIGUOUS.iter().find(|(names, _)| fits(names));
@@ -165,7 +167,8 @@ fn has_unix_time(table: &Table, row: &Row) -> bool {
     times::is_unix_time(table.cell(row, Column::CreatedAt))
 }
 
-/// "550" or "5.1.1", also after a spreadsheet has made the date 05.01.2001 of it.
+/// Whether a text is an SMTP status such as "550" or "5.1.1", even one that a spreadsheet turned into the date
+/// 05.01.2001.
 fn is_smtp_status(text: &str) -> bool {
     text.len() >= 3 && text.trim_start_matches('0').starts_with(['4', '5'])
 }

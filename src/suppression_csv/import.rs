@@ -22,10 +22,10 @@ use crate::{
 /// How many invalid rows are described.
 const PROBLEMS_LISTED: usize = 20;
 
-/// The most characters of a code, and of a provider's name.
+/// The maximum length of a code, and of a provider's name, in characters.
 const WORD_LIMIT: usize = 100;
 
-/// What applies where a file does not say it.
+/// The defaults for what a file does not say itself.
 #[derive(Clone, Debug, Default)]
 pub struct ImportOptions {
     /// The client of the entries; `None` for all clients.
@@ -36,20 +36,20 @@ pub struct ImportOptions {
     pub date_order: Option<DateOrder>,
 }
 
-/// The content of a file. `Entries` collects its entries.
+/// The result of reading a file. `Entries` is the collection that receives its entries.
 #[derive(Debug, Default)]
 pub struct Import<Entries = Vec<SuppressionEntry>> {
-    /// As what the file was read, such as "Mailgun's bounces".
+    /// The format that was recognized, such as "Mailgun's bounces".
     pub format: &'static str,
     /// The addresses to suppress.
     pub entries: Entries,
-    /// How many they are.
+    /// The number of entries.
     pub found: u64,
-    /// How many rows are no reason to suppress their address.
+    /// The number of rows that give no reason to suppress their address, such as soft bounces.
     pub skipped: u64,
     /// How many rows cannot be read.
     pub invalid: u64,
-    /// Line, column and cause for the first of those. They do not quote the file.
+    /// The line, column and cause of the first invalid rows. The texts do not quote the file.
     pub problems: Vec<String>,
 }
 
@@ -79,17 +79,18 @@ impl<Entries: Default + Extend<SuppressionEntry>> Import<Entries> {
     }
 }
 
-/// What the entries of an import keep of their file, so that it can be undone: the first half of its SHA-256.
+/// The id of an import, which its entries keep so that it can be undone: the first half of the file's SHA-256, in hex.
 pub fn import_id(file: &[u8]) -> String {
     hex::encode(&digest::digest(&digest::SHA256, file).as_ref()[..16])
 }
 
-/// Entries that a row of a file names.
+/// Selects the entries of the suppression list that one row of a file refers to.
 #[derive(Clone, PartialEq, Eq)]
 pub struct NamedEntry {
     /// Their address, as [`EmailAddress::key`] returns it.
     pub address: String,
-    /// In an export of Postrider, the client of the one entry, empty for all clients. Else `None`, for every entry.
+    /// For an export of Postrider, the client of the one entry that is meant; empty for the entry for all clients. For
+    /// any other file it is `None`, which selects every entry of the address.
     pub client: Option<String>,
 }
 
@@ -122,7 +123,7 @@ struct RowReader<'a> {
     now: OffsetDateTime,
     has_plain_columns: bool,
     advice: String,
-    /// Finding it may take a pass through the file.
+    /// The date order. It is found lazily, because that may take a pass through the file.
     date_order: OnceCell<Option<DateOrder>>,
     /// Whether any row has a reason. This may take a pass too.
     has_reasons: OnceCell<bool>,
@@ -145,7 +146,7 @@ impl<'a> RowReader<'a> {
         }
     }
 
-    /// `None` if the row is skipped.
+    /// The entry for a row; `None` if the row is skipped.
     fn entry(&mut self, row: &Row) -> Result<Option<SuppressionEntry>, String> {
         let address = self.address(row)?;
         let Finding::Suppress(reason) = self.finding(row)? else { return Ok(None) };
@@ -157,7 +158,7 @@ impl<'a> RowReader<'a> {
             detail: self.line(self.detail(row), Verdict::DETAIL_LIMIT),
             ..SuppressionEntry::new(&address, reason, created_at.unwrap_or(self.now))
         };
-        // In the files of others, columns with these names mean something else.
+        // In other providers' files, columns with these names mean something else.
         if self.kind == FileKind::Own {
             let provider = self.line(self.table.cell(row, Column::Provider), WORD_LIMIT);
             entry.provider = (!provider.is_empty()).then(|| ProviderName::new(&provider));
@@ -208,7 +209,7 @@ impl<'a> RowReader<'a> {
         Ok(if has_another_cause { Finding::Skip } else { finding })
     }
 
-    /// What the row says in a known word.
+    /// The finding that the row states with a known word, if it has one.
     fn stated(&self, row: &Row) -> Option<Finding> {
         let (word, code) = (self.table.cell(row, Column::Reason), self.table.cell(row, Column::Code));
         // SendGrid's column "reason" has the text of the receiving server, where "spam" is not a complaint.
@@ -216,7 +217,7 @@ impl<'a> RowReader<'a> {
             return None;
         }
         let finding = Finding::of_word(word).or_else(|| Finding::of_word(code))?;
-        // In a list of customers, this says how they were entered.
+        // In a list of customers, "manual" says how they were entered.
         let is_doubtful = self.kind == FileKind::Other && finding == Finding::Suppress(SuppressionReason::Manual);
         (!is_doubtful || self.table.columns.name_reasons()).then_some(finding)
     }
@@ -246,7 +247,7 @@ impl<'a> RowReader<'a> {
         *self.has_reasons.get_or_init(|| self.table.rows().any(has_reason))
     }
 
-    /// Decides by the reply of the receiving server.
+    /// Classifies a bounce by the reply of the receiving server.
     fn bounce(&mut self, row: &Row) -> Finding {
         let Meaning { bounce, names_another_cause } = self.reply(row);
         let reason = match bounce.reason {

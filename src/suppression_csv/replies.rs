@@ -1,4 +1,4 @@
-//! Classifies the replies of receiving servers in a file, each distinct one once.
+//! Classifies the replies of receiving servers in a file, with a cache so that each distinct reply is classified once.
 //!
 //! A large export has few distinct replies, apart from the address and the IDs that they quote.
 
@@ -10,7 +10,7 @@ use crate::{
     provider::events::{bounce_of_reply, names_another_cause},
 };
 
-/// The most replies that are remembered.
+/// The maximum number of cached replies. A full cache is cleared.
 const CAPACITY: usize = 50_000;
 
 /// What a reply says.
@@ -26,7 +26,7 @@ pub(super) struct Meaning {
 pub(super) struct Replies(HashMap<[String; 3], Meaning>);
 
 impl Replies {
-    /// `address` is that of the row, as the file writes it.
+    /// Classifies a reply, or takes the result from the cache. `address` is the row's address as the file writes it.
     pub(super) fn meaning(&mut self, code: &str, reply: &str, address: &str) -> Meaning {
         if self.0.len() == CAPACITY {
             self.0.clear();
@@ -43,8 +43,8 @@ impl Replies {
     }
 }
 
-/// The mailbox and the domain of the address, as far as the pattern still has them. "Domain example.org not found"
-/// means something else for an address at another domain.
+/// The mailbox and the domain of the address, each only if the pattern still contains it. They are part of the cache
+/// key, because "Domain example.org not found" means something else for an address at another domain.
 fn named_parts(pattern: &str, address: &str) -> String {
     let (pattern, address) = (pattern.to_lowercase(), address.to_lowercase());
     // The reply may write such a domain in another encoding.
@@ -70,8 +70,8 @@ pub(super) fn pattern(reply: &str, address: &str) -> String {
     pattern
 }
 
-/// Whether a word is the ID of a session: letters and digits alternate, and no part of it is a word. A server's code
-/// for a cause, such as "S2017062302", has its letters only at one end.
+/// Whether a word is a session ID: letters and digits alternate, and no part of it is a word. A server's error code,
+/// such as "S2017062302", has its letters only at one end.
 fn is_id(word: &str) -> bool {
     let alternates = |part: &str| {
         part.as_bytes().windows(2).filter(|pair| pair[0].is_ascii_digit() != pair[1].is_ascii_digit()).nth(2).is_some()

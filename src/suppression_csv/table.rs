@@ -17,14 +17,14 @@ const SEPARATORS: [u8; 4] = *b",;\t|";
 /// How many rows are searched for the header. A title or Excel's line `sep=;` may be above it.
 const HEADER_WITHIN: usize = 20;
 
-/// How .xlsx and .ods files begin, and how .xls files do.
+/// The magic numbers of .xlsx and .ods files (ZIP), and of .xls files (OLE).
 const WORKBOOKS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
 
 /// A CSV file whose columns are known.
 pub(super) struct Table {
     text: String,
     separator: u8,
-    /// 0 without a header.
+    /// The line number of the header, from 1. Without a header, it is the line before the first row, usually 0.
     header_line: u64,
     pub(super) columns: Columns,
 }
@@ -50,7 +50,7 @@ impl Table {
         }
     }
 
-    /// The rows below the header. Files that were joined repeat it.
+    /// The rows below the header. Further copies of the header, as in concatenated files, are skipped.
     pub(super) fn rows(&self) -> impl Iterator<Item = Row> {
         let is_header = |row: &Row| {
             !self.cell(row, Column::Address).contains('@')

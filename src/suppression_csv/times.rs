@@ -5,9 +5,9 @@ use time::{Date, Duration, Month, OffsetDateTime, Time, UtcOffset, format_descri
 /// How to read a date such as 01/02/2026.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DateOrder {
-    /// 1 February.
+    /// The day comes first: 01/02/2026 is 1 February.
     DayFirst,
-    /// January 2.
+    /// The month comes first: 01/02/2026 is January 2.
     MonthFirst,
 }
 
@@ -27,13 +27,14 @@ const MONTHS: [&str; 12] = [
     "december dezember décembre diciembre dicembre dezembro",
 ];
 
-/// Words in a date that say nothing.
+/// Words in a date that are ignored.
 const FILLERS: [&str; 14] = ["st", "nd", "rd", "th", "of", "at", "t", "um", "er", "à", "de", "del", "alle", "om"];
 
-/// The number that spreadsheets give to 1 January 1970.
+/// The spreadsheet serial number of 1 January 1970.
 const EPOCH_AS_SERIAL: f64 = 25_569.0;
 
-/// Reads a time; without a zone it is UTC. `order` is called only for a date that is written for people.
+/// Parses a time; without a zone it is UTC. `order` is called only if the text is neither an integer timestamp nor
+/// RFC 3339.
 pub(super) fn read(text: &str, order: impl FnOnce() -> Option<DateOrder>) -> Result<OffsetDateTime, &'static str> {
     let is_number = text.bytes().all(|byte| byte.is_ascii_digit());
     let exact = if is_number { number(text) } else { OffsetDateTime::parse(text, &Rfc3339).ok() };
@@ -76,7 +77,7 @@ pub(super) fn is_unix_time(text: &str) -> bool {
     decimal(text).is_some_and(|number| (1e8..1e14).contains(&number))
 }
 
-/// A number with the separators of any country.
+/// Parses a number with the decimal and thousands separators of any country.
 fn decimal(text: &str) -> Option<f64> {
     if let Ok(number) = text.parse() {
         return Some(number);
@@ -86,7 +87,7 @@ fn decimal(text: &str) -> Option<f64> {
     if has_thousands { groups().collect() } else { text.replace(',', ".") }.parse().ok()
 }
 
-/// Seconds or milliseconds since 1970, or a spreadsheet's days since 1900. The size tells which.
+/// Parses seconds or milliseconds since 1970, or a spreadsheet's days since 1900. The magnitude tells which.
 fn number(text: &str) -> Option<OffsetDateTime> {
     let number = decimal(text)?;
     let seconds = match number {
@@ -98,7 +99,7 @@ fn number(text: &str) -> Option<OffsetDateTime> {
     OffsetDateTime::UNIX_EPOCH.checked_add(Duration::seconds_f64(seconds.round()))
 }
 
-/// A date, and perhaps a time of day and a zone, in lower case.
+/// Parses a lowercase date, with an optional time of day and zone.
 fn written(text: &str, order: DateOrder) -> Option<OffsetDateTime> {
     let Some((before, _)) = text.split_once(':') else { return Some(date(text, order)?.midnight().assume_utc()) };
     let (day, rest) = text.split_at(before.trim_end_matches(|c: char| c.is_ascii_digit()).len());
@@ -130,8 +131,8 @@ fn date(text: &str, order: DateOrder) -> Option<Date> {
     Date::from_calendar_date(year.into(), Month::try_from(u8::try_from(month).ok()?).ok()?, day.try_into().ok()?).ok()
 }
 
-/// The month among the words of a date. Only a day of the week may stand before it, and that can look like a month:
-/// "mar." is also Tuesday. Any other word may be the real month, in another language.
+/// The month that the words of a date name. Only a day of the week may precede it, and that can look like a month:
+/// "mar." is also Tuesday. Any other word gives `None`, because it may be the real month in another language.
 fn named_month(text: &str, words: &[&str]) -> Option<u16> {
     let words: Vec<&str> = words.iter().copied().filter(|word| !FILLERS.contains(word)).collect();
     match words[..] {
