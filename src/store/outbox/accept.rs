@@ -21,7 +21,7 @@ use crate::{
     },
 };
 
-/// How often to try again when the message that owns a key is removed between two statements.
+/// How many times to try the insert if the message that owns a key is removed between two statements.
 const TRIES: u32 = 3;
 
 /// Options for messages that were accepted at any time and are stored without a lease.
@@ -48,12 +48,11 @@ struct InsertOptions {
     slack: Duration,
 }
 
-/// Stored messages by their ids.
 pub(crate) type StoredMessages = HashMap<Uuid, StoredRow>;
 
 pub(crate) struct StoredRow {
     id: Uuid,
-    /// Whether this statement inserted the row. Otherwise it existed.
+    /// Whether this statement inserted the row. If not, the row already existed.
     pub(crate) is_inserted: bool,
     /// For a claimed message, the input of [`read_suppressed`](crate::store::read_suppressed).
     pub(crate) suppression_reasons: Option<Vec<String>>,
@@ -62,18 +61,18 @@ pub(crate) struct StoredRow {
 /// Why messages were not stored.
 pub(crate) struct CommitError {
     pub(crate) error: StoreError,
-    /// Whether they may be stored all the same: the connection was lost before the answer came.
+    /// Whether the messages may have been committed anyway, because the connection was lost before the reply.
     pub(crate) may_be_stored: bool,
-    /// Whether the same call may succeed soon.
+    /// Whether the error is transient, so that a retry may succeed soon.
     pub(crate) may_succeed_soon: bool,
 }
 
 impl Outbox {
-    /// Stores messages and returns the result of each, in their order. What it reports is committed.
+    /// Stores messages and returns a result for each, in input order. Every result that it returns is committed.
     ///
-    /// One statement; a second one if an idempotency key was used before; two more for a lane that this process has not
-    /// seen yet. Repeating the call with the same ids stores nothing twice. For single messages of many callers use
-    /// [`CommitQueue`](crate::intake::CommitQueue).
+    /// Takes one statement, a second one if an idempotency key was used before, and two more for a lane that this
+    /// process has not seen yet. A retry with the same ids stores nothing twice. To batch single messages from many
+    /// callers, use [`CommitQueue`](crate::intake::CommitQueue).
     pub async fn accept(&self, messages: &[NewMessage]) -> Result<Vec<Accepted>, StoreError> {
         if messages.is_empty() {
             return Ok(Vec::new());
@@ -114,8 +113,8 @@ impl Outbox {
         self.lanes.ids(&self.database.general, messages).await.inspect_err(|_| self.write_health.note(false))
     }
 
-    /// Stores the messages whose keys are unused, and returns their ids. One statement; repeating it stores nothing
-    /// twice. Messages whose id is far from the database's time are not stored either.
+    /// Stores the messages whose idempotency keys are unused, and returns their ids. Skips messages whose id has a time
+    /// far from the database's clock. One statement; a retry stores nothing twice.
     pub(crate) async fn store(&self, rows: &[NewRow<'_>], lease: Duration) -> Result<StoredMessages, CommitError> {
         let stored = measured("accept", self.insert(rows, InsertOptions { lease, slack: SLACK })).await;
         self.write_health.note(stored.is_ok());
@@ -126,14 +125,13 @@ impl Outbox {
         })
     }
 
-    /// Notes messages that may have been stored under leases that nobody knows of, to release them. `sent_at` is when
-    /// the statement was sent.
+    /// Remembers messages that may have been stored under leases that no dispatcher knows of, so that they can be
+    /// released. `sent_at` is when the statement was sent.
     pub(crate) fn note_unconfirmed(&self, lanes: Vec<i32>, tokens: Vec<i64>, sent_at: OffsetDateTime, lease: Duration) {
         self.unconfirmed.note(lanes, tokens, sent_at, lease);
     }
 
-    /// Inserts the messages whose keys are unused, and returns their ids. One statement; repeating it stores nothing
-    /// twice.
+    /// Inserts the messages whose keys are unused, and returns their ids. One statement; a retry stores nothing twice.
     async fn insert(&self, rows: &[NewRow<'_>], terms: InsertOptions) -> sqlx::Result<StoredMessages> {
         let stored = match rows {
             [row] if row.new.idempotency.is_none() && !row.new.message.sensitive => self.insert_one(row, terms).await?,
@@ -146,7 +144,7 @@ impl Outbox {
         Ok(stored)
     }
 
-    /// Counts the rows that a statement has inserted.
+    /// Adds the rows that a statement has inserted to the statistics.
     pub(super) fn count_accepted(&self, rows: &[NewRow<'_>], stored: &StoredMessages) {
         let messages = rows.iter().map(|row| &*row.new.message);
         let inserted = messages.filter(|message| stored.get(&message.id.as_uuid()).is_some_and(|row| row.is_inserted));
@@ -279,8 +277,8 @@ pub(super) fn lines<'a>(list: impl Iterator<Item = &'a str>) -> String {
 }
 
 impl Outbox {
-    /// Inserts one message that has no idempotency key and is not sensitive, by a simpler statement. Returns its id if
-    /// it was stored. Repeating it stores nothing twice.
+    /// Inserts one message that has no idempotency key and is not sensitive, with a simpler statement. Returns its id
+    /// if it was stored. A retry stores nothing twice.
     async fn insert_one(&self, row: &NewRow<'_>, terms: InsertOptions) -> sqlx::Result<StoredMessages> {
         let new = row.new;
         let message = &*new.message;

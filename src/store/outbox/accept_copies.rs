@@ -1,7 +1,7 @@
 //! Stores copies of messages with their links, so that no recipient gets a second copy by mistake.
 //!
-//! Every process stores copies under one lock, and reads the links after it has the lock. Copies do not pass the commit
-//! queue or the express path, so they take nothing from new emails there.
+//! Every process takes the same advisory lock before it reads the links and stores copies. Copies bypass the commit
+//! queue and the express path, so they do not compete with incoming emails for either.
 
 use std::collections::HashMap;
 
@@ -18,32 +18,31 @@ use crate::{
     store::{Accepted, LaneId, NewMessage, StoreError, database::transaction::COPIES},
 };
 
-/// A copy to store.
 pub(crate) struct NewCopy {
-    /// It must have an idempotency key, by which the link names it.
+    /// The copy itself. It must have an idempotency key, because the link refers to it by that key.
     pub new: NewMessage,
     pub first: MessageId,
-    /// The recipients of the first message that it is for.
+    /// The recipients of the first message that this copy goes to.
     pub recipients: Vec<RecipientIndex>,
     pub kind: CopyKind,
 }
 
-/// What has become of a [`NewCopy`].
+/// The result of storing a [`NewCopy`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CopyResult {
     Stored {
         id: MessageId,
         lane: LaneId,
     },
-    /// An equal request with the same key has stored this copy.
+    /// An identical request with the same key has already stored this copy.
     Duplicate(MessageId),
-    /// Another request with the same key has stored this copy.
+    /// A different request with the same key has already stored this copy.
     KeyReused(MessageId),
-    /// An earlier copy for one of its recipients rules it out. `None` if retention has removed that one.
+    /// An earlier copy for one of the same recipients prevents this one. `None` if retention has removed that copy.
     Conflict(Option<MessageId>),
 }
 
-/// The copies that were ruled out, each with the earlier one.
+/// Maps each rejected copy to the earlier copy that it conflicts with.
 type Conflicts = HashMap<MessageId, Option<MessageId>>;
 
 impl Outbox {
@@ -78,7 +77,7 @@ impl Outbox {
         Ok(results)
     }
 
-    /// Retrying it after a lost answer stores nothing twice.
+    /// Stores the copies that have no conflict, and their links. A retry after a lost reply stores nothing twice.
     async fn commit_copies(
         &self,
         copies: &[NewCopy],
@@ -109,7 +108,7 @@ impl Outbox {
         Ok((stored, conflicts))
     }
 
-    /// The result for a copy that was not inserted, although no link rules it out.
+    /// Finds out why a copy was not inserted although it conflicts with no link.
     async fn resolve_copy(&self, row: &NewRow<'_>) -> Result<CopyResult, StoreError> {
         match self.resolve_repeats(&[row.new]).await?.pop().flatten() {
             Some(Accepted::New) => Ok(CopyResult::Stored { id: row.new.message.id, lane: row.lane }),

@@ -22,7 +22,7 @@ impl Outbox {
         let (mut answers, mut expired) = (Vec::new(), Vec::new());
         for new in lost {
             answers.push(match client_and_key(new).and_then(|key| owners.get(&key)) {
-                // This very call, retried after its answer was lost.
+                // This same call stored the message, and was retried because the reply was lost.
                 Some(owner) if owner.id == new.message.id => Some(Accepted::New),
                 Some(owner) if owner.is_key_expired => {
                     expired.push(owner.id.as_uuid());
@@ -37,8 +37,8 @@ impl Outbox {
         Ok(answers)
     }
 
-    /// The results for these keys, in their order; `None` if a key is unused or has expired. One statement, which only
-    /// reads.
+    /// Looks up idempotency keys and returns a result for each, in input order; `None` if a key is unused or has
+    /// expired. One read-only statement.
     pub async fn find_by_key(
         &self,
         client: &ClientId,
@@ -76,7 +76,7 @@ impl Outbox {
         Ok(owners)
     }
 
-    /// A key that another message has taken meanwhile stays.
+    /// Deletes the idempotency keys of these messages. A key that another message has taken meanwhile is kept.
     async fn delete_keys_of(&self, ids: &[Uuid]) -> Result<(), StoreError> {
         let database = &self.database.general;
         let statement =
@@ -94,9 +94,9 @@ struct KeyOwner {
 }
 
 impl KeyOwner {
-    /// The result for another request with the key of this message.
+    /// Decides whether a request with this message's key is a duplicate or reuses the key.
     fn answer(&self, key: &IdempotencyKey) -> Accepted {
-        // An empty fingerprint is what remains of a sensitive email that an older version has accepted.
+        // A sensitive email that an older version accepted is left with an empty fingerprint.
         let is_same_without_body = key
             .redacted_fingerprint
             .as_ref()

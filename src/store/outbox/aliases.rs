@@ -1,4 +1,4 @@
-//! Aliases: ids that callers got for requests which turned out to repeat an earlier message.
+//! Stores aliases: ids that were given to callers for requests that turned out to be duplicates of an earlier message.
 
 use std::collections::{HashMap, HashSet};
 
@@ -15,7 +15,7 @@ use crate::{
 };
 
 impl Outbox {
-    /// Those of these ids that belong to a message or are an alias. One statement.
+    /// Returns the given ids that belong to a message or are an alias. One statement.
     pub(crate) async fn known_ids(&self, ids: &[MessageId]) -> Result<HashSet<MessageId>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let (least, greatest) = id_range(&uuids);
@@ -46,7 +46,7 @@ impl Outbox {
         self.database.general.repeat("query", statement).await?.into_iter().map(read_id).collect()
     }
 
-    /// Stores pairs of an alias and the id of its message. At most one statement; repeating it changes nothing.
+    /// Stores pairs of an alias and the id of its message. At most one statement, which is idempotent.
     pub(crate) async fn store_aliases(&self, aliases: &[(MessageId, MessageId)]) -> Result<(), StoreError> {
         if aliases.is_empty() {
             return Ok(());
@@ -71,7 +71,7 @@ impl Outbox {
         Ok(())
     }
 
-    /// For those of these ids that are aliases, the ids of their messages. At most one statement.
+    /// Maps each given id that is an alias to the id of its message. At most one statement.
     pub async fn originals_of(&self, ids: &[MessageId]) -> Result<HashMap<MessageId, MessageId>, StoreError> {
         if ids.is_empty() {
             return Ok(HashMap::new());
@@ -85,13 +85,13 @@ impl Outbox {
         rows.into_iter().map(|row| Ok((read_id(row.id)?, read_id(row.message_id)?))).collect()
     }
 
-    /// The id of the message, if this one is an alias. One statement.
+    /// Returns the id of the original message if `id` is an alias. One statement.
     pub async fn original_of(&self, id: MessageId) -> Result<Option<MessageId>, StoreError> {
         Ok(self.originals_of(&[id]).await?.remove(&id))
     }
 
-    /// Removes, in batches, the aliases of a day's messages that are gone. Also those of days before `oldest`, the
-    /// first day with partitions: an older version may have dropped them.
+    /// Deletes, in batches, the aliases of that day's removed messages. If the day is `oldest`, the first one with
+    /// partitions, this also covers all earlier days, because an older version may have dropped their partitions.
     pub(super) async fn trim_aliases(&self, day: Day, oldest: Option<Day>, batch: u32) -> Result<(), StoreError> {
         let (from, to) = day.ids();
         let from = if oldest == Some(day) { Uuid::nil() } else { from };

@@ -1,5 +1,5 @@
-//! Reads, writes and removes the links between a message and its copies, and says which copies rule each other out.
-//! `manage/status.sql` reads them too.
+//! Reads, writes and removes the links between a message and its copies, and decides which copies conflict.
+//! `manage/status.sql` reads the links too.
 
 use std::collections::HashMap;
 
@@ -12,32 +12,33 @@ use crate::{
     store::{StoreError, database::Tx, day::Day},
 };
 
-/// Which other copies for the same recipient a copy tolerates.
+/// The kind of a copy, which determines the other copies for the same recipient that it conflicts with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CopyKind {
-    /// Made by a bulk resend or automatically. It tolerates none, before or after it.
+    /// Made by a bulk resend or automatically. It conflicts with any earlier copy, and with a later `Single` or
+    /// `Exclusive` one.
     Exclusive,
     /// Requested for one message, which an operator may do more than once.
     Single,
-    /// Sent to another address, which has not had the email. No earlier copy rules it out.
+    /// Sent to another address, which has not had the email. It conflicts with no earlier copy.
     Redirected,
 }
 
 /// A copy that was stored.
 pub(crate) struct CopyLink {
-    /// `None` if retention has removed it.
+    /// The id of the copy; `None` if retention has removed it.
     pub copy: Option<MessageId>,
     /// `None` if an older version has made the copy. It then counts for all recipients.
     recipients: Option<Vec<i16>>,
     is_exclusive: bool,
 }
 
-/// The copies of some messages, by the first message.
+/// The links of some messages to their copies, keyed by the id of the first message.
 #[derive(Default)]
 pub(crate) struct CopyLinks(HashMap<Uuid, Vec<CopyLink>>);
 
 impl CopyLinks {
-    /// A copy of `first` that rules out a further one of this kind for these recipients.
+    /// Finds a copy of `first` that prevents another copy of this kind for these recipients.
     pub fn conflict(&self, first: MessageId, kind: CopyKind, recipients: &[RecipientIndex]) -> Option<&CopyLink> {
         self.0.get(&first.as_uuid())?.iter().find(|link| link.rules_out(kind) && link.is_for_any(recipients))
     }
@@ -58,10 +59,10 @@ impl CopyLink {
     }
 }
 
-/// The copies of these messages that count. One statement.
+/// Reads the links to the copies of these messages, except for canceled copies. One statement.
 ///
-/// A `CANCELED` copy does not count: no provider may have had it, and nothing can retry it. But it does if it was itself
-/// sent again. `manage/list/summaries.sql` has the same rule.
+/// A `CANCELED` copy is left out because no provider can have received it, and nothing can retry it. It is included if
+/// it was itself resent. `manage/list/summaries.sql` has the same rule.
 pub(super) async fn read<'e>(database: impl PgExecutor<'e>, firsts: &[MessageId]) -> sqlx::Result<CopyLinks> {
     let ids: Vec<Uuid> = firsts.iter().map(|id| id.as_uuid()).collect();
     let rows = sqlx::query!(
@@ -132,19 +133,19 @@ pub(super) async fn insert(tx: &mut Tx, copies: &[&NewCopy]) -> sqlx::Result<()>
     Ok(())
 }
 
-/// Postgres has no arrays of arrays of different lengths.
+/// Joins the indexes with commas, because Postgres has no arrays of arrays of different lengths.
 fn joined(recipients: &[RecipientIndex]) -> String {
     recipients.iter().map(|index| index.0.to_string()).collect::<Vec<_>>().join(",")
 }
 
 impl Outbox {
-    /// The copies of these messages that count. One statement.
+    /// Reads the links to the copies of these messages, leaving out the same canceled copies as `read`. One statement.
     pub(crate) async fn copy_links(&self, firsts: &[MessageId]) -> Result<CopyLinks, StoreError> {
         self.database.general.repeat("query", || read(&self.database.general, firsts)).await
     }
 
-    /// Removes, in batches, the links of a day's messages that are gone. Also those of days before `oldest`, the first
-    /// day with partitions: an older version may have dropped them.
+    /// Deletes, in batches, the links of that day's removed messages. If the day is `oldest`, the first one with
+    /// partitions, this also covers all earlier days, because an older version may have dropped their partitions.
     pub(super) async fn trim_copy_links(&self, day: Day, oldest: Option<Day>, batch: u32) -> Result<(), StoreError> {
         let (from, to) = day.ids();
         let from = if oldest == Some(day) { Uuid::nil() } else { from };

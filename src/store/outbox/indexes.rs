@@ -15,40 +15,40 @@ use crate::store::{
     error::has_code,
 };
 
-/// The longest that building one index may take. It reads the whole partition twice.
+/// The timeout for building one index. A build reads the whole partition twice.
 const BUILD_LIMIT: Duration = Duration::from_secs(6 * 60 * 60);
 
 /// An index on each partition of a table.
 struct Index {
     parent: &'static str,
-    /// The end of its name, after that of the partition.
+    /// The suffix that follows the partition's name in the name of the index.
     name: &'static str,
     /// What follows the table in `create index`.
     definition: &'static str,
 }
 
-/// `list/look_up.sql` repeats these expressions and conditions. Each entry takes about 10 µs of the database's CPU to
-/// write, so a message gets none that it does not need.
+/// `list/look_up.sql` must use the same expressions and conditions. Writing an index entry takes about 10 µs of
+/// database CPU, so the conditions leave out entries that are not needed.
 const INDEXES: [Index; 4] = [
     Index { parent: "message", name: "recipient", definition: "(hashtext(lower(recipients[1])), id)" },
     Index {
         parent: "message",
         name: "other_recipients",
-        // With `fastupdate`, some calls would wait while the entries of all others are sorted in.
+        // With `fastupdate`, an occasional insert would stall while it merges the pending list into the index.
         definition: "using gin (SCHEMA.recipient_hashes(recipients[2:])) with (fastupdate = off) \
                      where cardinality(recipients) > 1",
     },
     Index {
         parent: "message",
         name: "correlation_id",
-        // A message whose caller gave none has the ID of its trace there, or its own.
+        // If the caller gave no correlation ID, the column holds the trace ID or the message's own ID.
         definition: "(hashtext(lower(correlation_id collate \"C\")), id) \
                      where correlation_id <> substr(traceparent, 4, 32) and correlation_id <> id::text",
     },
     Index {
         parent: "event",
         name: "provider_id",
-        // Postgres refuses long values in an index, which would make the outcome of the attempt fail.
+        // Postgres refuses long values in an index, which would prevent storing the outcome of the attempt.
         definition: r#"(left(provider_message_id, 200) collate "C") where provider_message_id is not null"#,
     },
 ];
@@ -57,7 +57,7 @@ const INDEXES: [Index; 4] = [
 struct MissingIndex {
     index: &'static Index,
     day: Day,
-    /// Its creation has begun, and was interrupted or is not finished.
+    /// Whether the index exists but is invalid, because its build was interrupted or is still running.
     is_invalid: bool,
     /// Some process is building an index on that partition.
     is_busy: bool,
@@ -65,7 +65,7 @@ struct MissingIndex {
 
 impl Outbox {
     /// Builds the indexes that partitions lack, the newest day first, without blocking writers. Replaces an index whose
-    /// creation was interrupted. Stops if another process is at it. One statement if none is missing.
+    /// build was interrupted. Stops if another process is building one. One statement if none is missing.
     pub async fn create_indexes(&self) -> Result<(), StoreError> {
         loop {
             let missing = self.missing_indexes().await?;
@@ -89,7 +89,7 @@ impl Outbox {
         Ok(self.missing_indexes().await?.into_iter().map(|missing| missing.day).collect())
     }
 
-    /// The newest day first.
+    /// Lists the missing and invalid indexes, the newest day first.
     async fn missing_indexes(&self) -> Result<Vec<MissingIndex>, StoreError> {
         let (parents, names) = (INDEXES.map(|index| index.parent), INDEXES.map(|index| index.name));
         let statement = || {
@@ -138,7 +138,8 @@ impl Index {
         format!("{}_{}", day.table(self.parent), self.name)
     }
 
-    /// Its name, table and definition. They name the schema, which a connection behind a pooler does not have.
+    /// Returns the name, table and definition for `create index`. They are schema-qualified, because a connection
+    /// through a pooler does not have the schema in its search path.
     fn on(&self, schema: &str, day: Day) -> String {
         let (schema, table) = (quoted(schema), day.table(self.parent));
         format!("{} on {schema}.{table} {}", self.name_on(day), self.definition.replace("SCHEMA", &schema))

@@ -43,7 +43,7 @@ impl LaneCache {
         self.ids_of_keys(database, &keys).await
     }
 
-    /// The same for the keys of lanes.
+    /// Like `ids`, but takes the keys of the lanes.
     pub(super) async fn ids_of_keys(&self, database: &Runner, keys: &[LaneKey]) -> Result<Vec<LaneId>, StoreError> {
         if let Some(lanes) = self.cached(keys) {
             return Ok(lanes);
@@ -76,8 +76,8 @@ impl Outbox {
         self.database.general.repeat("lanes", statement).await
     }
 
-    /// Pauses or resumes a lane, which is created if it does not exist. From then on no claim takes anything from a
-    /// paused lane; a process that has not scanned its lanes since may still send at once what it accepts itself.
+    /// Pauses or resumes a lane, and creates it if it does not exist. No later claim takes anything from a paused lane,
+    /// but a process that has not rescanned its lanes may still immediately send the messages that it accepts itself.
     /// Returns `false`, and does nothing, if no message and no process knows the chain. One statement.
     pub async fn set_lane_mode(
         &self,
@@ -161,10 +161,10 @@ pub(super) async fn find_or_create(
         .collect()
 }
 
-/// A lane, and when something is due in it.
+/// A lane and its earliest due time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LaneDue {
-    /// The lane.
+    /// The lane, including whether it is paused.
     pub lane: Lane,
     /// The earliest due time in it, past or future; `None` if there is none.
     pub earliest: Option<OffsetDateTime>,
@@ -174,8 +174,8 @@ impl Outbox {
     // `list_lanes` and `next_due` run on `frequent`, where every row is found by an index. Elsewhere a statement
     // without parameters could be planned while the table is empty, and the session would keep that plan.
 
-    /// All lanes, and when something is due in each. One statement, with one index lookup for each lane, which also
-    /// reads over dead entries that vacuum could not remove.
+    /// Lists all lanes with their earliest due times. One statement with one index lookup for each lane. A lookup also
+    /// has to skip dead index entries that vacuum could not remove.
     pub async fn list_lanes(&self) -> Result<Vec<LaneDue>, StoreError> {
         let statement = || {
             sqlx::query!(
@@ -209,7 +209,7 @@ impl Outbox {
         seen.collect()
     }
 
-    /// When something is due next in each of these lanes, after the time given for it. One statement.
+    /// Returns the next due time in each of these lanes, after the time given for that lane. One statement.
     pub async fn next_due(
         &self,
         lanes: &[(LaneId, OffsetDateTime)],

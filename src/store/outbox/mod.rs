@@ -1,6 +1,6 @@
 //! The queue of messages: they are accepted, claimed, settled, queried and removed here.
 //!
-//! What happens to a message is decided in `delivery/transition.rs`. Its header lists the rules that are in SQL.
+//! What happens to a message is decided in `delivery/transition.rs`. Its module docs list the rules that are in SQL.
 
 mod accept;
 mod accept_copies;
@@ -64,7 +64,7 @@ pub struct Outbox {
     lanes: Arc<LaneCache>,
     packing: Packing,
     write_health: WriteHealth,
-    /// How long a message that was never tried may wait once more after its time has passed; `None`: it may not.
+    /// The extra wait that an overdue message gets if it was never tried; `None` if it gets none.
     longest_wait: Option<Duration>,
     overdue: Overdue,
     unconfirmed: UnconfirmedClaims,
@@ -90,8 +90,8 @@ impl Outbox {
         &self.statistics
     }
 
-    /// Keeps messages from being given up because of an outage: one that was never tried is still claimed after its
-    /// time has passed, as soon as its chain takes messages, and may then wait for `longest_wait` once more.
+    /// Keeps an outage from making messages give up. An overdue message that was never tried is still claimed as soon
+    /// as its chain takes messages, and may then wait for `longest_wait` once more.
     pub fn with_longest_wait(self, longest_wait: Duration) -> Self {
         Self { longest_wait: Some(longest_wait), ..self }
     }

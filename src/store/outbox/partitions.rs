@@ -13,7 +13,7 @@ use crate::{
 
 /// The tables that are partitioned by day, and the settings of their partitions.
 ///
-/// Rows are inserted once and dropped by the day, so a vacuum because of many inserts is of no use.
+/// Rows are inserted once and dropped with their partition, so insert-triggered autovacuum is turned off.
 pub(super) const TABLES: [(&str, &str); 2] = [
     ("message", "autovacuum_vacuum_insert_threshold = -1, toast.autovacuum_vacuum_insert_threshold = -1"),
     ("event", "autovacuum_vacuum_insert_threshold = -1"),
@@ -36,7 +36,7 @@ const KEPT_IN_ROW: [&str; 11] = [
     "content",
 ];
 
-/// How long a change of tables waits for a lock before it lets the sessions behind it pass.
+/// How long a DDL statement waits for a lock before it gives up, so that the sessions queued behind it can go on.
 const LOCK_TIMEOUT: Duration = Duration::from_millis(500);
 
 const TRIES: u32 = 20;
@@ -76,7 +76,7 @@ pub struct PartitionStatus {
 }
 
 impl Outbox {
-    /// Which days have their partitions. Any process may ask; it is cheap.
+    /// Checks which days have their partitions. This is cheap, so any process may call it.
     pub async fn partition_status(&self) -> Result<PartitionStatus, StoreError> {
         let tables = self.day_tables().await?;
         let exists = |day| Partition::are_attached(&tables, day);
@@ -88,8 +88,8 @@ impl Outbox {
         })
     }
 
-    /// Creates the missing partitions for yesterday, today and that many days ahead; returns for how many days it did.
-    /// Any number of processes may do it at once.
+    /// Creates the missing partitions for yesterday, today and `days_ahead` more days. Returns the number of days for
+    /// which it created any. Any number of processes may call it concurrently.
     ///
     /// A table is created and then attached, which waits for no reader and blocks nobody. `create table … partition of`
     /// would wait for every open transaction that has read the outbox, and everybody else would wait behind it.
@@ -104,8 +104,8 @@ impl Outbox {
         Ok(created)
     }
 
-    /// Creates the missing partitions for ids that were made long ago, or by another clock. No statement if all are of
-    /// today.
+    /// Creates the missing partitions for ids that were made long ago, or by another clock. Runs no statement if all
+    /// ids are from today.
     pub(crate) async fn create_partitions_for(&self, ids: &[MessageId]) -> Result<(), StoreError> {
         let today = Day::of(self.database.clock.now());
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::of(id.time())).filter(|&day| day != today).collect();
@@ -119,7 +119,7 @@ impl Outbox {
         Ok(())
     }
 
-    /// Creates the partitions of a day; `false` if they existed. Tries again after a pause if it does not get a lock.
+    /// Creates the partitions of a day; `false` if they existed. Retries after a delay if it does not get a lock.
     pub async fn create_partitions_of(&self, day: Date) -> Result<bool, StoreError> {
         let mut tries = 1;
         loop {
@@ -131,8 +131,8 @@ impl Outbox {
         }
     }
 
-    /// All partitions, the oldest day first. Of each day the one with the messages comes first: this is the order in
-    /// which they are detached, and two days that are half done do not wait for each other.
+    /// Lists all partitions, the oldest day first, and within a day `message` before `event`. They are detached in this
+    /// order, so that two half-detached days do not wait for each other.
     pub(super) async fn day_tables(&self) -> Result<Vec<Partition>, StoreError> {
         let rows = sqlx::query!(
             r#"
@@ -210,8 +210,9 @@ async fn create(database: &Database, day: Day) -> sqlx::Result<bool> {
     Ok(created)
 }
 
-/// The advisory lock for the content of a day's messages. Whoever removes content shares it. Retention holds it alone
-/// while it copies the messages of a day and puts them back, or it would restore content that was removed meanwhile.
+/// Returns the advisory lock key for the content of a day's messages. Code that removes content takes it in shared
+/// mode. Retention takes it exclusively while it copies a day's messages and puts them back; otherwise it could restore
+/// content that was removed meanwhile.
 pub(in crate::store) fn contents_of(day: Day) -> i64 {
     transaction::TABLES + 1000 + i64::from(day.date().to_julian_day())
 }

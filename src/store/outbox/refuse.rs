@@ -21,7 +21,6 @@ pub(crate) struct SearchFields {
     pub(crate) correlation_id: Option<String>,
 }
 
-/// A request that was refused.
 #[derive(Clone, Copy)]
 pub(crate) struct RefusedRequest<'a> {
     pub(crate) id: MessageId,

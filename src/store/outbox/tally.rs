@@ -1,5 +1,5 @@
-//! The tally counts the messages in each status. Whoever changes a status adds a difference in the same statement; here
-//! the differences are folded into sums, and counts and quotas are read.
+//! The tally counts the messages in each status. Every statement that changes a status also inserts a delta row. This
+//! module folds the deltas into sums, reads the counts, and reserves quotas.
 
 use std::time::Duration;
 
@@ -16,19 +16,19 @@ use crate::{
     },
 };
 
-/// From this many differences on it pays to fold them. Fewer are summed by a query in less than a millisecond.
+/// The number of deltas from which folding is worthwhile. A query sums fewer in less than a millisecond.
 const MIN_DIFFERENCES: i64 = 1000;
 
-/// The most differences that one transaction folds.
+/// The maximum number of deltas that one transaction folds.
 const BATCH: i64 = 10_000;
 
 impl Outbox {
-    /// Replaces differences by their sums, if there are many; returns how many. Any number of processes may do it at
-    /// once: one does.
+    /// Replaces deltas by their sums if there are many, and returns how many it folded. Any number of processes may
+    /// call it concurrently; only one folds at a time.
     ///
-    /// This limits what a count has to read: the last sums, for each day and status, and the differences since. While
-    /// somebody holds a snapshot, the replaced rows stay on disk, but they come before the last sums in the index and
-    /// are not read. Those written since the oldest open write transaction began still are.
+    /// Folding limits what a count has to read: the latest sums for each day and status, and the deltas since. While a
+    /// session holds a snapshot, the replaced rows stay on disk, but they come before the latest sums in the index and
+    /// are not read. Rows written since the oldest open write transaction began are still read.
     pub async fn fold_tally(&self) -> Result<u64, StoreError> {
         let mut folded = 0;
         while is_worth_folding(&self.database.slow).await? {
@@ -91,7 +91,7 @@ impl Outbox {
         self.counts_since(None).await
     }
 
-    /// The same for the messages that were accepted on that day (UTC) or later.
+    /// Like `counts`, but only for messages that were accepted on `day` (UTC) or later, if it is given.
     pub(crate) async fn counts_since(&self, day: Option<Date>) -> Result<Vec<(Status, u64)>, StoreError> {
         let rows = sqlx::query!(
             r#"
@@ -143,7 +143,7 @@ impl Outbox {
         Priority::ALL.into_iter().map(age).collect()
     }
 
-    /// How many lanes an operator has paused. There are few lanes.
+    /// Counts the lanes that an operator has paused. This is cheap, since there are few lanes.
     pub async fn lanes_paused(&self) -> Result<u64, StoreError> {
         let lanes = sqlx::query_scalar!(
             r#"
@@ -163,16 +163,16 @@ impl Outbox {
 pub struct QuotaReservation {
     /// The day in UTC.
     pub day: Date,
-    /// How many messages; zero if nothing is left of that day.
+    /// How many messages are reserved; zero if the day's quota is used up.
     pub messages: u64,
 }
 
 impl Outbox {
-    /// Reserves a part of today's quota, for a client that may send `per_day` messages a day. One statement. What is
-    /// not used has to be given back. If a process dies, its part is lost: a 64th of what was left at most.
+    /// Reserves a part of today's quota for a client that may send `per_day` messages a day. One statement. The unused
+    /// part must be given back. If a process dies, its part is lost, which is at most 1/64 of the quota that remained.
     pub async fn reserve_quota(&self, client: &ClientId, per_day: u64) -> Result<QuotaReservation, StoreError> {
         let per_day = i64::try_from(per_day).unwrap_or(i64::MAX);
-        // Repeated after a lost answer, it reserves another part: too many messages are refused rather than too few.
+        // A retry after a lost reply reserves a second part. That errs on the side of refusing too many messages.
         let statement = || {
             sqlx::query!(
                 r#"
@@ -200,8 +200,8 @@ impl Outbox {
         Ok(QuotaReservation { day: row.day, messages: u64::try_from(row.last_taken).unwrap_or(0) })
     }
 
-    /// Gives back what was not used of a part. One statement, not repeated if its answer is lost: given back twice, the
-    /// client could send more than its quota.
+    /// Gives back the unused part of a reservation. One statement, which is not retried after a lost reply: if the part
+    /// were given back twice, the client could exceed its quota.
     pub async fn give_back_quota(&self, client: &ClientId, rest: QuotaReservation) -> Result<(), StoreError> {
         let messages = i64::try_from(rest.messages).unwrap_or(i64::MAX);
         sqlx::query!(

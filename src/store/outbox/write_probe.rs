@@ -1,4 +1,5 @@
-//! Checks whether emails can be accepted, also when none arrive: it stores one and removes it in the same transaction.
+//! Checks whether emails can be accepted, even when none arrive, by storing one and removing it in the same
+//! transaction.
 
 use std::{sync::Arc, time::Duration};
 
@@ -12,7 +13,7 @@ use crate::store::{StoreError, database::within};
 /// be stored.
 const TRIAL_LIMIT: Duration = Duration::from_secs(5);
 
-/// What storing emails has shown of the database. Clones share it.
+/// Tracks the successes and failures of storing emails. Clones share their state.
 #[derive(Clone, Default)]
 pub(super) struct WriteHealth(Arc<WriteSigns>);
 
@@ -50,7 +51,7 @@ impl Outbox {
         self.write_health.0.stored_at.lock().map(|at| at.elapsed())
     }
 
-    /// Waits until emails cannot be stored; returns at once if that has happened since the last call.
+    /// Waits until storing emails fails. Returns immediately if it has failed since the last call.
     pub async fn accepting_failed(&self) {
         self.write_health.0.failed.notified().await;
     }

@@ -18,14 +18,14 @@ use crate::{
 const TEXT_KEY: u8 = 7 << 3 | 2;
 const HTML_KEY: u8 = 8 << 3 | 2;
 
-/// The field `head_length`: its key, its length, and four bytes for its value. Statements read these.
+/// The encoded field `head_length`: its key, its length, and four bytes for its value. SQL statements read these bytes.
 const HEAD_LENGTH_FIELD: [u8; 6] = [14 << 3 | 2, 4, 0, 0, 0, 0];
 
-/// Content that is not packed.
+/// Encoded content that is neither compressed nor uploaded.
 pub(crate) struct PlainContent {
     pub(in crate::store::outbox) kind: Kind,
     pub(crate) bytes: Vec<u8>,
-    /// Where the head is. The body follows it.
+    /// The position of the head in `bytes`. The body follows it.
     pub(super) head: Range<usize>,
 }
 
@@ -35,7 +35,6 @@ impl PlainContent {
     }
 }
 
-/// Encodes the content of a message.
 pub(crate) fn encode_message(message: &Message) -> PlainContent {
     let Message { ignores_suppression, sensitive, .. } = *message;
     let expire_at_us = message.expire_at.and_then(|at| i64::try_from(at.unix_timestamp_nanos() / 1_000).ok());
@@ -44,8 +43,8 @@ pub(crate) fn encode_message(message: &Message) -> PlainContent {
     encode(&message.email, flags)
 }
 
-/// The version and the content of a sensitive email without its body. It is plain, so that search and erasure of every
-/// version read it. Content that cannot be read is removed as a whole.
+/// Strips the body from a sensitive email, and returns the resulting version and content. The result is not packed, so
+/// that every version can search and erase it. Unreadable content is removed completely.
 pub(in crate::store::outbox) fn remove_body(version: i16, content: Vec<u8>) -> (i16, Vec<u8>) {
     let content = parse(content.into()).ok().filter(|_| version <= NEWEST_VERSION);
     let email = content.and_then(|content| into_email_without_body(content, Kind::of_version(version), None).ok());
@@ -85,7 +84,7 @@ pub(super) fn encode(email: &Email, flags: stored::Content) -> PlainContent {
     PlainContent { kind, bytes, head: start..start + head_bytes }
 }
 
-/// All addresses, and all else that [`Email::without_body`] keeps.
+/// Builds the head: all addresses, and everything else that [`Email::without_body`] keeps.
 fn head_of(email: &Email, flags: stored::Content) -> stored::Content {
     let mailboxes = |list: &[Mailbox]| list.iter().map(from_mailbox).collect();
     let head = stored::Content {
@@ -141,7 +140,7 @@ pub(super) fn into_email(mut content: stored::Content, document_type: Option<Str
     })
 }
 
-/// The email of a head, [without its body](Email::without_body).
+/// Builds an email [without its body](Email::without_body) from a head.
 pub(super) fn into_email_without_body(
     mut content: stored::Content,
     kind: Kind,

@@ -1,8 +1,8 @@
-//! The content of messages: its versions, and how messages are read back as they were accepted.
+//! Defines the versions of stored content, and reads messages back as they were accepted.
 //!
-//! Content is a head and a body. The head has all that statements search or maintenance keeps, and is always in the row
-//! as it is. `encoding.rs` converts between an email and both. `packing.rs` compresses the body, and may move it to the
-//! content store.
+//! Content consists of a head and a body. The head has everything that SQL statements search or that maintenance keeps,
+//! and is always stored uncompressed in the row. `encoding.rs` converts between an email and these two parts.
+//! `packing.rs` compresses the body, and may move it to the content store.
 
 mod encoding;
 mod packing;
@@ -35,17 +35,17 @@ pub(super) use encoding::{parse, remove_body};
 pub(super) use packing::{Packing, into_location};
 pub(crate) use packing::{RowContent, with_call_limit};
 
-/// The newest version of content that can be read. Fields may be added within a version; a row has a later version only
-/// if an older reader would send something else than what was accepted.
+/// The newest content version that this build can read. Fields may be added within a version. A row gets a later
+/// version only if an older reader would send something other than what was accepted.
 pub(in crate::store) const NEWEST_VERSION: i16 = Kind::Submitted.packed_version();
 
-/// The most bytes of an encoded mailbox: an address of 254 bytes, a name of 256 characters, and their tags.
+/// The maximum size of an encoded mailbox in bytes: a 254-byte address, a 256-character name, and their protobuf tags.
 pub(super) const MAILBOX_AT_MOST: i32 = 1_500;
 
-/// The most mailboxes besides the recipients: the sender and those in Reply-To.
+/// The maximum number of mailboxes besides the recipients: the sender and those in Reply-To.
 pub(super) const OTHER_MAILBOXES_AT_MOST: i32 = 30;
 
-/// How an email came in. The version of its content tells that even after an erasure.
+/// Whether an email arrived as fields or as MIME. The content version records this even after an erasure.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     Fields,
@@ -89,10 +89,10 @@ struct ContentRow {
 /// A message with its suppressed recipients, as [`read_suppressed`] returns them.
 type MessageToSend = (Message, Option<SuppressedRecipients>);
 
-/// The rest of a read: it fetches and unpacks the body of one message, and needs no database.
+/// A future that finishes a read: it fetches and unpacks the body of one message, without using the database.
 pub(crate) type MessageRead = BoxFuture<'static, Result<MessageToSend, StoreError>>;
 
-/// Who gets a message that is read.
+/// Who a message is read for, which determines whether its body is loaded.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Reader {
     Provider,
@@ -101,7 +101,6 @@ enum Reader {
     HeadOnly,
 }
 
-/// A row whose content was parsed.
 struct ParsedRow {
     row: ContentRow,
     content: stored::Content,
@@ -133,8 +132,8 @@ impl Outbox {
         Ok(read.into_iter().flatten().any(|(message, _)| message.ignores_suppression))
     }
 
-    /// Reads whole messages in the order of their ids, and looks up their recipients in the suppression list. One
-    /// statement. Each message is completed by itself, so none waits for the content store because of another.
+    /// Reads whole messages in the order of `ids`, and looks up their recipients in the suppression list. One
+    /// statement. Each message has its own future, so a slow read from the content store does not delay the others.
     pub(crate) async fn contents_to_send(&self, ids: &[MessageId]) -> Result<Vec<MessageRead>, StoreError> {
         self.read_contents(ids, Reader::Provider).await
     }
@@ -224,7 +223,8 @@ impl ParsedRow {
         if let Body::InStore(location) = &self.body { Some(location) } else { None }
     }
 
-    /// `part` is the read of its location, if it has one and the process has a store.
+    /// Loads the body and builds the message. `part` is the pending read from the content store, if the row has a
+    /// location there and the process has a store.
     async fn complete(self, id: MessageId, part: Option<PartRead>) -> Result<MessageToSend, StoreError> {
         let part = match part {
             Some(part) => Some(part.await.map_err(|error| match error.kind {

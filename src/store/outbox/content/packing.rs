@@ -32,34 +32,35 @@ const ZSTD_LEVEL: i32 = 1;
 /// Smaller content is not compressed. Postgres keeps it in its row as it is.
 const SMALLEST_COMPRESSED: usize = 2048;
 
-/// Content that shrinks by less than one part in this many stays as it is.
+/// Content stays uncompressed if compression saves less than its size divided by this (2 %).
 const LEAST_GAIN: usize = 50;
 
 /// Larger content is packed and unpacked on a blocking thread, so that it does not delay other tasks.
 const BLOCKING_BYTES: usize = 1024 * 1024;
 
-/// The erasure of a version that knows no packed content searches this many bytes of it. Content with a longer head
-/// stays as it is, so that no address is missed after a return to that version.
+/// A version that predates packed content searches only this many bytes of it during an erasure. Content with a longer
+/// head is not packed, so that no address is missed after a rollback to that version.
 const LONGEST_HEAD: usize = ((1 + OTHER_MAILBOXES_AT_MOST) * MAILBOX_AT_MOST) as usize;
 
 thread_local! {
-    // To create a context takes longer than to compress a short email.
+    // The contexts are reused, because creating one takes longer than compressing a short email.
     static COMPRESSOR: RefCell<Compressor<'static>> =
         RefCell::new(Compressor::new(ZSTD_LEVEL).expect("zstd has this level"));
     static DECOMPRESSOR: RefCell<Decompressor<'static>> = RefCell::default();
 }
 
 tokio::task_local! {
-    /// When the call that this task serves must be answered.
+    /// The deadline of the call that this task serves.
     static CALL_DEADLINE: Instant;
 }
 
-/// Runs a call that is cut off after `limit`. If the content store is slow, its uploads give up in time for the answer.
+/// Runs a call that the caller times out after `limit`. Its uploads to a slow content store give up early enough to
+/// leave time for the response.
 pub(crate) fn with_call_limit<F: Future>(limit: Duration, call: F) -> impl Future<Output = F::Output> {
     CALL_DEADLINE.scope(Instant::now() + limit, call)
 }
 
-/// How an outbox stores content. Clones share the version.
+/// How an outbox stores content. Clones share `common_version`.
 #[derive(Clone, Default)]
 pub(in crate::store::outbox) struct Packing {
     is_off: bool,
@@ -79,12 +80,13 @@ pub(crate) struct RowContent {
 }
 
 impl RowContent {
-    /// How many bytes the database gets.
+    /// The number of bytes that are written to the database.
     pub(crate) fn row_bytes(&self) -> usize {
         self.bytes.len()
     }
 
-    /// Whether a message with this id may have the content. Retention looks for objects in the folder of the id's day.
+    /// Whether this content can be stored under that id. An uploaded body must be in the folder of the id's day,
+    /// because retention looks for it there.
     pub(crate) fn is_valid_for(&self, id: MessageId) -> bool {
         self.uploaded_for.is_none_or(|day| day == Day::of(id.time()))
     }
@@ -97,8 +99,8 @@ impl Outbox {
         self
     }
 
-    /// Reads bodies from this store, and writes them to it if its settings say so. One statement, and two more to name
-    /// the outbox's folder if it has none.
+    /// Reads bodies from this store, and writes them to it if its settings say so. One statement, and two more if the
+    /// outbox's folder has no name yet.
     pub async fn with_content_store(mut self, store: ContentStore) -> Result<Self, StoreError> {
         let identity = loop {
             if let Some(identity) = self.identity().await? {
@@ -125,8 +127,8 @@ impl Outbox {
         self.packing.store.as_ref()
     }
 
-    /// Sets the highest version of content that every running process reads. Content is packed only if all can read
-    /// that.
+    /// Sets the highest content version that every running process can read. Content is packed only if that is the
+    /// newest version.
     pub fn set_common_version(&self, version: i16) {
         let before = self.packing.common_version.swap(version, Ordering::Relaxed);
         match (before, version) {
@@ -139,8 +141,8 @@ impl Outbox {
         }
     }
 
-    /// Prepares content for the row of that message. If its body belongs in the content store, it is there afterwards,
-    /// or in the row if the store fails and the settings allow that.
+    /// Prepares content for the row of message `id`. Uploads the body if it belongs in the content store. If the upload
+    /// fails and the settings allow it, the body stays in the row.
     pub(crate) async fn pack(&self, id: MessageId, mut plain: PlainContent) -> Result<RowContent, StoreError> {
         let Packing { is_off, common_version, store } = &self.packing;
         let size_bytes = plain.bytes.len();
@@ -175,7 +177,7 @@ impl PlainContent {
         self.with_body(&stored::Content { compressed_body: frame.into(), ..Default::default() })
     }
 
-    /// Packed content: the head, and these fields in place of the body.
+    /// Builds packed content: the head, followed by these fields in place of the body.
     fn with_body(&self, body: &stored::Content) -> RowContent {
         let head = &self.bytes[self.head.clone()];
         let mut bytes = with_head_length(head.len(), body.encoded_len());
@@ -208,13 +210,13 @@ fn compress(body: &[u8]) -> Vec<u8> {
     COMPRESSOR.with_borrow_mut(|compressor| compressor.compress(body)).expect("the buffer has room for any frame")
 }
 
-/// Adds the fields of a compressed body to its head. The body has at most `size_bytes`.
+/// Decompresses a body of at most `size_bytes`, and merges its fields into `head`.
 pub(super) fn add_body(head: &mut stored::Content, frame: &[u8], size_bytes: usize) -> Result<(), StoreError> {
     let body = DECOMPRESSOR.with_borrow_mut(|decompressor| decompressor.decompress(frame, size_bytes));
     head.merge(Bytes::from(body.map_err(unreadable)?)).map_err(unreadable)
 }
 
-/// Runs work on content of that size: at once, or on a blocking thread if the content is large.
+/// Runs `work` inline, or on a blocking thread if the content is large.
 pub(super) async fn run_by_size<T: Send + 'static>(size_bytes: usize, work: impl FnOnce() -> T + Send + 'static) -> T {
     if size_bytes <= BLOCKING_BYTES {
         return work();
@@ -236,7 +238,7 @@ fn from_location(Location { object, range, key, .. }: &Location) -> stored::Loca
     }
 }
 
-/// The location in the content of a message of that day.
+/// Converts a stored location. `day` is the day of the message's id.
 pub(in crate::store::outbox) fn into_location(location: &stored::Location, day: Day) -> Result<Location, StoreError> {
     let stored::Location { object, offset, length, key } = location;
     let end = offset.checked_add(*length).filter(|end| end > offset);

@@ -1,5 +1,6 @@
-//! Claims due messages under a lease. Messages whose lease has expired, whose time is over, or that were canceled need a
-//! reclaim: one statement reads them, [`delivery::reclaim`] decides, and another statement stores the decisions.
+//! Claims due messages under a lease. A message needs a reclaim instead if its lease has expired, it is past its
+//! deadline, or it was canceled: one statement reads such messages, [`delivery::reclaim`] decides, and another
+//! statement stores the decisions.
 
 use time::OffsetDateTime;
 use uuid::Uuid;
@@ -18,15 +19,15 @@ use crate::{
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::outbox::dispatch::claim";
 
-/// The most messages that one statement of [`Outbox::end_overdue`] ends.
+/// The maximum number of messages that one statement of [`Outbox::end_overdue`] ends.
 const END_SIZE: usize = 1000;
 
 /// A due message. If a claim finds none, there is one row that contains only the time.
 struct ClaimRow {
     now: OffsetDateTime,
-    /// The number of its lane in the request, from 1.
+    /// The 1-based position of the message's lane in the request.
     lane_nth: Option<i64>,
-    /// `None` if it was not claimed.
+    /// The lease token; `None` if the message was not claimed.
     token: Option<i64>,
     id: Option<Uuid>,
     due_at: Option<OffsetDateTime>,
@@ -55,7 +56,7 @@ struct ReclaimRow {
     now: OffsetDateTime,
     lane_nth: i64,
     id: Uuid,
-    /// Differs after any change of the row.
+    /// Changes with every update of the row.
     version: String,
     rounds: i32,
     accepted_before: bool,
@@ -69,7 +70,7 @@ struct ReclaimRow {
     may_wait_again: bool,
 }
 
-/// The lanes of a request as parameters.
+/// The lanes of a request, as array parameters for a statement.
 struct LaneColumns<'a> {
     id: Vec<i32>,
     since: Vec<OffsetDateTime>,
@@ -87,7 +88,7 @@ impl<'a> LaneColumns<'a> {
 }
 
 impl Outbox {
-    /// Claims due messages for the time of the lease, at most as many as requested.
+    /// Claims and leases due messages, up to the limits of the request.
     ///
     /// One statement; two more for lanes in which something has to be reclaimed. Lanes after the one with the last
     /// claimed message were not scanned and are not in the result.
@@ -146,9 +147,9 @@ impl Outbox {
         rows.inspect_err(|error| self.unconfirmed.note_lost(error, lanes.id, tokens, sent_at, request.lease))
     }
 
-    /// Ends messages in lanes from which nothing is claimed, since they are paused or no provider of their chain is
-    /// available: messages that expired, were canceled, or were tried and have waited for as long as they may. Claims
-    /// nothing; returns how many messages it ended.
+    /// Ends overdue messages in lanes that nothing is claimed from, because they are paused or no provider of their
+    /// chain is available. A message is overdue if it has expired, was canceled, or was tried and has reached its
+    /// longest wait. Claims nothing, and returns how many messages it ended.
     pub async fn end_overdue(&self, lanes: &[LaneId]) -> Result<u64, StoreError> {
         let lanes = LaneColumns {
             id: lanes.iter().map(|lane| lane.as_i32()).collect(),
@@ -173,7 +174,8 @@ impl Outbox {
         Ok(self.read_claimed(rows, request).await)
     }
 
-    /// Up to `limit` messages that need a reclaim; without `claim` only those that end. Changes nothing.
+    /// Reads up to `limit` messages that need a reclaim. Without `claim`, reads only those that must be ended. Changes
+    /// nothing.
     async fn read_for_reclaim(
         &self,
         lanes: &LaneColumns<'_>,
@@ -199,8 +201,8 @@ impl Outbox {
         self.database.general.repeat("recover", statement).await
     }
 
-    /// Decides what happens to each message, and stores it unless the message has changed since it was read. Returns
-    /// those for which it was stored.
+    /// Decides what happens to each message, and stores the decision unless the message has changed since it was read.
+    /// Returns the messages that were updated.
     async fn settle_reclaimed(
         &self,
         found: &[ReclaimRow],
@@ -215,7 +217,7 @@ impl Outbox {
             EndReason::Canceled => Some(HistoryKind::Canceled.as_str()),
             EndReason::Expired => Some(HistoryKind::Expired.as_str()),
             EndReason::GaveUp => Some(HistoryKind::GaveUp.as_str()),
-            // The takeover is its last event.
+            // The takeover stays the last event in the history.
             EndReason::NoRoundLeft => None,
         };
         let lease = claim.map(|request| request.lease).unwrap_or_default();
@@ -248,8 +250,8 @@ impl Outbox {
         Ok(rows)
     }
 
-    /// Reads claimed rows. The claim is committed by now, so one row that cannot be read must not affect the others: it
-    /// is marked as failed.
+    /// Converts claimed rows to messages. The claim is already committed, so an unreadable row must not affect the
+    /// others: it is marked as failed.
     async fn read_claimed(&self, rows: Vec<ClaimRow>, request: &ClaimRequest) -> Vec<ClaimedMessage> {
         let mut claimed = Vec::new();
         let (mut ids, mut tokens) = (Vec::new(), Vec::new());
@@ -321,8 +323,8 @@ impl Outbox {
     }
 }
 
-/// Tokens for one try of a claim. A repeated statement needs others: if the answer to the first one was lost, its
-/// messages are found by its tokens.
+/// Generates the lease tokens for one try of a claim. Each retry needs fresh tokens, because the messages of a try
+/// whose reply was lost are found by that try's tokens.
 fn new_tokens(count: usize) -> Vec<i64> {
     (0..count).map(|_| rand::random()).collect()
 }
@@ -332,7 +334,7 @@ fn unknown_outcome(hold: bool) -> UnknownOutcome {
 }
 
 impl ReclaimRow {
-    /// Without a claim every message ends, so rounds and provider do not matter.
+    /// Decides what happens to the message. Without `claim` every message ends, so rounds and provider do not matter.
     fn decide(&self, claim: Option<&ClaimRequest>) -> Reclaimed {
         let state = DeliveryState {
             rounds: u32::try_from(self.rounds).unwrap_or(0),
@@ -394,8 +396,8 @@ impl ClaimRow {
     }
 }
 
-/// What was found in each lane. If the limit was reached, the lanes after the last message were not scanned, and its
-/// own lane perhaps not to the end.
+/// Summarizes what was found in each lane. If the total limit was reached, the lanes after that of the last message
+/// were not scanned, and its own lane may have been scanned only in part.
 fn lane_results(request: &ClaimRequest, found: &[ClaimRow]) -> Vec<LaneResult> {
     if request.limit == 0 {
         return Vec::new();
@@ -420,7 +422,7 @@ fn lane_results(request: &ClaimRequest, found: &[ClaimRow]) -> Vec<LaneResult> {
     lanes
 }
 
-/// The lanes in which something has to be reclaimed, each from the first such message on.
+/// Returns the lanes that have messages to reclaim. Each scan starts at the due time of the first such message.
 fn lanes_to_reclaim(request: &ClaimRequest, found: &[ClaimRow]) -> Vec<LaneClaim> {
     let mut first: Vec<&ClaimRow> = found.iter().filter(|one| one.needs_reclaim).collect();
     first.dedup_by_key(|one| one.lane());

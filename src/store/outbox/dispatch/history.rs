@@ -1,4 +1,4 @@
-//! How attempts, verdicts and skipped providers are stored.
+//! Converts attempts, verdicts and skipped providers to and from their stored form.
 
 use serde::{Deserialize, Serialize};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
@@ -10,7 +10,8 @@ use crate::{
     store::{Lease, Settlement, StoreError, error::unreadable},
 };
 
-/// The stored provider of an attempt that called none. Earlier versions and the constraints of the tables need a name.
+/// The provider name stored for an attempt that called no provider. Earlier versions and the table constraints require
+/// a non-null name.
 pub(in crate::store) const NO_PROVIDER: &str = "";
 
 /// The provider that a stored attempt called, if any.
@@ -84,7 +85,7 @@ impl<'a> AttemptColumns<'a> {
     }
 }
 
-/// A statement from a file whose first 15 parameters are attempts.
+/// Builds a query from an SQL file whose first 15 parameters are the fields of `AttemptColumns`.
 macro_rules! query_with_attempts {
     ($file:tt, $columns:expr $(, $($more:tt)*)?) => {
         sqlx::query_file!(
@@ -118,12 +119,12 @@ pub(in crate::store) fn accepted(attempts: &[Attempt]) -> impl Iterator<Item = R
         .map(|(recipient, _)| *recipient)
 }
 
-/// One value of each row, as an array for a statement.
+/// Collects one value from each row into an array parameter for a statement.
 pub(super) fn column<Row, T>(rows: &[Row], value: impl Fn(&Row) -> T) -> Vec<T> {
     rows.iter().map(value).collect()
 }
 
-/// Recipients in one text: Postgres has no arrays of arrays of different lengths.
+/// Joins recipient indexes with commas, because Postgres has no arrays of arrays of different lengths.
 pub(in crate::store) fn list(recipients: impl IntoIterator<Item = RecipientIndex>) -> String {
     recipients.into_iter().map(|recipient| recipient.0.to_string()).collect::<Vec<_>>().join(",")
 }
@@ -132,7 +133,7 @@ pub(in crate::store) fn recipients(numbers: &[i16]) -> Vec<RecipientIndex> {
     numbers.iter().map(|&number| RecipientIndex(u16::try_from(number).unwrap_or(u16::MAX))).collect()
 }
 
-/// A provider's text for Postgres, which allows no NUL.
+/// Replaces NUL characters in a provider's text, because Postgres does not allow them.
 fn text(words: &str) -> String {
     words.replace('\0', "\u{fffd}")
 }
@@ -172,7 +173,7 @@ pub(in crate::store) struct VerdictColumns<'a> {
 }
 
 impl VerdictColumns<'_> {
-    /// The verdict for each recipient that was offered, of a message with `recipient_count` recipients.
+    /// Returns the verdict for each recipient offered to the provider. `recipient_count` is the message's total.
     pub(in crate::store) fn read(&self, recipient_count: usize) -> Result<Vec<(RecipientIndex, Verdict)>, StoreError> {
         if let Some(json) = self.verdicts {
             return verdicts_from_json(json.clone());
@@ -209,10 +210,10 @@ pub(in crate::store) fn parse_scope(word: &str) -> Result<OutcomeScope, StoreErr
 struct StoredSkip {
     provider: String,
     reason: String,
-    /// In the format of RFC 3339.
+    /// When the provider can be used again, in RFC 3339 format.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     until: Option<String>,
-    /// Whether it can be used again, but nobody knows when. Without it and `until`, never.
+    /// Whether the provider can be used again at an unknown time. If neither this nor `until` is set, it never can.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     until_unknown: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -15,14 +15,15 @@ use crate::{
 };
 
 impl Outbox {
-    /// Records the finished attempts of a round, the recipients still open, and the provider that is tried next with
-    /// its account. From here on sending may have begun: a takeover counts as an attempt of unknown outcome.
+    /// Records the finished attempts of a round, the recipients that are still open, and the next provider with its
+    /// account. After this call sending may have begun, so a takeover counts as an attempt with an unknown outcome.
     ///
     /// If the lease is lost, nothing is written. If the message was canceled, the attempts are written, but no provider
-    /// may be tried. One statement before the first provider, else one transaction; repeating it writes nothing twice.
+    /// may be tried. Takes one statement before the first provider, otherwise one transaction. A retry writes nothing
+    /// twice.
     ///
     /// If a late outcome has shown meanwhile that one of the recipients was accepted, the round and the lease end here:
-    /// the attempts are settled in another transaction, and the other recipients are due at once.
+    /// the attempts are settled in another transaction, and the other recipients are due immediately.
     ///
     /// If the database refuses the attempts, they are stored with less of the provider's text.
     pub async fn record_attempt_start(
@@ -70,7 +71,7 @@ impl Outbox {
             )
         };
         let statement = || async {
-            // This adds nothing to the history, so it can be repeated without a lock on the message.
+            // This adds nothing to the history, so it is safe to retry without a lock on the message.
             if finished.is_empty() {
                 return written().fetch_optional(&self.database.general).await;
             }
@@ -94,8 +95,8 @@ impl Outbox {
         }
     }
 
-    /// The account that [`record_attempt_start`](Self::record_attempt_start) has recorded last for an unfinished
-    /// message. An older version records none. One statement.
+    /// Returns the account that [`record_attempt_start`](Self::record_attempt_start) last recorded for an unfinished
+    /// message. Older versions record none. One statement.
     pub async fn recorded_account(&self, id: MessageId) -> Result<Option<Vec<u8>>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select account from pending where id = $1", id.as_uuid())
@@ -104,7 +105,7 @@ impl Outbox {
         Ok(self.database.general.repeat("hand_over", statement).await?.flatten())
     }
 
-    /// Extends leases to that length from now, and returns for each, in their order, whether it holds. One statement.
+    /// Extends leases to `length` from the current time, and returns the status of each, in input order. One statement.
     pub async fn renew(&self, leases: &[Lease], length: Duration) -> Result<Vec<(Lease, LeaseStatus)>, StoreError> {
         let (ids, tokens) = lease_columns(leases);
         let statement = || {
@@ -148,14 +149,14 @@ impl Outbox {
         Ok(leases.iter().map(holding).collect())
     }
 
-    /// Releases messages whose sending has not begun: they are due at once, as before the claim, and no round counts.
-    /// Returns how many were released; for the others the lease was lost. One statement.
+    /// Releases messages whose sending has not begun. They are due immediately, as before the claim, and no round is
+    /// counted. Returns how many were released; the leases of the others were lost. One statement.
     pub async fn release(&self, leases: &[Lease]) -> Result<u64, StoreError> {
         self.release_after(leases, Duration::ZERO, None).await
     }
 
-    /// Releases messages like [`release`](Self::release), but they are due only after a delay, or at the end of their
-    /// time if that is earlier. For messages whose content may be read later or by another process.
+    /// Releases messages like [`release`](Self::release), but makes them due after `delay`, or at their deadline if
+    /// that is earlier. Use it for messages whose content may be readable later or by another process.
     pub async fn postpone(&self, leases: &[Lease], delay: Duration, fault: ContentFault) -> Result<u64, StoreError> {
         self.release_after(leases, delay, Some(fault)).await
     }

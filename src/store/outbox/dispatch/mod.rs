@@ -26,14 +26,14 @@ use crate::{
 pub struct ClaimRequest {
     /// The lanes, in the order in which they are scanned.
     pub lanes: Vec<LaneClaim>,
-    /// The most messages in all.
+    /// The maximum number of messages over all lanes.
     pub limit: usize,
     /// How long the lease lasts.
     pub lease: Duration,
     /// How many rounds a message may have. A takeover counts as one.
     pub max_rounds: u32,
-    /// The providers that recognize a message by its idempotency key. If one of them may have a message, the message is
-    /// offered to it again even under HOLD.
+    /// The providers that deduplicate by idempotency key. A message that one of them may already have is offered to it
+    /// again, even under HOLD.
     pub idempotent: Vec<ProviderName>,
     /// Whether to take over messages whose lease has expired.
     pub may_reclaim: bool,
@@ -42,15 +42,15 @@ pub struct ClaimRequest {
 /// What to claim from one lane.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LaneClaim {
-    /// The lane.
+    /// The lane to scan.
     pub lane: LaneId,
-    /// Its chain.
+    /// The name of the lane's chain.
     pub chain: String,
     /// The provider of the chain that is tried first.
     pub provider: ProviderName,
     /// Messages that were due earlier are skipped; `None` to skip none.
     pub since: Option<OffsetDateTime>,
-    /// The most messages.
+    /// The maximum number of messages from this lane.
     pub limit: usize,
 }
 
@@ -59,12 +59,12 @@ pub struct LaneClaim {
 pub struct ClaimResult {
     /// The claimed messages.
     pub messages: Vec<ClaimedMessage>,
-    /// What was found in each scanned lane, in their order.
+    /// What was found in each scanned lane, in the order of the request.
     pub lanes: Vec<LaneResult>,
     /// The database's time. Nothing that is due later was claimed.
     pub at: OffsetDateTime,
-    /// Whether the statement was repeated because its connection was lost. Messages that the first try still held were
-    /// skipped.
+    /// Whether the statement was retried because its connection was lost. The retry skipped any messages that the first
+    /// try still held.
     pub was_repeated: bool,
 }
 
@@ -78,18 +78,18 @@ impl ClaimResult {
 /// What was found in one lane.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LaneResult {
-    /// The lane.
+    /// The lane that was scanned.
     pub lane: LaneId,
     /// How many messages were found.
     pub found: usize,
-    /// What is left.
+    /// Whether the lane may have more due messages.
     pub rest: Remaining,
 }
 
 /// What is left in a lane after a claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Remaining {
-    /// Nothing that is due.
+    /// No more messages are due.
     Nothing,
     /// There may be more messages, due at that time or later.
     From(OffsetDateTime),
@@ -110,14 +110,14 @@ pub struct ClaimedMessage {
     pub provider: ProviderName,
     /// Whether `provider` was chosen before this claim, because it deferred the message or may already have it.
     pub ask_first: bool,
-    /// Whether it is recorded that `provider` may have been tried. If not, that has to be recorded before the first
-    /// byte is sent.
+    /// Whether the start of an attempt with `provider` is already recorded. If not, it must be recorded before the
+    /// first byte is sent.
     pub is_begun: bool,
     /// The recipients still open; `None` for all.
     pub open: Option<Vec<RecipientIndex>>,
-    /// Its delivery state, a takeover included.
+    /// The delivery state, including the effects of a takeover.
     pub state: DeliveryState,
-    /// The size of its content as it is stored.
+    /// The size of the encoded content before compression.
     pub size_bytes: u64,
 }
 
@@ -134,30 +134,30 @@ pub struct NewMessage {
     pub scheduled_for: Option<OffsetDateTime>,
     /// When it is first due.
     pub send_at: OffsetDateTime,
-    /// When it expires.
+    /// When the message expires, if it has an expiry time.
     pub expire_at: Option<OffsetDateTime>,
-    /// When its longest wait ends.
+    /// When the message reaches `retry.longest_wait` and may be given up.
     pub give_up_at: OffsetDateTime,
 }
 
-/// The right to send one message until a time: while it holds, nobody else can settle the message.
+/// The exclusive right to send one message for a limited time. While it is held, nobody else can settle the message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Lease {
-    /// The message.
+    /// The leased message.
     pub id: MessageId,
     /// Identifies the claim. It is random, so that no two claims share it.
     pub token: i64,
 }
 
-/// Whether a lease still holds.
+/// Whether a lease is still held.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaseStatus {
-    /// It holds.
+    /// The lease is still held.
     Held {
         /// Whether somebody asked to cancel the message.
         cancel_requested: bool,
     },
-    /// It was lost: others may have claimed or finished the message.
+    /// The lease was lost: another dispatcher may have claimed or finished the message.
     Lost,
 }
 
@@ -166,24 +166,24 @@ pub enum LeaseStatus {
 pub struct Settlement {
     /// The lease under which the round ran.
     pub lease: Lease,
-    /// The round, from 1.
+    /// The number of the round, starting at 1.
     pub round: u32,
     /// The attempts that are not stored yet.
     pub attempts: Vec<Attempt>,
     /// The providers that were skipped since the last attempt, or in a round without one.
     pub skipped: Vec<Skip>,
-    /// Whether any attempt of the round, stored or not, left a recipient accepted.
+    /// Whether a provider accepted a recipient in any attempt of the round, stored or not.
     pub accepted: bool,
-    /// When the first attempt of unknown outcome of the round began.
+    /// The start time of the round's first attempt with an unknown outcome.
     pub unknown_since: Option<OffsetDateTime>,
-    /// Whether any attempt of the round, stored or not, makes the round count.
+    /// Whether the round counts toward the limit of rounds, judged by all its attempts, stored or not.
     pub round_spent: bool,
     /// What happens next.
     pub next: Next,
 }
 
 impl Settlement {
-    /// The settlement of the round with that number, with all its attempts.
+    /// Builds the settlement of round `number`, with all its attempts.
     pub fn new(lease: Lease, number: u32, round: Round, next: Next) -> Self {
         Self {
             lease,
@@ -201,10 +201,10 @@ impl Settlement {
 /// The result of a settlement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SettleResult {
-    /// It was written.
+    /// The settlement was stored.
     Done,
-    /// The lease no longer held: the attempts were added to the history as late outcomes. Recipients that they left
-    /// accepted are not tried again, and a message without other open recipients is SUCCESS_SENT.
+    /// The lease was lost, so the attempts were added to the history as late outcomes. Recipients that they got
+    /// accepted are not tried again, and a message without other open recipients becomes SUCCESS_SENT.
     Late,
     /// The message has been removed.
     Gone,
@@ -213,19 +213,19 @@ pub enum SettleResult {
 /// The status and the history of a message.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MessageStatus {
-    /// The message.
+    /// The id of the message.
     pub id: MessageId,
     /// The client that sent it.
     pub client: ClientId,
-    /// Its status.
+    /// The current status of the message.
     pub status: Status,
     /// When it was accepted.
     pub accepted_at: OffsetDateTime,
-    /// When it is due next; `None` also while an obstacle blocks it: it goes on when that is gone.
+    /// When the message is next due. Also `None` while it is blocked: it continues when the cause is gone.
     pub due_at: Option<OffsetDateTime>,
     /// When it was finished.
     pub finished_at: Option<OffsetDateTime>,
-    /// The rounds that count.
+    /// How many rounds have counted toward the limit.
     pub rounds: u32,
     /// The chain whose providers are tried; for a finished message the one it was accepted for.
     pub chain: String,
@@ -233,7 +233,7 @@ pub struct MessageStatus {
     pub priority: Option<Priority>,
     /// Whether an operator has paused that lane.
     pub is_paused: bool,
-    /// Whether it waits in a chain that no running dispatcher has in its settings.
+    /// Whether the message waits in a chain that no running dispatcher has configured.
     pub lacks_dispatcher: bool,
     /// Why the last try could not read its content; `None` if it could.
     pub content_fault: Option<obstacles::ContentFault>,
@@ -244,19 +244,19 @@ pub struct MessageStatus {
     pub bound_to: Option<ProviderName>,
     /// The provider that the message waits for, if it waits for one.
     pub provider: Option<ProviderName>,
-    /// Connects the message with the caller's own work.
+    /// The caller's id that links the message to the caller's own work.
     pub correlation_id: String,
-    /// What kind of document it contains, in the caller's words.
+    /// The kind of document that the message contains, as the caller named it.
     pub document_type: Option<String>,
     /// Its recipients: to, cc, bcc.
     pub recipients: Vec<EmailAddress>,
-    /// The message that an operator has sent again as this one.
+    /// The original message, if this one is a resent copy.
     pub copy_of: Option<MessageId>,
-    /// The copies that operators have sent of it, oldest first.
+    /// The copies that were made by resending this message, oldest first.
     pub copies: Vec<MessageId>,
     /// Its history, oldest first.
     pub events: Vec<HistoryEntry>,
-    /// What providers have reported, in the order of arrival.
+    /// The delivery events that providers have reported, in order of arrival.
     pub delivery_events: Vec<RecordedEvent>,
 }
 
@@ -265,19 +265,19 @@ pub struct MessageStatus {
 pub struct HistoryEntry {
     /// What happened.
     pub kind: HistoryKind,
-    /// When it began.
+    /// When it happened. For an attempt, this is the start time.
     pub at: OffsetDateTime,
     /// How long the provider took, for an attempt.
     pub duration: Option<Duration>,
-    /// The round it belongs to, from 1, for an attempt.
+    /// For an attempt, the number of its round, starting at 1.
     pub round: Option<u32>,
     /// The provider, if one was involved.
     pub provider: Option<ProviderName>,
     /// The class of the outcome for the message as a whole.
     pub class: Option<OutcomeClass>,
-    /// Its scope.
+    /// The scope of that outcome.
     pub scope: Option<OutcomeScope>,
-    /// The code.
+    /// The code of that outcome, such as an SMTP reply code.
     pub code: Option<String>,
     /// What the provider answered.
     pub detail: Option<String>,
@@ -285,7 +285,7 @@ pub struct HistoryEntry {
     pub provider_message_id: Option<String>,
     /// The verdict for each recipient that was tried.
     pub verdicts: Vec<(RecipientIndex, Verdict)>,
-    /// The providers that were skipped before.
+    /// The providers that were skipped before this attempt.
     pub skipped: Vec<Skip>,
 }
 
@@ -301,18 +301,18 @@ named_enum! {
         Canceled = "CANCELED",
         /// Its `expire_at` passed.
         Expired = "EXPIRED",
-        /// An operator started the count of rounds again.
+        /// An operator retried the message, which reset its count of rounds.
         Retried = "RETRIED",
         /// An outcome arrived after the lease was lost.
         LateOutcome = "LATE_OUTCOME",
-        /// The longest wait ended.
+        /// The message was given up after `retry.longest_wait`.
         GaveUp = "GAVE_UP",
         /// A delivery event. These are stored in a table of their own, and the API adds them to the history.
         Reported = "REPORTED",
     }
 }
 
-/// The number of a lane.
+/// Identifies a lane: the key of its row in the table `lane`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LaneId(i32);
 
@@ -335,13 +335,13 @@ impl fmt::Display for LaneId {
 /// The queue for messages of one chain, priority and client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lane {
-    /// Its number.
+    /// The key of the lane in the database.
     pub id: LaneId,
     /// The chain whose providers are tried.
     pub chain: String,
-    /// Their priority.
+    /// The priority of the lane's messages.
     pub priority: Priority,
-    /// The client that sent them.
+    /// The client that sent the lane's messages.
     pub client: ClientId,
     /// Whether an operator has paused it: nothing is claimed from it.
     pub paused: bool,
@@ -349,7 +349,7 @@ pub struct Lane {
     pub paused_since: Option<OffsetDateTime>,
 }
 
-/// "client shop (chain default, normal priority)".
+/// Formats a lane as "client shop (chain default, normal priority)".
 impl std::fmt::Display for Lane {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "client {} (chain {}, {} priority)", self.client, self.chain, self.priority.as_str().to_lowercase())
@@ -363,10 +363,10 @@ pub struct IdempotencyKey {
     pub key: String,
     /// Identifies the request: a version, and a hash of the parsed request.
     pub fingerprint: Vec<u8>,
-    /// For a sensitive email, the fingerprint without its body. It replaces the other one when the body is removed.
+    /// For a sensitive email, the fingerprint without its body. It replaces `fingerprint` when the body is removed.
     pub redacted_fingerprint: Option<Vec<u8>>,
     /// If set, the key expires after this time, or as soon as its message has failed, expired or was canceled.
-    /// Otherwise it counts as long as its message is kept.
+    /// Otherwise the key is valid as long as its message is kept.
     pub lifetime: Option<Duration>,
 }
 
@@ -375,16 +375,16 @@ pub struct IdempotencyKey {
 pub enum Accepted {
     /// It was stored and committed.
     New,
-    /// The key was used for the same request before; this is that message.
+    /// The request is a duplicate: the key was used for an identical request before.
     Duplicate {
-        /// The message of that key.
+        /// The message that owns the key.
         id: MessageId,
         /// Its status; `None` if it has been removed since.
         status: Option<Status>,
     },
-    /// The key was used for another request; nothing was stored.
+    /// The key was used for a different request; nothing was stored.
     KeyReused {
-        /// The message of that key.
+        /// The message that owns the key.
         id: MessageId,
     },
 }

@@ -1,5 +1,4 @@
-//! Messages that are blocked by an obstacle of their own: which obstacles there are, and unblocking messages when one
-//! is gone.
+//! Stores and lists the reasons why individual messages are blocked, and unblocks the messages when a reason is gone.
 
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
@@ -7,10 +6,10 @@ use time::OffsetDateTime;
 use crate::delivery::{Obstacle, ProviderName, named_enum};
 use crate::store::{LaneId, Outbox, StoreError};
 
-/// The longest obstacle that is stored: a longer one would not fit into the index.
+/// The maximum size of a stored block reason in bytes. A longer one would not fit into the index.
 const LONGEST: usize = 2000;
 
-/// A stored obstacle. The names of the fields are part of the stored data.
+/// A stored block reason. The names of the fields are part of the stored data.
 #[derive(Serialize, Deserialize)]
 struct StoredObstacle {
     chain: String,
@@ -23,15 +22,15 @@ struct StoredObstacle {
 }
 
 named_enum! {
-    /// Why the content of a message was not read. It is stored in place of an obstacle, so whatever sends, releases or
-    /// retries the message clears it. An older version ignores these words.
+    /// Why the content of a message could not be read. It is stored in the same column as a block reason, so sending,
+    /// releasing or retrying the message clears it. Older versions ignore these values.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
     pub enum ContentFault {
         /// Reads from the content store are suspended. The message is unblocked when they work.
         StoreUnavailable = "CONTENT_STORE_UNAVAILABLE",
-        /// Its object is gone, or too short.
+        /// The object in the content store is missing or truncated.
         Missing = "CONTENT_MISSING",
-        /// Anything else that may pass, or that another process may not meet.
+        /// Any other fault that may be temporary, or that may not affect another process.
         Other = "CONTENT_NOT_READ",
     }
 }
@@ -39,16 +38,16 @@ named_enum! {
 /// The messages of one lane that were unblocked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Unblocked {
-    /// The lane.
+    /// The lane that the messages wait in.
     pub lane: LaneId,
-    /// How many messages.
+    /// How many messages were unblocked.
     pub count: usize,
-    /// Since when the first of them is due.
+    /// The earliest due time among them.
     pub due_at: OffsetDateTime,
 }
 
 impl Outbox {
-    /// The obstacles that block messages. One statement, with one index lookup for each obstacle.
+    /// Lists the distinct reasons for which messages are blocked. One statement, with one index lookup for each reason.
     pub async fn obstacles(&self) -> Result<Vec<Obstacle>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
@@ -81,18 +80,19 @@ impl Outbox {
             )
             .fetch_all(&self.database.frequent)
         };
-        // Another version may write them differently. It unblocks those messages itself, or they become due in time.
+        // Another version may use a different format. It unblocks those messages itself, or they wait until they are
+        // due.
         Ok(self.database.frequent.repeat("obstacles", statement).await?.iter().filter_map(|word| read(word)).collect())
     }
 
-    /// Unblocks up to `limit` messages that wait behind that obstacle, the oldest first. They are due before all that
-    /// came after them. Returns how many there were in each lane. One statement.
+    /// Unblocks up to `limit` messages that are blocked for this reason, oldest first. Each becomes due as of its time
+    /// of acceptance, ahead of later messages. Returns the count for each lane. One statement.
     pub async fn unblock(&self, obstacle: &Obstacle, limit: usize) -> Result<Vec<Unblocked>, StoreError> {
         let Some(word) = write(obstacle) else { return Ok(Vec::new()) };
         self.unblock_by_word(&word, limit).await
     }
 
-    /// The same for messages that wait for the content store.
+    /// Unblocks up to `limit` messages that wait for the content store.
     pub(crate) async fn unblock_for_store(&self, limit: usize) -> Result<Vec<Unblocked>, StoreError> {
         self.unblock_by_word(ContentFault::StoreUnavailable.as_str(), limit).await
     }
@@ -138,7 +138,7 @@ r#"
     }
 }
 
-/// The obstacle as it is stored; `None` if it is too long: its messages become due in time, as without it.
+/// Serializes a block reason. Returns `None` if it is too long; its messages then simply wait until they are due.
 pub(in crate::store) fn write(obstacle: &Obstacle) -> Option<String> {
     let name = |provider: &ProviderName| provider.as_str().to_owned();
     let stored = StoredObstacle {

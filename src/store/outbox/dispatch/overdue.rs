@@ -1,5 +1,5 @@
-//! Logs how many messages have waited for longer than they may. After an outage these are thousands, so they are
-//! counted for some seconds and logged in one line.
+//! Logs how many messages have exceeded `retry.longest_wait`. After an outage there can be thousands, so they are
+//! counted for a few seconds and logged together.
 
 use std::{sync::Arc, time::Duration};
 
@@ -10,7 +10,7 @@ const LOG_TARGET: &str = "postrider::outbox::dispatch::overdue";
 
 const LOG_DELAY: Duration = Duration::from_secs(5);
 
-/// The messages that are not logged yet. Clones share the counts.
+/// The counts of overdue messages that are not logged yet. Clones share them.
 #[derive(Clone, Debug, Default)]
 pub(in crate::store) struct Overdue(Arc<Mutex<Counts>>);
 

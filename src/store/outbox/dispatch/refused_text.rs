@@ -1,5 +1,5 @@
-//! Removes a provider's text from an outcome that the database refuses. An outcome that is not stored would make the
-//! email be sent again after each lease.
+//! Strips a provider's text from an outcome that the database refuses to store. If the outcome were never stored, the
+//! email would be sent again each time its lease expires.
 
 use crate::{
     delivery::{Attempt, Next, Skip},
@@ -12,12 +12,12 @@ const LOG_TARGET: &str = "postrider::outbox::dispatch::refused_text";
 /// What is kept of each text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum KeptText {
-    /// Its printable ASCII, which every encoding has. Other characters become `?`.
+    /// Only printable ASCII, which every database encoding supports. Other characters become `?`.
     Ascii,
     Nothing,
 }
 
-/// While the database refuses an outcome, writes it `again` with less of its text. Returns the last result.
+/// As long as the database refuses an outcome, calls `again` to write it with less text. Returns the last result.
 pub(super) async fn retry_if_refused<T, Write>(
     lease: Lease,
     mut result: Result<T, StoreError>,
@@ -41,7 +41,7 @@ impl KeptText {
     pub(super) fn of_settlement(self, settlement: &Settlement) -> Settlement {
         let mut reduced = Settlement { attempts: self.of_attempts(&settlement.attempts), ..settlement.clone() };
         self.reduce_skips(&mut reduced.skipped);
-        // An obstacle has texts too. Without one, the message waits until it is due.
+        // A block reason contains text too. Without it, the message simply waits until it is due.
         if let (Self::Nothing, Next::Retry { obstacle, .. }) = (self, &mut reduced.next) {
             *obstacle = None;
         }
@@ -54,7 +54,7 @@ impl KeptText {
             for (_, verdict) in &mut outcome.verdicts {
                 (verdict.code, verdict.detail) = (self.of(&verdict.code), self.of(&verdict.detail));
             }
-            // An ID that was changed identifies nothing.
+            // An ID that stripping would change is useless, so it is dropped.
             outcome.provider_message_id.take_if(|id| self.of(id) != *id);
             self.reduce_skips(skipped);
         }

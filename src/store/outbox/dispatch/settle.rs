@@ -1,5 +1,5 @@
-//! Stores the results of rounds under their leases. An outcome that arrives after its lease was lost changes nothing
-//! newer.
+//! Stores the results of rounds under their leases. An outcome that arrives after its lease was lost never overwrites
+//! newer state.
 
 use std::collections::{HashMap, HashSet};
 
@@ -18,12 +18,12 @@ use crate::{
 };
 
 impl Outbox {
-    /// Stores the results of rounds, and returns what became of each, in their order.
+    /// Stores the results of rounds, and returns a result for each, in input order.
     ///
-    /// One statement for messages that were sent at the first try, one transaction for the rest, and another one for
-    /// those whose lease no longer held. Repeating it after a lost answer writes nothing twice.
+    /// Takes one statement for messages that were sent at the first try, one transaction for the others, and another
+    /// one for those whose lease was lost. A retry after a lost reply writes nothing twice.
     ///
-    /// If the database refuses a single settlement, that is stored with less of the provider's text.
+    /// If there is only one settlement and the database refuses it, it is stored with less of the provider's text.
     pub async fn settle(&self, settlements: &[Settlement]) -> Result<Vec<SettleResult>, StoreError> {
         let settled = self.settle_as_given(settlements).await;
         let [only] = settlements else { return settled };
@@ -64,16 +64,16 @@ impl Outbox {
         Ok(sent.into_iter().map(|row| (row.id, row.token)).collect())
     }
 
-    /// Begins a transaction that locks the history of these messages. A statement sees only what was written before it
-    /// began. So if it was repeated while the first one still ran, on a server that has not noticed the lost
-    /// connection, everything would be written twice without the lock.
+    /// Begins a transaction that locks the history of these messages. The lock makes retries safe: a statement sees
+    /// only what was committed before it began, so a retry would write everything twice if the first try were still
+    /// running on a server that has not noticed the lost connection.
     pub(in crate::store) async fn begin_on(&self, ids: &[Uuid]) -> sqlx::Result<Tx> {
         let mut begun = self.database.general.begin("").await?;
         lock_messages(&mut begun, ids).await?;
         Ok(begun)
     }
 
-    /// Settles messages whose lease holds, and returns their leases.
+    /// Settles the messages whose lease is still held, and returns their leases.
     async fn settle_held(&self, settlements: &[&Settlement]) -> Result<HashSet<(Uuid, i64)>, StoreError> {
         let mut seen = HashSet::new();
         let all: Vec<&Settlement> = settlements.iter().copied().filter(|one| seen.insert(one.lease)).collect();
@@ -168,7 +168,7 @@ pub(in crate::store) async fn lock_messages(begun: &mut Tx, ids: &[Uuid]) -> sql
     Ok(())
 }
 
-/// The advisory lock of a message. Two messages may share one, and then wait for each other.
+/// Returns the advisory lock key of a message. If two messages share a key, they merely wait for each other.
 fn key_of(id: Uuid) -> i64 {
     let (_, random) = id.as_u64_pair();
     random.cast_signed()
@@ -185,7 +185,7 @@ fn is_simple_success(settlement: &Settlement) -> bool {
     settlement.next == Next::Finished(Status::SuccessSent) && attempt.outcome.verdicts.iter().all(is_accepted)
 }
 
-/// What is stored of a [`Next`].
+/// The stored columns of a [`Next`].
 #[derive(Default)]
 struct NextRow<'a> {
     status: &'static str,
@@ -213,8 +213,8 @@ impl<'a> NextRow<'a> {
     }
 }
 
-/// Whether the last attempt left none of its recipients open. A recipient that every provider refused is closed if
-/// others have the message.
+/// Whether the last attempt left none of its recipients open. A recipient that every provider refused counts as closed
+/// if the message was sent to other recipients.
 fn closes(settlement: &Settlement) -> bool {
     let is_sent = settlement.next == Next::Finished(Status::SuccessSent);
     let is_closed = |verdict: &Verdict| verdict.class.is_final() || (is_sent && verdict.refuses_recipient_here());

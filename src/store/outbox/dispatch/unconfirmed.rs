@@ -1,5 +1,6 @@
-//! Claims whose answer was lost. If such a claim was committed, nobody knows of its leases, and its messages would wait
-//! until these expire. They are looked up by their tokens and released as soon as the database answers again.
+//! Tracks claims whose reply from the database was lost. If such a claim was committed, no dispatcher knows of its
+//! leases, and its messages would wait until those expire. So they are looked up by their tokens and released as soon
+//! as the database responds again.
 
 use std::{sync::Arc, time::Duration};
 
@@ -18,7 +19,7 @@ use crate::{
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::outbox::dispatch::unconfirmed";
 
-/// The pause before a claim is looked up again: its statement may still run on the server. The pause doubles each time.
+/// The initial backoff before a claim is looked up again, in case its statement is still running. It doubles each time.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 
 /// The unconfirmed claims of this process. Clones share them.
@@ -36,7 +37,7 @@ struct UnconfirmedClaim {
 }
 
 impl UnconfirmedClaims {
-    /// Notes a claim if the error means that its answer was lost.
+    /// Remembers a claim if the error means that its reply was lost.
     pub(super) fn note_lost(
         &self,
         error: &sqlx::Error,
@@ -50,7 +51,7 @@ impl UnconfirmedClaims {
         }
     }
 
-    /// Notes a claim with these tokens, which no other claim may use.
+    /// Remembers a claim by its tokens, which no other claim may use.
     pub(in crate::store) fn note(&self, lanes: Vec<i32>, tokens: Vec<i64>, sent_at: OffsetDateTime, lease: Duration) {
         let (check_at, pause) = (Instant::now(), FIRST_PAUSE);
         self.0.lock().push(UnconfirmedClaim { lanes, tokens, sent_at, lease, check_at, pause });
@@ -64,7 +65,7 @@ impl UnconfirmedClaims {
 }
 
 impl Outbox {
-    /// When [`Outbox::release_unconfirmed`] has something to do.
+    /// When to call [`Outbox::release_unconfirmed`] next; `None` if there is no unconfirmed claim.
     pub fn check_unconfirmed_at(&self) -> Option<Instant> {
         self.unconfirmed.0.lock().iter().map(|claim| claim.check_at).min()
     }
@@ -81,7 +82,7 @@ impl Outbox {
                 claim.check_at = Instant::now() + claim.pause;
                 claim.pause *= 2;
             }
-            // Later, the messages are reclaimed because their leases have expired.
+            // Stop once the backoff exceeds the lease: the messages are then reclaimed because their leases expire.
             if claim.pause <= claim.lease {
                 self.unconfirmed.0.lock().push(claim);
             }

@@ -16,7 +16,7 @@ pub(crate) struct Acceptance {
 }
 
 impl Outbox {
-    /// The bytes of each message's content before it was packed, in their order; 0 if there is no such message. One
+    /// Returns each message's content size in bytes before packing, in input order; 0 for an unknown message. One
     /// statement.
     pub(crate) async fn content_sizes(&self, ids: &[MessageId]) -> Result<Vec<usize>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
@@ -44,7 +44,7 @@ impl Outbox {
         Ok(sizes.into_iter().map(|size| size.and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(0)).collect())
     }
 
-    /// `None` if there is no such message. One statement.
+    /// Reads how a message was accepted; `None` if there is no such message. One statement.
     pub(crate) async fn acceptance(&self, id: MessageId) -> Result<Option<Acceptance>, StoreError> {
         let statement = || {
             sqlx::query!(

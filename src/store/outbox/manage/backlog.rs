@@ -16,10 +16,10 @@ use crate::{
     },
 };
 
-/// With fewer unfinished messages than this, each page counts them anew.
+/// With fewer unfinished messages than this, the count is not cached.
 const MIN_MESSAGES_TO_CACHE: u64 = 10_000;
 
-/// A count is kept for this multiple of the time that it took.
+/// A count is cached for this multiple of the time that it took.
 const CACHE_FACTOR: u32 = 20;
 
 /// How long a page waits for a count if there is a previous one.
@@ -30,9 +30,9 @@ const COUNT_WAIT: Duration = Duration::from_secs(2);
 pub(crate) struct Backlog {
     pub counted_at: OffsetDateTime,
     lanes: HashMap<LaneId, LaneBacklog>,
-    /// By provider.
+    /// The calls in progress, keyed by provider name.
     pub calls: HashMap<String, CallsInProgress>,
-    /// Without wrong addresses. The largest group first.
+    /// The failed messages other than those in `wrong_addresses`, the largest group first.
     pub failed: Vec<FailedGroup>,
     pub wrong_addresses: Vec<WrongAddresses>,
 }
@@ -46,7 +46,8 @@ pub(crate) struct LaneBacklog {
     pub scheduled: u64,
     pub failed: u64,
     pub oldest: Option<OldestWaiting>,
-    /// The same without messages that were deferred, as by greylisting, and wait for their next attempt.
+    /// Like `oldest`, but ignores messages that were deferred (by greylisting, for example) and wait for their next
+    /// attempt.
     pub oldest_not_deferred: Option<OldestWaiting>,
 }
 
@@ -172,7 +173,7 @@ impl Backlog {
         }
     }
 
-    /// Joins the groups of a client's lanes, whose rows follow each other.
+    /// Adds a group, or merges it into the previous one if the keys match. The rows of a client's lanes are adjacent.
     fn add_failed(&mut self, group: FailedGroup) {
         let Some(last) = self.failed.last_mut().filter(|last| last.key() == group.key()) else {
             return self.failed.push(group);
@@ -183,7 +184,7 @@ impl Backlog {
         last.latest = last.latest.max(group.latest);
     }
 
-    /// The same for wrong addresses.
+    /// Like `add_failed`, for wrong addresses.
     fn add_wrong_addresses(&mut self, row: BacklogRow) {
         let (client, provider) = (row.client, read_provider(row.last_provider.as_deref()));
         let [of_hour, since_yesterday, of_week] =
@@ -205,7 +206,8 @@ impl FailedGroup {
     }
 }
 
-/// Counts the backlog. A large one is counted less often, so that open pages do not slow down its sending.
+/// Counts and caches the backlog. A large one is counted less often, so that open console pages do not slow down
+/// sending.
 #[derive(Clone)]
 pub(crate) struct BacklogCache {
     outbox: Outbox,
@@ -245,7 +247,7 @@ impl BacklogCache {
         if let Some(backlog) = backlog.filter(|_| valid_until > Some(began)) {
             return Ok(backlog);
         }
-        // In a task of its own, so that later pages get the result even if this one stops waiting.
+        // The count runs in its own task, so that later pages get the result even if this one stops waiting.
         let cache = self.clone();
         let count = tokio::spawn(async move {
             let (_counting, backlog) = (counting, Arc::new(cache.count().await?));

@@ -11,7 +11,7 @@ use crate::{
     store::{Outbox, StoreError, day::id_range, error::unreadable},
 };
 
-/// How often to look again for a message that was stored in the meantime.
+/// How many times to try, in case a message is stored between the two statements.
 const TRIES: u32 = 3;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -20,7 +20,7 @@ enum DryRun {
     No,
 }
 
-/// A message that was not finished before.
+/// A message that was unfinished when the cancellation found it.
 struct CanceledMessage {
     id: MessageId,
     /// Its status afterwards.
@@ -30,11 +30,11 @@ struct CanceledMessage {
 }
 
 impl Outbox {
-    /// Cancels messages, and returns the status of each, in their order: finished or failed if it waited, IN_PROCESS if
-    /// it is being sent, and then no further provider is tried. `None` for unknown messages, and for those of other
-    /// clients if `client` is given.
+    /// Cancels messages, and returns the status of each, in input order. A waiting message ends as finished or failed.
+    /// A message that is being sent stays IN_PROCESS, and no further provider is tried. Returns `None` for unknown
+    /// messages, and for those of other clients if `client` is given.
     ///
-    /// One statement; a second one if a message was finished before, which changes nothing. It may be repeated.
+    /// One statement, and a second, read-only one if a message was already finished. It is safe to retry.
     pub async fn cancel(
         &self,
         ids: &[MessageId],
@@ -53,8 +53,8 @@ impl Outbox {
             if open.is_empty() {
                 break;
             }
-            // This is a separate statement: what was finished a moment ago is no longer in `pending`, and the statement
-            // before does not see its event yet.
+            // This needs a separate statement: a message that finished a moment ago is gone from `pending`, but the
+            // previous statement could not see its event yet.
             let rest: Vec<MessageId> = open.into_iter().collect();
             let rest = self.status(&rest, client).await?;
             let (finished, new): (Vec<_>, Vec<_>) = rest.into_iter().partition(|one| one.status.is_finished());
@@ -67,8 +67,8 @@ impl Outbox {
         Ok(ids.iter().map(|id| states.get(id).copied()).collect())
     }
 
-    /// Cancels messages of any client, and returns the new status of those that this changes. One statement; repeated
-    /// after a lost answer, it only returns what was left.
+    /// Cancels messages of any client, and returns the resulting status of those that it changed. One statement. A
+    /// retry after a lost reply returns only the messages that the first try did not cancel.
     pub async fn cancel_many(&self, ids: &[MessageId]) -> Result<Vec<Status>, StoreError> {
         let found = self.cancel_unfinished(ids, None, DryRun::No).await?;
         Ok(found.into_iter().filter(|found| found.is_canceled).map(|found| found.status).collect())

@@ -26,7 +26,7 @@ const WINDOW: usize = 2_000;
 /// The most messages that one transaction erases.
 const BATCH: usize = 500;
 
-/// Settings for a transaction that finds every row by an index, whatever Postgres believes of the size of a table.
+/// Planner settings that force index lookups, whatever Postgres estimates the size of a table to be.
 const ONE_BY_ONE: &str =
     "set local enable_seqscan = off; set local enable_hashjoin = off; set local enable_mergejoin = off;";
 
@@ -36,13 +36,13 @@ pub const ERASED_ADDRESS: &str = "erased@erased.invalid";
 /// Whether messages are erased, or only counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ErasureMode {
-    /// They are erased.
+    /// Matching messages are erased.
     Erase,
-    /// They are counted, and not changed.
+    /// Matching messages are only counted.
     DryRun,
 }
 
-/// The result for a part of the outbox.
+/// The result of an erasure in one part of the outbox.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Erased {
     /// How many messages were examined.
@@ -51,7 +51,7 @@ pub struct Erased {
     pub count: u64,
     /// How many of the messages to erase have the address as their sender.
     pub as_sender: u64,
-    /// How many more contain the address, and are not changed because they are still to be sent.
+    /// How many other messages contain the address, but were left unchanged because they are still to be sent.
     pub to_be_sent: u64,
     /// Where to continue; `None` at the end.
     pub next: Option<PageCursor>,
@@ -66,12 +66,13 @@ struct ErasureCandidates {
     rest: Vec<Uuid>,
     /// Those that have the address as their sender.
     from_address: BTreeSet<Uuid>,
-    /// Messages of any day that have the content of one in `rest`, because it was sent again to another address.
+    /// Messages of any day that share their content with one in `rest`, through a resend to another address.
     linked: BTreeSet<Uuid>,
 }
 
 impl ErasureCandidates {
-    /// A message counts as still to be sent if one that is linked to it is, so that a later erasure finds both.
+    /// Adds the linked messages. A message counts as still to be sent if a linked one is, so that a later erasure finds
+    /// both.
     async fn add_linked(&mut self, begun: &mut Tx, pattern: &AddressPattern) -> sqlx::Result<()> {
         if self.rest.is_empty() {
             return Ok(());
@@ -87,13 +88,13 @@ impl ErasureCandidates {
 }
 
 impl Outbox {
-    /// Erases the messages that contain an address as sender, recipient or Reply-To, in upper or lower case; submitted
-    /// ones also if it is their envelope sender or in another header. Messages that share their content by being sent again are erased
-    /// with them. It handles a limited part of the outbox, from the
-    /// newest message or from the cursor on.
+    /// Erases the messages that contain an address as sender, recipient or Reply-To, ignoring case. Messages submitted
+    /// by SMTP also match by their envelope sender and other headers. Messages that share their content through a
+    /// resend are erased with them. One call handles a limited part of the outbox, starting at the newest message or at
+    /// the cursor.
     ///
-    /// An erased message remains as a record: the address, the content and the answers of providers are removed. The
-    /// addresses of other people in it stay. Repeating the call finds nothing more.
+    /// An erased message remains as a record: the address, the content and the replies of providers are removed. The
+    /// addresses of other people in it stay. A second call finds nothing more.
     ///
     /// Four statements for a part without such a message; one more transaction for every few hundred messages. Each is
     /// short, and waits only while retention empties the same day.
@@ -117,7 +118,7 @@ impl Outbox {
             to_be_sent: candidates.to_be_sent,
             next: Some(PageCursor { phase: Phase::Rest, below: end }),
         };
-        // The linked ones first: they are found only as long as the others contain the address.
+        // Erase the linked messages first: they can be found only while the others still contain the address.
         let linked = candidates.linked.iter().map(|id| (Day::of_id(*id), std::slice::from_ref(id)));
         let batches: Vec<(Day, &[Uuid])> = linked.chain(candidates.rest.chunks(BATCH).map(|ids| (day, ids))).collect();
         for (day, ids) in batches {
@@ -136,7 +137,7 @@ impl Outbox {
         Ok(erased)
     }
 
-    /// The newest day with ids below that one.
+    /// Returns the newest day that has ids below `id`.
     async fn day_below(&self, id: Uuid) -> Result<Option<Day>, StoreError> {
         let tables = self.day_tables().await?;
         let attached =
@@ -180,11 +181,12 @@ impl Outbox {
         Ok(candidates)
     }
 
-    /// Erases messages of one day. Returns how many, and how many are still to be sent by now.
+    /// Erases messages of one day. Returns how many it erased, and how many it skipped because they are to be sent
+    /// after all.
     async fn erase_messages(&self, address: &EmailAddress, day: Day, ids: &[Uuid]) -> sqlx::Result<(u64, u64)> {
         let ((least, greatest), pattern) = (id_range(ids), AddressPattern::of(address.as_str()));
         let mut begun = self.begin_on_contents_of([day]).await?;
-        // A late outcome for one of them is written before this, or after it and then finds the message erased.
+        // The lock makes a late outcome either commit before the erasure, or run after it and see the message erased.
         lock_messages(&mut begun, ids).await?;
         // Rows are locked in the order of their ids everywhere, so that there are no deadlocks.
         let mut sorted = ids.to_vec();
@@ -222,8 +224,8 @@ impl Outbox {
         Ok((count(row.erased), count(row.to_be_sent)))
     }
 
-    /// Begins a transaction that removes the content of messages of these days. Waits for a day that is being emptied,
-    /// because what is put back into it was copied before.
+    /// Begins a transaction for removing content from messages of these days. Waits while retention is emptying one of
+    /// the days, because retention would put back copies that it made before the removal.
     pub(in crate::store) async fn begin_on_contents_of(&self, days: impl IntoIterator<Item = Day>) -> sqlx::Result<Tx> {
         let keys: Vec<i64> = days.into_iter().map(contents_of).collect();
         let mut begun = self.database.slow.begin(ONE_BY_ONE).await?;

@@ -27,7 +27,7 @@ use crate::{
     },
 };
 
-/// The version of a message that was read. It is another one after the message has changed.
+/// An opaque version of a message's status. It changes whenever the message does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StatusVersion(Arc<str>);
 
@@ -69,22 +69,22 @@ struct StatusRow {
     offered: Option<Vec<i16>>,
     verdicts: Option<serde_json::Value>,
     event_skipped: Option<serde_json::Value>,
-    /// Of its last delivery event.
+    /// The position of the message's last delivery event.
     last_position: Option<i64>,
     skipped: Option<serde_json::Value>,
     bound_to: Option<String>,
 }
 
 impl Outbox {
-    /// The status and the history of messages, in the order of the ids. Unknown messages are left out, and those of
-    /// other clients if `client` is given. All are seen as of one moment. One statement, and a second one if there
-    /// are delivery events.
+    /// Returns the status and history of messages from one consistent snapshot, in the order of `ids`. Leaves out
+    /// unknown messages, and those of other clients if `client` is given. One statement, and a second one if there are
+    /// delivery events.
     pub async fn status(&self, ids: &[MessageId], client: Option<&ClientId>) -> Result<Vec<MessageStatus>, StoreError> {
         let snapshots = self.statuses(ids, client).await?;
         snapshots.into_iter().map(|snapshot| snapshot.status).collect()
     }
 
-    /// The same, with a separate error for each message that cannot be read.
+    /// Like `status`, but with a separate error for each message that cannot be read.
     pub async fn statuses(
         &self,
         ids: &[MessageId],
@@ -94,8 +94,8 @@ impl Outbox {
         self.load(&unseen, client).await
     }
 
-    /// Those of these messages that have changed since the version given. A message without a version is always
-    /// returned, if it exists. It sees the changes of all processes.
+    /// Returns the watched messages that have changed since the given version, whichever process changed them. A
+    /// message without a version is always returned, if it exists.
     pub async fn changes(
         &self,
         watched: &[(MessageId, Option<StatusVersion>)],
@@ -142,7 +142,7 @@ impl Outbox {
         Ok(all)
     }
 
-    /// Later positions are left out, since they were committed after the messages were read.
+    /// Adds the delivery events up to `last_position`. Later ones were committed after the messages were read.
     async fn add_delivery_events(&self, all: &mut [StatusSnapshot], last_position: i64) -> Result<(), StoreError> {
         let mut by_id: HashMap<Uuid, &mut StatusSnapshot> =
             all.iter_mut().map(|snapshot| (snapshot.id.as_uuid(), snapshot)).collect();
@@ -159,7 +159,7 @@ impl Outbox {
 /// A message as it was read.
 #[derive(Debug)]
 pub struct StatusSnapshot {
-    /// The message.
+    /// The id of the message.
     pub id: MessageId,
     /// Its version, to ask for later changes.
     pub version: StatusVersion,
@@ -168,7 +168,7 @@ pub struct StatusSnapshot {
 }
 
 impl StatusSnapshot {
-    /// An event that cannot be read makes the whole status an error.
+    /// Adds an event to the status. An unreadable event turns the whole status into an error.
     fn add<T>(&mut self, event: Result<T, StoreError>, add: impl FnOnce(&mut MessageStatus, T)) {
         match (&mut self.status, event) {
             (Ok(status), Ok(event)) => add(status, event),

@@ -116,17 +116,18 @@ impl Outbox {
 pub struct RetryOptions {
     /// Whether to include messages of unknown outcome, which may then arrive twice.
     pub include_outcome_unknown: bool,
-    /// How long they may wait in all, counted from now.
+    /// The maximum total wait of the messages, counted from this retry.
     pub longest_wait: Duration,
     /// Whether to only count them.
     pub dry_run: bool,
-    /// The most messages to retry.
+    /// The maximum number of messages to retry.
     pub limit: Option<u64>,
 }
 
 impl Outbox {
-    /// Starts the count of rounds again for those of these messages that have failed, and returns how many there were
-    /// in each lane. One statement. Repeated after a lost answer, it only counts what was left.
+    /// Requeues the failed messages among `ids` with a fresh count of rounds, and returns how many there were in each
+    /// lane. One statement. If it is retried after a lost reply, it counts only the messages that the first try did not
+    /// requeue.
     pub async fn retry(&self, ids: &[MessageId], retry: RetryOptions) -> Result<Vec<(LaneId, u64)>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
         let RetryOptions { include_outcome_unknown, longest_wait, dry_run, limit } = retry;

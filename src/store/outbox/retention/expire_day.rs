@@ -14,12 +14,12 @@ use crate::store::{
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::outbox::retention::expire_day";
 
-/// Others who want the same lock wait behind a change of tables, so it gives up soon.
+/// Other sessions queue behind a DDL statement that waits for a lock, so it gives up soon.
 const LOCK_TIMEOUT: &str = "lock_timeout = '200ms';";
 
 impl Outbox {
-    /// Drops the partitions of a day if they are empty, and returns whether they are. Gives up if somebody still reads
-    /// them or another process is dropping them: the next run tries again.
+    /// Drops the partitions of a day if they are empty, and returns whether they were empty. Gives up if another
+    /// session still reads them or another process is dropping them; the next run tries again.
     pub(super) async fn drop_if_empty(&self, day: Day, tables: &[Partition]) -> Result<bool, StoreError> {
         let is_attached = tables.iter().any(|table| table.state == PartitionState::Attached);
         if is_attached && !self.is_empty(day).await? {
@@ -51,8 +51,8 @@ impl Outbox {
         Ok(is_empty.fetch_one(&self.database.general).await?)
     }
 
-    /// Behind a pooler there is no session that could have a lock timeout of its own, so this has to be a transaction.
-    /// Others then wait behind it, for as long as its lock timeout at most.
+    /// Drops the partitions in one transaction, because behind a pooler there is no session to set a lock timeout on.
+    /// Other sessions queue behind it for at most the lock timeout.
     async fn drop_at_once(&self, day: Day, tables: &[Partition]) -> sqlx::Result<()> {
         let mut begun = self.database.general.begin(&format!("set local {LOCK_TIMEOUT}")).await?;
         within(LONG, detach_and_drop(begun.connection()?, day, tables, "")).await?;
@@ -77,7 +77,8 @@ async fn detach_and_drop(connection: &mut PgConnection, day: Day, tables: &[Part
         let (parent, table) = (table.parent, day.table(table.parent));
         execute(connection, format!("alter table {parent} detach partition {table} {how}")).await?;
     }
-    // Nothing can be added to them any more. A request by SQL with an old id may have been added before.
+    // Check again after detaching, when no more rows can arrive: an SQL request with an old id may have been stored
+    // since the first check.
     if !is_empty(connection, &day.table("message")).await? {
         tracing::warn!(
             target: LOG_TARGET, table = day.table("message"),
@@ -105,25 +106,25 @@ async fn execute(connection: &mut PgConnection, sql: String) -> sqlx::Result<()>
     sqlx::raw_sql(AssertSqlSafe(sql)).execute(connection).await.map(drop)
 }
 
-/// The settings of the transaction that empties a day. Others wait behind it for the same lock, so it gives up soon. It
-/// finds rows by indexes only, because the planner's statistics of an emptied partition are out of date.
+/// The settings of the transaction that empties a day. The lock timeout is short because other sessions queue behind
+/// it. Index lookups are forced because the planner's statistics of an emptied partition are out of date.
 const SETTINGS: &str = "set local lock_timeout = '200ms'; set local enable_seqscan = off; \
                         set local enable_hashjoin = off; set local enable_mergejoin = off;";
 
-/// The longest that one step may take while everybody who uses the day has to wait.
+/// The timeout of each statement that runs while the day's partitions are locked exclusively.
 const STEP_TIMEOUT: &str = "set local statement_timeout = '5s'";
 
 /// What happened to a day past retention.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::store) enum ExpiryResult {
     Dropped(u64),
-    /// No message of it was past retention.
+    /// None of the day's messages was past retention.
     Nothing,
     /// Another process is emptying a day.
     Busy,
-    /// Others use the day for longer than this may wait for them.
+    /// Other sessions kept using the day's partitions, so the lock was not granted.
     HeldUp,
-    /// Most of it has to be kept, or so much that putting it back would block others for too long.
+    /// Most of the messages must be kept, or so many that putting them back would block other sessions for too long.
     Postponed {
         /// How many messages have to be kept, as far as they were counted.
         staying: i64,
@@ -132,8 +133,8 @@ pub(in crate::store) enum ExpiryResult {
 }
 
 impl Outbox {
-    /// Removes the messages of a day that were finished before `kept_since`, if these are more than half of the day, or
-    /// no more than `few` messages stay. One transaction; the time for which it may block others is limited.
+    /// Removes the messages of a day that were finished before `kept_since`, provided that at most half of the day's
+    /// messages, or at most `few`, must be kept. One transaction, which blocks other sessions only for a limited time.
     pub(in crate::store) async fn expire_day(&self, day: Day, kept_since: Day, few: u32) -> sqlx::Result<ExpiryResult> {
         let mut begun = self.database.slow.begin(SETTINGS).await?;
         match expire_day(&mut begun, day, kept_since, few).await {
@@ -170,13 +171,13 @@ async fn expire_day(begun: &mut Tx, day: Day, kept_since: Day, few: u32) -> sqlx
     run(begun, day, kept_since, include_str!("copy.sql")).await?;
     match empty(begun, day, kept_since).await {
         Ok(dropped) => Ok(ExpiryResult::Dropped(dropped)),
-        // It took too long: more had to be put back than expected.
+        // The statement timed out: more rows had to be put back than expected.
         Err(error) if has_code(&error, &["57014"]) => Ok(ExpiryResult::Postponed { staying, all }),
         Err(error) => Err(error),
     }
 }
 
-/// Locks everybody out of the day and empties it; returns how many messages were removed.
+/// Locks the day's partitions exclusively and empties them. Returns how many messages were removed.
 async fn empty(begun: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<u64> {
     let [(messages, _), (events, _)] = TABLES;
     let (messages, events) = (day.table(messages), day.table(events));
@@ -193,8 +194,8 @@ async fn has_any_past_retention(begun: &mut Tx, day: Day, kept_since: Day) -> sq
     sqlx::query_scalar(AssertSqlSafe(sql)).bind(kept_since.start()).persistent(false).fetch_one(begun).await
 }
 
-/// How many messages the day has, and how many of them have to be kept. The latter are only counted until it is clear
-/// that they are most.
+/// Returns how many messages the day has, and how many of them must be kept. The latter count is capped at a value that
+/// already shows them to be the majority.
 async fn count(begun: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<(i64, i64)> {
     let (all, pending) = tally_of(&mut *begun, day).await?;
     let sql =

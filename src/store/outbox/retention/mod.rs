@@ -1,5 +1,5 @@
-//! Retention: removes what was kept long enough. First failed messages that nobody dealt with, then the messages of
-//! days past retention, their idempotency keys, aliases and links to copies, their partitions, and their objects.
+//! Removes data that is past retention: first failed messages that nobody dealt with, then the messages of old days,
+//! their idempotency keys, aliases and links to copies, their partitions, and their objects in the content store.
 
 mod expire_day;
 mod ownership;
@@ -25,28 +25,28 @@ use expire_day::ExpiryResult;
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::outbox::retention";
 
-/// Removes what is past retention, one run at a time. Any number of processes may do it at once: one empties days, all
-/// of them remove keys.
+/// Removes what is past retention, one run at a time. Any number of processes may run it concurrently: one at a time
+/// empties days, and all of them remove keys.
 pub struct RetentionJob {
     outbox: Outbox,
     settings: config::Retention,
     /// The days from which everything past retention was removed, and the `kept_since` that applied.
     ended: BTreeMap<Day, Day>,
-    /// The same for the days whose objects were swept.
+    /// Like `ended`, for the days whose objects were swept.
     swept: BTreeMap<Day, Day>,
-    /// What was logged, so that it is logged once.
+    /// The postponed days. This and the next two fields remember what was logged, so that it is logged once.
     postponed: BTreeSet<Day>,
     held_up: BTreeSet<Day>,
     copy_warning: Option<&'static str>,
     oldest: Option<Day>,
-    /// The time that the last run went by.
+    /// The time that the last run used as the current time.
     ran_at: Option<OffsetDateTime>,
 }
 
 /// What is still stored after a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RetentionBacklog {
-    /// How many finished messages are in days past retention that others use.
+    /// How many finished messages past retention remain because other sessions are using their partitions.
     pub overdue: u64,
     /// How long ago the oldest day began.
     pub oldest: Duration,
@@ -61,29 +61,29 @@ pub struct RetentionResult {
     pub unresolved: u64,
     /// How many days are postponed because most of their messages have to be kept.
     pub days_postponed: usize,
-    /// How many days are postponed because others use them.
+    /// How many days are postponed because other sessions are using their partitions.
     pub days_held_up: usize,
 }
 
 impl Outbox {
-    /// Whether a message with that id may have been removed by now, if it was finished at once. An unknown id that is
-    /// this old may have belonged to a message.
+    /// Whether a message with this id may already have been removed, assuming that it finished immediately. An unknown
+    /// id that is this old may have belonged to a message.
     pub fn retention_passed(&self, id: MessageId, retention: &config::Retention) -> bool {
         id.time() + retention.finished < self.database.clock.now()
     }
 }
 
 impl RetentionJob {
-    /// A job with these settings.
+    /// Creates the job. It removes nothing until it is run.
     pub fn new(outbox: Outbox, settings: config::Retention) -> Self {
         let (ended, swept, postponed, held_up, copy_warning, oldest) = Default::default();
         Self { outbox, settings, ended, swept, postponed, held_up, copy_warning, oldest, ran_at: None }
     }
 
-    /// Removes what is past retention by the database's time. Days that others use are left to the next run.
+    /// Removes what is past retention by the database's time. Days that other sessions use are left to the next run.
     ///
-    /// A day is past retention once it has been over for as long as finished messages are kept. Of its messages, those
-    /// are removed that were also finished on such a day.
+    /// A day is past retention once it ended at least `retention.finished` ago. A message of such a day is removed if
+    /// the day on which it finished is past retention too.
     pub async fn run_once(&mut self) -> Result<RetentionResult, StoreError> {
         let now = self.outbox.database.read_time().await?;
         self.run_at(now).await
@@ -104,7 +104,8 @@ impl RetentionJob {
         for set in [&mut self.postponed, &mut self.held_up] {
             set.retain(|day| days.contains_key(day));
         }
-        // Until midnight no more messages of a day pass retention. But removing failed messages may have emptied it.
+        // No further messages pass retention before midnight, so a processed day is skipped until then. The exception
+        // is when failed messages were removed, which may have emptied it.
         self.ended.retain(|_, until| *until == kept_since && removed.unresolved == 0);
         for (day, tables) in days.into_iter().filter(|(day, _)| !self.ended.contains_key(day)).collect::<Vec<_>>() {
             removed.finished += self.end(day, kept_since, &tables).await?;
@@ -112,8 +113,8 @@ impl RetentionJob {
         Ok(RetentionResult { days_postponed: self.postponed.len(), days_held_up: self.held_up.len(), ..removed })
     }
 
-    /// What is still stored after the last run. Only days that others use are overdue. What is left of the others was
-    /// finished later or is not finished, or the day was postponed because most of it has to be kept.
+    /// Reports what is still stored after the last run. Only days that other sessions are using count as overdue. What
+    /// remains of other days finished later, is unfinished, or was postponed because most of its day must be kept.
     pub async fn kept(&self) -> Result<RetentionBacklog, StoreError> {
         let mut overdue = 0;
         for day in &self.held_up {
@@ -135,7 +136,7 @@ impl RetentionJob {
         Ok(removed)
     }
 
-    /// Removes what is past retention of a day; returns how many messages.
+    /// Removes a day's data that is past retention, and returns the number of removed messages.
     async fn end(&mut self, day: Day, kept_since: Day, tables: &[Partition]) -> Result<u64, StoreError> {
         let result = match Partition::are_attached(tables, day) {
             true => self.outbox.expire_day(day, kept_since, self.settings.batch).await?,
@@ -147,7 +148,7 @@ impl RetentionJob {
             ExpiryResult::Nothing => 0,
             ExpiryResult::Busy | ExpiryResult::HeldUp | ExpiryResult::Postponed { .. } => return Ok(0),
         };
-        // Also if another process has emptied the day: it may not have removed the keys.
+        // This also runs if another process emptied the day, because that process may not have removed the keys.
         self.outbox.trim_keys(day, self.settings.batch).await?;
         self.outbox.trim_aliases(day, self.oldest, self.settings.batch).await?;
         self.outbox.trim_copy_links(day, self.oldest, self.settings.batch).await?;
@@ -157,7 +158,7 @@ impl RetentionJob {
         Ok(dropped)
     }
 
-    /// Logs why a day is not removed, when that begins.
+    /// Logs why a day is kept, once each time the reason starts to apply.
     fn log_reason(&mut self, day: Day, result: ExpiryResult) {
         let table = day.table("message");
         if result != ExpiryResult::HeldUp {

@@ -1,9 +1,10 @@
 //! Decides whether this database may delete objects in its folder of the content store. A copy of the database has the
 //! same folder, but does not know which objects the original needs.
 //!
-//! A copy from a dump knows that it is one. A copy of the server's files does not: it looks like a promoted standby. So
-//! before each sweep the owner records a random mark and writes it to the folder. A mark that it has not recorded shows
-//! that another database is running. Neither can tell which is the original, so both stop deleting.
+//! A copy restored from a dump can detect that it is a copy. A copy of the server's files cannot: it looks like a
+//! promoted standby. So before each sweep the owner records a random mark and writes it to the folder. A mark that it
+//! has not recorded shows that another database is running. Neither can tell which is the original, so both stop
+//! deleting.
 
 use std::time::Duration;
 
@@ -15,12 +16,12 @@ use crate::{
     store::{Outbox, StoreError, error::interval},
 };
 
-/// How long a server that was started or promoted deletes nothing, besides one `retention.interval`. If it is a copy, the
-/// original writes a mark meanwhile.
+/// How long a server deletes nothing after it was started or promoted, in addition to one `retention.interval`. If it
+/// is a copy, the original writes a mark during that time.
 const WAIT_ON_NEW_SERVER: Duration = Duration::from_secs(60 * 60);
 
-/// How long the mark of another database counts. That may be a former primary whose last commit the standby has missed,
-/// or an original that is down for some days.
+/// How long the mark of another database blocks deletion. That database may be a former primary whose last commit the
+/// standby has missed, or an original that is down for some days.
 const MARK_LIFETIME: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
 impl RetentionJob {
@@ -39,7 +40,7 @@ impl RetentionJob {
             return Ok(false);
         }
         let foreign = self.outbox.mark_folder(store).await?;
-        // Whoever removes the owner says that no other database is in use.
+        // By clearing the owner, an operator declares that no other database is in use.
         let (recent, obsolete): (Vec<Mark>, Vec<Mark>) =
             foreign.into_iter().partition(|mark| !folder.was_unowned && mark.age < MARK_LIFETIME);
         store.delete_marks(&obsolete).await?;
@@ -70,7 +71,7 @@ impl Outbox {
     /// Replaces this database's mark in the folder, and returns the marks of other databases.
     async fn mark_folder(&self, store: &ContentStore) -> Result<Vec<Mark>, StoreError> {
         let (database, id) = (&self.database.general, store.new_object());
-        // It is recorded first, so that no other process of this database takes it for a copy's.
+        // Record the mark before writing it, so that no other process of this database mistakes it for a copy's.
         let record =
             || sqlx::query!("insert into content_mark (id) values ($1) on conflict do nothing", id).execute(database);
         database.repeat("remove", record).await?;
@@ -80,7 +81,7 @@ impl Outbox {
         let recorded = self.recorded_marks(&marks).await?;
         let (mut own, foreign): (Vec<Mark>, Vec<Mark>) =
             marks.into_iter().partition(|mark| recorded.contains(&mark.id));
-        // Processes that do this concurrently leave the last of their marks.
+        // Delete only older marks, so that the newest one survives when processes do this concurrently.
         own.retain(|mark| mark.id < id);
         store.delete_marks(&own).await?;
         Ok(foreign)

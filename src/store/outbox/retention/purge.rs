@@ -107,11 +107,11 @@ impl Outbox {
     }
 }
 
-/// How far each run looks back. The time at which a message was finished is the beginning of the transaction, but it
-/// can be seen only after the transaction has ended.
+/// How far each run reaches back before the end of the previous one. A message's finish time is the start of its
+/// transaction, but the row becomes visible only at the commit.
 const OVERLAP: Duration = Duration::from_secs(60);
 
-/// Removes content that is not to be kept, one run at a time. Any number of processes may do it at once.
+/// Removes content that is not to be kept, one run at a time. Any number of processes may run it concurrently.
 pub struct ContentPurge {
     outbox: Outbox,
     /// How many messages one statement reads.
@@ -131,13 +131,13 @@ impl ContentPurge {
         Self { outbox, batch, reached: OffsetDateTime::UNIX_EPOCH }
     }
 
-    /// Removes the bodies of the sensitive emails that are finished by now, in batches; returns of how many.
+    /// Removes the bodies of finished sensitive emails, in batches. Returns the number of emails.
     pub async fn drop_sensitive(&self) -> Result<u64, StoreError> {
         self.outbox.remove_sensitive_bodies().await
     }
 
-    /// Removes the content of all that was sent by now, in batches; returns of how many messages. The first run reads
-    /// everything that is stored.
+    /// Removes the content of all sent messages, in batches, and returns their number. The first run reads every
+    /// finished message that is stored.
     pub async fn drop_sent(&mut self) -> Result<u64, StoreError> {
         let mut dropped = 0;
         let mut last = (self.reached - OVERLAP, Uuid::nil());
@@ -185,7 +185,7 @@ impl ContentPurge {
 }
 
 impl Outbox {
-    /// Removes the content of these messages; returns of how many. One transaction.
+    /// Removes the content of these messages, and returns how many still had content. One transaction.
     async fn drop_contents(&self, ids: &[Uuid]) -> Result<u64, StoreError> {
         if ids.is_empty() {
             return Ok(0);

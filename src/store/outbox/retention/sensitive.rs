@@ -10,14 +10,14 @@ use crate::store::{
     outbox::{content, dispatch::settle::lock_messages},
 };
 
-/// The most messages of one transaction, which takes a lock for each.
+/// The maximum number of messages in one transaction, which takes a lock for each.
 const BATCH: i64 = 200;
 
 /// A transaction takes no further message once their content has this size, since it holds them all in memory.
 const BATCH_BYTES: i64 = 8 * 1024 * 1024;
 
 impl Outbox {
-    /// Removes the body of each sensitive email that is finished or cannot be retried, in batches; returns of how many.
+    /// Removes the body of each sensitive email that is finished or cannot be retried, in batches. Returns how many.
     pub(super) async fn remove_sensitive_bodies(&self) -> Result<u64, StoreError> {
         let (database, mut removed) = (&self.database.slow, 0);
         loop {
@@ -33,7 +33,8 @@ impl Outbox {
         }
     }
 
-    /// One transaction. A message that retention or an erasure has emptied has no content to replace.
+    /// Removes the bodies in one transaction. A message that retention or an erasure has emptied has no content to
+    /// replace.
     async fn remove_bodies(&self, ids: &[Uuid]) -> sqlx::Result<u64> {
         let (least, greatest) = id_range(ids);
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::of_id(*id)).collect();

@@ -11,12 +11,12 @@ use crate::store::{
     outbox::content::{self, Kind, NEWEST_VERSION},
 };
 
-/// A younger object stays: the rows of its messages may not be committed yet.
+/// Objects younger than this are kept, because the rows of their messages may not be committed yet.
 const YOUNGEST: time::Duration = time::Duration::DAY;
 
 impl RetentionJob {
-    /// Deletes unneeded objects of the days that [`run_once`](Self::run_once) has emptied; returns how many. It looks at
-    /// each such day once a day, since its failed messages are removed later.
+    /// Deletes unneeded objects of the days that [`run_once`](Self::run_once) has emptied, and returns how many. It
+    /// revisits each such day daily, since its failed messages are removed later.
     pub async fn sweep(&mut self) -> Result<u64, StoreError> {
         let Some(store) = self.outbox.content_store().cloned() else { return Ok(0) };
         if !self.may_sweep(&store).await? {
@@ -28,7 +28,7 @@ impl RetentionJob {
         let days = store.days().await?.into_iter().map(Day::from);
         let mut days: Vec<Day> = days.filter(|day| *day < kept_since && !self.swept.contains_key(day)).collect();
         if !days.is_empty() {
-            // Any other day is still full, or its tables are being detached, so that its rows cannot be seen.
+            // Skip other days: they are still full, or their partitions are being detached, which hides their rows.
             let tables = self.outbox.day_tables().await?;
             days.retain(|day| self.ended.contains_key(day) || tables.iter().all(|table| table.day != *day));
         }
@@ -43,7 +43,7 @@ impl RetentionJob {
                     deleted += objects;
                     self.swept.insert(day, kept_since);
                 }
-                // A fault of one day does not keep the objects of the others.
+                // An error for one day must not stop the sweep of the other days.
                 Err(error) => failure = failure.or(Some(error)),
             }
         }
@@ -52,12 +52,12 @@ impl RetentionJob {
 }
 
 impl Outbox {
-    /// The objects that the messages of a day name, read in batches. Fails if that is not known of each message.
+    /// Returns the objects that a day's messages refer to, reading in batches. Fails if any message is unreadable.
     async fn objects_of(&self, day: Day, batch: u32) -> Result<HashSet<Uuid>, StoreError> {
         let ((mut from, to), mut objects) = (day.ids(), HashSet::new());
         loop {
             let statement = || async {
-                // While a day is being emptied, the rows that are put back cannot be seen.
+                // Wait while the day is being emptied, because the rows that are put back would not be visible.
                 let mut begun = self.begin_on_contents_of([day]).await?;
                 let packed = Kind::Fields.packed_version();
                 let rows =

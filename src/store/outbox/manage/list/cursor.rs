@@ -1,11 +1,11 @@
-//! Positions in a list.
+//! Cursors for paging through a list of messages.
 
 use time::OffsetDateTime;
 use uuid::Uuid;
 
 use crate::message::MessageId;
 
-/// The beginning of a token among the exact matches.
+/// The prefix of a token that points into the exact matches.
 const EXACT: &str = "exact-";
 
 /// The parts of a list. Each has the newest messages first.
@@ -13,11 +13,11 @@ const EXACT: &str = "exact-";
 pub enum Phase {
     /// The exact matches of a search.
     Exact,
-    /// Its other matches, or all messages of a list without a search.
+    /// The partial matches of a search, or all messages of a list without a search.
     Rest,
 }
 
-/// A position in a list: the messages of its phase with lower ids are still to be listed, and those of a later phase.
+/// A position in a list. Still to be listed are the messages of this phase with lower ids, and all of a later phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PageCursor {
     pub(in crate::store) phase: Phase,
@@ -25,28 +25,29 @@ pub struct PageCursor {
 }
 
 impl PageCursor {
-    /// The cursor with the parts that [`Self::into_parts`] has returned.
+    /// Rebuilds a cursor from the result of [`Self::into_parts`].
     pub fn from_parts(phase: Phase, below: [u8; 16]) -> Self {
         Self { phase, below: Uuid::from_bytes(below) }
     }
 
-    /// Its phase and the bytes of its id.
+    /// Splits the cursor into its phase and the bytes of its id.
     pub fn into_parts(self) -> (Phase, [u8; 16]) {
         (self.phase, self.below.into_bytes())
     }
 
-    /// Its text, for a link.
+    /// Formats the cursor for use in a link.
     pub fn token(self) -> String {
         format!("{}{}", if self.phase == Phase::Exact { EXACT } else { "" }, self.below)
     }
 
-    /// Reads a [`token`](Self::token). A message ID is one too.
+    /// Parses a [`token`](Self::token). A message ID is also a valid token.
     pub fn parse(token: &str) -> Option<Self> {
         let (phase, id) = token.strip_prefix(EXACT).map_or((Phase::Rest, token), |id| (Phase::Exact, id));
         Some(Self { phase, below: Uuid::parse_str(id).ok()? })
     }
 
-    /// The time back to which all matches come before it; `None` among the exact ones.
+    /// Returns the time of the cursor's id: all newer matches were already listed. `None` in the phase of exact
+    /// matches.
     pub(super) fn time(self) -> Option<OffsetDateTime> {
         let ms = i128::try_from(self.below.as_u128() >> 80).ok().filter(|_| self.phase == Phase::Rest)?;
         OffsetDateTime::from_unix_timestamp_nanos(ms * 1_000_000).ok()

@@ -14,20 +14,20 @@ use crate::{
 /// `recipient`, `recipient_domain`, `delivery` and `cause` have to hold for the same recipient.
 #[derive(Clone, Default)]
 pub struct Filter {
-    /// Any of these; if empty, any status.
+    /// The message has one of these statuses. An empty list matches any status.
     pub statuses: Vec<Status>,
     /// The client that sent it.
     pub client: Option<ClientId>,
-    /// The provider tried last. With a `cause`, or a `delivery` that is no kind of event, it is the provider that has
-    /// reported on the recipient, or else has accepted it.
+    /// The provider that was tried last. Together with `cause`, or with a `delivery` of NONE or BLOCKED, it means the
+    /// provider that reported on the recipient, or else the one that accepted the recipient.
     pub provider: Option<LastProvider>,
     /// An address among its recipients, in upper or lower case.
     pub recipient: Option<String>,
     /// One of its tags.
     pub tag: Option<String>,
-    /// Its correlation id.
+    /// The correlation id of the message.
     pub correlation_id: Option<String>,
-    /// Its document type.
+    /// The document type that the caller gave.
     pub document_type: Option<String>,
     /// Accepted at that time or later.
     pub accepted_after: Option<OffsetDateTime>,
@@ -46,8 +46,8 @@ pub struct Filter {
 }
 
 named_enum! {
-    /// A condition on what providers have reported. A kind of event is compared with the worst of the latest events of
-    /// the recipients that match the other conditions.
+    /// A condition on what providers have reported. To match a kind of event, the filter takes the latest event of each
+    /// recipient that meets the other conditions, and compares the worst of these.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum DeliveryFilter {
         /// See [`DeliveryEventKind::Delivered`].
@@ -60,7 +60,7 @@ named_enum! {
         Complained = "COMPLAINED",
         /// See [`DeliveryEventKind::Unsubscribed`].
         Unsubscribed = "UNSUBSCRIBED",
-        /// A provider has accepted a recipient, and no event is or may be about it.
+        /// A provider has accepted a recipient, and there is no event that is, or could be, about that recipient.
         None = "NONE",
         /// The latest event of a recipient is a bounce with a cause.
         Blocked = "BLOCKED",
@@ -79,7 +79,7 @@ impl DeliveryFilter {
 pub enum LastProvider {
     /// The last attempt, if there is one, called no provider.
     NotCalled,
-    /// It called this one.
+    /// The last attempt called this provider.
     Named(ProviderName),
 }
 
@@ -87,17 +87,17 @@ pub enum LastProvider {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MatchCounts {
     pub retryable: u64,
-    /// The same, including those with an unknown outcome.
+    /// Like `retryable`, but including messages with an unknown outcome.
     pub retryable_with_unknown: u64,
     pub cancelable: u64,
-    /// Those of them that may have been sent.
+    /// How many of the cancelable messages may have been sent.
     pub cancelable_maybe_sent: u64,
     /// Those whose `send_at` is still to come.
     pub scheduled: u64,
 }
 
 impl LastProvider {
-    /// How the console and the audit log write it. No provider can be named `(none)`.
+    /// The name shown in the console and the audit log. No provider can be named `(none)`.
     pub(crate) fn label(&self) -> &str {
         match self {
             Self::NotCalled => "(none)",
@@ -143,7 +143,7 @@ impl Filter {
         (!self.statuses.is_empty()).then(|| self.statuses.iter().map(|status| status.as_str().to_owned()).collect())
     }
 
-    /// The first id that its times allow, and the first that is too new.
+    /// Returns the range of ids that the time conditions allow. The upper bound is exclusive.
     pub(super) fn ids(&self) -> (Uuid, Uuid) {
         (
             self.accepted_after.map_or(Uuid::nil(), |time| first_id_at(time, 0)),
@@ -189,7 +189,7 @@ impl Outbox {
     }
 }
 
-/// The lower bound of the ids of that time plus `later_ms`.
+/// Returns the lowest possible id for `time` plus `later_ms`.
 fn first_id_at(time: OffsetDateTime, later_ms: i128) -> Uuid {
     let ms = time.unix_timestamp_nanos().div_euclid(1_000_000) + later_ms;
     Uuid::from_u128(u128::try_from(ms).unwrap_or(0) << 80)

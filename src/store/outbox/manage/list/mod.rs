@@ -34,14 +34,14 @@ use crate::{
     store::{Outbox, StoreError, day::Day},
 };
 
-/// The most messages that are examined for one page. If few of them match, the page is short.
+/// The maximum number of messages that are examined for one page. If few of them match, the page is short.
 const EXAMINED: usize = 20_000;
 
-/// A search of one day's indexes counts as so many messages.
+/// One lookup in a day's indexes counts as much work as examining this many messages.
 const LOOK_UP_WORK: usize = 50;
 
-/// After this time a page ends with the window that it is at, once it has examined as many messages as one can have.
-/// So a small outbox is searched in one call, also on a busy machine.
+/// After this time a page ends with its current window, but only once it has done a full window's work. This lets one
+/// call search a small outbox completely, even on a busy machine.
 const PAGE_TIME: Duration = Duration::from_millis(300);
 
 /// A page ends after so many bytes of addresses, subjects and replies, well below the 4 MiB that gRPC clients accept.
@@ -50,7 +50,7 @@ const PAGE_BYTES: usize = 1 << 20;
 /// Which messages to list: those that match all that is set.
 #[derive(Clone, Default)]
 pub struct ListQuery {
-    /// The conditions that bulk actions have too.
+    /// The conditions, which are the same as for bulk actions.
     pub filter: Filter,
     /// A text to search for.
     pub search: Option<SearchText>,
@@ -59,15 +59,15 @@ pub struct ListQuery {
 /// A part of a list.
 #[derive(Clone)]
 pub struct Page {
-    /// Newest first, after the exact matches of a search. These may be fewer than requested, or none, even if more
-    /// follow.
+    /// The matches, newest first, with the exact matches of a search in front. There may be fewer than requested, or
+    /// none, even if more follow.
     pub messages: Vec<Summary>,
     /// Where to continue; `None` at the end.
     pub next: Option<PageCursor>,
     /// All newer matches are on this page or an earlier one. `None` at the end, and while exact matches are listed.
     pub searched_back_to: Option<OffsetDateTime>,
-    /// At the end of a search, how far back it went: to the start of the oldest day that has messages in the filter's
-    /// statuses, or to the filter's own start. `None` if there is no such day.
+    /// On the last page of a search, how far back it went: to the start of the oldest day that has messages in the
+    /// filter's statuses, or to the filter's own start if that is later. `None` if there is no such day.
     pub searched_since: Option<OffsetDateTime>,
     /// Whether it begins with exact matches of a search.
     pub has_exact_matches: bool,
@@ -111,7 +111,7 @@ impl Outbox {
         if query.search.is_some() && from.phase == Phase::Exact {
             phases.push((Phase::Exact, Some(&exact)));
         }
-        // Who has a message's ID does not wait for a search of all subjects.
+        // A search by message ID skips the subject scan.
         let named = exact.ids.first();
         if named.is_none() {
             phases.push((Phase::Rest, of_filter.as_ref()));
@@ -123,7 +123,7 @@ impl Outbox {
             for &day in &days {
                 let lookup = lookup.filter(|_| !without_indexes.contains(&day));
                 let (first, next) = match (named, lookup) {
-                    // Nor for a scan of a day that lacks its indexes.
+                    // A search by message ID also skips the scan of a day that lacks its indexes.
                     (Some(id), None) if Day::of_id(*id) == day => (*id, Uuid::from_u128(id.as_u128() + 1)),
                     (Some(_), None) => continue,
                     _ => day.ids(),
@@ -161,7 +161,7 @@ impl Outbox {
                 Some(window) => window,
                 None => self.scan(&criteria.query.filter, bounds).await?,
             };
-            // One more, to know whether there is a next page.
+            // Ask for one extra message, to learn whether there is a next page.
             let wanted = page.limit + 1 - page.messages.len();
             let (matches, window) = self.examine(criteria, window, wanted).await?;
             page.work += window.ids.len() + window.reading + if lookup.is_some() { LOOK_UP_WORK } else { 0 };
@@ -170,14 +170,14 @@ impl Outbox {
                 Some(&last) if added.is_continue() && !window.is_last => bounds.below = last,
                 _ => return Ok(added),
             }
-            // The first window has as many messages as are needed if all of them match.
+            // The first window is just large enough if every message matches. Later windows grow.
             bounds.size = bounds.size.saturating_mul(4);
         }
         Ok(ControlFlow::Continue(()))
     }
 
-    /// What the exact matches of the search have. It has an id only if the text names a message. No statement unless
-    /// the text is an ID.
+    /// Builds the index lookup for the exact matches of the search. It has an id only if the text names a known
+    /// message. Runs no statement unless the text is an ID.
     async fn exact_lookup(&self, query: &ListQuery) -> Result<Lookup, StoreError> {
         let Some(search) = &query.search else { return Ok(Lookup::default()) };
         let mut lookup = search.lookup();
@@ -210,7 +210,7 @@ impl Outbox {
     }
 }
 
-/// A page while it is filled, and what it has cost.
+/// A page that is being filled, and the work spent on it.
 struct PageBuilder {
     messages: Vec<Summary>,
     /// The position after the last of them.
@@ -218,7 +218,7 @@ struct PageBuilder {
     has_exact_matches: bool,
     limit: usize,
     bytes: usize,
-    /// In the unit of [`WINDOW`].
+    /// The work done so far, in the unit of [`WINDOW`].
     work: usize,
     began: Instant,
 }

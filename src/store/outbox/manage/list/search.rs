@@ -11,29 +11,28 @@ use crate::{
     store::address_pattern::AddressPattern,
 };
 
-/// The most bytes of a search text.
 const MAX_BYTES: usize = 1_000;
 
-/// The fewest hexadecimal digits that count as the end of a message ID. Fewer would match by chance.
+/// The minimum number of hexadecimal digits for a match on the end of a message ID. Fewer would match by chance.
 const SHORTEST_ID_END: usize = 6;
 
 /// What somebody searches for. No `Debug`, since it may be an address or a subject.
 #[derive(Clone)]
 pub struct SearchText {
-    /// As it was written.
+    /// The text as it was entered, trimmed.
     whole: String,
     /// What is between the angle brackets of `Name <address>`; else the whole text.
     bare: String,
     folded: String,
     folded_bare: String,
-    /// Folded, and never empty.
+    /// The case-folded words. The list is never empty.
     words: Vec<String>,
-    /// The number in the last digits of a message ID, and the mask of those digits.
+    /// If the text could be the end of a message ID: the value of its digits, and their bit mask.
     id_end: Option<(u128, u128)>,
 }
 
 impl SearchText {
-    /// Reads a text without the white space at its ends. The error follows the name of a field: "is empty".
+    /// Trims and parses a search text. The error is worded to follow a field name, as in "is empty".
     pub fn read(text: &str) -> Result<Self, String> {
         let whole = text.trim();
         if whole.len() > MAX_BYTES {
@@ -60,17 +59,17 @@ impl SearchText {
         &self.whole
     }
 
-    /// The address, if the text is a whole one, with or without a name.
+    /// Returns the address if the text is a complete email address, with or without a display name.
     pub fn address(&self) -> Option<EmailAddress> {
         EmailAddress::parse(&self.bare).ok()
     }
 
-    /// The ID, if the text is a whole one or the header Message-ID that is made of it.
+    /// Returns the ID if the text is a complete message ID, or a Message-ID header built from one.
     pub(super) fn message_id(&self) -> Option<MessageId> {
         self.bare.split('@').next()?.parse().ok()
     }
 
-    /// What its exact matches have, besides their ID.
+    /// Builds the index lookup for exact matches, leaving `ids` empty.
     pub(super) fn lookup(&self) -> Lookup {
         // Providers differ in whether their IDs have angle brackets.
         let mut names = vec![self.whole.clone(), self.bare.clone(), format!("<{}>", self.bare)];
@@ -84,7 +83,7 @@ impl SearchText {
         }
     }
 
-    /// Of these addresses, the first that contains the whole text, else the first that contains one of its words.
+    /// Returns the first address that contains the whole text, or else the first that contains one of its words.
     pub fn find_address<'a>(&self, addresses: &'a [String]) -> Option<&'a String> {
         let containing = |part: &String| addresses.iter().find(|address| fold_address(address).contains(part.as_str()));
         containing(&self.folded_bare).or_else(|| self.words.iter().find_map(containing))
@@ -107,8 +106,8 @@ impl SearchText {
     }
 }
 
-/// The words of a text without the punctuation around them. "@" stays, since it says where in an address a word is. A
-/// text that has nothing but punctuation is searched for as it is.
+/// Splits a text into words and trims their punctuation. "@" is kept, since it anchors a word within an address. A text
+/// that consists only of punctuation is searched for as it is.
 fn words(text: &str) -> Vec<String> {
     let is_punctuation = |c: char| !c.is_alphanumeric() && c != '@';
     let trimmed = text.split(|c: char| c.is_whitespace() || c == '#').map(|word| word.trim_matches(is_punctuation));
@@ -123,7 +122,8 @@ fn trim_address(text: &str) -> &str {
     text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')).unwrap_or(text)
 }
 
-/// A folded address. One with an international domain has both forms, separated by a character that no search has.
+/// Case-folds an address. For an international domain the result has both the Punycode and the Unicode form, separated
+/// by NUL, which no search text contains.
 fn fold_address(address: &str) -> String {
     match address.rsplit_once('@') {
         Some((local, domain)) if domain.contains("xn--") => {
@@ -133,8 +133,8 @@ fn fold_address(address: &str) -> String {
     }
 }
 
-/// The same text for all letter cases and Unicode forms of a text. By way of upper case, "ß" becomes "ss" and "ς"
-/// becomes "σ". The Turkish "İ" loses its dot, and a typographic apostrophe becomes a plain one.
+/// Normalizes letter case and Unicode form (NFKC). The detour through upper case turns "ß" into "ss" and "ς" into
+/// "σ". The Turkish "İ" loses its dot, and a typographic apostrophe becomes a plain one.
 fn fold(text: &str) -> String {
     if text.is_ascii() {
         return text.to_ascii_lowercase();
@@ -143,7 +143,7 @@ fn fold(text: &str) -> String {
     letters.filter(|&letter| letter != '\u{307}').map(|letter| if letter == '’' { '\'' } else { letter }).collect()
 }
 
-/// Reads the end of a message ID, also after the ellipsis with which the console shows it.
+/// Parses the last digits of a message ID, with or without the ellipsis that the console puts before them.
 fn id_end(text: &str) -> Option<(u128, u128)> {
     let digits = text.trim_start_matches(['…', '.']).replace('-', "");
     if !(SHORTEST_ID_END..=32).contains(&digits.len()) || !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {

@@ -26,7 +26,7 @@ use crate::{
 /// A message in a list. No `Debug`, since it has addresses and a subject.
 #[derive(Clone, PartialEq)]
 pub struct Summary {
-    /// The message.
+    /// The id of the message.
     pub id: MessageId,
     /// The client that sent it.
     pub client: ClientId,
@@ -34,13 +34,13 @@ pub struct Summary {
     pub status: Option<Status>,
     /// When it was accepted.
     pub accepted_at: OffsetDateTime,
-    /// When it is due next; `None` also while an obstacle blocks it.
+    /// When the message is next due. Also `None` while it is blocked.
     pub due_at: Option<OffsetDateTime>,
     /// When it was finished.
     pub finished_at: Option<OffsetDateTime>,
-    /// The attempts in its history.
+    /// The number of attempts in its history.
     pub attempts: u32,
-    /// The rounds that count.
+    /// How many rounds have counted toward the limit.
     pub rounds: u32,
     /// The provider that the last attempt called, if any.
     pub last_provider: Option<ProviderName>,
@@ -48,32 +48,32 @@ pub struct Summary {
     pub last_outcome: Option<OutcomeClass>,
     /// The code of that outcome.
     pub last_code: Option<String>,
-    /// Connects the message with the caller's own work.
+    /// The caller's id that links the message to the caller's own work.
     pub correlation_id: String,
-    /// What kind of document it contains, in the caller's words.
+    /// The kind of document that the message contains, as the caller named it.
     pub document_type: Option<String>,
     /// The addresses in To, Cc and Bcc.
     pub recipients: Vec<String>,
-    /// `None` if the content is gone.
+    /// The subject; `None` if the content is gone.
     pub subject: Option<String>,
-    /// What providers have reported last. With several recipients, it is the worst of the latest events of those that
-    /// the list is for.
+    /// The latest delivery event. With several recipients, it is the worst among the latest events of the recipients
+    /// that the query selects.
     pub delivery: Option<DeliveryEvent>,
     /// Whether it was sent again.
     pub has_copy: bool,
 }
 
-/// What the messages of a window are examined for.
+/// The criteria that the messages of a window must match.
 #[derive(Clone, Copy)]
 pub(super) struct Criteria<'a> {
     pub query: &'a ListQuery,
     pub phase: Phase,
-    /// What the exact matches of the search have.
+    /// The lookup that identifies the exact matches of the search.
     pub exact: &'a Lookup,
     pub subjects: Subjects,
 }
 
-/// Whether summaries get their subjects, which takes reading the contents.
+/// Whether summaries include their subjects, which requires reading the content.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Subjects {
     Read,
@@ -108,8 +108,8 @@ struct SummaryRow {
 }
 
 impl Outbox {
-    /// Up to `wanted` messages of the window that match, newest first, and the part of it that was examined. At most one
-    /// transaction.
+    /// Returns up to `wanted` matching messages of the window, newest first, and the part of the window that was
+    /// examined. At most one transaction.
     pub(super) async fn examine(
         &self,
         criteria: Criteria<'_>,
@@ -215,7 +215,7 @@ impl SummaryRow {
         })
     }
 
-    /// `None` also for an event that only a later version can read.
+    /// Takes the row's delivery event; `None` if it has none, or one that only a later version can read.
     fn take_event(&mut self) -> Option<DeliveryEvent> {
         let row = EventRow {
             kind: self.kind.take()?,

@@ -20,7 +20,7 @@ const RECIPIENTS: RangeInclusive<u32> = 2..=4;
 /// The field `name` of `stored::Mailbox`.
 const NAME: u32 = 2;
 
-/// No `Debug`: it has addresses and a subject.
+/// The searchable texts of a message. No `Debug`, since it has addresses and a subject.
 pub(super) struct MessageTexts {
     pub id: Uuid,
     pub recipients: Vec<String>,
@@ -32,7 +32,7 @@ pub(super) struct MessageTexts {
     pub subject: Option<String>,
 }
 
-/// The texts of these messages, in any order. One statement, and further ones for subjects after many mailboxes.
+/// Reads the texts of these messages, in any order. One statement, and more if a subject comes after many mailboxes.
 pub(super) async fn read(begun: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<MessageTexts>> {
     let (mut texts, mut length) = (Vec::with_capacity(ids.len()), FIRST_HEAD);
     while !ids.is_empty() {
@@ -83,8 +83,8 @@ pub(super) async fn read(begun: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec
     Ok(texts)
 }
 
-/// Adds the recipients' names in the beginning of encoded content to `names`, and returns the subject; `None` if the
-/// beginning is too short to tell. An empty subject is not encoded, so a later field means that there is none.
+/// Parses a prefix of encoded content: adds the recipients' names to `names`, and returns the subject, or `None` if the
+/// prefix is too short. An empty subject is not encoded, so reaching a later field means that the subject is empty.
 fn read_head(mut head: &[u8], names: &mut Vec<String>) -> Option<String> {
     loop {
         let (field, wire_type) = decode_key(&mut head).ok()?;
@@ -113,7 +113,7 @@ fn name_in(mut mailbox: &[u8]) -> Option<String> {
     None
 }
 
-/// Takes a length and that many bytes from the beginning.
+/// Takes a length-delimited protobuf value from the front of `bytes`.
 fn take_value<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
     let length = usize::try_from(decode_varint(bytes).ok()?).ok()?;
     let (value, rest) = bytes.split_at_checked(length)?;

@@ -1,4 +1,4 @@
-//! Chooses the messages that a list examines next: by an index if it can, else the next ones of the day.
+//! Chooses the messages that a list examines next: by an index lookup if possible, otherwise by scanning the day.
 
 use sqlx::AssertSqlSafe;
 use uuid::Uuid;
@@ -9,16 +9,16 @@ use crate::{
     store::{Outbox, StoreError, address_pattern::AddressPattern, database::BY_INDEX, day::Day, error::has_code},
 };
 
-/// The most work in one window, in messages without a large content.
+/// The maximum work in one window. The unit of work is examining one message with small content.
 pub(super) const WINDOW: usize = 2_000;
 
-/// So many bytes of content count as one more message. To decompress the beginning of a content, Postgres reads all
-/// of it.
+/// This many bytes of content count as one more unit of work, because Postgres reads the whole value even to decompress
+/// only its beginning.
 const BYTES_PER_MESSAGE: i64 = 32 * 1024;
 
 const TRACE_ID_DIGITS: usize = 32;
 
-/// From so many matches of a day that an index gives without an order, it is faster to read the day in order.
+/// If an unordered index returns this many matches for a day, scanning the day in order is faster.
 const TOO_MANY_UNORDERED: i64 = 5_000;
 
 /// A GIN index is only read by a bitmap scan. Without sorting, the other indexes are read in order, and only as far as
@@ -26,7 +26,8 @@ const TOO_MANY_UNORDERED: i64 = 5_000;
 const LOOK_UP_SETTINGS: &str =
     "set local enable_seqscan = off; set local enable_bitmapscan = on; set local enable_sort = off;";
 
-/// What indexes are searched for. A message has to have any of these. No `Debug`, since it may contain an address.
+/// The values to look up in the indexes. A message matches if it has any of them. No `Debug`, since it may contain an
+/// address.
 #[derive(Default)]
 pub(super) struct Lookup {
     /// A recipient, in any letter case.
@@ -39,7 +40,7 @@ pub(super) struct Lookup {
 }
 
 impl Lookup {
-    /// One that finds all messages that match the filter, if the filter has a condition with an index.
+    /// Builds a lookup that finds every message matching the filter; `None` if no condition of the filter has an index.
     pub fn of(filter: &Filter) -> Option<Self> {
         let by_recipient = filter
             .recipient
@@ -47,7 +48,7 @@ impl Lookup {
             .map(AddressPattern::of)
             .map(|address| Self { address: Some(address), ..Self::default() });
         by_recipient.or_else(|| {
-            // The ID of a trace is not in the index.
+            // Trace IDs are not in the index.
             let name = filter.correlation_id.as_ref().filter(|name| name.len() != TRACE_ID_DIGITS)?;
             let ids = Uuid::parse_str(name).into_iter().collect();
             Some(Self { names: vec![name.to_ascii_lowercase()], ids, ..Self::default() })
@@ -55,12 +56,12 @@ impl Lookup {
     }
 }
 
-/// Where the next window is: among the ids from `least` to before `below`, all of one day.
+/// The id range of the next window: from `least` (inclusive) to `below` (exclusive), within one day.
 #[derive(Clone, Copy)]
 pub(super) struct Bounds {
     pub least: Uuid,
     pub below: Uuid,
-    /// The most messages in it.
+    /// The maximum number of messages in the window.
     pub size: usize,
 }
 
@@ -69,7 +70,7 @@ pub(super) struct Bounds {
 pub(super) struct Window {
     /// Newest first.
     pub ids: Vec<Uuid>,
-    /// Of their contents.
+    /// The content size of each message in `ids`.
     sizes: Vec<i64>,
     /// The work for the contents that are read, in the unit of [`WINDOW`].
     pub reading: usize,
@@ -82,7 +83,8 @@ impl Window {
         Self { is_last: ids.len() < bounds.size, ids, sizes, reading: 0 }
     }
 
-    /// Counts the work of reading the contents of some messages. The window ends with the one that makes it too much.
+    /// Adds up the work of reading the content of the messages that `is_read` selects. Truncates the window after the
+    /// message that reaches the limit.
     pub fn limit_reading(&mut self, is_read: impl Fn(&Uuid) -> bool) {
         let mut kept = 0;
         while let Some((id, size)) = self.ids.get(kept).zip(self.sizes.get(kept)).filter(|_| self.reading < WINDOW) {
@@ -95,8 +97,8 @@ impl Window {
 }
 
 impl Outbox {
-    /// The next messages that the indexes find; `None` if they cannot tell. The day must have its indexes. One
-    /// transaction.
+    /// Finds the next window through the indexes; `None` if they cannot give a complete answer. The day must have its
+    /// indexes. One transaction.
     pub(super) async fn look_up(&self, lookup: &Lookup, bounds: Bounds) -> Result<Option<Window>, StoreError> {
         let Some(spellings) = lookup.address.as_ref().map_or(Some(Vec::new()), AddressPattern::index_spellings) else {
             return Ok(None);
