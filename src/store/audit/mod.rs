@@ -72,7 +72,7 @@ named_enum! {
     }
 }
 
-/// Who acts.
+/// Who performs an action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Actor {
     /// The client, or `PROXY:USER` for the user of a trusted proxy.
@@ -82,7 +82,7 @@ pub struct Actor {
 }
 
 impl Actor {
-    /// The client, without the user that a proxy has named: that may be an address.
+    /// The client's name without the user that a proxy has named, since the user may be an email address.
     pub(crate) fn name_for_logs(&self) -> &str {
         self.client.as_str().split(':').next().unwrap_or_default()
     }
@@ -91,7 +91,7 @@ impl Actor {
 /// What an action applies to. No `Debug`, since it may contain an address.
 #[derive(Default)]
 pub(crate) struct AuditTarget {
-    /// It must hold no personal data: an erasure does not clean it.
+    /// The target in words. It must contain no personal data, because an erasure does not clean it.
     pub description: String,
     pub address: Option<EmailAddress>,
     /// The other search terms that may be personal data.
@@ -109,7 +109,7 @@ pub(crate) struct AuditKey(Uuid);
 pub struct AuditFilter {
     /// The client that acted.
     pub client: Option<String>,
-    /// The action.
+    /// Only entries of this action.
     pub action: Option<AuditAction>,
     /// A message that was named by id.
     pub message: Option<MessageId>,
@@ -130,7 +130,7 @@ pub struct AuditEntry {
     pub action: String,
     /// What it applied to, in words. Never an address or a tag.
     pub target: String,
-    /// The address or tag that it applied to. Not for clients with only the scope `monitor`.
+    /// The address or tag that it applied to. It must not be shown to clients that have only the scope `monitor`.
     pub private: Option<String>,
     /// The messages that were named by id.
     pub messages: Vec<MessageId>,
@@ -167,7 +167,7 @@ impl AuditLog {
         }
     }
 
-    /// Adds an entry; without a result, for an action that is about to begin. One statement.
+    /// Adds an entry. `result` is `None` for an action that is about to begin. One statement.
     pub(crate) async fn add_audit_entry(
         &self,
         actor: &Actor,
@@ -189,7 +189,7 @@ impl AuditLog {
         self.database.general.repeat("audit", statement).await.map(drop)
     }
 
-    /// Adds a message that the action has created to its entry. One statement; repeating it changes nothing.
+    /// Adds a message that the action has created to its entry. One idempotent statement.
     pub(crate) async fn add_audit_message(&self, key: AuditKey, id: MessageId) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
@@ -242,7 +242,7 @@ impl AuditLog {
     /// Inserts the entry for a view, unless there is a recent one.
     async fn insert_view(&self, entry: &NewEntry<'_>, message: MessageId) -> sqlx::Result<()> {
         let mut begun = self.database.general.begin(BY_MESSAGE).await?;
-        // Of concurrent views, the later ones have to see the entry of the first.
+        // The lock serializes concurrent views, so that the later ones see the entry of the first.
         sqlx::query!("select pg_advisory_xact_lock(hashtextextended($1, 0))", format!("view {message}"))
             .execute(&mut begun)
             .await?;

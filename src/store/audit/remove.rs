@@ -7,7 +7,7 @@ use crate::{
     store::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, day::Day},
 };
 
-/// Removes entries past their retention. Any number of processes may do it at once.
+/// Removes entries past their retention. Any number of processes may run it concurrently.
 pub struct AuditRetention {
     log: AuditLog,
     settings: config::Retention,
@@ -16,7 +16,7 @@ pub struct AuditRetention {
 }
 
 impl AuditRetention {
-    /// A job with these settings.
+    /// Creates the job. It removes nothing until it is run.
     pub fn new(log: AuditLog, settings: config::Retention) -> Self {
         Self { log, settings, done_until: None }
     }
