@@ -1,5 +1,5 @@
-//! What shows whether providers work: checks, the last emails and test emails. Processes also decide here which of them
-//! makes a check that is due.
+//! Stores the evidence of whether providers work: checks, the latest emails and test emails. Processes also claim due
+//! checks here, so that only one of them runs each.
 
 pub(super) mod requests;
 pub(super) mod test_emails;
@@ -25,11 +25,11 @@ pub struct CheckStore {
 /// What is stored about one provider.
 #[derive(Clone, Default)]
 pub struct ProviderRecord {
-    /// What shows whether it works.
+    /// The evidence of whether the provider works.
     pub evidence: Evidence,
     /// The step at which its last check failed; empty if that did not fail.
     pub failed_step: String,
-    /// The chains that have it.
+    /// The chains that include the provider.
     pub chains: Vec<String>,
     /// When a process last claimed a check.
     pub check_claimed_at: Option<OffsetDateTime>,
@@ -39,16 +39,16 @@ pub struct ProviderRecord {
     pub last_event_at: Option<OffsetDateTime>,
     /// Whether another process waits for a test of it.
     pub has_request: bool,
-    /// Set if our credentials may not make a check: no regular one is due before this time.
+    /// Set if our credentials lack the permission for a check. No regular check is due before this time.
     pub next_check_at: Option<OffsetDateTime>,
     /// Its latest series of refused logins.
     pub refused_logins: Option<RefusedLogins>,
 }
 
-/// A series of logins that a provider has refused, by all processes.
+/// A series of logins that a provider has refused, counted over all processes.
 #[derive(Clone, Copy, Debug)]
 pub struct RefusedLogins {
-    /// How many there were.
+    /// How many logins were refused.
     pub count: u32,
     /// When the first one was refused.
     pub first_at: OffsetDateTime,
@@ -58,15 +58,15 @@ pub struct RefusedLogins {
 
 /// An attempt in which a provider accepted no recipient. No `Debug`, since the reply may hold an address.
 pub struct FailedAttempt {
-    /// Its message.
+    /// The id of the message.
     pub message_id: Uuid,
-    /// When it began.
+    /// When the attempt began.
     pub at: OffsetDateTime,
     /// The provider's code and text. The text of an erased message is gone.
     pub reply: String,
 }
 
-/// How many failed attempts of a provider are kept track of.
+/// How many of a provider's latest failed attempts are tracked.
 pub(super) const FAILED_ATTEMPTS: usize = 5;
 
 impl CheckStore {
@@ -93,13 +93,13 @@ impl CheckStore {
             "#,
             provider.as_str(),
             record.check_claimed_at,
-            // The same clock gives the beginning of the check, which must not be earlier.
+            // Use the clock that also dates the start of the check, which must not come before the claim.
             self.database.clock.now()
         );
         Ok(statement.execute(&self.database.general).await?.rows_affected() == 1)
     }
 
-    /// The same for the regular test email.
+    /// Like `claim_check`, but for the regular test email.
     pub async fn claim_email(&self, provider: &ProviderName, record: &ProviderRecord) -> Result<bool, StoreError> {
         let statement = sqlx::query!(
             r#"
@@ -115,7 +115,7 @@ impl CheckStore {
         Ok(statement.execute(&self.database.general).await?.rows_affected() == 1)
     }
 
-    /// Saves a check that began at that time. `is_first`: this process has not checked these settings before. One
+    /// Saves the result of a check. `is_first` means that this process has not checked these settings before. One
     /// statement.
     pub async fn save_check(
         &self,
@@ -145,7 +145,7 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Adds refused logins to the latest series. They begin another one if no login was refused for `series_gap`. One
+    /// Adds refused logins to the latest series, or starts another series if no login was refused for `series_gap`. One
     /// statement.
     pub async fn add_refused_logins(
         &self,
@@ -176,8 +176,8 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Saves the account that a process has used since that time, in place of `before`. If it differs from that or from
-    /// the stored one, earlier successes and failures do not count. One statement.
+    /// Saves the account that a process has used since `since`, in place of `before`. If it differs from `before` or
+    /// from the stored account, earlier successes and failures stop counting. One statement.
     pub async fn save_account(
         &self,
         provider: &ProviderName,
@@ -310,7 +310,7 @@ struct RecordRow {
 }
 
 impl RecordRow {
-    /// Words that only a later version knows are read as those that claim the least.
+    /// Unknown values from a newer version map to the most cautious variant.
     fn into_record(self) -> ProviderRecord {
         let failure = |at: Option<OffsetDateTime>, cause: &str, reply: &str| {
             at.map(|at| Failure { at, cause: cause.to_owned(), reply: reply.to_owned() })

@@ -14,7 +14,7 @@ use crate::{
     },
 };
 
-/// A request of this age was left by a process that has stopped.
+/// A request older than this is assumed to come from a process that has stopped.
 const ABANDONED_AFTER: Duration = Duration::from_secs(60);
 
 #[derive(Deserialize, Serialize)]
@@ -93,7 +93,7 @@ impl CheckStore {
         Ok(())
     }
 
-    /// The answer to a request, if it is there. One statement.
+    /// Returns the answer to a request, or `None` if there is none yet. One statement.
     pub async fn request_answer(&self, id: Uuid) -> Result<Option<Vec<CheckStep>>, StoreError> {
         let statement = || {
             sqlx::query_scalar!("select steps from provider_test_request where id = $1", id)

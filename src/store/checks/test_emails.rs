@@ -12,18 +12,18 @@ use crate::{
     store::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, database::Tx},
 };
 
-/// What became of handing a test email to its provider.
+/// The result of handing a test email to its provider.
 pub enum TestEmailAnswer {
     /// The provider has accepted it.
     Accepted {
         /// The provider's own ID of it.
         provider_message_id: Option<String>,
-        /// Until when an event has to report its delivery, if the provider reports deliveries.
+        /// The deadline for a delivery event, if the provider reports deliveries.
         awaited_until: Option<OffsetDateTime>,
     },
     /// It was not sent, or may not have been.
     Failed {
-        /// What can show that the cause is gone.
+        /// The kind of failure, which determines what evidence clears it.
         kind: FailureKind,
         /// The cause, in text that is safe to log.
         cause: String,
@@ -31,8 +31,8 @@ pub enum TestEmailAnswer {
 }
 
 impl CheckStore {
-    /// Records a test email before it is sent, and removes old ones. The newest accepted one that is a day old stays:
-    /// it may be the last one with a final result. One statement.
+    /// Records a test email before it is sent, and removes old ones. It keeps the newest accepted one that is over a
+    /// day old, which may be the last one with a final result. One statement.
     pub async fn add_test_email(
         &self,
         id: MessageId,
@@ -136,8 +136,8 @@ impl CheckStore {
     }
 }
 
-/// Notes those of the events that are about a test email. A bounce counts even after a delivery. One statement, or none
-/// if no event says how an email ended.
+/// Applies to test emails the events that are about them. A bounce overrides an earlier delivery. One statement, or
+/// none if there are no events other than delays.
 pub(in crate::store) async fn note_test_events(
     begun: &mut Tx,
     events: impl Iterator<Item = &IncomingEvent>,
