@@ -1,4 +1,4 @@
-//! The lease of the process that sends notices for all, and the record of what it has told.
+//! Stores the lease of the one process that sends notices, and the ledger of what it has reported.
 
 use std::time::Duration;
 
@@ -9,12 +9,12 @@ use crate::store::{StoreError, error::interval};
 
 /// The answer to a process that asks to send the notices.
 pub(crate) enum AlertLease {
-    /// It has the lease.
+    /// The calling process holds the lease.
     Held {
-        /// What was last saved, as JSON.
+        /// The ledger as it was last saved, in JSON.
         ledger: String,
     },
-    /// Another process has it.
+    /// Another process holds the lease.
     Taken {
         /// How many processes are running.
         processes: u32,
@@ -52,8 +52,8 @@ impl Cluster {
         })
     }
 
-    /// Lets the lease end after this time, and saves the ledger if one is given. Returns `false`, and changes nothing,
-    /// if another process has taken the lease. One statement.
+    /// Sets the lease to expire after `lease`, and saves the ledger if one is given. Returns `false`, and changes
+    /// nothing, if another process has taken the lease. One statement.
     pub(crate) async fn renew_alerts(
         &self,
         holder: Uuid,

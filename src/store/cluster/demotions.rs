@@ -1,4 +1,4 @@
-//! The demotions of providers in `provider_state`: how they are stored and changed, and who gets a trial.
+//! Stores and updates the demotions of providers in `provider_state`, and decides which message becomes a trial.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::{
 };
 
 impl Cluster {
-    /// Makes a message the trial of a demotion, if one is due. Of all callers, one gets true for each trial. One
+    /// Makes a message the trial of a demotion, if a trial is due. Only one caller gets `true` for each trial. One
     /// transaction.
     pub async fn claim_trial(
         &self,
@@ -75,7 +75,7 @@ impl DemotionColumns {
     }
 }
 
-/// Locks the provider's row. A provider that no process has sent through has none.
+/// Locks the provider's row and reads its demotions. A provider that no process has sent through has no row.
 pub(in crate::store) async fn lock_demotions(tx: &mut Tx, provider: &str) -> sqlx::Result<DemotionColumns> {
     let statement = sqlx::query_as!(
         DemotionColumns,

@@ -6,7 +6,6 @@ use time::OffsetDateTime;
 use super::{Cluster, demotions::DemotionColumns};
 use crate::{provider_health::Demotion, store::StoreError};
 
-/// A demotion that is over.
 pub(crate) struct EndedDemotion {
     pub provider: String,
     pub demotion: Demotion,

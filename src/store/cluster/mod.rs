@@ -54,17 +54,17 @@ pub struct ReloadFailure {
 /// The other processes, as this one sees them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Membership {
-    /// How many other processes send.
+    /// How many other processes are dispatching messages.
     pub others: usize,
     /// This process's share of the limits of each provider account.
     pub shares: BTreeMap<ProviderName, LimitShare>,
     /// Changes whenever the state of a provider changes: see [`Cluster::provider_states`].
     pub states_version: i64,
-    /// The highest version of content that this process and all others read.
+    /// The highest content version that every running process can read, including this one.
     pub content_version: i16,
 }
 
-/// Whether any process sends.
+/// Whether any process is dispatching messages.
 pub(crate) enum Dispatchers {
     Running,
     Stopped {
@@ -92,7 +92,7 @@ impl Member {
         &self.chains
     }
 
-    /// The same process after a reload that has failed, or has succeeded.
+    /// Sets the error of the last reload, or clears it with `None`.
     pub fn with_reload_failure(self, reload_failure: Option<ReloadFailure>) -> Self {
         Self { reload_failure, ..self }
     }
@@ -102,7 +102,7 @@ impl Member {
         self.reload_failure.as_ref()
     }
 
-    /// The same process with the problems that only it can see.
+    /// Sets the problems that only this process can see.
     pub fn with_problems(self, problems: Vec<Problem>) -> Self {
         Self { problems, ..self }
     }
@@ -126,7 +126,7 @@ impl Cluster {
         self.database.clock()
     }
 
-    /// Records a heartbeat, and returns what is known of the other processes. Repeat it at least every 30 seconds. One
+    /// Records a heartbeat, and returns what is known of the other processes. Call it at least every 30 seconds. One
     /// statement.
     pub async fn heartbeat(&self, member: &Member) -> Result<Membership, StoreError> {
         let statement = || {

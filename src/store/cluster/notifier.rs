@@ -37,7 +37,7 @@ struct Shared {
     received: Mutex<PeerEvents>,
     has_received: Notify,
     test_request: Notify,
-    /// Processes that send from this outbox, besides this one.
+    /// The number of other processes that send from this outbox.
     others: AtomicUsize,
 }
 
@@ -70,12 +70,12 @@ pub struct PeerEvents {
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(in crate::store) struct PeerMessage {
-    /// Lanes, each with the earliest due time that the others do not know of.
+    /// For each lane, the earliest due time that the other processes do not know of.
     pub(in crate::store) lanes: BTreeMap<LaneId, OffsetDateTime>,
-    /// Whether they have to scan all lanes.
+    /// Whether the other processes have to scan all lanes.
     pub(in crate::store) rescan: bool,
     pub(in crate::store) events: PeerEvents,
-    /// Whether they have to look for requests to test a provider.
+    /// Whether the other processes have to look for requests to test a provider.
     pub(in crate::store) test_request: bool,
 }
 
@@ -107,10 +107,10 @@ impl Notifier {
         self.shared.peer_message_ready.notify_one();
     }
 
-    /// Reports to the dispatcher of this process only that something is due in that lane.
+    /// Tells only this process's dispatcher that a message is due in that lane.
     pub fn add_due(&self, lane: LaneId, due_at: OffsetDateTime) {
         let now = self.shared.clock.now();
-        // A notification from another process has no time if the message is due at once.
+        // A notification from another process carries no time if the message is due immediately.
         let due_at = if due_at == OffsetDateTime::UNIX_EPOCH { now } else { due_at };
         let mut unread_due_work = self.shared.due_work.lock();
         let UnreadDueWork { due_work, since } = &mut *unread_due_work;
@@ -187,7 +187,7 @@ impl Notifier {
         self.shared.next_event.notify_one();
     }
 
-    /// Waits for a notification, which may have been read by then.
+    /// Waits for a notification. Its work may already have been taken when this returns.
     pub async fn next_event(&self) {
         self.shared.next_event.notified().await;
     }
@@ -217,12 +217,12 @@ impl Notifier {
         self.shared.others.store(others, Ordering::Relaxed);
     }
 
-    /// Waits until there is something to tell other processes, which may have been sent by then.
+    /// Waits until there is a notification for other processes. It may already have been sent when this returns.
     pub async fn peer_message_ready(&self) {
         self.shared.peer_message_ready.notified().await;
     }
 
-    /// Discards the pending notifications: there is no other process.
+    /// Discards the pending notifications. Use it when there is no other process.
     pub fn discard_peer_message(&self) {
         self.take_for_others();
     }

@@ -1,7 +1,7 @@
 //! Notifications between processes over Postgres NOTIFY: messages accepted in a lane, processes that start or stop,
 //! changes of provider states, and requests to test a provider.
 //!
-//! Nothing depends on them: dispatchers poll, and so find what a lost notification was about.
+//! Correctness does not depend on them: dispatchers also poll, and so find the work that a lost notification announced.
 
 use time::{Duration, OffsetDateTime};
 
@@ -16,7 +16,7 @@ const LANES_AT_MOST: usize = 200;
 const RESCAN: &str = "*";
 
 /// These ask receivers to refresh their membership, to read the provider states, and to look for requests to test a
-/// provider. Older versions scan all lanes instead. Sent between versions: do not change them.
+/// provider. Older versions scan all lanes instead. Do not change the values: different versions exchange them.
 const MEMBERSHIP: &str = "company";
 const PROVIDERS: &str = "providers";
 const TEST_REQUEST: &str = "test";
@@ -26,7 +26,7 @@ impl Cluster {
     /// that accepts messages, NOTIFY would make every commit wait for the one before.
     pub async fn notify_peers(&self, notifier: &Notifier) -> Result<(), StoreError> {
         let Some(words) = encode(&notifier.take_for_others()) else { return Ok(()) };
-        // Not repeated if the answer is lost: it would come too late.
+        // This is not retried after a lost reply, because the notification would come too late.
         sqlx::query!("select pg_notify($1, $2)", &*self.database.schema, words)
             .fetch_one(&self.database.frequent)
             .await?;
@@ -49,7 +49,7 @@ impl PeerListener {
     /// Passes notifications on to `notifier` until the connection is lost.
     pub async fn forward_to(mut self, notifier: &Notifier) -> Result<(), StoreError> {
         let _listening = notifier.listening();
-        // Earlier notifications were missed.
+        // Catch up on the notifications that were missed before listening began.
         notifier.rescan();
         notifier.receive_test_request();
         notifier.receive(PeerEvents { membership: true, ..PeerEvents::default() });
@@ -60,7 +60,7 @@ impl PeerListener {
     }
 }
 
-/// What has been due for longer than this is reported with its time, so that receivers look back that far.
+/// A lane that has been due for longer than this is reported with its due time, so that receivers look back that far.
 const LATE: Duration = Duration::milliseconds(500);
 
 /// Encodes a notification: `7` for something due now in lane 7, `7@1764590400000` for something due at that many
@@ -85,7 +85,7 @@ fn encode(for_others: &PeerMessage) -> Option<String> {
     (!words.is_empty()).then(|| words.join(","))
 }
 
-/// A word that is not understood, as a newer version may send it, leads to a scan of all lanes.
+/// Applies a payload to `notifier`. An unknown entry, which a newer version may send, triggers a scan of all lanes.
 fn decode(words: &str, notifier: &Notifier) {
     for word in words.split(',') {
         match (word, read(word)) {

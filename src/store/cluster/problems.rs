@@ -45,7 +45,7 @@ impl Cluster {
     }
 }
 
-/// The value of the column.
+/// Encodes the value of the column; `None` if there are no problems.
 pub(super) fn to_json(problems: &[Problem]) -> Option<Value> {
     let stored: Vec<StoredProblem> = problems.iter().map(StoredProblem::of).collect();
     (!stored.is_empty()).then(|| serde_json::to_value(stored).expect("texts and numbers can be written as JSON"))
@@ -100,7 +100,7 @@ impl StoredProblem {
     }
 }
 
-/// Postgres refuses JSON with NUL, and with it the whole heartbeat.
+/// Truncates a text and removes NUL, which would make Postgres refuse the JSON and with it the whole heartbeat.
 fn storable(text: &str) -> String {
     text.chars().filter(|character| *character != '\0').take(MAX_TEXT_CHARS).collect()
 }

@@ -23,8 +23,8 @@ use crate::{
 pub struct ProviderTimes {
     /// Since when it has had its mode.
     pub mode_since: Option<OffsetDateTime>,
-    /// Since when, without a break, its circuit has not been closed, its account has been misconfigured or a cooldown
-    /// has lasted. `None` if none of these is the case.
+    /// Since when the provider has been continuously unavailable: its circuit not closed, its account misconfigured, or
+    /// in cooldown. `None` if it is available.
     pub unavailable_since: Option<OffsetDateTime>,
 }
 
@@ -73,7 +73,7 @@ impl Cluster {
         self.database.general.repeat("provider_state", statement).await?.into_iter().map(read).collect()
     }
 
-    /// The modes of all providers, by name, also of those that no process has at the moment. One statement.
+    /// Returns the modes of all providers by name, including those that no running process uses. One statement.
     pub async fn provider_modes(&self) -> Result<BTreeMap<String, ProviderMode>, StoreError> {
         let statement = || sqlx::query!("select provider, mode from provider_state").fetch_all(&self.database.general);
         let rows = self.database.general.repeat("provider_state", statement).await?;
