@@ -30,7 +30,7 @@ const MIGRATION_LIMIT: Duration = Duration::from_secs(60 * 60);
 
 const LOCK_LIMIT: &str = "set local lock_timeout = '500ms';";
 
-/// How long other sessions can use the tables before the next try.
+/// The delay between tries of a migration, during which other sessions can use the tables.
 const LOCK_PAUSE: Duration = Duration::from_millis(500);
 
 /// After how many tries the wait is logged.
@@ -48,12 +48,12 @@ impl Database {
 
     /// Creates the pools without connecting.
     pub(in crate::store) fn new(settings: &config::Database, servers: &Arc<Servers>) -> Self {
-        // Half of the connections are for frequent statements, so that many readers cannot hold those up.
+        // Half of the connections are reserved for frequent statements, so that many readers cannot delay those.
         let (few, many) = (settings.max_connections / 2, settings.max_connections.div_ceil(2));
         let general = Runner::new(settings, servers, few.max(1), Plans::PerCall);
         let frequent = match settings.pooling {
             Pooling::Session => Runner::new(settings, servers, many, Plans::Cached),
-            // Statements without a name are planned each time anyway.
+            // Unnamed prepared statements are planned each time anyway.
             Pooling::Transaction => Runner::new(settings, servers, many, Plans::PerCall),
         };
         let (slow, schema) = (general.with_limit(LONG), settings.schema.as_str().into());
@@ -63,13 +63,14 @@ impl Database {
     /// Connects and runs a statement. A pooler accepts connections even if the database is down, so only a statement
     /// shows that it is up.
     async fn check_connection(&self) -> Result<(), StoreError> {
-        // First on a connection outside the pool, whose error says why it failed.
+        // Connect outside the pool first, because that error says why connecting failed.
         self.general.dedicated_connection().await?.close().await?;
         self.check_encoding().await?;
         self.measure_clock().await
     }
 
-    /// Fails if the database cannot store every text, unless it has an outbox already, whose messages must be sent.
+    /// Fails if the database's encoding cannot store all of Unicode. Only warns if the database already has an outbox,
+    /// because its messages must still be sent.
     async fn check_encoding(&self) -> Result<(), StoreError> {
         let found = sqlx::query!(
             r#"select
@@ -93,11 +94,11 @@ impl Database {
         Err(StoreError::NotSetUp(DatabaseFault::new(FaultKind::NotSetUp, text)))
     }
 
-    /// Applies the missing migrations. Several processes may call this at once: one migrates, the others wait. A
+    /// Applies the missing migrations. Several processes may call this concurrently: one migrates, the others wait. A
     /// database that a newer version has migrated is left as it is.
     ///
-    /// If another session has locked a table, for a backup for example, this tries again and again for a short time:
-    /// everybody who uses the table waits behind a pending change of it.
+    /// If another session has locked a table, for a backup for example, this keeps retrying with a short lock timeout.
+    /// A long wait for the lock would block every session that uses the table.
     pub async fn migrate(&self) -> Result<(), StoreError> {
         self.check_permission(&self.general).await?;
         let mut connection = self.general.dedicated_connection().await?;
@@ -125,7 +126,8 @@ impl Database {
     async fn migrate_once(&self, connection: &mut PgConnection) -> Result<bool, StoreError> {
         let mut migrator = sqlx::migrate!();
         migrator.set_ignore_missing(true);
-        // The lock is held for the transaction: behind a pooler, the session may be another client's next.
+        // `migrate_in` takes a transaction-level lock instead of sqlx's session-level one, because behind a pooler the
+        // session may go to another client next.
         migrator.set_locking(false);
         let mut transaction = connection.begin_with(self.general.begins(LOCK_LIMIT)).await?;
         // Keeps sqlx from logging slow migrations.
@@ -204,8 +206,9 @@ impl Database {
         &self.clock
     }
 
-    /// Measures how far the local clock is from the database's, and corrects [`Database::clock`] by that. Of up to three
-    /// measurements the one with the shortest round trip counts: its error is at most half of that.
+    /// Measures the offset between the local clock and the database's, and corrects [`Database::clock`] by it. Takes up
+    /// to three measurements and uses the one with the shortest round trip. The error is at most half of that round
+    /// trip.
     pub async fn measure_clock(&self) -> Result<(), StoreError> {
         let mut best: Option<(Duration, time::Duration)> = None;
         for _ in 0..3 {
@@ -225,8 +228,8 @@ impl Database {
         Ok(())
     }
 
-    /// The time as the database tells it. Whatever deletes goes by this: [`Database::clock`] follows a step of the local
-    /// clock until it is measured again. One statement.
+    /// Reads the current time from the database. Code that deletes data uses this, because [`Database::clock`] follows
+    /// a jump of the local clock until the next measurement. One statement.
     pub(in crate::store) async fn read_time(&self) -> Result<OffsetDateTime, StoreError> {
         let statement = || sqlx::query_scalar!(r#"select now() as "now!""#).fetch_one(&self.general);
         self.general.repeat("remove", statement).await

@@ -22,27 +22,27 @@ use crate::{
     store::error::{ConnectError, has_code},
 };
 
-/// How `pg_hba.conf` and PgBouncer refuse a connection for its use of TLS, among other things.
+/// The SQLSTATE codes with which `pg_hba.conf` and PgBouncer refuse a connection because of TLS, among other reasons.
 const REFUSED_FOR_TLS: [&str; 2] = ["28000", "08P01"];
 
 /// One server, and how to log in to it.
 pub(super) struct Endpoint {
     /// Its host and port, or its socket.
     pub(super) name: String,
-    /// What the URL says besides TLS.
+    /// The options from the URL, apart from TLS.
     options: Mutex<PgConnectOptions>,
     /// The value of `hostaddr`.
     address: Option<String>,
     tls: DatabaseTls,
-    /// The modes of sqlx to try, in order. None of them verifies: the tunnel does that.
+    /// The sqlx TLS modes to try, in order. None of them verifies the certificate: the tunnel does that.
     modes: &'static [PgSslMode],
-    /// Which of them worked the last time.
+    /// The index of the mode that worked last.
     worked: AtomicUsize,
     tunnel: Option<TlsTunnel>,
 }
 
 impl Endpoint {
-    /// The server of one of [`DatabaseUrl::servers`](crate::config::DatabaseUrl::servers). Does not connect.
+    /// Creates the endpoint for one of [`DatabaseUrl::servers`](crate::config::DatabaseUrl::servers). Does not connect.
     pub(super) fn new(url: &SecretString, tls: &DatabaseTls) -> Result<Self, String> {
         let (options, address) = parse(url).ok_or("a parameter is invalid")?;
         let is_socket = options.get_socket().is_some() || options.get_host().starts_with('/');
@@ -68,7 +68,7 @@ impl Endpoint {
         Ok(Self { name, options: Mutex::new(options), address, tls, modes, worked, tunnel })
     }
 
-    /// Connects and logs in. The next mode is tried if the server may have refused the one before.
+    /// Connects and logs in. Tries the next TLS mode if the server may have refused the connection because of the mode.
     pub(super) async fn connect(&self) -> Result<PgConnection, ConnectError> {
         let (mut nth, mut refused) = (0, None::<ConnectError>);
         loop {
@@ -134,7 +134,7 @@ impl Endpoint {
     }
 }
 
-/// The options of a URL, and its `hostaddr`. An error is not passed on: it may quote a parameter.
+/// Parses a URL into its options and its `hostaddr`. The error is discarded because it may quote a parameter.
 fn parse(url: &SecretString) -> Option<(PgConnectOptions, Option<String>)> {
     let options = PgConnectOptions::from_str(url.expose_secret()).ok()?;
     let url = Url::parse(url.expose_secret()).ok()?;

@@ -16,7 +16,7 @@ use tokio::{
 
 use super::{Runner, Servers, close_connection, pool::no_answer, servers::WRITE_CHECK};
 
-/// After this long without a notification, the server is asked whether it is still the primary. It is asked at once
+/// After this long without a notification, the server is asked whether it is still the primary. It is asked immediately
 /// when another connection is lost or turns out to be read-only.
 const QUIET: Duration = Duration::from_secs(30);
 
@@ -32,7 +32,8 @@ pub(in crate::store) struct Listening {
 impl Runner {
     pub(in crate::store) async fn listen(&self, channel: &str) -> sqlx::Result<Listening> {
         match self.try_listen(channel).await {
-            // The server refused. Another connection finds out whether the login or the use of TLS has to change.
+            // The server refused the connection. A dedicated one finds out whether the login or the TLS mode must
+            // change.
             Err(sqlx::Error::Database(_)) => close_connection(self.dedicated_connection().await?).await,
             listening => return listening,
         }
@@ -41,7 +42,7 @@ impl Runner {
 
     async fn try_listen(&self, channel: &str) -> sqlx::Result<Listening> {
         let (servers, limit) = (self.servers.clone(), self.limit);
-        // Subscribes before it connects, so that no doubt raised meanwhile is missed.
+        // Subscribe before connecting, so that the failure of another connection meanwhile is not missed.
         let (doubts, server) = (servers.doubts.watch(), servers.first());
         let pool = PgPoolOptions::new()
             .max_connections(1)

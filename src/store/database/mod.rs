@@ -1,5 +1,5 @@
 //! Runs statements on Postgres, over direct connections or through a pooler in transaction mode. Every wait has a
-//! limit.
+//! timeout.
 
 mod connect;
 mod endpoint;
@@ -47,14 +47,14 @@ use crate::{
     telemetry::{self, Connections},
 };
 
-/// The pauses before a statement that collided with another is repeated.
+/// The backoff delays before retrying a statement after a serialization failure or a deadlock.
 const PAUSES: [Duration; 4] =
     [Duration::from_millis(5), Duration::from_millis(20), Duration::from_millis(80), Duration::from_millis(320)];
 
-/// How often a statement is repeated at once because its connection was unusable.
+/// How many times a statement is retried immediately because its connection was unusable.
 const RECONNECTIONS: u32 = 2;
 
-/// The limit for statements that read many rows or change tables. No caller waits for them.
+/// The timeout for statements that read many rows or change tables. No caller waits for them.
 pub(super) const LONG: Duration = Duration::from_secs(10 * 60);
 
 /// A setting for transactions that read rows in the order of an index. Without it, Postgres may expect few rows between
@@ -67,7 +67,7 @@ pub struct Database {
     pub(super) general: Runner,
     /// For frequent statements.
     pub(super) frequent: Runner,
-    /// For statements that read many rows or change tables: the connections of `general` with a longer limit.
+    /// For statements that read many rows or change tables: the connections of `general` with a longer timeout.
     pub(super) slow: Runner,
     pub(super) clock: Clock,
     pub(super) schema: Arc<str>,
@@ -75,17 +75,17 @@ pub struct Database {
 
 /// An executor that runs each statement in a transaction of its own.
 ///
-/// Behind a pooler in transaction mode, statements have no names (the connection may know those of another client) and
-/// the settings are sent with each transaction. Either way nothing is left behind in a session.
+/// Behind a pooler in transaction mode, prepared statements are unnamed (their names could clash with another client's)
+/// and the settings are sent with each transaction, so nothing is left behind in a session.
 #[derive(Clone)]
 pub(super) struct Runner {
     pool: Pool,
-    /// Shared, since every message being sent has a clone.
+    /// This is in an `Arc` because every message being sent holds a clone of the runner.
     servers: Arc<Servers>,
     pooling: Pooling,
     /// The settings, sent when a session begins; empty behind a pooler in transaction mode.
     at_connect: Arc<str>,
-    /// The settings, sent with each transaction; empty where sessions last.
+    /// The settings, sent with each transaction; empty with session pooling.
     at_begin: Arc<str>,
     limit: Duration,
 }
@@ -108,18 +108,19 @@ impl Runner {
         }
     }
 
-    /// The same connections, with this limit for each statement.
+    /// Returns a runner on the same connections, with this timeout for each statement.
     pub(super) fn with_limit(&self, limit: Duration) -> Self {
         Self { limit, ..self.clone() }
     }
 
-    /// The same connections, with one second more for each megabyte that a statement carries, for slow networks.
+    /// Returns a runner whose timeout is one second longer for each megabyte of parameters, to allow for slow networks.
     pub(super) fn for_bytes(&self, bytes: usize) -> Self {
         self.with_limit(self.limit + Duration::from_secs(bytes as u64 / 1_000_000))
     }
 
-    /// A connection outside the pool, for what cannot run in a transaction. It has the session's settings, or none
-    /// behind a pooler in transaction mode: not even the schema. The caller has to limit the time of each statement.
+    /// Opens a connection outside the pool, for statements that cannot run in a transaction. It has the session
+    /// settings, except behind a pooler in transaction mode, where not even the schema is set. The caller must apply a
+    /// timeout to each statement.
     pub(super) async fn dedicated_connection(&self) -> sqlx::Result<PgConnection> {
         let limit = self.pool.acquire_timeout();
         let connected = timeout(limit, self.servers.connect(&self.at_connect)).await;
@@ -132,7 +133,7 @@ impl Runner {
         let mut borrowed = self.pool.borrow(self.limit).await?;
         let begun = borrowed.begin(self.begins(with), self.pool.acquire_timeout()).await;
         match begun {
-            // Behind a pooler this is where the wait for a connection to the database takes place.
+            // Behind a pooler, `begin` is the statement that waits for a server connection.
             Err(sqlx::Error::Io(error))
                 if self.pooling == Pooling::Transaction && error.kind() == std::io::ErrorKind::TimedOut =>
             {
@@ -153,9 +154,9 @@ impl Runner {
         AssertSqlSafe(format!("{BEGIN} {} {with}", self.at_begin))
     }
 
-    /// Runs a statement. Repeats it a few times if it collides with another (a serialization failure, a deadlock), and
-    /// at once if its connection is closed, does not answer, or leads to a read-only server. It must be safe to repeat
-    /// after its answer was lost.
+    /// Runs a statement with retries. Retries a few times with backoff after a serialization failure or a deadlock, and
+    /// immediately if the connection is closed, does not respond, or leads to a read-only server. The statement must be
+    /// safe to retry after a lost reply.
     ///
     /// Each try is measured under `operation`, which is a label of metrics: `claim`, `settle`.
     pub(super) async fn repeat<T, Run>(
@@ -224,7 +225,7 @@ impl Database {
     }
 }
 
-/// Passes rows on after all have arrived: they are committed by then, and a slow consumer does not keep a connection.
+/// Yields the rows only after all have arrived. They are committed by then, and a slow consumer holds no connection.
 fn answers<'e>(
     all: impl Future<Output = sqlx::Result<Answers>> + Send + 'e,
 ) -> BoxStream<'e, sqlx::Result<Either<PgQueryResult, PgRow>>> {

@@ -1,8 +1,7 @@
 //! A pool of open connections, each lent to one statement or transaction at a time.
 //!
-//! Every wait has a limit, since a server may stop answering without closing the connection. A connection that does not
-//! answer in time, is lost, or takes no writes is dropped at once, and the others are checked before they are used
-//! again.
+//! Every wait has a timeout, since a server may stop responding without closing the connection. A connection that times
+//! out, is lost, or is read-only is dropped immediately, and the others are checked before they are used again.
 
 use std::{
     io::{self, ErrorKind},
@@ -35,15 +34,15 @@ use crate::{
 /// The results of a statement: rows, and how many there were.
 pub(super) type Answers = Vec<Either<PgQueryResult, PgRow>>;
 
-/// The most time that an idle connection has to answer a ping. It is only a part of the wait for a connection, so that
-/// another can be opened in the rest. The ping costs the server nothing.
+/// The timeout for pinging an idle connection. It is only a part of the acquire timeout, which leaves time to open
+/// another connection. The ping costs the server nothing.
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 
-/// How long a connection may be idle before it is closed. An idle process pauses for less between two statements, so it
-/// keeps one.
+/// How long a connection may be idle before it is closed. Even an idle process runs statements more often than this, so
+/// it keeps one connection.
 const IDLE_LIMIT: Duration = Duration::from_secs(15);
 
-/// How long a connection is used: the server's memory for it only grows.
+/// The maximum age of a connection, because the server's memory for a session only grows.
 const LIFETIME: Duration = Duration::from_secs(30 * 60);
 
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
@@ -71,7 +70,7 @@ impl Manager for Connector {
     type Type = Open;
     type Error = sqlx::Error;
 
-    /// Tries until a connection is open: the callers limit how long they wait.
+    /// Retries transient failures until a connection is open. The callers apply their own timeouts.
     async fn create(&self) -> sqlx::Result<Open> {
         let mut pause = SHORTEST_PAUSE;
         loop {
@@ -164,7 +163,7 @@ impl Pool {
         Self { connections, acquire_timeout }
     }
 
-    /// Lends a connection, with this limit for each statement.
+    /// Lends a connection, with this timeout for each statement.
     pub(super) async fn borrow(&self, limit: Duration) -> sqlx::Result<Borrowed> {
         let open = match timeout(self.acquire_timeout, self.connections.get()).await {
             Ok(Ok(open)) => open,
@@ -229,7 +228,7 @@ pub(super) struct Borrowed {
 }
 
 impl Borrowed {
-    /// Runs a statement. The limit applies to each row, since there may be many, and large ones.
+    /// Runs a statement. The timeout applies to each row, since rows may be many and large.
     pub(super) async fn run<'q, E>(&mut self, query: E) -> sqlx::Result<Answers>
     where
         E: Execute<'q, Postgres> + 'q,
@@ -270,7 +269,7 @@ impl Borrowed {
         Ok(())
     }
 
-    /// The connection, for code that runs its own statements with its own limit.
+    /// The connection, for code that runs its own statements with its own timeout.
     pub(super) fn connection(&mut self) -> sqlx::Result<&mut PgConnection> {
         self.is_busy = true;
         let connection = self.open.as_mut().and_then(|open| open.connection.as_mut());
@@ -309,8 +308,8 @@ impl Drop for Borrowed {
     }
 }
 
-/// Makes a connection usable again that was given back in the middle of its work: waits for the running statement, and
-/// rolls the transaction back.
+/// Cleans up a connection that was returned in the middle of its work: waits for the running statement, and rolls back
+/// the transaction.
 async fn clear(mut open: Object<Connector>, servers: Arc<Servers>, limit: Duration, is_in_transaction: bool) {
     let Some(connection) = &mut open.connection else { return };
     let end = async {
@@ -331,8 +330,8 @@ async fn clear(mut open: Object<Connector>, servers: Arc<Servers>, limit: Durati
     }
 }
 
-/// Waits for an answer. A wait that may take minutes ends as soon as another connection stops answering: background
-/// work must not keep connections from the frequent statements.
+/// Waits for a reply, at most for `limit`. A wait with the long timeout ends as soon as another connection stops
+/// responding, so that background work does not withhold connections from the frequent statements.
 async fn wait_for<T>(
     answer: impl Future<Output = sqlx::Result<T>>,
     limit: Duration,

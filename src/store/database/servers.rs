@@ -25,7 +25,7 @@ const LOG_TARGET: &str = "postrider::outbox::database::servers";
 /// How long to wait for one server before the next one is tried as well.
 const HEAD_START: Duration = Duration::from_millis(500);
 
-/// Asks a server whether it takes writes. This is the last statement when a connection is opened.
+/// Asks a server whether it accepts writes. This is the last statement when a connection is opened.
 pub(super) const WRITE_CHECK: &str = "select case \
     when pg_is_in_recovery() then 'standby' \
     when current_setting('transaction_read_only')::boolean then 'read-only' \
@@ -45,7 +45,7 @@ pub(crate) struct Servers {
 
 struct Server {
     endpoint: Endpoint,
-    /// When it was last found to take no writes.
+    /// When the server was last found to be read-only.
     read_only_at: Mutex<Option<Instant>>,
 }
 
@@ -71,8 +71,9 @@ impl Servers {
         })
     }
 
-    /// Connects to the right server and runs the statements of `setup_sql` there. If that fails and the URL's file has
-    /// another login, tries again with it. Every failure counts, since poolers have no code for a refused login.
+    /// Connects to a server that matches the target, and runs `setup_sql` there. If that fails and the URL's file has a
+    /// different login, retries with it. Any failure triggers this, since poolers have no error code for a refused
+    /// login.
     pub(super) async fn connect(&self, setup_sql: &str) -> Result<Connected, ConnectError> {
         let used = self.url.lock().clone();
         let error = match self.ask_in_turn(setup_sql).await {
@@ -89,7 +90,7 @@ impl Servers {
     /// Takes the login from the URL's file, if that has changed.
     async fn read_url_again(&self) -> Result<(), String> {
         let Some(file) = self.url_file.clone() else { return Ok(()) };
-        // A pipe can be read only once.
+        // Reread only regular files, because a pipe can be read only once.
         let read = spawn_blocking(move || if file.metadata()?.is_file() { read_secret(&file) } else { Ok(None) });
         let read = read.await.unwrap_or_else(|ended| Err(ended.into()));
         let read = read.map_err(|error| format!("the file cannot be read: {error}"))?;
@@ -140,7 +141,7 @@ impl Servers {
         }
     }
 
-    /// Connects to the right server, and leaves the session as it is.
+    /// Connects to a server that matches the target, without changing any session settings.
     pub(crate) async fn connect_plain(&self) -> sqlx::Result<PgConnection> {
         Ok(self.connect("").await?.connection)
     }
@@ -152,11 +153,11 @@ impl Servers {
         read_only_at.is_some_and(|found| opened <= found)
     }
 
-    /// Records that a server takes no writes; the next one is tried first.
+    /// Records that a server is read-only, so that the next one is tried first.
     pub(crate) fn leave(&self, server: usize) {
         self.servers[server].note_read_only();
         let next = (server + 1) % self.servers.len();
-        // Unless another has been found meanwhile.
+        // Do not override a primary that was found meanwhile.
         _ = self.first.compare_exchange(server, next, Ordering::Relaxed, Ordering::Relaxed);
     }
 
@@ -175,7 +176,7 @@ impl Servers {
         self.servers[server].endpoint.options()
     }
 
-    /// Fails if a server is not, or no longer, the primary, by its answer to [`WRITE_CHECK`].
+    /// Fails unless the server is the current primary. `takes` is its answer to [`WRITE_CHECK`].
     pub(super) fn expect_primary(&self, server: usize, takes: &str) -> Result<(), ConnectError> {
         let takes = match takes {
             "read-write" if self.first() == server => return Ok(()),
@@ -188,7 +189,7 @@ impl Servers {
     async fn ask(&self, nth: usize, setup_sql: &str) -> Result<Connected, ConnectError> {
         let server = &self.servers[nth];
         let name = &server.endpoint.name;
-        // In a box, since every caller's future would hold it.
+        // The future is boxed so that it does not enlarge every caller's future.
         let mut connection = Box::pin(server.endpoint.connect()).await?;
         let check = if self.target == Target::Any { "" } else { WRITE_CHECK };
         let takes = run_setup(&mut connection, &format!("{setup_sql} {check}")).await;
@@ -231,8 +232,8 @@ impl Server {
     }
 }
 
-/// What connections of a process have shown about the others: one that is lost or does not answer is seldom the only
-/// one.
+/// Tracks connection failures in this process, to mark the other connections as suspect. A connection that is lost or
+/// stops responding is seldom the only one.
 #[derive(Default)]
 pub(super) struct ConnectionDoubts {
     /// When a connection was last lost or did not answer. Those that were idle then are checked before they are used.
@@ -248,12 +249,12 @@ impl ConnectionDoubts {
         self.doubted.send_replace(Some(Instant::now()));
     }
 
-    /// Reports each connection that is lost or does not answer.
+    /// Returns a receiver that is notified whenever a connection is lost or does not respond.
     pub(super) fn watch(&self) -> watch::Receiver<Option<Instant>> {
         self.doubted.subscribe()
     }
 
-    /// Reports each connection that does not answer a ping.
+    /// Returns a receiver that is notified whenever a connection does not answer a ping.
     pub(super) fn silences(&self) -> watch::Receiver<Option<Instant>> {
         self.silent.subscribe()
     }

@@ -11,7 +11,7 @@ use crate::config::{
     ClientIdentity, PemSource, ServerVerifier, Verification, explain_certificate, is_for_another_name, trusted_roots,
 };
 
-/// The settings for one connection. Reads the files, so that renewed ones are used.
+/// Builds the TLS settings for one connection. Rereads the files, so that renewed certificates are used.
 pub(super) fn client_config(wanted: &Verification, identity: Option<&ClientIdentity>) -> Result<ClientConfig, String> {
     let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
     let builder = match wanted.needs_tls13 {
@@ -26,12 +26,12 @@ pub(super) fn client_config(wanted: &Verification, identity: Option<&ClientIdent
     })
 }
 
-/// The error of TLS behind an error of a connection.
+/// Returns the TLS error that an I/O error wraps, if any.
 pub(super) fn cause_of(error: &io::Error) -> Option<&Error> {
     error.get_ref()?.downcast_ref()
 }
 
-/// Why TLS failed, and what helps.
+/// Explains why TLS failed and how to fix it.
 pub(super) fn explain(error: &Error) -> String {
     let Error::InvalidCertificate(refusal) = error else { return format!("TLS failed: {error}") };
     if let Some(explanation) = explain_certificate(error, "sslrootcert") {
@@ -60,7 +60,7 @@ fn verifier(wanted: &Verification) -> Result<ServerVerifier, String> {
 
 fn explain_files(error: VerifierBuilderError) -> String {
     match error {
-        // A list of version 1 has no field for its version, so it is reported as malformed.
+        // A version 1 CRL has no version field, so it is reported as malformed.
         VerifierBuilderError::InvalidCrl(cause) => format!(
             "sslcrl: a revocation list cannot be read ({cause:?}); version 1 is not supported: issue it again as \
              version 2 (set crlnumber in the configuration of openssl ca -gencrl)"

@@ -27,13 +27,13 @@ impl Tx {
         Self { borrowed, pooling }
     }
 
-    /// The connection, for code that runs its own statements with its own limit. Statements that it prepares under a
-    /// name have to be forgotten before the transaction ends: see [`Tx::forget_names`].
+    /// The connection, for code that runs its own statements with its own timeout. Any named prepared statements must
+    /// be deallocated before the transaction ends: see [`Tx::forget_names`].
     pub(in crate::store) fn connection(&mut self) -> sqlx::Result<&mut PgConnection> {
         self.borrowed.connection()
     }
 
-    /// Forgets the statements that were prepared under a name, if other clients may use this connection next.
+    /// Deallocates the named prepared statements, if a pooler may give this connection to another client next.
     pub(in crate::store) async fn forget_names(&mut self) -> sqlx::Result<()> {
         if self.pooling == Pooling::Transaction {
             self.connection()?.clear_cached_statements().await?;
@@ -119,11 +119,11 @@ impl<'c> Executor<'c> for &'c mut Tx {
 /// How Postgres plans the statements of a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::store) enum Plans {
-    /// Anew for each call, for its values, so that only the partitions concerned are opened. A cached plan would be
-    /// made while the tables are empty, and then be kept.
+    /// Each call is planned for its parameter values, so that only the relevant partitions are opened. A cached plan
+    /// would be made while the tables are empty, and then be kept.
     PerCall,
-    /// Once for all calls. For frequent statements that take longer to plan than to run, and that can be planned in one
-    /// way only: they insert rows, or find each row by an index.
+    /// One cached plan serves all calls. This suits frequent statements that take longer to plan than to run, and that
+    /// have only one possible plan: they insert rows, or find each row by an index.
     Cached,
 }
 
@@ -139,15 +139,15 @@ impl Plans {
 
 /// The other settings of every session and transaction.
 const SETTINGS: [(&str, &str); 5] = [
-    // To find the first of many rows in order, Postgres must not collect and sort them all. That looks cheap to it
-    // until its statistics are up to date. Nor is it worth compiling a statement of a millisecond.
+    // With stale statistics, Postgres would find the first of many rows by a bitmap scan and a sort of them all. And
+    // JIT compilation does not pay for statements that take a millisecond.
     ("enable_bitmapscan", "off"),
     ("jit", "off"),
-    // What was confirmed is committed, whatever the server's default.
+    // A confirmed commit must be durable, whatever the server's default.
     ("synchronous_commit", "on"),
     // A client that vanishes within a transaction must not keep its rows locked for those who take over.
     ("idle_in_transaction_session_timeout", "'10s'"),
-    // A statement whose connection was given up also ends on the server, and does not go on waiting for a lock.
+    // End a statement on the server when its connection was abandoned, so that it does not keep waiting for a lock.
     ("client_connection_check_interval", "'1s'"),
 ];
 
@@ -157,7 +157,7 @@ const SESSION_LEVEL: (&str, &str) = ("default_transaction_isolation", "\"read co
 
 pub(super) const BEGIN: &str = "begin isolation level read committed;";
 
-/// Makes the server's process keep up to 8 MB of freed memory. Otherwise it gives the copies of a large email back to the
+/// Makes the Postgres backend keep up to 8 MB of freed memory. Otherwise it returns the buffers of a large email to the
 /// kernel after each statement, and spends a quarter of its time getting them again. glibc keeps twice the size of the
 /// largest block that it has freed (`M_MMAP_THRESHOLD` in mallopt(3)), so this allocates one. It returns no row.
 const KEEP_MEMORY: &str = " select where octet_length(repeat(repeat('x', 1024), 4096)) = 0;";
@@ -173,7 +173,7 @@ pub(super) fn transaction_begins(settings: &config::Database, plans: Plans) -> S
 }
 
 fn statements(set: &str, settings: &config::Database, more: &[(&str, &str)]) -> String {
-    // A temporary table left behind on the connection is found last, and not first as it would be by default.
+    // Search `pg_temp` last instead of first, so that a leftover temporary table cannot shadow one of ours.
     let path = format!("{}, pg_temp", quoted(&settings.schema));
     let all = [&[("search_path", &*path)], &SETTINGS[..], more].concat();
     all.into_iter().map(|(name, value)| format!("{set} {name} = {value};")).collect::<Vec<_>>().join(" ")
@@ -184,8 +184,8 @@ pub(in crate::store) fn quoted(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
-/// The advisory lock for changes of tables: by a migration, or when partitions are created. Each of these locks is held
-/// for one transaction.
+/// The advisory lock for DDL: migrations and the creation of partitions. This lock and those below are all held for one
+/// transaction.
 pub(in crate::store) const TABLES: i64 = 0x0070_6f73_7472_6964;
 
 /// The advisory lock for emptying a day.
@@ -197,9 +197,9 @@ pub(in crate::store) const FOLD: i64 = TABLES + 2;
 /// The advisory lock for storing copies of messages, so that each process sees the copies of the others.
 pub(in crate::store) const COPIES: i64 = TABLES + 3;
 
-/// The advisory lock for the positions of delivery events and status events, so that these are in the order of commits.
+/// The advisory lock for assigning positions to delivery events and status events, so that they follow commit order.
 pub(in crate::store) const EVENT_POSITIONS: i64 = TABLES + 10;
 
-/// The advisory lock for erasing delivery events. Whoever stores events shares it, so that a message is not erased
-/// between being read and getting its events.
+/// The advisory lock for erasing delivery events. Code that stores events takes it in shared mode, so that a message is
+/// not erased between being read and getting its events.
 pub(in crate::store) const ERASE_EVENTS: i64 = TABLES + 11;

@@ -1,8 +1,8 @@
-//! Carries the connections of sqlx to a server whose certificate has to be verified.
+//! Proxies sqlx's connections over TLS to a server whose certificate has to be verified.
 //!
-//! sqlx always trusts the public authorities besides `sslrootcert`, so anybody with a public certificate would pass as
-//! the server. It takes neither TLS settings nor a stream from its caller. So it connects to a Unix socket of this
-//! process, and the tunnel passes each connection on over TLS. A failure reaches sqlx as an error of the server.
+//! sqlx always trusts the public CAs in addition to `sslrootcert`, so anybody with a public certificate would pass as
+//! the server. It accepts neither TLS settings nor a stream from its caller. So it connects to a Unix socket of this
+//! process, and the tunnel forwards each connection over TLS. A failure reaches sqlx as an error from the server.
 
 use std::{
     env, fs, io,
@@ -36,10 +36,10 @@ const BUFFER_BYTES: usize = 64 << 10;
 /// How often a connection that waits for the server checks whether sqlx has given up.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The pause after a connection could not be accepted, as when the process has too many open files.
+/// The delay after `accept` fails, for example because the process has too many open files.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// Whether a socket can have a name outside the file system, which may be read-only.
+/// Whether abstract Unix sockets are available. They need no file system, which may be read-only.
 const HAS_ABSTRACT_NAMES: bool = cfg!(target_os = "linux");
 
 /// The server at the end of a tunnel.
@@ -52,7 +52,7 @@ pub(super) struct Destination {
     pub identity: Option<ClientIdentity>,
 }
 
-/// A listening socket. Open connections go on when it is dropped.
+/// A Unix socket that accepts connections to tunnel. Dropping it leaves open connections running.
 pub(super) struct TlsTunnel {
     folder: PathBuf,
     _accepting: AbortOnDropHandle<()>,
@@ -98,7 +98,7 @@ fn is_of_this_process(client: &UnixStream) -> bool {
     client.peer_cred().is_ok_and(|peer| peer.pid() == Some(process::id().cast_signed()))
 }
 
-/// Carries one connection until either side ends it. sqlx notices that itself, so the result is not used.
+/// Forwards one connection until either side closes it. sqlx notices that itself, so the result is not used.
 async fn carry(client: UnixStream, destination: Arc<Destination>) -> io::Result<()> {
     let (from_client, mut to_client) = client.into_split();
     let mut from_client = BufReader::with_capacity(BUFFER_BYTES, from_client);
@@ -113,7 +113,7 @@ async fn carry(client: UnixStream, destination: Arc<Destination>) -> io::Result<
         Err(error) => return destination.report(&error, &mut to_client).await,
     };
     tokio::select! {
-        // The server's last message says why it has closed the connection.
+        // Poll the server first, because its last message says why it has closed the connection.
         biased;
         ended = pass_answers(from_server, to_client, &destination) => ended,
         ended = pass_requests(from_client, to_server) => ended,
@@ -162,7 +162,7 @@ async fn pass_answers(server: impl AsyncRead + Unpin, mut client: OwnedWriteHalf
     tokio::io::copy_buf(&mut server, &mut client).await.map(drop)
 }
 
-/// Ends when sqlx has closed the connection, even if not all that it wrote was read.
+/// Completes when sqlx has closed the connection, even if some of its data is still unread.
 async fn given_up(client: &OwnedReadHalf) {
     loop {
         sleep(CHECK_INTERVAL).await;
