@@ -18,8 +18,8 @@ pub(crate) struct RecentBounces {
     pub client: String,
     pub provider: String,
     pub count: u64,
-    /// All events of this client and provider that were read, including the bounces. `None` if the provider has
-    /// reported no delivery to any client: a mail server reports only bounces.
+    /// How many events of this client and provider were read, including the bounces. `None` if the provider has
+    /// reported no delivery to any client, as with a mail server, which reports only bounces.
     pub events: Option<u64>,
     /// The most frequent reason.
     pub reason: BounceReason,

@@ -16,12 +16,12 @@ use crate::{
 pub struct EventId {
     /// The ID of the event's message.
     pub message_id: Uuid,
-    /// Of a status event: its ordinal.
+    /// Distinguishes the events of a message: the hash of a delivery event, or the ordinal of a status event.
     pub(in crate::store) fingerprint: i64,
 }
 
 impl EventId {
-    /// Reads an ID as it is displayed.
+    /// Parses an ID from its `Display` form.
     pub fn parse(text: &str) -> Option<Self> {
         let (message_id, fingerprint) =
             text.strip_prefix("evt_").filter(|hex| hex.len() == 48)?.split_at_checked(32)?;
@@ -47,9 +47,9 @@ pub struct ClientEvent {
     pub event: EventBody,
     /// When it was stored.
     pub received_at: OffsetDateTime,
-    /// That of the message, while the message is stored.
+    /// The correlation ID of the message, as long as the message is stored.
     pub correlation_id: Option<String>,
-    /// That of the message, while the message is stored.
+    /// The idempotency key of the message, as long as the message is stored.
     pub idempotency_key: Option<String>,
     /// The first message, if the message is a copy and is stored.
     pub copy_of: Option<Uuid>,
@@ -60,7 +60,7 @@ pub struct ClientEvent {
 pub enum EventBody {
     /// A provider reported on it.
     Delivery(DeliveryEvent),
-    /// It ended.
+    /// The message has ended: it was sent, failed, expired or was canceled.
     Status(StatusEvent),
 }
 
@@ -86,7 +86,7 @@ pub(in crate::store) struct ClientEventRow {
     pub(in crate::store) copy_of: Option<Uuid>,
     /// How many recipients a status event has; 0 for a webhook.
     pub(in crate::store) recipients: i32,
-    /// Of the webhook; 0 in a stream.
+    /// The number of attempts of the webhook; 0 in a stream.
     pub(in crate::store) attempts: i32,
 }
 

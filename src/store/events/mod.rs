@@ -61,7 +61,7 @@ impl EventRow {
 pub struct EventLog {
     pub(super) database: Arc<Database>,
     pub(super) statistics: StatisticsStore,
-    /// How long a subscription to status events lasts after it was last asked for.
+    /// How long a subscription to status events lasts after a stream or webhook last used it.
     pub(super) subscription_length: Duration,
 }
 

@@ -17,7 +17,7 @@ const YOUNG: Duration = Duration::from_secs(10);
 const SETTLE_WAIT: Duration = Duration::from_secs(1);
 
 impl EventLog {
-    /// Gives our id to the events that lack it, where their message is found. No statement if all have it.
+    /// Fills in our message id for events that lack it, if their message is found. Runs no statement if all have it.
     pub(super) async fn add_message_ids(&self, events: &mut [IncomingEvent]) -> Result<(), StoreError> {
         self.look_up_provider_ids(events).await?;
         let young_since = self.database.clock.now() - YOUNG;

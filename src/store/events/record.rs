@@ -1,4 +1,4 @@
-//! Stores delivery events: finds their messages and recipients, drops repetitions, and suppresses addresses.
+//! Stores delivery events: finds their messages and recipients, drops duplicates, and suppresses addresses.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -30,10 +30,10 @@ use crate::{
 /// The most events that one transaction stores.
 const BATCH: usize = 2_000;
 
-/// The most characters of a code.
+/// The maximum length of an event's code, in characters.
 const CODE_LIMIT: usize = 64;
 
-/// A time that is further ahead than this is wrong.
+/// A timestamp further in the future than this is treated as wrong.
 const CLOCK_TOLERANCE: Duration = Duration::from_hours(24);
 
 /// Stores delivery events. Those of concurrent calls are committed together. Clones share one queue.
@@ -56,7 +56,7 @@ impl EventRecorder {
         Self { log, queue }
     }
 
-    /// Returns when the events are committed. After an error some may be stored; repeating them is harmless.
+    /// Stores events, and returns when they are committed. After an error some may be stored, but a retry is safe.
     pub async fn record(&self, mut events: Vec<IncomingEvent>) -> Result<(), StoreError> {
         if events.is_empty() {
             return Ok(());
@@ -88,7 +88,7 @@ async fn commit_in_groups(log: EventLog, complaints: ComplaintScope, mut calls: 
 }
 
 impl EventLog {
-    /// One transaction.
+    /// Stores a batch of events in one transaction.
     async fn store_events(&self, events: &[&IncomingEvent], complaints: ComplaintScope) -> sqlx::Result<()> {
         let no_erasure = format!("{BY_INDEX} select pg_advisory_xact_lock_shared({});", transaction::ERASE_EVENTS);
         let mut begun = self.database.general.begin(&no_erasure).await?;
@@ -135,8 +135,8 @@ impl EventLog {
     }
 }
 
-/// Records when these stored events said that an account is suspended. No statement if none does. A duplicate changes
-/// nothing, since the time is that of the stored event.
+/// Records the time of any of these stored events that report a suspended account. Runs no statement if there is none.
+/// A duplicate changes nothing, since the time comes from the stored event.
 async fn note_suspensions(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<()> {
     let suspensions = events.iter().copied().filter(|incoming| incoming.suspends_account());
     let fingerprints: Vec<i64> = suspensions.map(fingerprint).collect();
@@ -169,7 +169,8 @@ struct FoundMessage {
     is_erased: bool,
 }
 
-/// One statement for each day, so that an id is looked up in its own partition only.
+/// Looks up the messages of these events. One statement for each day, so that an id is looked up only in its own
+/// partition.
 async fn find_messages(begun: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<HashMap<Uuid, FoundMessage>> {
     let mut days: BTreeMap<Day, Vec<Uuid>> = BTreeMap::new();
     for id in events.iter().filter_map(|incoming| incoming.message_id).map(MessageId::as_uuid) {
@@ -177,7 +178,7 @@ async fn find_messages(begun: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Resul
     }
     let mut messages = HashMap::with_capacity(events.len());
     for mut ids in days.into_values() {
-        // In this order, each page of the index is read once.
+        // With sorted ids, each page of the index is read only once.
         ids.sort_unstable();
         ids.dedup();
         let (least, greatest) = id_range(&ids);
@@ -230,7 +231,7 @@ impl<'a> MatchedEvent<'a> {
         let reason = self.incoming.event.suppression_reason()?;
         let is_complaint = reason == SuppressionReason::Complaint;
         let Some(message) = self.message else {
-            // Without our id, it is about an email that another program sent through the same account.
+            // An event without our id is about an email that another program sent through the same account.
             if is_complaint && self.incoming.message_id.is_none() {
                 return None;
             }
@@ -241,7 +242,7 @@ impl<'a> MatchedEvent<'a> {
     }
 }
 
-/// The same for each repetition of an event. It is stored, so it must not change between versions.
+/// Computes the hash by which events are deduplicated. It is stored, so it must not change between versions.
 fn fingerprint(incoming: &IncomingEvent) -> i64 {
     let DeliveryEvent { provider, kind, recipient, .. } = &incoming.event;
     let mut hash = Sha256::new();
@@ -305,7 +306,7 @@ impl<'a> EventColumns<'a> {
     fn push(&mut self, matched: &MatchedEvent<'a>, now: OffsetDateTime) {
         let IncomingEvent { event, message_id, .. } = matched.incoming;
         let is_plausible = |time: OffsetDateTime| OffsetDateTime::UNIX_EPOCH < time && time < now + CLOCK_TOLERANCE;
-        // Retention goes by the time in the id, and would never reach one in the far future.
+        // Retention uses the time in the id, and would never remove an event whose id is far in the future.
         self.message_id.push(message_id.filter(|id| is_plausible(id.time())).map_or(Uuid::nil(), MessageId::as_uuid));
         self.fingerprint.push(matched.fingerprint);
         self.occurred_at.push(if is_plausible(event.at) { event.at } else { now });

@@ -1,4 +1,4 @@
-//! Delivery events whose messages are gone: retention removes them, and until then an erasure has to find them.
+//! Handles delivery events whose messages are gone: retention removes them, and until then an erasure must find them.
 
 use std::time::Duration;
 
@@ -11,17 +11,17 @@ use crate::{
     store::{ERASED_ADDRESS, StoreError, address_pattern::AddressPattern, day::Day, error::interval},
 };
 
-/// Removes events past their retention. Any number of processes may do it at once.
+/// Removes events past their retention. Any number of processes may run it concurrently.
 pub struct EventRetention {
     log: EventLog,
     kept_for: Duration,
     messages: config::Retention,
-    /// The first day that the last complete run has left alone.
+    /// The oldest day that the last complete run has kept.
     done_until: Option<Day>,
 }
 
 impl EventRetention {
-    /// A job with these settings.
+    /// Creates the job. It removes nothing until it is run.
     pub fn new(log: EventLog, events: &config::Events, messages: config::Retention) -> Self {
         Self { log, kept_for: events.retention, messages, done_until: None }
     }
@@ -54,7 +54,7 @@ impl EventRetention {
 }
 
 impl EventLog {
-    /// The newest day with events that may contain an address, among the ids below that one.
+    /// Returns the newest day with events that may contain an address, among the message ids below `id`.
     pub(in crate::store) async fn day_of_events_below(&self, id: Uuid) -> Result<Option<Day>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(

@@ -12,32 +12,33 @@ use crate::{
     store::{StoreError, error::interval},
 };
 
-/// The most recipients in the status events of one read, unless its first event has more.
+/// The maximum number of recipients in the status events of one read, unless its first event has more.
 const MOST_RECIPIENTS: i32 = 1_000;
 
 /// Which events a stream reads.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct StreamSelection {
-    /// Whose delivery events.
+    /// The client whose events are read.
     pub client: ClientId,
     /// Whether it also reads that client's status events.
     pub has_status: bool,
 }
 
-/// A place in a stream. Delivery events and status events have a position each, since retention removes them apart.
+/// A position in a stream. Delivery events and status events each have their own, since retention removes them
+/// separately.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StreamPosition {
-    /// That of a delivery event, or 0.
+    /// The position of the last delivery event, or 0.
     pub delivery: i64,
-    /// That of a status event, or 0.
+    /// The position of the last status event, or 0.
     pub status: i64,
-    /// Identifies the subscription to status events: one that has lapsed gets another number. `None` in a stream
-    /// without them.
+    /// Identifies the subscription to status events, which gets another number after it has lapsed. `None` in a stream
+    /// without status events.
     pub subscription: Option<i64>,
 }
 
 impl StreamPosition {
-    /// Whether an event up to `other` follows this position.
+    /// Whether `other` is ahead of this position in delivery events or in status events.
     pub fn is_behind(self, other: Self) -> bool {
         self.delivery < other.delivery || self.status < other.status
     }

@@ -1,4 +1,4 @@
-//! The queue of recipients whose email has bounced with a cause, for `policy.resend_blocked`.
+//! The queue of recipients whose email was blocked (it bounced with a known cause), for `policy.resend_blocked`.
 //!
 //! A cursor over the delivery events fills it. So receiving an event takes no further work, and the work of a run does not
 //! depend on how many events are stored.
@@ -17,18 +17,18 @@ use crate::{
 /// How many positions of events one statement reads.
 const EVENT_BATCH: i64 = 5_000;
 
-/// The most waiting recipients that one run reads. Domains take turns.
+/// The maximum number of waiting recipients that one run reads. They are taken round-robin by domain.
 const MAX_WAITING: i64 = 1_000;
 
-/// How long a copy counts for the limit of its domain.
+/// How long a copy counts toward the limit of its domain.
 const COUNTED_FOR: Duration = Duration::from_mins(10);
 
-/// If a run is overdue by this much, no process has the setting.
+/// If a run is overdue by this much, the setting is assumed to be off in every process.
 const ABANDONED_AFTER: Duration = Duration::from_mins(10);
 
 /// The clients whose blocked emails are sent again.
 pub(crate) struct ResendingClients<'a> {
-    /// Whether they are all but the exceptions, and not only these.
+    /// If true, all clients except `exceptions` are included. If false, only `exceptions` are.
     pub is_default: bool,
     pub exceptions: Vec<&'a str>,
 }
@@ -37,7 +37,7 @@ pub(crate) struct ResendingClients<'a> {
 #[derive(Default)]
 pub(crate) struct BlockedRecipients {
     pub messages: BTreeMap<MessageId, BlockedMessage>,
-    /// For each of their domains, the recent copies since the last one that was refused.
+    /// For each recipient domain, the number of recent copies since the last one that was refused.
     pub unrefused_copies: BTreeMap<String, u64>,
 }
 
@@ -45,7 +45,7 @@ pub(crate) struct BlockedRecipients {
 #[derive(Default)]
 pub(crate) struct BlockedMessage {
     pub sender_domain: String,
-    /// Each with its domain.
+    /// The waiting recipients, each with its domain.
     pub recipients: Vec<(RecipientIndex, String)>,
 }
 
@@ -60,8 +60,8 @@ impl ResendingClients<'_> {
 }
 
 impl EventLog {
-    /// Whether this process is to do a run: one does in each period. The first run of all begins after the newest event.
-    /// One statement.
+    /// Claims the run of this period, and returns whether this process got it. The very first run starts after the
+    /// newest event. One statement.
     pub(crate) async fn claim_resend_run(&self, period: Duration) -> Result<bool, StoreError> {
         let statement = || {
             sqlx::query!(
@@ -116,7 +116,7 @@ impl EventLog {
         Ok(blocked)
     }
 
-    /// Ends the wait of these recipients, who have got this copy or get none. One statement.
+    /// Ends the wait of these recipients. `copy` is the copy that they got, or `None` if they get none. One statement.
     pub(crate) async fn settle_blocked(
         &self,
         first: MessageId,
@@ -149,8 +149,8 @@ impl EventLog {
         self.database.general.repeat("resend_blocked", statement).await.map(drop)
     }
 
-    /// Removes the cursor and the queue if no process does runs, so that turning the setting on later sends no copies for
-    /// earlier bounces. One statement.
+    /// Removes the cursor and the queue if no process runs the job, so that turning the setting on later sends no
+    /// copies for earlier bounces. One statement.
     pub(crate) async fn remove_abandoned_blocked(&self) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(

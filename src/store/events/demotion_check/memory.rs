@@ -1,4 +1,4 @@
-//! How the memory of a decision is stored. The names of the fields are part of the stored data.
+//! Serializes the `Memory` that the demotion check keeps between runs. The field names are part of the stored data.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::{
     store::cluster::demotions::StoredTime,
 };
 
-/// What cannot be read is forgotten, since the next events make up for it.
+/// Falls back to an empty memory if the JSON is unreadable, since later events rebuild it.
 pub(super) fn read_memory(json: &Value) -> Memory {
     let stored = StoredMemory::deserialize(json).unwrap_or_default();
     Memory {

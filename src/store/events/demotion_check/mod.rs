@@ -28,18 +28,18 @@ use crate::{
 };
 use memory::{read_memory, write_memory};
 
-/// Among how many messages of all providers the last ones of a provider are looked for.
+/// How many recent messages of all providers are scanned to find the latest ones of one provider.
 const MAX_SCANNED: i64 = 2_000;
 
 /// Decides about one provider, one run at a time. Any number of processes may run it concurrently.
 pub struct DemotionCheck {
-    /// Where the events are.
+    /// The log that the delivery events are read from.
     pub events: EventLog,
     /// The provider's name.
     pub provider: String,
-    /// The settings for it.
+    /// The demotion settings of this provider.
     pub settings: DemotionSettings,
-    /// A run does nothing if any process has begun one less than this long ago.
+    /// The minimum time between the starts of two runs, over all processes. An earlier run does nothing.
     pub min_gap: Duration,
 }
 
@@ -53,8 +53,8 @@ impl EventLog {
         self.database.general.repeat("demotion", statement).await
     }
 
-    /// Removes the demotions that ended over a day ago, and the memory about providers without a decision for a week,
-    /// which is as long as any of it counts. Both name recipient domains. One statement.
+    /// Removes demotions that ended over a day ago, and the memory of providers without a decision for a week, after
+    /// which none of it matters. Both contain recipient domains. One statement.
     pub async fn remove_old_demotions(&self) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!(
@@ -127,7 +127,7 @@ impl DemotionCheck {
         Ok(Some((decision, has_changed)))
     }
 
-    /// Also returns the position up to which events were read.
+    /// Reads the input of the decision, and returns it with the position up to which events were read.
     async fn read_input(&self, tx: &mut Tx, position: i64, now: OffsetDateTime) -> sqlx::Result<(Input, i64)> {
         let known = sqlx::query!(
             r#"

@@ -1,4 +1,4 @@
-//! Status events in the database: who has asked for them, how they get their positions, and how they are removed.
+//! Stores status events: manages subscriptions to them, assigns their positions, and removes them.
 //!
 //! Triggers on `pending` stage an event in the transaction that ends its message, if the client has a subscription.
 //! Whoever reads events, for a stream or a webhook, first publishes the staged ones.
@@ -17,7 +17,7 @@ use crate::{
 /// The most events that one statement publishes.
 const BATCH: i64 = 2_000;
 
-/// How much longer than `events.retention` a subscription lasts. So it is written once in this time.
+/// How much longer than `events.retention` a subscription lasts, so that it needs renewing only once per interval.
 const RENEWAL_INTERVAL: Duration = Duration::from_hours(1);
 
 impl EventLog {

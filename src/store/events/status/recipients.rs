@@ -1,4 +1,4 @@
-//! Reads the results of recipients for status events, from the history up to each end.
+//! Reads each recipient's result for status events, from the message's history up to the event.
 
 use std::collections::HashMap;
 
@@ -15,7 +15,7 @@ use crate::{
 
 /// An attempt of the message of a status event.
 struct AttemptRow {
-    /// Of the status event.
+    /// The ordinal of the status event.
     ordinal: i64,
     /// Only in the first row.
     recipients: Option<Vec<String>>,
@@ -30,7 +30,7 @@ struct AttemptRow {
 }
 
 impl EventLog {
-    /// Adds their recipients to the status events among these. One statement if there are any.
+    /// Fills in the recipients of the status events among `events`. One statement if there are any.
     pub(in crate::store) async fn add_recipients(&self, events: &mut [ClientEvent]) -> Result<(), StoreError> {
         let ends = events.iter().filter(|stored| matches!(stored.event, EventBody::Status(_)));
         let (ids, ordinals): (Vec<Uuid>, Vec<i64>) = ends.map(|end| (end.id.message_id, end.id.fingerprint)).unzip();
@@ -49,7 +49,7 @@ impl EventLog {
             let (EventBody::Status(event), Some(history)) = (event, histories.get(&id.fingerprint)) else { continue };
             match read_results(history, event.status) {
                 Ok(results) => event.recipients = results,
-                // An error would hold back all later events of the client.
+                // Only log it: returning the error would hold back all later events of the client.
                 Err(error) => tracing::warn!(message_id = %id.message_id, %error, "status event has no recipients"),
             }
         }

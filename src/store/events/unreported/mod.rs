@@ -18,13 +18,13 @@ const COUNTED_FOR: Duration = Duration::from_secs(24 * 60 * 60);
 /// If no process has checked a provider for this long, its events count as turned off. Its next check starts from zero.
 const ABANDONED_AFTER: Duration = Duration::from_secs(60 * 60);
 
-/// Finds unreported messages, one run at a time. Any number of processes may do it at once.
+/// Finds unreported messages, one run at a time. Any number of processes may run it concurrently.
 pub struct ReportCheck {
-    /// Where the events are.
+    /// The log that the delivery events are read from.
     pub events: EventLog,
     /// The providers that are expected to report on every message.
     pub providers: Vec<String>,
-    /// How long they may take for that.
+    /// How long a provider may take to report on a message.
     pub timeout: Duration,
     /// How many rows one statement reads.
     pub batch: u32,
@@ -73,7 +73,8 @@ impl ReportCheck {
         );
         let check = lock.fetch_one(&mut begun).await?;
         let (timeout, batch) = (interval(self.timeout), i64::from(self.batch));
-        // This comes first: an event that it skips is visible to the next statement, which then does not add its message.
+        // Remove before adding: an event that this statement skips is visible to the next one, which then does not add
+        // its message.
         let remove = sqlx::query_file_scalar!(
             "src/store/events/unreported/remove.sql",
             provider,
