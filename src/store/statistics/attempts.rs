@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-// The stored histograms depend on these two.
+// The stored histograms depend on these two constants.
 const SHORTEST: Duration = Duration::from_micros(100);
 const BUCKETS_PER_DOUBLING: f64 = 4.0;
 
-/// It ends at 28 minutes, and also counts everything longer.
+/// The last bucket ends at 28 minutes, and also counts all longer durations.
 const LAST_BUCKET: usize = 95;
 
 /// The attempts of one provider.
@@ -16,7 +16,7 @@ pub struct AttemptCounts {
     pub sent: u64,
     /// All other attempts.
     pub failures: u64,
-    /// A histogram of the durations of both, up to its last bucket that is not empty.
+    /// A histogram of the durations of all attempts, without trailing empty buckets.
     pub(super) latency: Vec<u64>,
 }
 

@@ -16,10 +16,11 @@ use crate::{
     telemetry,
 };
 
-/// How many clients a process tells apart in a day. Without clients in the settings, callers choose their own names.
+/// How many clients a process counts separately in a day. A limit is needed because callers choose their own names if
+/// no clients are configured.
 const MAX_CLIENTS: usize = 500;
 
-/// Stands for the further ones. No client can have this name.
+/// The name under which clients beyond the limit are counted. No real client can have it.
 const OTHER_CLIENTS: &str = "(other)";
 
 /// A client, and the reason of its refusals. The reason is empty for the other counts.
@@ -30,7 +31,7 @@ pub(super) type ClientKey = (ClientId, &'static str);
 pub struct ClientCounts {
     /// Messages that were stored, without duplicates.
     pub accepted: u64,
-    /// Events of the kind `BOUNCED` about those messages, whenever they have arrived.
+    /// Events of the kind `BOUNCED` about those messages, no matter when the events arrived.
     pub bounced: u64,
     /// Emails that Postrider has refused.
     pub refused: u64,
@@ -43,7 +44,7 @@ pub struct ClientActivity {
     pub client: String,
     /// The counts of the whole period.
     pub total: ClientCounts,
-    /// The counts of each interval. The last one is not over.
+    /// The counts of each interval. The last interval is still in progress.
     pub intervals: Vec<ClientCounts>,
     /// The reasons of its refusals with their counts, the most frequent first.
     pub refusals: Vec<(String, u64)>,
@@ -58,7 +59,7 @@ pub struct ClientStatistics {
     pub step: Duration,
     /// When the counts were read.
     pub now: OffsetDateTime,
-    /// The clients with any count, first the one with the most accepted and refused emails.
+    /// The clients that have any counts, in descending order of accepted plus refused emails.
     pub clients: Vec<ClientActivity>,
 }
 
@@ -78,7 +79,7 @@ impl ClientCounts {
 }
 
 impl ClientActivity {
-    /// Whether it is one client, and so a filter finds its messages.
+    /// Whether this is a real client, and not `(unknown)` or `(other)`. Only then can a filter find its messages.
     pub fn is_one_client(&self) -> bool {
         !self.client.starts_with('(')
     }
@@ -170,7 +171,7 @@ impl StatisticsStore {
         }
     }
 
-    /// Counts a bounce in the minute in which its message was accepted, so that a list of that period has the message.
+    /// Counts a bounce in the minute in which its message was accepted, so that listing that period shows the message.
     pub(in crate::store) fn count_bounce(&self, client: &ClientId, accepted_at: OffsetDateTime) {
         telemetry::count_bounce(client.as_str());
         self.add_to_client(client, "", minute_of(accepted_at), ClientCounts { bounced: 1, ..ClientCounts::default() });
@@ -179,7 +180,7 @@ impl StatisticsStore {
     fn add_to_client(&self, client: &ClientId, reason: &'static str, minute: i64, counts: ClientCounts) {
         let now = self.database.clock.now();
         let client = self.counters.clients.lock().name_of(client, Day::of(now));
-        // A request by SQL has the time of its own database, which may be ahead.
+        // An SQL request is timed by the caller's database, whose clock may be ahead.
         let minute = minute.min(minute_of(now));
         self.counters.update(minute, |all| all.clients.entry((client, reason)).or_default().add(counts));
     }

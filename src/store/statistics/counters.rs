@@ -85,8 +85,8 @@ impl StatisticsStore {
         self.count_accepted_by_client(messages.iter().copied());
     }
 
-    /// Makes the writer count the unfinished messages again, if any have changed their status. Call it after the
-    /// commit. An ordinary claim leaves it out: the settle that follows calls it.
+    /// Makes the writer recount the unfinished messages, if any have changed their status. Call it after the commit. An
+    /// ordinary claim does not call it, because the settle that follows does.
     pub(in crate::store) fn note_status_changes(&self, messages: usize) {
         if messages > 0 {
             // Any entry, even an empty one, makes the writer run.

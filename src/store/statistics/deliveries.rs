@@ -11,7 +11,7 @@ use crate::{
     store::{StoreError, day::Day},
 };
 
-/// The period is today (UTC) and the days before it.
+/// The length of the period in days, including today (UTC).
 const DAYS: i64 = 7;
 
 /// The length of an interval, in minutes.
@@ -37,11 +37,11 @@ pub struct DeliveryCounts {
 pub struct DeliveryStatistics {
     /// When the period began.
     pub start: OffsetDateTime,
-    /// The same, or a later hour if nothing was ever counted before it.
+    /// When counting began: `start`, or a later hour if there are no earlier counts.
     pub counted_since: OffsetDateTime,
     /// When the counts were read.
     pub now: OffsetDateTime,
-    /// The counts of all providers for each hour from `start`. The last hour is not over.
+    /// The counts of all providers for each hour from `start`. The last hour is still in progress.
     pub hours: Vec<DeliveryCounts>,
     /// The totals of each provider.
     pub providers: BTreeMap<String, DeliveryCounts>,

@@ -25,12 +25,12 @@ pub use writer::StatisticsWriter;
 const STEPS: [i64; 3] = [1, 5, LONGEST_STEP];
 const LONGEST_STEP: i64 = 20;
 
-/// The most complete intervals that are read.
+/// The maximum number of completed intervals in one read.
 const MAX_INTERVALS: i64 = 72;
 const KEPT_INTERVALS: i64 = MAX_INTERVALS + 3;
 const KEPT_MINUTES: i64 = KEPT_INTERVALS * LONGEST_STEP;
 
-/// Counts for intervals of equal length. Each list has an entry for every interval; the last interval is not over.
+/// Counts for intervals of equal length. Each list has an entry for every interval; the last one is still in progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Statistics {
     /// When the first interval began.
@@ -54,7 +54,7 @@ pub struct UnfinishedCounts {
     pub waiting: u64,
     /// `REQUIRED_RESEND`.
     pub retrying: u64,
-    /// The statuses in which an operator must act.
+    /// Messages in a failed status, which an operator must deal with.
     pub failed: u64,
 }
 
@@ -157,7 +157,8 @@ impl StatisticsStore {
     }
 }
 
-/// The intervals of the last 1 to 24 hours: the first minutes of the first and the current one, and their length.
+/// The intervals of the last 1 to 24 hours. `first` and `last` are the starts of the first and the current interval, in
+/// minutes since 1970. `step` is the length of an interval in minutes.
 #[derive(Clone, Copy)]
 struct Period {
     first: i64,

@@ -15,7 +15,8 @@ pub struct StatisticsWriter {
     statistics: StatisticsStore,
     id: Uuid,
     batch: i64,
-    /// The counts of that batch until the database confirms them. They may be stored already, so none are added.
+    /// The counts of the current batch, until the database confirms it. Nothing is added to them, because the batch may
+    /// already be stored.
     unconfirmed: Minutes,
 }
 
@@ -26,7 +27,7 @@ impl StatisticsWriter {
     }
 
     /// Writes what was counted since the last call, and removes old rows. One statement, or none if nothing has
-    /// happened. If the call fails or is dropped, the next one repeats its statement first.
+    /// happened. If the call fails or is dropped, the next call first retries its statement.
     pub async fn write(&mut self) -> Result<(), StoreError> {
         self.write_unconfirmed().await?;
         self.unconfirmed = self.statistics.counters.take();
@@ -114,7 +115,7 @@ impl ProviderColumns {
                 }
             }
         }
-        // A provider may only have reported events.
+        // Skip providers that only reported events and had no attempts.
         rows.retain(|_, attempts| attempts.sent + attempts.failures > 0);
         let mut columns = Self::default();
         for ((step, minute, provider), attempts) in rows {
