@@ -44,9 +44,9 @@ pub struct SuppressionFilter {
 /// The key of the entry after which a page begins. The default is before the first entry.
 #[derive(Clone, Default)]
 pub struct SuppressionCursor {
-    /// Its address.
+    /// The address of that entry.
     pub address: String,
-    /// Its client; empty for all clients.
+    /// The client of that entry; empty for an entry that applies to all clients.
     pub client: String,
 }
 
@@ -61,8 +61,9 @@ struct EntryRow {
     detail: String,
 }
 
-/// Reads what the SQL function `suppression_reasons` returned for the stored recipients of a message. `None` if that
-/// does not decide it, because an address has an uppercase letter outside ASCII: then [`SuppressionList::suppressed`] does.
+/// Converts the result of the SQL function `suppression_reasons` for a message's stored recipients. Returns `None` if
+/// the result is unreliable because an address has a non-ASCII uppercase letter; call [`SuppressionList::suppressed`]
+/// then.
 pub(crate) fn read_suppressed(message: &Message, reasons: &[String]) -> Option<SuppressedRecipients> {
     let is_exact =
         |address: &EmailAddress| address.is_ascii() || address.as_str().to_ascii_lowercase() == address.key();
@@ -74,7 +75,7 @@ fn recipients(message: &Message, reasons: &[String]) -> SuppressedRecipients {
     SuppressedRecipients(listed.map(|((index, _), reason)| (index, read_reason(reason))).collect())
 }
 
-/// An entry with a reason of a newer version still suppresses.
+/// An unknown reason from a newer version maps to `Manual`, so that the entry still suppresses.
 fn read_reason(word: &str) -> SuppressionReason {
     SuppressionReason::parse(word).unwrap_or(SuppressionReason::Manual)
 }
@@ -103,7 +104,7 @@ impl SuppressionList {
         self.insert_entries(entries, None).await
     }
 
-    /// The same for the entries of an import. Those that it adds keep its ID.
+    /// Like `suppress`, but records `import_id` in the entries that it adds.
     pub async fn import_entries(&self, entries: &[SuppressionEntry], import_id: &str) -> Result<u64, StoreError> {
         self.insert_entries(entries, Some(import_id)).await
     }
@@ -149,9 +150,9 @@ impl SuppressionList {
         Ok(self.database.general.repeat("suppression", statement).await?.rows_affected())
     }
 
-    /// Removes the entries that `filter` has found, unless their reason has changed since. An entry is replaced instead
-    /// if its address was added a second time, and the filter does not cover that. Returns the number of both. One
-    /// statement.
+    /// Removes the entries that `filter` has found, unless their reason has changed since. If an address was suppressed
+    /// a second time and the filter does not match that second suppression, it replaces the entry instead. Returns how
+    /// many entries were removed or replaced. One statement.
     pub async fn remove_entries(
         &self,
         entries: &[SuppressionEntry],
