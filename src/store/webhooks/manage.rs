@@ -12,7 +12,7 @@ use crate::{
 /// A webhook that has failed, and was not accepted since.
 #[derive(Clone, Debug)]
 pub struct FailedWebhook {
-    /// Whose it is.
+    /// The client that the webhook is for.
     pub client: String,
     /// The position of its event.
     pub position: i64,
@@ -24,7 +24,7 @@ pub struct FailedWebhook {
     pub last_attempt_at: Option<OffsetDateTime>,
     /// Why it failed.
     pub last_error: String,
-    /// `None` if it was given up.
+    /// When the next attempt is due; `None` if the webhook was given up.
     pub next_attempt_at: Option<OffsetDateTime>,
 }
 
@@ -37,7 +37,7 @@ pub(crate) struct FailedWebhookCount {
     pub count: u64,
     /// Whether the count has stopped at its limit.
     pub has_more: bool,
-    /// Those of the counted ones that get no further attempt.
+    /// How many of the counted webhooks get no further attempt.
     pub given_up: u64,
     /// When the first of the counted ones was queued.
     pub since: OffsetDateTime,
@@ -75,8 +75,8 @@ impl WebhookQueue {
         }))
     }
 
-    /// Up to `limit` failed webhooks of one client or of all, ordered by client and position, that follow `after` in
-    /// this order. One statement.
+    /// Lists up to `limit` failed webhooks of one client or of all, ordered by client and position, starting after
+    /// `after`. One statement.
     pub async fn failed_webhooks(
         &self,
         client: Option<&ClientId>,

@@ -18,12 +18,12 @@ use crate::{
 /// The most events that one statement adds to the queue.
 const ENQUEUE_BATCH: i64 = 5_000;
 
-/// What there is to do for a client's webhook.
+/// The pending work for a client's webhook.
 #[derive(Clone, Copy, Debug)]
 pub struct WebhookWork {
-    /// There are events after its cursor, or it has no cursor yet.
+    /// Whether the client has events after its cursor, or has no cursor yet.
     pub to_enqueue: bool,
-    /// Its queue has something that is due.
+    /// Whether a webhook in the client's queue is due.
     pub to_claim: bool,
 }
 
@@ -45,11 +45,11 @@ pub struct WebhookLease {
 
 /// An event that this process has to post.
 pub struct ClaimedWebhook {
-    /// The event.
+    /// The event to post.
     pub event: ClientEvent,
     /// The number of this attempt, from 1.
     pub attempt: u32,
-    /// What it is settled with.
+    /// The lease that is needed to settle the attempt.
     pub lease: WebhookLease,
 }
 
@@ -60,7 +60,7 @@ pub struct WebhookOutcome {
     pub lease: WebhookLease,
     /// Why it failed; `None` if the endpoint accepted the event.
     pub error: Option<String>,
-    /// After a failure, the time until the next attempt; `None` gives the webhook up.
+    /// After a failure, the backoff before the next attempt; `None` gives the webhook up.
     pub pause: Option<Duration>,
 }
 
@@ -91,9 +91,9 @@ impl WebhookQueue {
         self.database.clock()
     }
 
-    /// What there is to do for each of these webhooks, in their order. Each is a client and the kinds that it posts. For
-    /// those with status events, it first begins or renews the subscription, and publishes the staged events. One
-    /// statement if neither is needed.
+    /// Returns the pending work for each webhook, in input order. A webhook is given as a client and the event kinds
+    /// that it posts. For webhooks with status events, this first begins or renews the subscription, and publishes the
+    /// staged events. One statement if neither is needed.
     pub async fn webhook_work(&self, webhooks: &[(&ClientId, &[String])]) -> Result<Vec<WebhookWork>, StoreError> {
         let mut rows = self.read_work(webhooks).await?;
         for ((client, kinds), _) in zip(webhooks, &rows).filter(|(_, row)| row.to_subscribe) {
