@@ -1,7 +1,7 @@
 //! Regular expressions with which statements find an address.
 //!
-//! What Postgres takes for the same letter in another case depends on the locale of the database. So a pattern lists
-//! the spellings of each letter that [`address_key`] allows, and is matched with regard to case.
+//! Case-insensitive matching in Postgres depends on the locale of the database. So a pattern lists the spellings of
+//! each letter that [`address_key`] allows, and is matched case-sensitively.
 
 use std::{collections::HashMap, sync::LazyLock};
 
@@ -18,14 +18,15 @@ const MAX_LOCAL: usize = 64;
 /// Digits and letters, without the punctuation and the symbols between U+2000 and U+303F.
 const LETTER: &str = r"[0-9A-Za-z\u00c0-\u1fff\u3040-\ud7ff]";
 
-/// Each character that is not its own key, by its key. Characters that NFC replaces are in no address.
+/// Maps each lowercase key to the capital letters that have this key. Leaves out characters that NFC replaces, since no
+/// address contains them.
 static CAPITALS: LazyLock<HashMap<String, Vec<char>>> = LazyLock::new(|| {
     let mut capitals: HashMap<String, Vec<char>> = HashMap::new();
     // Only the first two planes have letters with a case.
     for letter in ('A'..='\u{1ffff}').filter(|&c| c.to_lowercase().ne([c]) && [c].into_iter().nfc().eq([c])) {
         capitals.entry(address_key(&letter.to_string())).or_default().push(letter);
     }
-    // A sigma has another lower case at the end of a word.
+    // Sigma has a different lowercase form at the end of a word.
     capitals.insert("ς".to_owned(), vec!['Σ']);
     capitals
 });
@@ -49,7 +50,7 @@ impl AddressPattern {
         Self { local: letters(local), domain: domain.to_owned() }
     }
 
-    /// Matches a stored address that is the same.
+    /// Matches a whole stored address that equals this one, in any letter case.
     pub(super) fn exact(&self) -> String {
         format!("^{}@{}$", pattern(&self.local, literal), literal(&self.domain))
     }
@@ -66,20 +67,20 @@ impl AddressPattern {
         format!("{}@(?:{})", pattern(&self.local, either_form), domains.join("|"))
     }
 
-    /// Like [`anywhere`](Self::anywhere), unless a letter or digit, with or without a dot between, makes it a longer
-    /// address. Other punctuation separates, as in the tag `to-ada@example.org`. This is much slower to match, so
-    /// statements try `anywhere` first.
+    /// Like [`anywhere`](Self::anywhere), but does not match within a longer address: one that goes on with a letter or
+    /// digit on either side, directly or after a dot. Other punctuation is a boundary, as in the tag
+    /// `to-ada@example.org`. This is much slower to match, so statements try `anywhere` first.
     pub(super) fn whole(&self) -> String {
         format!(r"(?<!{LETTER}\.?){}(?!\.?[0-9A-Za-z])", self.anywhere())
     }
 
-    /// Matches encoded content, in hexadecimal digits, that has the address as the field of a mailbox: its tag, its
-    /// length, and the address.
+    /// Matches hex-encoded content that has the address as the protobuf field of a mailbox: its tag, its length, and
+    /// the address.
     pub(super) fn in_content(&self) -> String {
         let lengths = |letter: &Letter| letter.iter().map(String::len).collect::<Vec<_>>();
         let shortest: usize = self.local.iter().filter_map(|letter| lengths(letter).into_iter().min()).sum();
         let longest: usize = self.local.iter().filter_map(|letter| lengths(letter).into_iter().max()).sum();
-        // Spellings may differ in length. With the "@" in its place, the field ends where the domain does.
+        // Spellings may differ in length. The lookahead checks that the "@" is where this length requires it.
         let with_length = |local: usize| {
             let mut length = Vec::new();
             prost::encoding::encode_varint((local + 1 + self.domain.len()) as u64, &mut length);
@@ -90,8 +91,8 @@ impl AddressPattern {
         format!("0a(?:{}){local}40{}", lengths.join("|"), hex(self.domain.as_bytes()))
     }
 
-    /// The spellings to look up in an index on `lower(address)`, which all locales agree on only for ASCII letters
-    /// other than the "I" of Turkish. `None` if there are too many.
+    /// Returns the spellings to look up in an index on `lower(address)`; `None` if there are too many. Several are
+    /// needed because locales agree on `lower` only for ASCII letters other than "I", which Turkish treats differently.
     pub(super) fn index_spellings(&self) -> Option<Vec<String>> {
         let mut spellings = vec![String::new()];
         for letter in &self.local {
@@ -107,7 +108,7 @@ impl AddressPattern {
     }
 }
 
-/// The letters of a key, each with the spellings that leave the key as it is.
+/// Splits a key into letters, each with all its spellings that give the same key.
 fn letters(key: &str) -> Vec<Letter> {
     // The lower case of "İ" has two characters.
     const DOTTED_I: &str = "i\u{307}";

@@ -13,7 +13,7 @@ use crate::{content_store::RequestError, message::Priority};
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct DatabaseFault {
-    /// The kind.
+    /// The category of the fault, for code to match on.
     pub kind: FaultKind,
     reason: String,
 }
@@ -23,11 +23,11 @@ pub struct DatabaseFault {
 pub enum FaultKind {
     /// No connection could be opened, or the one in use was lost.
     Unreachable,
-    /// It has reached its limit of connections.
+    /// The database has reached its connection limit.
     OutOfConnections,
-    /// It did not answer in time.
+    /// The database did not respond in time.
     TimedOut,
-    /// It takes no writes: it is a standby, or was set read-only.
+    /// The database accepts no writes: it is a standby, or was set read-only.
     ReadOnly,
     /// Its disk is full.
     DiskFull,
@@ -66,7 +66,7 @@ impl StoreError {
         }
     }
 
-    /// Whether the database rejected a value, so that repeating the call will not help.
+    /// Whether the database rejected a value, so that a retry will not help.
     pub fn is_refusal(&self) -> bool {
         matches!(self, Self::Refused(_) | Self::Unencodable)
     }
@@ -113,7 +113,7 @@ impl From<sqlx::migrate::MigrateError> for StoreError {
     }
 }
 
-/// Whether a statement collided with another (a serialization failure, a deadlock): repeating it may help.
+/// Whether a statement collided with another (a serialization failure, a deadlock), so that a retry may help.
 pub(super) fn is_collision(error: &sqlx::Error) -> bool {
     has_code(error, &["40001", "40P01"])
 }
@@ -122,8 +122,8 @@ pub(super) fn read_priority(word: &str) -> Result<Priority, StoreError> {
     Priority::parse(word).ok_or_else(|| unreadable(format_args!("unknown priority {word}")))
 }
 
-/// Whether the connection was lost, or given up because no answer came, so that the statement may have taken effect or
-/// not. Often the connection had been closed before, by a restart of the server.
+/// Whether the connection was lost, or abandoned after a timeout, so that the statement may or may not have taken
+/// effect. Often a restart of the server had closed the connection earlier.
 pub(super) fn is_lost_connection(error: &sqlx::Error) -> bool {
     matches!(error, sqlx::Error::Io(_) | sqlx::Error::Protocol(_)) || is_fatal(error)
 }
@@ -188,7 +188,7 @@ fn from_sqlstate(error: &dyn sqlx::error::DatabaseError) -> StoreError {
     let kind = match &*code {
         READ_ONLY => FaultKind::ReadOnly,
         "53100" => FaultKind::DiskFull,
-        // A limit that was set on the server: for a statement, for the wait for a lock, or for a transaction.
+        // A timeout configured on the server: for a statement, a lock or a transaction.
         "57014" | "55P03" | "25P03" | "25P04" => FaultKind::TimedOut,
         OUT_OF_CONNECTIONS => FaultKind::OutOfConnections,
         "57P01" | "57P02" | "57P03" | "57P05" => FaultKind::Unreachable,
@@ -202,7 +202,7 @@ fn from_sqlstate(error: &dyn sqlx::error::DatabaseError) -> StoreError {
         _ if code == UNTRANSLATABLE_CHARACTER => StoreError::Unencodable,
         // A value that does not fit, or violates a constraint.
         "22" | "23" => StoreError::Refused(text),
-        // Credentials, permissions, a missing table, a damaged server: the message is not the cause.
+        // Credentials, permissions, a missing table, a damaged server: the email is not at fault.
         _ => StoreError::NotSetUp(DatabaseFault::new(FaultKind::NotSetUp, text)),
     }
 }
@@ -213,21 +213,21 @@ pub(super) fn interval(length: Duration) -> PgInterval {
     PgInterval { months: 0, days: 0, microseconds: i64::try_from(length.as_micros()).unwrap_or(i64::MAX) }
 }
 
-/// An error of the store, by what the caller does next. It never contains the DETAIL of a database error, which holds
-/// the values of rows.
+/// An error of the store, classified by what the caller does next. It never contains the DETAIL of a database error,
+/// which holds the values of rows.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum StoreError {
-    /// The database cannot be reached, or the connection was lost: the same call may be repeated.
+    /// The database cannot be reached, or the connection was lost. The call may be retried.
     #[error("the database is not available: {0}")]
     Unavailable(DatabaseFault),
-    /// The database refuses access, or lacks what is expected: credentials, permissions, tables. Somebody has to fix
-    /// that; then the same call may be repeated.
+    /// The database refuses access, or lacks what is expected: credentials, permissions, tables. The call may be
+    /// retried after an operator has fixed that.
     #[error("the database is not set up for Postrider: {0}")]
     NotSetUp(DatabaseFault),
-    /// The database rejected a value: repeating the call will not help.
+    /// The database rejected a value. A retry will not help.
     #[error("the database refused the statement: {0}")]
     Refused(String),
-    /// A text has a character that the encoding of the database lacks: repeating the call will not help.
+    /// A text has a character that the encoding of the database lacks. A retry will not help.
     #[error("the database's encoding cannot store a character of the request; move the outbox to a database in UTF8")]
     Unencodable,
     /// The stored data is damaged.
@@ -245,10 +245,11 @@ pub enum StoreError {
         /// The newest version that this program reads.
         reads: i16,
     },
-    /// A request to the content store has failed: the same call may be repeated.
+    /// A request to the content store has failed. The call may be retried.
     #[error("the content store is not available: {0}")]
     ContentStoreUnavailable(RequestError),
-    /// The body belongs in a content store, but is not in that of this process. Other settings or a restore may help.
+    /// The body was uploaded, but this process cannot find it in a content store. Different settings or a restore may
+    /// help.
     #[error("the body of the message was not found in the content store: {0}")]
     ContentMissing(String),
 }

@@ -6,15 +6,15 @@ use time::OffsetDateTime;
 
 use super::{Database, StoreError};
 
-/// A position in the log of a source. Every request that was committed before it is a message.
+/// A position in the write-ahead log of a source. Every request committed before it has been stored as a message.
 #[derive(Clone, Debug)]
 pub(crate) struct IntakePosition {
     /// Identifies the server and the replication slot.
     pub slot: String,
     pub lsn: i64,
-    /// When the last transaction that was read had committed.
+    /// The commit time of the last transaction that was read.
     pub committed_at: Option<OffsetDateTime>,
-    /// The error with which Postgres fails to decode what follows, at each try.
+    /// The error, if Postgres fails on every try to decode the log after this position.
     pub failure: Option<String>,
 }
 

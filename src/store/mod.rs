@@ -81,7 +81,7 @@ pub struct Store {
     pub statistics: StatisticsStore,
     /// The other processes, and the states of providers.
     pub cluster: Cluster,
-    /// What shows whether providers work.
+    /// The evidence of whether providers work: checks and test emails.
     pub checks: CheckStore,
     /// How far the SQL intake has read its sources.
     pub intake_positions: IntakePositions,
@@ -89,7 +89,7 @@ pub struct Store {
 
 impl Store {
     /// Connects to the database at `url` and measures its clock. Fails if the database does not answer within
-    /// `acquire_timeout`, or if its encoding does not fit. Does not touch the tables: see [`Database::migrate`].
+    /// `acquire_timeout`, or if its encoding is unsuitable. Does not touch the tables: see [`Database::migrate`].
     pub async fn connect(settings: &config::Database, url: &SecretString) -> Result<Self, StoreError> {
         Database::connect(settings, url).await.map(Self::new)
     }

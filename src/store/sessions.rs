@@ -77,7 +77,7 @@ impl SessionStore {
 
     /// Records a form as submitted. Returns `false` if it was submitted before, or if the session has ended.
     ///
-    /// Without `Runner::repeat`: if the connection broke after the commit, a second try would return `false`.
+    /// This does not use `Runner::repeat`: if the connection broke after the commit, a retry would return `false`.
     pub(crate) async fn record_submission(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, StoreError> {
         let statement = sqlx::query!(
             "update console_session
@@ -91,7 +91,8 @@ impl SessionStore {
         Ok(statement.execute(&self.database.general).await?.rows_affected() > 0)
     }
 
-    /// Removes the sessions that began with another key than these. Those of an older version name none, and stay.
+    /// Removes the sessions that were opened with a key not in `key_ids`. Sessions from an older version record no key,
+    /// and are kept.
     pub(crate) async fn end_sessions_except(&self, key_ids: &[Vec<u8>]) -> Result<(), StoreError> {
         let statement =
             sqlx::query!("delete from console_session where key_id is not null and key_id <> all ($1)", key_ids);
@@ -99,7 +100,6 @@ impl SessionStore {
         Ok(())
     }
 
-    /// Removes a session.
     pub(crate) async fn end_session(&self, cookie_hash: &[u8]) -> Result<(), StoreError> {
         let statement = || {
             sqlx::query!("delete from console_session where cookie_hash = $1", cookie_hash)
