@@ -114,13 +114,13 @@ mod generated;
 /// The protobuf types that the build script generates.
 pub mod proto {
     /// The public API.
-    #[allow(missing_docs, clippy::all)]
+    #[allow(clippy::all)]
     pub mod v1 {
         tonic::include_proto!("postrider.v1");
     }
 
     /// The format in which the outbox stores content.
-    #[allow(missing_docs, clippy::all)]
+    #[allow(clippy::all)]
     pub(crate) mod stored {
         tonic::include_proto!("postrider.stored.v1");
     }
