@@ -83,7 +83,7 @@ impl RoundProgress {
         self.0.lock().stopped
     }
 
-    pub(super) fn has_begun(&self) -> bool {
+    pub(super) fn has_started(&self) -> bool {
         let steps = self.0.lock();
         steps.in_flight.is_some() || !steps.finished.is_empty()
     }

@@ -259,7 +259,7 @@ impl Sender {
     /// limit.
     async fn interrupted(&self, progress: &RoundProgress) {
         self.stop.cancelled().await;
-        if progress.has_begun() {
+        if progress.has_started() {
             self.abandon.cancelled().await;
         }
     }

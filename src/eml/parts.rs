@@ -9,7 +9,7 @@ use crate::message::parser::DEEPEST;
 /// A multipart that contains the current line.
 struct Multipart {
     delimiter: Vec<u8>,
-    has_begun: bool,
+    has_started: bool,
 }
 
 /// What the headers of a part say about its body.
@@ -107,7 +107,7 @@ impl Repair<'_> {
             self.end_headers()?;
         }
         self.close_from(level + 1);
-        self.around[level].has_begun = true;
+        self.around[level].has_started = true;
         self.around.truncate(if is_last { level } else { level + 1 });
         self.attached = self.attached.filter(|outside| level >= *outside);
         self.is_quoted_printable = false;
@@ -116,7 +116,7 @@ impl Repair<'_> {
 
     /// Closes multiparts down to this level, the innermost first.
     fn close_from(&mut self, level: usize) {
-        for multipart in self.around.drain(level..).rev().filter(|multipart| multipart.has_begun) {
+        for multipart in self.around.drain(level..).rev().filter(|multipart| multipart.has_started) {
             self.email.extend([&multipart.delimiter[..], b"--\r\n"].concat());
         }
     }
@@ -133,7 +133,7 @@ impl Part {
         Self {
             multipart: boundary
                 .filter(|boundary| !boundary.is_empty())
-                .map(|boundary| Multipart { delimiter: format!("--{boundary}").into_bytes(), has_begun: false }),
+                .map(|boundary| Multipart { delimiter: format!("--{boundary}").into_bytes(), has_started: false }),
             is_quoted_printable: is_encoded_as("quoted-printable"),
             is_email: is_email && !is_encoded_as("quoted-printable") && !is_encoded_as("base64"),
         }

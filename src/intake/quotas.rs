@@ -212,9 +212,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_stop_waits_only_once_for_an_unavailable_database() {
         let (_silent, outbox, quotas) = with_unused_quotas().await;
-        let begun = Instant::now();
+        let started = Instant::now();
         quotas.give_back(&outbox).await;
-        assert!(begun.elapsed() < LAST_GIVE_BACK * 2, "{:?}", begun.elapsed());
+        assert!(started.elapsed() < LAST_GIVE_BACK * 2, "{:?}", started.elapsed());
     }
 
     #[tokio::test(start_paused = true)]

@@ -103,14 +103,14 @@ impl Pipeline {
 
     /// Flushes the remaining spans and metrics, within `limit`.
     fn close(self, limit: Duration) {
-        let begun = Instant::now();
+        let started = Instant::now();
         if let Some(spans) = &self.spans
             && let Err(error) = spans.shutdown_with_timeout(limit)
         {
             tracing::warn!(%error, "the last spans were not exported");
         }
         if let Some(metrics) = self.metrics {
-            close_metrics(metrics, limit.saturating_sub(begun.elapsed()));
+            close_metrics(metrics, limit.saturating_sub(started.elapsed()));
         }
     }
 }

@@ -215,7 +215,7 @@ async fn a_slow_body_ends_at_the_deadline_of_its_call() {
 #[tokio::test]
 async fn silent_connections_are_closed_and_do_not_delay_others() {
     let service = service_with(|settings| settings.server.handshake_timeout = Duration::from_millis(500)).await;
-    let begun = Instant::now();
+    let started = Instant::now();
     let mut silent = Vec::new();
     for _ in 0..100 {
         silent.push(TcpStream::connect(service.address).await.unwrap());
@@ -225,5 +225,5 @@ async fn silent_connections_are_closed_and_do_not_delay_others() {
         // The server may send its own preface before it closes.
         drop(timeout(PATIENCE, stream.read_to_end(&mut Vec::new())).await.expect("it is closed"));
     }
-    assert!(begun.elapsed() >= Duration::from_millis(500));
+    assert!(started.elapsed() >= Duration::from_millis(500));
 }

@@ -308,11 +308,11 @@ async fn two_thousand_watches_take_four_statements_a_second_and_none_after_they_
     for _ in 0..CROWD / STREAMS {
         let client = client(&service).await;
         let ids = draft.accept(outbox, STREAMS).await;
-        let begun = ids.into_iter().map(|id| {
+        let started = ids.into_iter().map(|id| {
             let mut client = client.clone();
             async move { watch(&mut client, id).await }
         });
-        crowd.extend(futures_util::future::join_all(begun).await);
+        crowd.extend(futures_util::future::join_all(started).await);
     }
     for changes in &mut crowd {
         assert_eq!(next(changes).await.status(), Status::NotYetSent);

@@ -117,8 +117,8 @@ async fn a_broken_request_stores_nothing() {
 #[tokio::test]
 async fn slow_headers_end_with_the_handshake_and_a_slow_body_with_the_call() {
     let service = service_with(|settings| settings.server.handshake_timeout = Duration::from_millis(100)).await;
-    for begun in ["PO", head(&[]).trim_end()] {
-        Socket::with(service.address, begun).await.closed().await;
+    for partial_head in ["PO", head(&[]).trim_end()] {
+        Socket::with(service.address, partial_head).await.closed().await;
     }
     let service = service.beside(|settings| settings.server.call_timeout = Duration::from_millis(100)).await;
     let mut socket = Socket::with(service.address, &(head(&["Content-Length: 100"]) + "{")).await;

@@ -20,8 +20,8 @@ const BLOCKED: DemotionReason = DemotionReason::Cause(EventCause::Ip);
 
 fn demotion(reason: DemotionReason, domain: Option<&str>) -> Demotion {
     let scope = DemotionScope { recipient_domain: domain.map(str::to_owned), sender_domain: None };
-    let begun = Demotion::new(scope, reason, OffsetDateTime::now_utc(), std::time::Duration::from_hours(1));
-    Demotion { since: datetime!(2020-01-02 10:00 UTC), hit: 3, of: 6, ..begun }
+    let started = Demotion::new(scope, reason, OffsetDateTime::now_utc(), std::time::Duration::from_hours(1));
+    Demotion { since: datetime!(2020-01-02 10:00 UTC), hit: 3, of: 6, ..started }
 }
 
 async fn set_demotions(system: &System, provider: &str, demotions: &[Demotion]) {

@@ -36,11 +36,11 @@ async fn a_timeout_has_an_unknown_outcome() {
 async fn the_deadline_can_end_a_send_before_the_configured_timeout() {
     let peer = HttpPeer::start(&[Behaviour::Silent]).await;
     let provider = provider(&peer.url());
-    let begun = Instant::now();
-    let soon = Submission { deadline: begun + Duration::from_secs(1), ..submission(message(), &[0]) };
+    let started = Instant::now();
+    let soon = Submission { deadline: started + Duration::from_secs(1), ..submission(message(), &[0]) };
     let outcome = provider.send(soon).await;
     assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, "timeout", FAILING);
-    assert!(begun.elapsed() < Duration::from_secs(5), "took {:?}", begun.elapsed());
+    assert!(started.elapsed() < Duration::from_secs(5), "took {:?}", started.elapsed());
 }
 
 #[tokio::test]

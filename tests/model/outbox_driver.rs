@@ -45,7 +45,7 @@ pub struct OutboxDriver<'a> {
     chain: String,
     pub(super) holdings: [Option<Hold>; SENDERS],
     /// Each attempt has its own start time, by which the outbox distinguishes them.
-    begun: u32,
+    started: u32,
 }
 
 /// A lease, and when the attempts under it began.
@@ -77,7 +77,7 @@ impl Processes {
         let id = new.message.id;
         let accepted = self.db.outbox.accept(&[new]).await.expect("it is accepted");
         assert_eq!(accepted, [store::Accepted::New]);
-        OutboxDriver { processes: self, setup: *setup, id, chain, holdings: Default::default(), begun: 0 }
+        OutboxDriver { processes: self, setup: *setup, id, chain, holdings: Default::default(), started: 0 }
     }
 }
 
@@ -136,9 +136,9 @@ impl OutboxDriver<'_> {
                 }
             }
             Action::Do { by, operation: Operation::Ask(_) } => {
-                self.begun += 1;
+                self.started += 1;
                 let now = OffsetDateTime::now_utc().truncate_to_microsecond();
-                let started_at = now + Duration::from_micros(u64::from(self.begun));
+                let started_at = now + Duration::from_micros(u64::from(self.started));
                 self.holdings[by].as_mut().expect("it was claimed").started_at.push(started_at);
             }
             Action::Do {
@@ -280,8 +280,8 @@ impl OutboxDriver<'_> {
     }
 
     fn unwritten(&self, by: usize, sender: &Sender) -> Vec<Attempt> {
-        let begun = sender.tries.iter().zip(&self.hold(by).started_at);
-        begun.skip(sender.written).map(|(one, started_at)| one.attempt(&self.setup, *started_at)).collect()
+        let started = sender.tries.iter().zip(&self.hold(by).started_at);
+        started.skip(sender.written).map(|(one, started_at)| one.attempt(&self.setup, *started_at)).collect()
     }
 
     fn hold(&self, by: usize) -> &Hold {

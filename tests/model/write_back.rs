@@ -202,8 +202,8 @@ impl Record {
         let Some(mut row) = self.row.filter(|row| row.token.is_some() && row.open.without(accepted).is_empty()) else {
             return;
         };
-        let has_begun = row.cut_off();
-        self.record_takeover(&row, has_begun);
+        let has_started = row.cut_off();
+        self.record_takeover(&row, has_started);
     }
 
     fn narrow(&mut self, accepted: Recipients) {

@@ -141,18 +141,18 @@ async fn a_call_canceled_before_its_commit_stores_nothing_and_one_canceled_later
     intake.accept(Draft::default().new_message(&db.outbox)).await.unwrap();
     let lock = hold_commits(&db).await;
     let stored: Vec<_> = (0..2).map(|_| Draft::default().new_message(&db.outbox)).collect();
-    let mut begun = Vec::new();
+    let mut started = Vec::new();
     for new in &stored {
-        begun.extend(begin(&intake, vec![new.clone()]));
-        held(&db, i64::try_from(begun.len()).unwrap()).await;
+        started.extend(begin(&intake, vec![new.clone()]));
+        held(&db, i64::try_from(started.len()).unwrap()).await;
     }
     // Two flushes are in progress, so these wait.
     let waiting = begin(&intake, (0..3).map(|_| Draft::default().new_message(&db.outbox)).collect());
     tokio::task::yield_now().await;
-    for call in begun.iter().chain(&waiting) {
+    for call in started.iter().chain(&waiting) {
         call.abort();
     }
-    for call in begun.into_iter().chain(waiting) {
+    for call in started.into_iter().chain(waiting) {
         assert!(call.await.unwrap_err().is_cancelled());
     }
     drop(lock);

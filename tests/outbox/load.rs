@@ -15,7 +15,7 @@ use crate::support::postgres::Database;
 #[derive(Clone)]
 struct Traffic {
     db: Arc<Database>,
-    begun: Arc<AtomicI64>,
+    started: Arc<AtomicI64>,
     accepted: Arc<AtomicI64>,
     sent: Arc<AtomicI64>,
     stop: Arc<AtomicBool>,
@@ -24,7 +24,7 @@ struct Traffic {
 impl Traffic {
     async fn accept(self) {
         while !self.stop.load(Ordering::SeqCst) {
-            self.begun.fetch_add(10, Ordering::SeqCst);
+            self.started.fetch_add(10, Ordering::SeqCst);
             Draft::default().accept(&self.db.outbox, 10).await;
             self.accepted.fetch_add(10, Ordering::SeqCst);
         }
@@ -48,7 +48,7 @@ impl Traffic {
 async fn one_statement_counts_each_message_once_while_statuses_change() {
     let traffic = Traffic {
         db: Arc::new(Database::new().await),
-        begun: Arc::default(),
+        started: Arc::default(),
         accepted: Arc::default(),
         sent: Arc::default(),
         stop: Arc::default(),
@@ -72,7 +72,7 @@ async fn one_statement_counts_each_message_once_while_statuses_change() {
         .fetch_one(&traffic.db.sql)
         .await
         .unwrap();
-        let at_most = traffic.begun.load(Ordering::SeqCst);
+        let at_most = traffic.started.load(Ordering::SeqCst);
         assert_eq!((rows, without_status), (ids, 0));
         assert!(at_least <= rows && rows <= at_most, "{at_least} <= {rows} <= {at_most}");
         assert!(sent_at_least <= sent && sent <= rows, "{sent_at_least} <= {sent} <= {rows}");

@@ -55,7 +55,7 @@ fn months_of_traffic_at_every_size() {
             let (mut demotions, mut moved, mut emails) = (0, 0, 0);
             for seed in 0..months {
                 let world = run_ordinary(per_day, reporting, Duration::ZERO, 30 * DAY, seed);
-                demotions += world.begun.len();
+                demotions += world.started.len();
                 (moved, emails) = (moved + world.moved, emails + world.emails);
             }
             eprintln!("| {per_day} | {reporting:?} | {months} | {demotions} | {moved} of {emails} |");
@@ -90,7 +90,8 @@ fn incidents_at_every_size() {
 fn run_ordinary(per_day: u32, reporting: Reporting, start: Duration, time: Duration, seed: u64) -> World {
     let mut world = World::new(per_day, reporting, start, seed);
     world.run_for(time);
-    let wrong: Vec<_> = world.begun.iter().filter(|begun| begun.scope.covers(SENDER_DOMAIN, SLOW_DOMAIN)).collect();
+    let wrong: Vec<_> =
+        world.started.iter().filter(|started| started.scope.covers(SENDER_DOMAIN, SLOW_DOMAIN)).collect();
     assert!(wrong.is_empty(), "{per_day} emails a day, {reporting:?}, seed {seed}: {wrong:#?}");
     world
 }

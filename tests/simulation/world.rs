@@ -63,7 +63,7 @@ type Row = Rc<RefCell<SentEmail>>;
 pub struct World {
     pub now: Duration,
     /// Every demotion that has begun.
-    pub begun: Vec<Demotion>,
+    pub started: Vec<Demotion>,
     pub demotions: Vec<Demotion>,
     /// How many emails an incident has hit, without trials.
     pub hit: u32,
@@ -97,7 +97,7 @@ impl World {
         let can_report_deliveries = reporting != Reporting::OnlyBounces;
         Self {
             now: start,
-            begun: Vec::new(),
+            started: Vec::new(),
             demotions: Vec::new(),
             hit: 0,
             moved: 0,
@@ -282,7 +282,7 @@ impl World {
         };
         let decision = decide(mem::take(&mut self.demotions), mem::take(&mut self.memory), &input);
         (self.demotions, self.memory, self.decided_at) = (decision.demotions, decision.memory, self.now);
-        self.begun.extend(decision.begun);
+        self.started.extend(decision.started);
         let is_open = |id| self.demotions.iter().any(|demotion| demotion.trial.is_some_and(|trial| trial.id == id));
         self.trials.retain(|row| is_open(row.borrow().id));
     }

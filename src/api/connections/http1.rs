@@ -41,7 +41,7 @@ const BUFFER_BYTES: usize = 128 * 1024;
 #[derive(Default)]
 struct Progress {
     /// Cancelled when the first headers are complete.
-    has_begun: CancellationToken,
+    has_started: CancellationToken,
     /// Whether the latest request was read to its end.
     is_read: AtomicBool,
 }
@@ -100,7 +100,7 @@ where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
     S::Future: Send + 'static,
 {
-    progress.has_begun.cancel();
+    progress.has_started.cancel();
     progress.is_read.store(request.body().is_end_stream(), Ordering::Relaxed);
     let answer = connection.answer(request.map(|body| Body::new(Tracked { body, progress: progress.clone() })));
     let (progress, unauthenticated) = (progress.clone(), connection.peer.unauthenticated.clone());
@@ -117,9 +117,9 @@ where
 
 /// Returns when the first headers are overdue, or when the connection has been idle for `IDLE`.
 async fn abandoned<S>(connection: &Connection<S>, progress: &Progress, handshake_end: Instant) {
-    if !progress.has_begun.is_cancelled() {
+    if !progress.has_started.is_cancelled() {
         let _unfinished = connection.peer.unauthenticated.begin_headers();
-        if timeout_at(handshake_end, progress.has_begun.cancelled()).await.is_err() {
+        if timeout_at(handshake_end, progress.has_started.cancelled()).await.is_err() {
             return;
         }
     }

@@ -193,10 +193,10 @@ mod tests {
             let (mut peer, stream) = duplex(64);
             let mut stream = observed(stream);
             peer.write_all(&vec![b'x'; said]).await.unwrap();
-            let begun = Instant::now();
+            let started = Instant::now();
             let read = stream.read_to_end(&mut Vec::new()).await;
             assert_eq!(read.unwrap_err().kind(), io::ErrorKind::TimedOut);
-            assert!(begun.elapsed() >= LIMIT, "{:?}", begun.elapsed());
+            assert!(started.elapsed() >= LIMIT, "{:?}", started.elapsed());
         }
     }
 

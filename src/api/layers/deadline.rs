@@ -94,10 +94,10 @@ mod tests {
         if let Some(timeout) = timeout {
             request.headers_mut().insert("grpc-timeout", HeaderValue::from_static(timeout));
         }
-        let begun = Instant::now();
+        let started = Instant::now();
         let response = Deadline { inner: slow, longest }.oneshot(request).await.expect("infallible");
         let code = Status::from_header_map(response.headers()).map_or(Code::Ok, |status| status.code());
-        (code, begun.elapsed().as_millis())
+        (code, started.elapsed().as_millis())
     }
 
     #[tokio::test(start_paused = true)]

@@ -92,12 +92,12 @@ impl Piece {
 #[derive(Debug)]
 pub(in crate::provider) struct RequestBody {
     pieces: VecDeque<Piece>,
-    begun: Begun,
+    body_started: BodyStarted,
 }
 
 /// A flag that is set when the connection first reads from the body.
 #[derive(Clone, Debug, Default)]
-pub(in crate::provider) struct Begun(Arc<AtomicBool>);
+pub(in crate::provider) struct BodyStarted(Arc<AtomicBool>);
 
 /// How much of a body the connection took.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -107,7 +107,7 @@ pub(in crate::provider) enum BodyProgress {
     Something,
 }
 
-impl Begun {
+impl BodyStarted {
     pub(in crate::provider) fn progress(&self) -> BodyProgress {
         if self.0.load(Ordering::Acquire) { BodyProgress::Something } else { BodyProgress::Nothing }
     }
@@ -116,7 +116,7 @@ impl Begun {
 impl RequestBody {
     pub(in crate::provider) fn new(pieces: Vec<Piece>) -> Self {
         let pieces = pieces.into_iter().filter(|piece| piece.encoded_len() > 0).collect();
-        Self { pieces, begun: Begun::default() }
+        Self { pieces, body_started: BodyStarted::default() }
     }
 
     /// How many bytes are still to be sent.
@@ -126,7 +126,7 @@ impl RequestBody {
 
     /// The SHA-256 of the encoded body, in hexadecimal digits.
     pub(in crate::provider) fn sha256(&self) -> String {
-        let mut copy = Self { pieces: self.pieces.clone(), begun: Begun::default() };
+        let mut copy = Self { pieces: self.pieces.clone(), body_started: BodyStarted::default() };
         let mut hash = digest::Context::new(&digest::SHA256);
         while let Some(chunk) = copy.next_chunk() {
             hash.update(&chunk);
@@ -135,8 +135,8 @@ impl RequestBody {
     }
 
     /// Returns a flag that still shows the progress after the HTTP client has taken ownership of the body.
-    pub(in crate::provider) fn begun(&self) -> Begun {
-        self.begun.clone()
+    pub(in crate::provider) fn body_started(&self) -> BodyStarted {
+        self.body_started.clone()
     }
 
     fn next_chunk(&mut self) -> Option<Bytes> {
@@ -196,7 +196,7 @@ impl Body for RequestBody {
         mut self: Pin<&mut Self>,
         _context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
-        self.begun.0.store(true, Ordering::Release);
+        self.body_started.0.store(true, Ordering::Release);
         Poll::Ready(self.next_chunk().map(|chunk| Ok(Frame::data(chunk))))
     }
 

@@ -26,10 +26,13 @@ impl HttpApiProvider {
             Err(finding) => return finding.ends("token", Vec::new()),
         };
         let (steps, secrets) = (token.into_iter().chain(self.steps(&request)).collect(), secrets_in(&request.headers));
-        let (begun, connected_by) = (request.body.begun(), Instant::now() + self.check_client.connect_timeout);
+        let (body_started, connected_by) =
+            (request.body.body_started(), Instant::now() + self.check_client.connect_timeout);
         let (step, mut finding) = match self.check_client.exchange(request, end).await {
             Ok(response) => ("login", self.api.classify_check(&response, by_response(&*self.api, &response))),
-            Err(RequestFailure::Timeout) if connected_by < end || begun.progress() == BodyProgress::Something => {
+            Err(RequestFailure::Timeout)
+                if connected_by < end || body_started.progress() == BodyProgress::Something =>
+            {
                 ("login", by_failure(RequestFailure::Timeout))
             }
             Err(failure) => self.unanswered(failure, end).await,

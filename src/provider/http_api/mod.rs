@@ -268,10 +268,10 @@ impl HttpApiProvider {
             Ok(authorized) => authorized.map_err(|reason| reason.outcome(recipients))?,
             Err(_) => return Err(late.outcome(recipients, BodyProgress::Nothing)),
         };
-        let begun = request.body.begun();
+        let body_started = request.body.body_started();
         self.client.exchange(request, end).await.map_err(|failure| match failure {
-            RequestFailure::Timeout => late.outcome(recipients, begun.progress()),
-            failure => failure.outcome(recipients, begun.progress()),
+            RequestFailure::Timeout => late.outcome(recipients, body_started.progress()),
+            failure => failure.outcome(recipients, body_started.progress()),
         })
     }
 

@@ -190,17 +190,17 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn waiting_for_quit_ends_with_its_timeout_or_the_deadline() {
         let pool = Pool::new(SECOND, SECOND, 1);
-        let begun = Instant::now();
-        assert!(!pool.wait_for_leaving(begun + 60 * SECOND).await, "no connection");
-        assert_eq!(begun.elapsed(), Duration::ZERO);
+        let started = Instant::now();
+        assert!(!pool.wait_for_leaving(started + 60 * SECOND).await, "no connection");
+        assert_eq!(started.elapsed(), Duration::ZERO);
 
         let mut leaving = pool.count();
         leaving.leave();
-        assert!(!pool.wait_for_leaving(begun + SECOND).await, "the deadline has passed");
-        assert_eq!(begun.elapsed().as_secs(), 1);
+        assert!(!pool.wait_for_leaving(started + SECOND).await, "the deadline has passed");
+        assert_eq!(started.elapsed().as_secs(), 1);
 
-        assert!(pool.wait_for_leaving(begun + 60 * SECOND).await, "QUIT has timed out");
-        assert!(begun.elapsed() < SECOND + 2 * QUIT_TIMEOUT, "{:?}", begun.elapsed());
+        assert!(pool.wait_for_leaving(started + 60 * SECOND).await, "QUIT has timed out");
+        assert!(started.elapsed() < SECOND + 2 * QUIT_TIMEOUT, "{:?}", started.elapsed());
     }
 
     #[tokio::test(start_paused = true)]

@@ -258,9 +258,9 @@ mod tests {
         let renewed = numbers(&[2]);
         assert_eq!(get(&renewed).await, Ok(1));
         advance(HOUR * 3 / 4).await;
-        let begun = Instant::now();
+        let started = Instant::now();
         assert_eq!((get(&renewed).await, get(&renewed).await), (Ok(1), Ok(1)));
-        assert_eq!(begun.elapsed(), Duration::ZERO);
+        assert_eq!(started.elapsed(), Duration::ZERO);
         sleep(Duration::from_secs(2)).await;
         // The second was refused: the first is still valid, and the next attempt comes later.
         assert_eq!((get(&renewed).await, renewed.issuer.asked.load(Ordering::SeqCst)), (Ok(1), 2));

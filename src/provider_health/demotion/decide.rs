@@ -53,7 +53,7 @@ pub struct Decision {
     /// The state to pass to the next decision.
     pub memory: Memory,
     /// The demotions that this decision has begun.
-    pub begun: Vec<Demotion>,
+    pub started: Vec<Demotion>,
     /// The demotions that this decision has ended, each with the reason.
     pub ended: Vec<(Demotion, DemotionEnd)>,
 }
@@ -145,7 +145,7 @@ impl Decision {
         }
         found.trial_interval = self.memory.trial_interval_for(&found.scope, input);
         found.next_trial_at = input.now + found.trial_interval;
-        self.begun.push(found.clone());
+        self.started.push(found.clone());
         self.demotions.push(found);
     }
 }

@@ -344,7 +344,7 @@ fn a_suspension_demotes_once() {
     let mut world = World::new();
     world.input.suspended_at = Some(world.input.now);
     world.wait(SECOND);
-    assert_eq!(world.last.begun[0].evidence(), "it reported that the account is suspended");
+    assert_eq!(world.last.started[0].evidence(), "it reported that the account is suspended");
     world.trial("ok@a");
     world.trial("ok@a");
     world.wait(SECOND);

@@ -210,7 +210,7 @@ impl AuditLog {
         limit: usize,
     ) -> Result<Vec<AuditEntry>, StoreError> {
         let statement = || async {
-            let mut begun =
+            let mut tx =
                 self.database.general.begin(if filter.message.is_some() { BY_MESSAGE } else { BY_INDEX }).await?;
             let rows = sqlx::query_file!(
                 "src/store/audit/list.sql",
@@ -220,9 +220,9 @@ impl AuditLog {
                 before,
                 i64::try_from(limit).unwrap_or(i64::MAX)
             )
-            .fetch_all(&mut begun)
+            .fetch_all(&mut tx)
             .await?;
-            begun.commit().await?;
+            tx.commit().await?;
             Ok(rows)
         };
         let entries = self.database.general.repeat("audit", statement).await?.into_iter().map(|row| AuditEntry {
@@ -241,10 +241,10 @@ impl AuditLog {
 
     /// Inserts the entry for a view, unless there is a recent one.
     async fn insert_view(&self, entry: &NewEntry<'_>, message: MessageId) -> sqlx::Result<()> {
-        let mut begun = self.database.general.begin(BY_MESSAGE).await?;
+        let mut tx = self.database.general.begin(BY_MESSAGE).await?;
         // The lock serializes concurrent views, so that the later ones see the entry of the first.
         sqlx::query!("select pg_advisory_xact_lock(hashtextextended($1, 0))", format!("view {message}"))
-            .execute(&mut begun)
+            .execute(&mut tx)
             .await?;
         let recent = sqlx::query_scalar!(
             r#"
@@ -260,12 +260,12 @@ impl AuditLog {
             entry.action.as_str(),
             interval(VIEW_INTERVAL)
         )
-        .fetch_one(&mut begun)
+        .fetch_one(&mut tx)
         .await?;
         if recent == 0 {
-            entry.insert(&mut begun).await?;
+            entry.insert(&mut tx).await?;
         }
-        begun.commit().await
+        tx.commit().await
     }
 }
 

@@ -139,7 +139,7 @@ impl CheckStore {
 /// Applies to test emails the events that are about them. A bounce overrides an earlier delivery. One statement, or
 /// none if there are no events other than delays.
 pub(in crate::store) async fn note_test_events(
-    begun: &mut Tx,
+    tx: &mut Tx,
     events: impl Iterator<Item = &IncomingEvent>,
 ) -> sqlx::Result<()> {
     let events: Vec<_> = events.filter(|incoming| incoming.event.kind != DeliveryEventKind::Delayed).collect();
@@ -177,5 +177,5 @@ pub(in crate::store) async fn note_test_events(
         &bounces.collect::<Vec<_>>() as _,
         ERASED_ADDRESS
     );
-    statement.execute(begun).await.map(drop)
+    statement.execute(tx).await.map(drop)
 }

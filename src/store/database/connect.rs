@@ -184,19 +184,19 @@ impl Database {
     /// How many migrations of this version have not been applied.
     pub async fn missing_migrations(&self) -> Result<usize, StoreError> {
         let migrator = sqlx::migrate!();
-        let mut begun = self.general.begin("").await?;
-        self.check_permission(&mut begun).await?;
+        let mut tx = self.general.begin("").await?;
+        self.check_permission(&mut tx).await?;
         let has_table =
             sqlx::query_scalar!(r#"select to_regclass($1) is not null as "is_there!""#, &*migrator.table_name)
-                .fetch_one(&mut begun)
+                .fetch_one(&mut tx)
                 .await?;
         let applied = match has_table {
-            true => within(LONG, begun.connection()?.list_applied_migrations(&migrator.table_name)).await,
+            true => within(LONG, tx.connection()?.list_applied_migrations(&migrator.table_name)).await,
             false => Ok(Vec::new()),
         };
-        begun.forget_names().await?;
+        tx.forget_names().await?;
         let applied = applied?;
-        begun.commit().await?;
+        tx.commit().await?;
         let is_applied = |version: i64| applied.iter().any(|applied| applied.version == version);
         Ok(migrator.iter().filter(|migration| !is_applied(migration.version)).count())
     }

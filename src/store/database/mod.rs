@@ -131,15 +131,15 @@ impl Runner {
     /// transaction is rolled back if it is dropped without [`Tx::commit`].
     pub(super) async fn begin(&self, with: &str) -> sqlx::Result<Tx> {
         let mut borrowed = self.pool.borrow(self.limit).await?;
-        let begun = borrowed.begin(self.begins(with), self.pool.acquire_timeout()).await;
-        match begun {
+        let tx = borrowed.begin(self.begins(with), self.pool.acquire_timeout()).await;
+        match tx {
             // Behind a pooler, `begin` is the statement that waits for a server connection.
             Err(sqlx::Error::Io(error))
                 if self.pooling == Pooling::Transaction && error.kind() == std::io::ErrorKind::TimedOut =>
             {
                 Err(self.servers.no_answer(self.pool.acquire_timeout()).into())
             }
-            begun => begun.map(|()| Tx::new(borrowed, self.pooling)),
+            tx => tx.map(|()| Tx::new(borrowed, self.pooling)),
         }
     }
 
@@ -205,9 +205,9 @@ impl Runner {
         if self.pooling == Pooling::Session {
             return self.pool.borrow(self.limit).await?.run(query).await;
         }
-        let mut begun = self.begin("").await?;
-        let answers = begun.run(query).await?;
-        begun.commit().await?;
+        let mut tx = self.begin("").await?;
+        let answers = tx.run(query).await?;
+        tx.commit().await?;
         Ok(answers)
     }
 }

@@ -35,7 +35,7 @@ impl EventLog {
         }
         // An id that a provider gave to several messages identifies none of them.
         let statement = || async {
-            let mut begun = self.database.general.begin(BY_INDEX).await?;
+            let mut tx = self.database.general.begin(BY_INDEX).await?;
             let rows = sqlx::query!(
                 r#"
                 select
@@ -51,9 +51,9 @@ impl EventLog {
                 "#,
                 &wanted as _
             )
-            .fetch_all(&mut begun)
+            .fetch_all(&mut tx)
             .await?;
-            begun.commit().await.map(|()| rows)
+            tx.commit().await.map(|()| rows)
         };
         let rows = self.database.general.repeat("record_events", statement).await?;
         let found: HashMap<(&str, &str), _> =

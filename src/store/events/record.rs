@@ -91,8 +91,8 @@ impl EventLog {
     /// Stores a batch of events in one transaction.
     async fn store_events(&self, events: &[&IncomingEvent], complaints: ComplaintScope) -> sqlx::Result<()> {
         let no_erasure = format!("{BY_INDEX} select pg_advisory_xact_lock_shared({});", transaction::ERASE_EVENTS);
-        let mut begun = self.database.general.begin(&no_erasure).await?;
-        let messages = find_messages(&mut begun, events).await?;
+        let mut tx = self.database.general.begin(&no_erasure).await?;
+        let messages = find_messages(&mut tx, events).await?;
         let has_message =
             |incoming: &IncomingEvent| incoming.message_id.is_some_and(|id| messages.contains_key(&id.as_uuid()));
         // Drops the events of notices: a bounce would count towards an alert, and suppress an operator's address.
@@ -101,7 +101,7 @@ impl EventLog {
                 incoming.message_id.is_some_and(MessageId::has_notice_mark) && !has_message(incoming)
             });
         let events = events.as_slice();
-        note_test_events(&mut begun, events.iter().copied().filter(|incoming| !has_message(incoming))).await?;
+        note_test_events(&mut tx, events.iter().copied().filter(|incoming| !has_message(incoming))).await?;
         let (mut columns, mut suppressions) = (EventColumns::default(), SuppressionColumns::default());
         let now = self.database.clock.now();
         for incoming in events {
@@ -110,10 +110,10 @@ impl EventLog {
             columns.push(&matched, now);
         }
         let lock = format!("select pg_advisory_xact_lock({})", transaction::EVENT_POSITIONS);
-        sqlx::raw_sql(AssertSqlSafe(lock)).execute(&mut begun).await?;
-        let stored = columns.insert(&mut begun, &suppressions).await?;
-        note_suspensions(&mut begun, events).await?;
-        begun.commit().await?;
+        sqlx::raw_sql(AssertSqlSafe(lock)).execute(&mut tx).await?;
+        let stored = columns.insert(&mut tx, &suppressions).await?;
+        note_suspensions(&mut tx, events).await?;
+        tx.commit().await?;
         for incoming in of_notices {
             if let Some(bounce) = incoming.event.bounce {
                 let (provider, reason) = (incoming.event.provider.as_str(), bounce.reason.as_str());
@@ -171,7 +171,7 @@ struct FoundMessage {
 
 /// Looks up the messages of these events. One statement for each day, so that an id is looked up only in its own
 /// partition.
-async fn find_messages(begun: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<HashMap<Uuid, FoundMessage>> {
+async fn find_messages(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<HashMap<Uuid, FoundMessage>> {
     let mut days: BTreeMap<Day, Vec<Uuid>> = BTreeMap::new();
     for id in events.iter().filter_map(|incoming| incoming.message_id).map(MessageId::as_uuid) {
         days.entry(Day::of_id(id)).or_default().push(id);
@@ -201,7 +201,7 @@ async fn find_messages(begun: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Resul
             greatest,
             ERASED_ADDRESS
         );
-        messages.extend(statement.fetch_all(&mut *begun).await?.into_iter().map(|message| (message.id, message)));
+        messages.extend(statement.fetch_all(&mut *tx).await?.into_iter().map(|message| (message.id, message)));
     }
     Ok(messages)
 }
@@ -324,7 +324,7 @@ impl<'a> EventColumns<'a> {
         self.detail.push(if keeps_detail { one_line(&event.detail, Verdict::DETAIL_LIMIT) } else { String::new() });
     }
 
-    async fn insert(&self, begun: &mut Tx, suppressions: &SuppressionColumns<'_>) -> sqlx::Result<Vec<StoredCount>> {
+    async fn insert(&self, tx: &mut Tx, suppressions: &SuppressionColumns<'_>) -> sqlx::Result<Vec<StoredCount>> {
         let statement = sqlx::query_file_as!(
             StoredCount,
             "src/store/events/record.sql",
@@ -346,6 +346,6 @@ impl<'a> EventColumns<'a> {
             &suppressions.client as _,
             &suppressions.reason as _
         );
-        statement.fetch_all(begun).await
+        statement.fetch_all(tx).await
     }
 }

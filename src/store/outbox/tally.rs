@@ -43,7 +43,7 @@ impl Outbox {
 }
 
 async fn is_worth_folding(database: &Runner) -> sqlx::Result<bool> {
-    let mut begun = database.begin(BY_INDEX).await?;
+    let mut tx = database.begin(BY_INDEX).await?;
     let is_worth_it = sqlx::query_scalar!(
         r#"
         select
@@ -65,23 +65,23 @@ async fn is_worth_folding(database: &Runner) -> sqlx::Result<bool> {
         "#,
         MIN_DIFFERENCES
     )
-    .fetch_one(&mut begun)
+    .fetch_one(&mut tx)
     .await?;
-    begun.commit().await?;
+    tx.commit().await?;
     Ok(is_worth_it)
 }
 
 /// Folds in one transaction; does nothing if another process is folding.
 async fn fold(database: &Runner) -> sqlx::Result<u64> {
-    let mut begun = database.begin(BY_INDEX).await?;
+    let mut tx = database.begin(BY_INDEX).await?;
     let is_ours = sqlx::query_scalar!(r#"select pg_try_advisory_xact_lock($1) as "is_ours!""#, transaction::FOLD)
-        .fetch_one(&mut begun)
+        .fetch_one(&mut tx)
         .await?;
     if !is_ours {
         return Ok(0);
     }
-    let folded = sqlx::query_file_scalar!("src/store/outbox/fold_tally.sql", BATCH).fetch_one(&mut begun).await?;
-    begun.commit().await?;
+    let folded = sqlx::query_file_scalar!("src/store/outbox/fold_tally.sql", BATCH).fetch_one(&mut tx).await?;
+    tx.commit().await?;
     Ok(u64::try_from(folded).unwrap_or(0))
 }
 

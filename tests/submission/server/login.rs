@@ -93,9 +93,9 @@ async fn a_reload_that_revokes_a_key_or_a_scope_stops_open_sessions() {
         client.send(FROM, TO, EMAIL).await;
         client
     };
-    let (revoked, mut begun) = (session("billing-key").await, session("billing-key").await);
+    let (revoked, mut in_transaction) = (session("billing-key").await, session("billing-key").await);
     let reduced = session("orders-key").await;
-    begun.begin(FROM, TO).await;
+    in_transaction.begin(FROM, TO).await;
     let settings = std::fs::read_to_string(service.settings_file()).unwrap();
     std::fs::write(service.settings_file(), settings.replace(r#"["send"]"#, r#"["read"]"#)).unwrap();
     service.reload(&key_hash("billing-key"), &key_hash("new-key"));
@@ -105,8 +105,8 @@ async fn a_reload_that_revokes_a_key_or_a_scope_stops_open_sessions() {
         client.say(command, "421 4.7.0 CREDENTIALS_UNKNOWN: ").await;
         client.expect_close().await;
     }
-    assert!(begun.finish(EMAIL).await.starts_with("421 4.7.0 CREDENTIALS_UNKNOWN: "));
-    begun.expect_close().await;
+    assert!(in_transaction.finish(EMAIL).await.starts_with("421 4.7.0 CREDENTIALS_UNKNOWN: "));
+    in_transaction.expect_close().await;
     service.wrote(r#""client":"billing","protocol":"smtp","reason":"CREDENTIALS_UNKNOWN""#).await;
     assert_eq!(database.count("message").await, 3);
     session("new-key").await;

@@ -222,7 +222,7 @@ impl DemotionCheck {
 
     fn log(&self, decision: &Decision) {
         let provider = self.provider.as_str();
-        for demotion in &decision.begun {
+        for demotion in &decision.started {
             let (scope, reason, evidence) = (&demotion.scope, demotion.reason.as_str(), demotion.evidence());
             let since = rfc3339_rounded_up(demotion.since.truncate_to_second());
             tracing::warn!(provider, %scope, reason, evidence, since, "a provider is demoted");

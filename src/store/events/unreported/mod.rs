@@ -61,7 +61,7 @@ impl ReportCheck {
 
     /// Moves both cursors by a batch, in one transaction. Returns whether there may be more to read.
     async fn advance(&self, provider: &str) -> sqlx::Result<bool> {
-        let mut begun = self.events.database.slow.begin(BY_INDEX).await?;
+        let mut tx = self.events.database.slow.begin(BY_INDEX).await?;
         let lock = sqlx::query!(
             r#"
             insert into report_check (provider)
@@ -71,7 +71,7 @@ impl ReportCheck {
             "#,
             provider
         );
-        let check = lock.fetch_one(&mut begun).await?;
+        let check = lock.fetch_one(&mut tx).await?;
         let (timeout, batch) = (interval(self.timeout), i64::from(self.batch));
         // Remove before adding: an event that this statement skips is visible to the next one, which then does not add
         // its message.
@@ -83,11 +83,11 @@ impl ReportCheck {
             interval(self.timeout + COUNTED_FOR),
             batch
         );
-        let more_to_remove = remove.fetch_one(&mut begun).await?;
+        let more_to_remove = remove.fetch_one(&mut tx).await?;
         let add =
             sqlx::query_file_scalar!("src/store/events/unreported/add.sql", provider, check.sent_until, timeout, batch);
-        let more_to_add = add.fetch_one(&mut begun).await?;
-        begun.commit().await?;
+        let more_to_add = add.fetch_one(&mut tx).await?;
+        tx.commit().await?;
         Ok(more_to_remove || more_to_add)
     }
 

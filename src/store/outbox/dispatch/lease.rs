@@ -75,9 +75,9 @@ impl Outbox {
             if finished.is_empty() {
                 return written().fetch_optional(&self.database.general).await;
             }
-            let mut begun = self.begin_on(&[id]).await?;
-            let held = written().fetch_optional(&mut begun).await?;
-            begun.commit().await?;
+            let mut tx = self.begin_on(&[id]).await?;
+            let held = written().fetch_optional(&mut tx).await?;
+            tx.commit().await?;
             Ok(held)
         };
         match self.database.general.repeat("hand_over", statement).await? {

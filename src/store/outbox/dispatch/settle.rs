@@ -68,9 +68,9 @@ impl Outbox {
     /// only what was committed before it began, so a retry would write everything twice if the first try were still
     /// running on a server that has not noticed the lost connection.
     pub(in crate::store) async fn begin_on(&self, ids: &[Uuid]) -> sqlx::Result<Tx> {
-        let mut begun = self.database.general.begin("").await?;
-        lock_messages(&mut begun, ids).await?;
-        Ok(begun)
+        let mut tx = self.database.general.begin("").await?;
+        lock_messages(&mut tx, ids).await?;
+        Ok(tx)
     }
 
     /// Settles the messages whose lease is still held, and returns their leases.
@@ -85,7 +85,7 @@ impl Outbox {
         let next = column(&all, |one| NextRow::of(&one.next));
         let (least, greatest) = id_range(&ids);
         let statement = || async {
-            let mut begun = self.begin_on(&ids).await?;
+            let mut tx = self.begin_on(&ids).await?;
             let held = query_with_attempts!(
                 "src/store/outbox/dispatch/settle.sql",
                 columns,
@@ -106,9 +106,9 @@ impl Outbox {
                 least,
                 greatest
             )
-            .fetch_all(&mut begun)
+            .fetch_all(&mut tx)
             .await?;
-            begun.commit().await?;
+            tx.commit().await?;
             Ok(held)
         };
         let held = self.database.general.repeat("settle", statement).await?;
@@ -134,7 +134,7 @@ impl Outbox {
         let columns = AttemptColumns::of(late);
         let (least, greatest) = id_range(&ids);
         let statement = || async {
-            let mut begun = self.begin_on(&ids).await?;
+            let mut tx = self.begin_on(&ids).await?;
             let rows = query_with_attempts!(
                 "src/store/outbox/dispatch/settle_late.sql",
                 columns,
@@ -143,9 +143,9 @@ impl Outbox {
                 least,
                 greatest
             )
-            .fetch_all(&mut begun)
+            .fetch_all(&mut tx)
             .await?;
-            begun.commit().await?;
+            tx.commit().await?;
             Ok(rows)
         };
         let rows = self.database.general.repeat("settle", statement).await?;
@@ -161,10 +161,10 @@ impl Outbox {
 }
 
 /// Locks the history of these messages until the transaction ends.
-pub(in crate::store) async fn lock_messages(begun: &mut Tx, ids: &[Uuid]) -> sqlx::Result<()> {
+pub(in crate::store) async fn lock_messages(tx: &mut Tx, ids: &[Uuid]) -> sqlx::Result<()> {
     let mut keys: Vec<i64> = ids.iter().map(|id| key_of(*id)).collect();
     keys.sort_unstable();
-    sqlx::query!("select pg_advisory_xact_lock(key) from unnest($1::bigint[]) as key", &keys).execute(begun).await?;
+    sqlx::query!("select pg_advisory_xact_lock(key) from unnest($1::bigint[]) as key", &keys).execute(tx).await?;
     Ok(())
 }
 

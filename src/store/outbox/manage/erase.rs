@@ -73,12 +73,12 @@ struct ErasureCandidates {
 impl ErasureCandidates {
     /// Adds the linked messages. A message counts as still to be sent if a linked one is, so that a later erasure finds
     /// both.
-    async fn add_linked(&mut self, begun: &mut Tx, pattern: &AddressPattern) -> sqlx::Result<()> {
+    async fn add_linked(&mut self, tx: &mut Tx, pattern: &AddressPattern) -> sqlx::Result<()> {
         if self.rest.is_empty() {
             return Ok(());
         }
         let rows = sqlx::query_file!("src/store/outbox/manage/erase_linked.sql", &self.rest, pattern.exact());
-        let rows = rows.fetch_all(begun).await?;
+        let rows = rows.fetch_all(tx).await?;
         let waiting: BTreeSet<Uuid> = rows.iter().filter(|row| row.is_to_be_sent).map(|row| row.origin).collect();
         self.linked = rows.iter().filter(|row| !waiting.contains(&row.origin)).map(|row| row.id).collect();
         self.rest.retain(|id| !waiting.contains(id));
@@ -153,7 +153,7 @@ impl Outbox {
         below: Uuid,
     ) -> sqlx::Result<ErasureCandidates> {
         let pattern = AddressPattern::of(address.as_str());
-        let mut begun = self.database.slow.begin(BY_INDEX).await?;
+        let mut tx = self.database.slow.begin(BY_INDEX).await?;
         let rows = sqlx::query_file!(
             "src/store/outbox/manage/erase_candidates.sql",
             least,
@@ -165,7 +165,7 @@ impl Outbox {
             content::MAILBOX_AT_MOST,
             content::OTHER_MAILBOXES_AT_MOST
         )
-        .fetch_all(&mut begun)
+        .fetch_all(&mut tx)
         .await?;
         let mut candidates = ErasureCandidates::default();
         for row in rows {
@@ -176,8 +176,8 @@ impl Outbox {
                 id => candidates.rest.extend(id),
             }
         }
-        candidates.add_linked(&mut begun, &pattern).await?;
-        begun.commit().await?;
+        candidates.add_linked(&mut tx, &pattern).await?;
+        tx.commit().await?;
         Ok(candidates)
     }
 
@@ -185,9 +185,9 @@ impl Outbox {
     /// after all.
     async fn erase_messages(&self, address: &EmailAddress, day: Day, ids: &[Uuid]) -> sqlx::Result<(u64, u64)> {
         let ((least, greatest), pattern) = (id_range(ids), AddressPattern::of(address.as_str()));
-        let mut begun = self.begin_on_contents_of([day]).await?;
+        let mut tx = self.begin_on_contents_of([day]).await?;
         // The lock makes a late outcome either commit before the erasure, or run after it and see the message erased.
-        lock_messages(&mut begun, ids).await?;
+        lock_messages(&mut tx, ids).await?;
         // Rows are locked in the order of their ids everywhere, so that there are no deadlocks.
         let mut sorted = ids.to_vec();
         sorted.sort_unstable();
@@ -205,9 +205,9 @@ impl Outbox {
             "#,
             &sorted
         )
-        .fetch_all(&mut begun)
+        .fetch_all(&mut tx)
         .await?;
-        sqlx::query!("select pg_advisory_xact_lock($1)", transaction::ERASE_EVENTS).execute(&mut begun).await?;
+        sqlx::query!("select pg_advisory_xact_lock($1)", transaction::ERASE_EVENTS).execute(&mut tx).await?;
         let row = sqlx::query_file!(
             "src/store/outbox/manage/erase.sql",
             &sorted,
@@ -217,9 +217,9 @@ impl Outbox {
             ERASED_ADDRESS,
             pattern.anywhere()
         )
-        .fetch_one(&mut begun)
+        .fetch_one(&mut tx)
         .await?;
-        begun.commit().await?;
+        tx.commit().await?;
         let count = |n: i64| u64::try_from(n).unwrap_or(0);
         Ok((count(row.erased), count(row.to_be_sent)))
     }
@@ -228,10 +228,10 @@ impl Outbox {
     /// the days, because retention would put back copies that it made before the removal.
     pub(in crate::store) async fn begin_on_contents_of(&self, days: impl IntoIterator<Item = Day>) -> sqlx::Result<Tx> {
         let keys: Vec<i64> = days.into_iter().map(contents_of).collect();
-        let mut begun = self.database.slow.begin(ONE_BY_ONE).await?;
+        let mut tx = self.database.slow.begin(ONE_BY_ONE).await?;
         sqlx::query!("select pg_advisory_xact_lock_shared(key) from unnest($1::bigint[]) as key", &keys)
-            .execute(&mut begun)
+            .execute(&mut tx)
             .await?;
-        Ok(begun)
+        Ok(tx)
     }
 }

@@ -54,9 +54,9 @@ impl Outbox {
     /// Drops the partitions in one transaction, because behind a pooler there is no session to set a lock timeout on.
     /// Other sessions queue behind it for at most the lock timeout.
     async fn drop_at_once(&self, day: Day, tables: &[Partition]) -> sqlx::Result<()> {
-        let mut begun = self.database.general.begin(&format!("set local {LOCK_TIMEOUT}")).await?;
-        within(LONG, detach_and_drop(begun.connection()?, day, tables, "")).await?;
-        begun.commit().await
+        let mut tx = self.database.general.begin(&format!("set local {LOCK_TIMEOUT}")).await?;
+        within(LONG, detach_and_drop(tx.connection()?, day, tables, "")).await?;
+        tx.commit().await
     }
 }
 
@@ -136,9 +136,9 @@ impl Outbox {
     /// Removes the messages of a day that were finished before `kept_since`, provided that at most half of the day's
     /// messages, or at most `few`, must be kept. One transaction, which blocks other sessions only for a limited time.
     pub(in crate::store) async fn expire_day(&self, day: Day, kept_since: Day, few: u32) -> sqlx::Result<ExpiryResult> {
-        let mut begun = self.database.slow.begin(SETTINGS).await?;
-        match expire_day(&mut begun, day, kept_since, few).await {
-            Ok(result) => begun.commit().await.map(|()| result),
+        let mut tx = self.database.slow.begin(SETTINGS).await?;
+        match expire_day(&mut tx, day, kept_since, few).await {
+            Ok(result) => tx.commit().await.map(|()| result),
             // Lock not available, or a deadlock.
             Err(error) if has_code(&error, &["55P03", "40P01"]) => Ok(ExpiryResult::HeldUp),
             // Another process has dropped the partitions.
@@ -153,23 +153,23 @@ impl Outbox {
     }
 }
 
-async fn expire_day(begun: &mut Tx, day: Day, kept_since: Day, few: u32) -> sqlx::Result<ExpiryResult> {
+async fn expire_day(tx: &mut Tx, day: Day, kept_since: Day, few: u32) -> sqlx::Result<ExpiryResult> {
     let is_ours = sqlx::query_scalar!(r#"select pg_try_advisory_xact_lock($1) as "is_ours!""#, transaction::EMPTY_DAY)
-        .fetch_one(&mut *begun)
+        .fetch_one(&mut *tx)
         .await?;
     if !is_ours {
         return Ok(ExpiryResult::Busy);
     }
-    if !has_any_past_retention(begun, day, kept_since).await? {
+    if !has_any_past_retention(tx, day, kept_since).await? {
         return Ok(ExpiryResult::Nothing);
     }
-    let (all, staying) = count(begun, day, kept_since).await?;
+    let (all, staying) = count(tx, day, kept_since).await?;
     if staying > i64::from(few) && staying > all / 2 {
         return Ok(ExpiryResult::Postponed { staying, all });
     }
-    sqlx::query!("select pg_advisory_xact_lock($1)", contents_of(day)).execute(&mut *begun).await?;
-    run(begun, day, kept_since, include_str!("copy.sql")).await?;
-    match empty(begun, day, kept_since).await {
+    sqlx::query!("select pg_advisory_xact_lock($1)", contents_of(day)).execute(&mut *tx).await?;
+    run(tx, day, kept_since, include_str!("copy.sql")).await?;
+    match empty(tx, day, kept_since).await {
         Ok(dropped) => Ok(ExpiryResult::Dropped(dropped)),
         // The statement timed out: more rows had to be put back than expected.
         Err(error) if has_code(&error, &["57014"]) => Ok(ExpiryResult::Postponed { staying, all }),
@@ -178,33 +178,33 @@ async fn expire_day(begun: &mut Tx, day: Day, kept_since: Day, few: u32) -> sqlx
 }
 
 /// Locks the day's partitions exclusively and empties them. Returns how many messages were removed.
-async fn empty(begun: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<u64> {
+async fn empty(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<u64> {
     let [(messages, _), (events, _)] = TABLES;
     let (messages, events) = (day.table(messages), day.table(events));
     let lock = format!("lock table only {messages}, only {events} in access exclusive mode; {STEP_TIMEOUT}");
-    sqlx::raw_sql(AssertSqlSafe(lock)).execute(&mut *begun).await?;
-    let rows = run(begun, day, kept_since, include_str!("expire_day.sql")).await?;
+    sqlx::raw_sql(AssertSqlSafe(lock)).execute(&mut *tx).await?;
+    let rows = run(tx, day, kept_since, include_str!("expire_day.sql")).await?;
     let dropped: i64 = rows.last().ok_or(sqlx::Error::RowNotFound)?.try_get("dropped")?;
     Ok(u64::try_from(dropped).unwrap_or(0))
 }
 
 /// Whether a message of the day was finished before `kept_since`.
-async fn has_any_past_retention(begun: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<bool> {
+async fn has_any_past_retention(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<bool> {
     let sql = format!("select exists (select from {} where finished_at < $1)", day.table("event"));
-    sqlx::query_scalar(AssertSqlSafe(sql)).bind(kept_since.start()).persistent(false).fetch_one(begun).await
+    sqlx::query_scalar(AssertSqlSafe(sql)).bind(kept_since.start()).persistent(false).fetch_one(tx).await
 }
 
 /// Returns how many messages the day has, and how many of them must be kept. The latter count is capped at a value that
 /// already shows them to be the majority.
-async fn count(begun: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<(i64, i64)> {
-    let (all, pending) = tally_of(&mut *begun, day).await?;
+async fn count(tx: &mut Tx, day: Day, kept_since: Day) -> sqlx::Result<(i64, i64)> {
+    let (all, pending) = tally_of(&mut *tx, day).await?;
     let sql =
         format!("select count(*) from (select from {} where finished_at >= $1 limit $2) as recent", day.table("event"));
     let recent: i64 = sqlx::query_scalar(AssertSqlSafe(sql))
         .bind(kept_since.start())
         .bind(all.max(0) + 1)
         .persistent(false)
-        .fetch_one(begun)
+        .fetch_one(tx)
         .await?;
     Ok((all, pending + recent))
 }
@@ -229,7 +229,7 @@ async fn tally_of<'c>(database: impl Executor<'c, Database = Postgres>, day: Day
     Ok((counts.all, counts.pending))
 }
 
-async fn run(begun: &mut Tx, day: Day, kept_since: Day, statements: &str) -> sqlx::Result<Vec<PgRow>> {
+async fn run(tx: &mut Tx, day: Day, kept_since: Day, statements: &str) -> sqlx::Result<Vec<PgRow>> {
     let (first, next) = day.ids();
     let sql = [
         ("MESSAGES", day.table("message")),
@@ -241,5 +241,5 @@ async fn run(begun: &mut Tx, day: Day, kept_since: Day, statements: &str) -> sql
     ]
     .into_iter()
     .fold(statements.to_owned(), |sql, (name, value)| sql.replace(name, &value));
-    sqlx::raw_sql(AssertSqlSafe(sql)).fetch_all(begun).await
+    sqlx::raw_sql(AssertSqlSafe(sql)).fetch_all(tx).await
 }

@@ -158,7 +158,7 @@ impl ContentPurge {
     async fn finished_after(&self, (time, id): (OffsetDateTime, Uuid)) -> Result<Vec<Row>, StoreError> {
         let database = &self.outbox.database.slow;
         let statement = || async {
-            let mut begun = database.begin(BY_INDEX).await?;
+            let mut tx = database.begin(BY_INDEX).await?;
             let rows = sqlx::query_as!(
                 Row,
                 r#"
@@ -176,8 +176,8 @@ impl ContentPurge {
                 id,
                 i64::from(self.batch)
             );
-            let rows = rows.fetch_all(&mut begun).await?;
-            begun.commit().await?;
+            let rows = rows.fetch_all(&mut tx).await?;
+            tx.commit().await?;
             Ok(rows)
         };
         database.repeat("spent", statement).await
@@ -193,7 +193,7 @@ impl Outbox {
         let (least, greatest) = id_range(ids);
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::of_id(*id)).collect();
         let drop = || async {
-            let mut begun = self.begin_on_contents_of(days.iter().copied()).await?;
+            let mut tx = self.begin_on_contents_of(days.iter().copied()).await?;
             let dropped = sqlx::query!(
                 r#"
                 update message
@@ -221,10 +221,10 @@ impl Outbox {
                 least,
                 greatest
             )
-            .execute(&mut begun)
+            .execute(&mut tx)
             .await?
             .rows_affected();
-            begun.commit().await?;
+            tx.commit().await?;
             Ok(dropped)
         };
         self.database.slow.repeat("spent", drop).await

@@ -38,11 +38,11 @@ impl Outbox {
     async fn remove_bodies(&self, ids: &[Uuid]) -> sqlx::Result<u64> {
         let (least, greatest) = id_range(ids);
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::of_id(*id)).collect();
-        let mut begun = self.begin_on_contents_of(days).await?;
+        let mut tx = self.begin_on_contents_of(days).await?;
         // An erasure takes the same locks, so it runs before the content is read or after it is written.
-        lock_messages(&mut begun, ids).await?;
+        lock_messages(&mut tx, ids).await?;
         let rows = sqlx::query_file!("src/store/outbox/retention/sensitive_take.sql", ids, least, greatest)
-            .fetch_all(&mut begun)
+            .fetch_all(&mut tx)
             .await?;
         let (found, (versions, contents)): (Vec<_>, (Vec<_>, Vec<_>)) =
             rows.into_iter().map(|row| (row.id, content::remove_body(row.content_version, row.content))).unzip();
@@ -54,11 +54,11 @@ impl Outbox {
             greatest,
             &versions
         );
-        let removed = replace.execute(&mut begun).await?.rows_affected();
+        let removed = replace.execute(&mut tx).await?.rows_affected();
         sqlx::query_file!("src/store/outbox/retention/sensitive_keys.sql", ids, least, greatest)
-            .execute(&mut begun)
+            .execute(&mut tx)
             .await?;
-        begun.commit().await?;
+        tx.commit().await?;
         Ok(removed)
     }
 }

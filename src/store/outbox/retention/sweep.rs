@@ -58,12 +58,12 @@ impl Outbox {
         loop {
             let statement = || async {
                 // Wait while the day is being emptied, because the rows that are put back would not be visible.
-                let mut begun = self.begin_on_contents_of([day]).await?;
+                let mut tx = self.begin_on_contents_of([day]).await?;
                 let packed = Kind::Fields.packed_version();
                 let rows =
                     sqlx::query_file!("src/store/outbox/retention/locations.sql", from, to, packed, i64::from(batch));
-                let rows = rows.fetch_all(&mut begun).await?;
-                begun.commit().await.map(|()| rows)
+                let rows = rows.fetch_all(&mut tx).await?;
+                tx.commit().await.map(|()| rows)
             };
             let rows = self.database.slow.repeat("remove", statement).await?;
             let Some(last) = rows.last() else { return Ok(objects) };

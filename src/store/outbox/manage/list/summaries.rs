@@ -120,24 +120,24 @@ impl Outbox {
             return Ok((Vec::new(), window));
         }
         let statement = || async {
-            let mut begun = self.database.slow.begin(BY_INDEX).await?;
+            let mut tx = self.database.slow.begin(BY_INDEX).await?;
             let (mut window, mut read) = (window.clone(), Vec::new());
             let mut ids = window.ids.clone();
             if let (Some(search), Phase::Rest) = (&criteria.query.search, criteria.phase) {
                 window.limit_reading(|_| true);
-                read = texts::read(&mut begun, window.ids.clone()).await?;
+                read = texts::read(&mut tx, window.ids.clone()).await?;
                 read.retain(|message| search.matches(message));
                 ids = read.iter().map(|message| message.id).collect();
                 ids.sort_unstable_by(|one, other| other.cmp(one));
             }
-            let mut rows = matching(&mut begun, criteria, &ids, wanted).await?;
+            let mut rows = matching(&mut tx, criteria, &ids, wanted).await?;
             if read.is_empty() && criteria.subjects == Subjects::Read {
                 let matched: HashSet<Uuid> = rows.iter().map(|row| row.id).collect();
                 window.limit_reading(|id| matched.contains(id));
                 rows.retain(|row| window.ids.last().is_some_and(|oldest| row.id >= *oldest));
-                read = texts::read(&mut begun, rows.iter().map(|row| row.id).collect()).await?;
+                read = texts::read(&mut tx, rows.iter().map(|row| row.id).collect()).await?;
             }
-            begun.commit().await.map(|()| (rows, read, window))
+            tx.commit().await.map(|()| (rows, read, window))
         };
         let (rows, read, examined) = self.database.slow.repeat("examine", statement).await?;
         let mut subjects: HashMap<Uuid, String> =
@@ -147,12 +147,7 @@ impl Outbox {
     }
 }
 
-async fn matching(
-    begun: &mut Tx,
-    criteria: Criteria<'_>,
-    ids: &[Uuid],
-    wanted: usize,
-) -> sqlx::Result<Vec<SummaryRow>> {
+async fn matching(tx: &mut Tx, criteria: Criteria<'_>, ids: &[Uuid], wanted: usize) -> sqlx::Result<Vec<SummaryRow>> {
     if ids.is_empty() {
         return Ok(Vec::new());
     }
@@ -186,7 +181,7 @@ async fn matching(
         filter.cause.map(EventCause::as_str),
         filter.recipient_provider().map(LastProvider::stored)
     )
-    .fetch_all(begun)
+    .fetch_all(tx)
     .await
 }
 

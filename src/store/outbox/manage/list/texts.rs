@@ -33,7 +33,7 @@ pub(super) struct MessageTexts {
 }
 
 /// Reads the texts of these messages, in any order. One statement, and more if a subject comes after many mailboxes.
-pub(super) async fn read(begun: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<MessageTexts>> {
+pub(super) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<MessageTexts>> {
     let (mut texts, mut length) = (Vec::with_capacity(ids.len()), FIRST_HEAD);
     while !ids.is_empty() {
         let (least, greatest) = id_range(&ids);
@@ -58,7 +58,7 @@ pub(super) async fn read(begun: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec
             greatest,
             length
         )
-        .fetch_all(&mut *begun)
+        .fetch_all(&mut *tx)
         .await?;
         ids.clear();
         for row in rows {

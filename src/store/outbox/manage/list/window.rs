@@ -107,7 +107,7 @@ impl Outbox {
         let sql = include_str!("look_up.sql").replace("MESSAGES", &day.table("message"));
         let sql = sql.replace("EVENTS", &day.table("event"));
         let statement = || async {
-            let mut begun = self.database.slow.begin(LOOK_UP_SETTINGS).await?;
+            let mut tx = self.database.slow.begin(LOOK_UP_SETTINGS).await?;
             let found = sqlx::query_as::<_, (bool, Vec<Uuid>, Vec<i64>)>(AssertSqlSafe(sql.clone()))
                 .bind(bounds.least)
                 .bind(bounds.below)
@@ -118,14 +118,14 @@ impl Outbox {
                 .bind(&lookup.ids)
                 .bind(TOO_MANY_UNORDERED)
                 .persistent(false)
-                .fetch_one(&mut begun)
+                .fetch_one(&mut tx)
                 .await;
             let (is_complete, ids, sizes) = match found {
                 // Retention has dropped the partitions.
                 Err(error) if has_code(&error, &["42P01"]) => return Ok(None),
                 found => found?,
             };
-            begun.commit().await?;
+            tx.commit().await?;
             Ok(is_complete.then(|| Window::new(ids, sizes, bounds)))
         };
         self.database.slow.repeat("examine", statement).await
@@ -136,7 +136,7 @@ impl Outbox {
     pub(super) async fn scan(&self, filter: &Filter, bounds: Bounds) -> Result<Window, StoreError> {
         let only = |is: fn(Status) -> bool| !filter.statuses.is_empty() && filter.statuses.iter().copied().all(is);
         let statement = || async {
-            let mut begun = self.database.slow.begin(BY_INDEX).await?;
+            let mut tx = self.database.slow.begin(BY_INDEX).await?;
             let found = sqlx::query_file!(
                 "src/store/outbox/manage/list/scan.sql",
                 bounds.least,
@@ -145,9 +145,9 @@ impl Outbox {
                 filter.lane.is_some() || only(|status| !status.is_finished()),
                 only(Status::is_failed)
             )
-            .fetch_one(&mut begun)
+            .fetch_one(&mut tx)
             .await?;
-            begun.commit().await?;
+            tx.commit().await?;
             Ok(Window::new(found.ids, found.sizes, bounds))
         };
         self.database.slow.repeat("examine", statement).await
