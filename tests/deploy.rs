@@ -165,11 +165,11 @@ fn every_variable_is_a_setting_or_is_read_by_a_command() {
 fn every_documented_command_is_valid() {
     let found: Vec<(PathBuf, Vec<String>)> =
         documents().into_iter().map(|file| (file.clone(), commands(&file))).collect();
-    for (file, least) in
+    for (file, min) in
         [("docs/production.md", 10), ("docs/cli.md", 25), (RUNBOOK, 30), (COMPOSE, 1), ("docs/deployment.md", 5)]
     {
         let (_, commands) = found.iter().find(|(found, _)| found == Path::new(file)).expect("the file");
-        assert!(commands.len() >= least, "{file}: {commands:#?}");
+        assert!(commands.len() >= min, "{file}: {commands:#?}");
     }
     found.iter().flat_map(|(_, commands)| commands).for_each(|command| is_understood(command));
 }

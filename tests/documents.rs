@@ -21,7 +21,7 @@ use crate::support::{
 };
 
 /// The required settings, for blocks that show only a part.
-const LEAST: &str = r#"
+const MINIMAL_SETTINGS: &str = r#"
 [database]
 url = "postgres://postrider@localhost/postrider"
 
@@ -95,7 +95,7 @@ fn documented_settings_are_valid() {
     let secrets = Secrets::new();
     for (page, block) in blocks_of_all("toml") {
         let is_whole = block.contains("[database]");
-        let text = if is_whole { block } else { format!("{LEAST}\n{block}") };
+        let text = if is_whole { block } else { format!("{MINIMAL_SETTINGS}\n{block}") };
         for secret in text.split("/run/secrets/").skip(1).filter_map(|rest| rest.split('"').next()) {
             let is_url = secret == "chat-url";
             secrets.add(secret, if is_url { "http://127.0.0.1/hook" } else { "whsec_AAAAAAAAAAAAAAAAAAAAAAAA" });

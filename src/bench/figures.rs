@@ -83,13 +83,13 @@ pub struct Figure {
     /// The unit, which decides the printed suffix and the suffix of the JSON key.
     pub unit: Unit,
     /// The goal: at most this value.
-    pub at_most: Option<f64>,
+    pub max: Option<f64>,
 }
 
 impl Figure {
     /// A figure without a goal.
     pub fn new(name: &'static str, value: f64, unit: Unit) -> Self {
-        Self { name, value, unit, at_most: None }
+        Self { name, value, unit, max: None }
     }
 
     /// Combines the rates of steps that run one after the other on the same machine, by adding their times per item.
@@ -110,7 +110,7 @@ impl Figure {
 
     /// Sets the goal: at most this value.
     pub fn at_most(self, limit: f64) -> Self {
-        Self { at_most: Some(limit), ..self }
+        Self { max: Some(limit), ..self }
     }
 
     pub(super) fn key(&self) -> String {
@@ -122,11 +122,11 @@ impl Figure {
     }
 
     pub(super) fn goal(&self) -> Option<String> {
-        Some(format!("{} ≤ {}", self.words(), Amount(self.at_most?, self.unit)))
+        Some(format!("{} ≤ {}", self.words(), Amount(self.max?, self.unit)))
     }
 
     pub(super) fn is_met(&self) -> bool {
-        self.at_most.is_none_or(|limit| self.value <= limit)
+        self.max.is_none_or(|limit| self.value <= limit)
     }
 }
 

@@ -20,9 +20,9 @@ pub struct ReportRow {
     /// The measured figure as a multiple of the one it is compared with.
     pub ratio: Option<f64>,
     /// The goal: a ratio of at least this.
-    pub ratio_at_least: Option<f64>,
+    pub min_ratio: Option<f64>,
     /// The goal: a ratio of at most this.
-    pub ratio_at_most: Option<f64>,
+    pub max_ratio: Option<f64>,
     /// The error, if the scenario failed and has no figures.
     pub failure: Option<String>,
 }
@@ -42,12 +42,12 @@ impl ReportRow {
 
     /// Sets the goal: a ratio of at least this.
     pub fn at_least(self, ratio: f64) -> Self {
-        Self { ratio_at_least: Some(ratio), ..self }
+        Self { min_ratio: Some(ratio), ..self }
     }
 
     /// Sets the goal: a ratio of at most this.
     pub fn at_most(self, ratio: f64) -> Self {
-        Self { ratio_at_most: Some(ratio), ..self }
+        Self { max_ratio: Some(ratio), ..self }
     }
 
     /// Whether every goal is met. It is false if the scenario failed.
@@ -55,8 +55,8 @@ impl ReportRow {
         let holds = |limit: Option<f64>, fits: fn(f64, f64) -> bool| {
             limit.is_none_or(|limit| self.ratio.is_some_and(|ratio| fits(ratio, limit)))
         };
-        let by_ratio = holds(self.ratio_at_least, |ratio, least| ratio >= least)
-            && holds(self.ratio_at_most, |ratio, most| ratio <= most);
+        let by_ratio =
+            holds(self.min_ratio, |ratio, min| ratio >= min) && holds(self.max_ratio, |ratio, max| ratio <= max);
         self.failure.is_none() && by_ratio && self.measured.iter().all(Figure::is_met)
     }
 
@@ -67,10 +67,10 @@ impl ReportRow {
 
     /// The goal as text; empty without one.
     fn goal(&self) -> String {
-        let least = self.ratio_at_least.map(|least| format!("ratio ≥ {least}"));
-        let most = self.ratio_at_most.map(|most| format!("ratio ≤ {most}"));
+        let min = self.min_ratio.map(|min| format!("ratio ≥ {min}"));
+        let max = self.max_ratio.map(|max| format!("ratio ≤ {max}"));
         let figures = self.measured.iter().filter_map(Figure::goal);
-        least.into_iter().chain(most).chain(figures).collect::<Vec<_>>().join(", ")
+        min.into_iter().chain(max).chain(figures).collect::<Vec<_>>().join(", ")
     }
 
     fn to_json(&self) -> Value {

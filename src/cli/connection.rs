@@ -285,9 +285,9 @@ fn secret(text: &str) -> Result<SecretString, std::convert::Infallible> {
     Ok(text.into())
 }
 
-/// Accepts `least` seconds to one day, so that adding it to the current time cannot overflow.
-pub(super) fn seconds(least: u64) -> clap::builder::RangedU64ValueParser {
-    clap::value_parser!(u64).range(least..=86_400)
+/// Accepts `min` seconds to one day, so that adding it to the current time cannot overflow.
+pub(super) fn seconds(min: u64) -> clap::builder::RangedU64ValueParser {
+    clap::value_parser!(u64).range(min..=86_400)
 }
 
 /// Configures TLS from the profile. Fails if the profile has TLS settings but the address is not `https`.

@@ -6,7 +6,7 @@ use super::{ProviderName, RecipientState, RecordedVerdict, Status, Verdict, late
 
 /// The maximum number of recipients in one event that keep the provider's text. With more, the event might not fit into
 /// a response.
-const MOST_DETAILS: usize = 100;
+const MAX_DETAILS: usize = 100;
 
 named_enum! {
     /// How a message ended.
@@ -70,7 +70,7 @@ pub fn recipient_results<'a>(
     history: impl Iterator<Item = RecordedVerdict<'a>>,
 ) -> Vec<RecipientResult> {
     let latest = latest_verdicts(addresses.len(), history);
-    let (has_many, mut details) = (addresses.len() > MOST_DETAILS, 0..MOST_DETAILS);
+    let (has_many, mut details) = (addresses.len() > MAX_DETAILS, 0..MAX_DETAILS);
     let result = |(address, latest): (String, Option<RecordedVerdict<'_>>)| {
         let state = RecipientState::of(latest.map(|latest| latest.verdict), status);
         let verdict = latest.map(|RecordedVerdict { verdict, .. }| {

@@ -297,11 +297,11 @@ impl ClaimLoop<'_> {
     /// Unblocks messages whose block reason has cleared, as many as there is capacity for. They become due and are
     /// claimed like any others.
     async fn unblock_messages(&mut self) -> Result<(), StoreError> {
-        let at_most = self.dispatcher.settings.claim_size.min(self.sender.slots.free());
-        if at_most == 0 {
+        let max = self.dispatcher.settings.claim_size.min(self.sender.slots.free());
+        if max == 0 {
             return Ok(());
         }
-        for unblocked in self.obstacles.take_unblocked(&self.chains, at_most) {
+        for unblocked in self.obstacles.take_unblocked(&self.chains, max) {
             let lanes = self.dispatcher.outbox.unblock(&unblocked.obstacle, unblocked.count).await?;
             if lanes.iter().map(|lane| lane.count).sum::<usize>() < unblocked.count {
                 self.obstacles.forget(&unblocked);

@@ -51,8 +51,8 @@ impl ObstacleTracker {
         self.0.lock().is_empty()
     }
 
-    /// Returns how many messages to unblock for each block reason, up to `at_most` each.
-    pub(super) fn take_unblocked(&self, chains: &BTreeMap<String, Chain>, at_most: usize) -> Vec<UnblockedMessages> {
+    /// Returns how many messages to unblock for each block reason, up to `max` each.
+    pub(super) fn take_unblocked(&self, chains: &BTreeMap<String, Chain>, max: usize) -> Vec<UnblockedMessages> {
         let now = Instant::now();
         let mut known = self.0.lock();
         let unblocked = known.iter_mut().filter_map(|(obstacle, blocked)| {
@@ -66,11 +66,7 @@ impl ObstacleTracker {
                 ObstacleState::Blocked | ObstacleState::Probe(_) | ObstacleState::Clear(_) => return None,
             };
             (blocked.unblocked_at, blocked.reported_before) = (Some(now), blocked.reported);
-            Some(UnblockedMessages {
-                obstacle: obstacle.clone(),
-                count: count.min(at_most),
-                reported: blocked.reported,
-            })
+            Some(UnblockedMessages { obstacle: obstacle.clone(), count: count.min(max), reported: blocked.reported })
         });
         unblocked.collect()
     }

@@ -11,7 +11,7 @@ use crate::message::is_content_id;
 
 /// The maximum number of image references that are read, since each is compared with all parts. An image that only a
 /// later reference shows becomes an ordinary attachment.
-const MOST_REFERENCES: usize = 10_000;
+const MAX_REFERENCES: usize = 10_000;
 
 /// The maximum number of bytes of a `cid:` URL that are read. The longest Content-ID fits, even fully percent-encoded.
 const LONGEST_REFERENCE: usize = 512;
@@ -34,7 +34,7 @@ pub(super) fn refer_by_id(html: &mut String, message: &Message<'_>) -> HashMap<M
         return ids;
     }
     let (mut referring, mut copied) = (String::with_capacity(html.len()), 0);
-    for place in urls(html, &["src", "background", "url("]).into_iter().take(MOST_REFERENCES) {
+    for place in urls(html, &["src", "background", "url("]).into_iter().take(MAX_REFERENCES) {
         let Some(url) = resolved(&unescaped(&html[place.clone()])) else { continue };
         let Some((_, part)) = located.iter().find(|(location, _)| *location == url) else { continue };
         let own_id = || message.part(*part)?.content_id().filter(|id| is_content_id(id)).map(str::to_owned);
@@ -81,7 +81,7 @@ pub(super) fn urls(html: &str, marks: &[&str]) -> Vec<Range<usize>> {
 pub(super) fn shown_ids(html: &str) -> Vec<String> {
     let html = unescaped(html);
     let starts = html.as_bytes().windows(4).enumerate().filter(|(_, word)| word.eq_ignore_ascii_case(b"cid:"));
-    let ids = starts.take(MOST_REFERENCES).filter_map(|(at, _)| {
+    let ids = starts.take(MAX_REFERENCES).filter_map(|(at, _)| {
         let rest = html.get(at + 4..)?;
         let rest = &rest[..rest.floor_char_boundary(LONGEST_REFERENCE)];
         let id = &rest[..rest.find(|c: char| c.is_whitespace() || "\"'<>".contains(c)).unwrap_or(rest.len())];

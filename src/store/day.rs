@@ -67,9 +67,9 @@ impl From<Date> for Day {
 /// The lowest and the highest of these ids. With these bounds in a statement, Postgres opens only the partitions in
 /// between.
 pub(super) fn id_range(ids: &[Uuid]) -> (Uuid, Uuid) {
-    let least = ids.iter().min().copied().unwrap_or(Uuid::max());
-    let greatest = ids.iter().max().copied().unwrap_or(Uuid::nil());
-    (least, greatest)
+    let min_id = ids.iter().min().copied().unwrap_or(Uuid::max());
+    let max_id = ids.iter().max().copied().unwrap_or(Uuid::nil());
+    (min_id, max_id)
 }
 
 #[cfg(test)]

@@ -81,8 +81,8 @@ impl Transaction {
             return Err(ErrorReply::invalid("550 5.7.1", "the recipient is not in policy.recipients"));
         }
         self.has_recipients = true;
-        let most = self.policy.list_limits().recipients;
-        self.change(|email| email.add_recipient(address, most));
+        let max = self.policy.list_limits().recipients;
+        self.change(|email| email.add_recipient(address, max));
         Ok(())
     }
 
@@ -120,13 +120,13 @@ impl Transaction {
 }
 
 impl Collected {
-    fn add_recipient(&mut self, address: EmailAddress, most: usize) -> Result<(), Refusal> {
+    fn add_recipient(&mut self, address: EmailAddress, max: usize) -> Result<(), Refusal> {
         let recipients = &mut self.request.recipients;
         if recipients.contains(&address) {
             return Ok(());
         }
-        if recipients.len() == most {
-            let description = format!("names more recipients than the limit of {most} (policy.max_recipients)");
+        if recipients.len() == max {
+            let description = format!("names more recipients than the limit of {max} (policy.max_recipients)");
             return Err(Refusal::Invalid(Violations::one("RCPT TO", description)));
         }
         self.memory.take(address.as_str().len() + RECIPIENT_BYTES)?;

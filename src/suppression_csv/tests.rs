@@ -276,12 +276,12 @@ fn replies_are_the_same_if_only_their_address_and_ids_differ() {
     }
 }
 
-/// Up to `most` pieces that mean something in CSV, in a date or to a spreadsheet, or any characters.
-fn text(most: usize) -> impl Strategy<Value = String> {
+/// Up to `max` pieces that mean something in CSV, in a date or to a spreadsheet, or any characters.
+fn text(max: usize) -> impl Strategy<Value = String> {
     let pieces =
         ", ; | \t \n \r \" ' = + - @ ＝ email ;;;;;;;;;email; sep= bounce mar. 13 2026 : . / pm 1e9 5.1.1 a@x.example";
     let piece = select(pieces.split(' ').chain([" "]).collect::<Vec<_>>()).prop_map(str::to_owned);
-    vec(prop_oneof![6 => piece, 1 => any::<char>().prop_map(String::from)], 0..most).prop_map(|pieces| pieces.concat())
+    vec(prop_oneof![6 => piece, 1 => any::<char>().prop_map(String::from)], 0..max).prop_map(|pieces| pieces.concat())
 }
 
 #[test]

@@ -75,7 +75,7 @@ const PIECES: [&str; 34] = [
 ];
 
 fn text() -> impl Strategy<Value = String> + Clone {
-    let pieces = |most: usize| vec(select(&PIECES[..]), 0..most).prop_map(|pieces| pieces.concat());
+    let pieces = |max: usize| vec(select(&PIECES[..]), 0..max).prop_map(|pieces| pieces.concat());
     prop_oneof![8 => pieces(6), 1 => pieces(400), 1 => ".{0,20}"]
 }
 

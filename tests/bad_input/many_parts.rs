@@ -122,9 +122,9 @@ impl Contract {
                 _ => vec![b'a'; usize::from(choice % 3)],
             };
             let part = of_length(field, &content);
-            let most = (room.saturating_sub(bytes.len()) / part.len()).max(1);
+            let max = (room.saturating_sub(bytes.len()) / part.len()).max(1);
             let times = [1, 2, 60, 1_100, usize::MAX][usize::from(choices.next().unwrap_or(0)) % 5];
-            bytes.extend(part.repeat(times.min(most)));
+            bytes.extend(part.repeat(times.min(max)));
         }
         bytes
     }

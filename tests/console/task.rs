@@ -8,7 +8,7 @@ use crate::support::{browser::Browser, caller::until, chromium::Scripts};
 const INVOICE: &str = "Invoice 2026-1042";
 
 /// What the whole task may take besides one search.
-const MOST_CLICKS: u32 = 5;
+const MAX_CLICKS: u32 = 5;
 
 /// Somebody at the console. A click into a field counts too.
 struct User<'a> {
@@ -75,7 +75,7 @@ async fn support_finds_a_bounced_invoice_sees_why_and_sends_it_again() {
     user.press("Send again").await;
 
     copy_arrives(&system, &browser, "full@customer.example").await;
-    assert!(user.clicks <= MOST_CLICKS, "{} clicks", user.clicks);
+    assert!(user.clicks <= MAX_CLICKS, "{} clicks", user.clicks);
     system.finish(browser).await;
     api.finish().await;
 }
@@ -103,7 +103,7 @@ async fn on_a_phone_a_bounced_invoice_is_found_and_sent_to_the_corrected_address
     user.press("Send to the other address").await;
 
     copy_arrives(&system, &browser, "accounts@customer.example").await;
-    assert!(user.clicks <= MOST_CLICKS, "{} clicks", user.clicks);
+    assert!(user.clicks <= MAX_CLICKS, "{} clicks", user.clicks);
     system.finish(browser).await;
     api.finish().await;
 }

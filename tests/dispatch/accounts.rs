@@ -37,7 +37,7 @@ use crate::support::{
 struct Counting {
     address: String,
     calls: Arc<Mutex<Vec<(Instant, String)>>>,
-    most_at_once: Arc<AtomicUsize>,
+    max_concurrent: Arc<AtomicUsize>,
     serving: JoinHandle<()>,
 }
 
@@ -46,19 +46,19 @@ impl Counting {
     async fn start(takes: Duration) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = format!("http://{}", listener.local_addr().unwrap());
-        let (calls, most_at_once, at_once) =
+        let (calls, max_concurrent, at_once) =
             (Arc::default(), Arc::<AtomicUsize>::default(), Arc::<AtomicUsize>::default());
-        let (noted, most): (Arc<Mutex<Vec<_>>>, _) = (Arc::clone(&calls), most_at_once.clone());
+        let (noted, peak): (Arc<Mutex<Vec<_>>>, _) = (Arc::clone(&calls), max_concurrent.clone());
         let answer = async move |uri: Uri| {
             noted.lock().unwrap().push((Instant::now(), uri.path().to_owned()));
-            most.fetch_max(at_once.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
+            peak.fetch_max(at_once.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
             sleep(takes).await;
             at_once.fetch_sub(1, Ordering::SeqCst);
             Json(json!({ "id": "mail" }))
         };
         let router = passing_checks(Router::new().fallback(answer));
         let serving = tokio::spawn(async move { axum::serve(listener, router).await.unwrap() });
-        Self { address, calls, most_at_once, serving }
+        Self { address, calls, max_concurrent, serving }
     }
 
     fn url(&self, process: &str) -> String {
@@ -81,8 +81,8 @@ impl Counting {
             let of_second = |at: Instant| at >= from && at < from + Duration::from_secs(1);
             calls.iter().filter(|(at, _)| of_second(*at)).count()
         };
-        let most = calls.iter().map(|(at, _)| within(*at)).max().unwrap_or(0);
-        (move |process: &str| calls.iter().filter(|(_, path)| path.trim_start_matches('/') == process).count(), most)
+        let peak = calls.iter().map(|(at, _)| within(*at)).max().unwrap_or(0);
+        (move |process: &str| calls.iter().filter(|(_, path)| path.trim_start_matches('/') == process).count(), peak)
     }
 }
 
@@ -136,9 +136,9 @@ async fn a_rate_limit_is_shared_and_the_last_process_gets_all_of_it() {
     let (one, other) = pair(&database, &gateway, |setup| setup.set("providers.gateway.rate_per_second", 20)).await;
     one.send_all(emails("both", 100)).await;
     gateway.called(80).await;
-    let (calls_of, most) = gateway.after(0);
+    let (calls_of, peak) = gateway.after(0);
     // Without sharing, each of them would have made twenty.
-    assert!((15..=26).contains(&most), "{most} in a second");
+    assert!((15..=26).contains(&peak), "{peak} in a second");
     assert!(calls_of("one") >= 20 && calls_of("other") >= 20, "{} and {}", calls_of("one"), calls_of("other"));
 
     other.kill().await;
@@ -149,8 +149,8 @@ async fn a_rate_limit_is_shared_and_the_last_process_gets_all_of_it() {
     let before = gateway.count();
     one.send_all(emails("left", 100)).await;
     gateway.called(before + 60).await;
-    let (calls_of, most) = gateway.after(before);
-    assert!((15..=26).contains(&most), "{most} in a second");
+    let (calls_of, peak) = gateway.after(before);
+    assert!((15..=26).contains(&peak), "{peak} in a second");
     assert_eq!(calls_of("other"), 0);
     one.kill().await;
 }
@@ -161,7 +161,7 @@ async fn a_concurrency_limit_is_shared() {
     let (one, other) = pair(&database, &gateway, |setup| setup.set("providers.gateway.concurrency", 3)).await;
     let ids = one.send_all(emails("ada", 100)).await;
     other.wait_for_all(&ids, Status::SuccessSent).await;
-    assert_eq!(gateway.most_at_once.load(Ordering::SeqCst), 3);
+    assert_eq!(gateway.max_concurrent.load(Ordering::SeqCst), 3);
     let (calls_of, _) = gateway.after(0);
     assert!(calls_of("one") >= 10 && calls_of("other") >= 10, "{} and {}", calls_of("one"), calls_of("other"));
     one.finish().await;
@@ -176,7 +176,7 @@ async fn a_process_without_a_share_of_the_limit_leaves_its_messages_to_others() 
     let mut ids = one.send_all(emails("one", 10)).await;
     ids.extend(other.send_all(emails("other", 10)).await);
     one.wait_for_all(&ids, Status::SuccessSent).await;
-    assert_eq!(gateway.most_at_once.load(Ordering::SeqCst), 1);
+    assert_eq!(gateway.max_concurrent.load(Ordering::SeqCst), 1);
     let (calls_of, _) = gateway.after(0);
     assert!(calls_of("one") == 20 || calls_of("other") == 20, "{} and {}", calls_of("one"), calls_of("other"));
     one.finish().await;

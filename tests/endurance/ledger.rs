@@ -45,7 +45,7 @@ pub struct Sums {
     arrived: usize,
     duplicates: usize,
     takeovers: usize,
-    most_takeovers: usize,
+    max_takeovers: usize,
     other_unknown: usize,
     pub late_outcomes: usize,
     /// How many status events were SENT, FAILED and CANCELED.
@@ -94,7 +94,7 @@ impl Ledger {
             arrived: 0,
             duplicates: 0,
             takeovers: 0,
-            most_takeovers: 0,
+            max_takeovers: 0,
             other_unknown: 0,
             late_outcomes: 0,
             ends: self.check_ends(),
@@ -105,7 +105,7 @@ impl Ledger {
             sums.arrived += entry.arrived;
             sums.duplicates += entry.arrived - 1;
             sums.takeovers += takeovers;
-            sums.most_takeovers = sums.most_takeovers.max(takeovers);
+            sums.max_takeovers = sums.max_takeovers.max(takeovers);
             sums.other_unknown +=
                 entry.count(|kind, class| kind != EventKind::Takeover && class == OutcomeClass::OutcomeUnknown);
             sums.late_outcomes += entry.count(|kind, _| kind == EventKind::LateOutcome);
@@ -179,7 +179,7 @@ impl fmt::Display for Sums {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} accepted ({} calls failed and were repeated), ", self.accepted, self.failed_calls)?;
         write!(f, "{} arrived, {} duplicates, ", self.arrived, self.duplicates)?;
-        write!(f, "{} takeovers (of one message at most {}), ", self.takeovers, self.most_takeovers)?;
+        write!(f, "{} takeovers (of one message at most {}), ", self.takeovers, self.max_takeovers)?;
         write!(f, "{} other unknown outcomes, {} late outcomes, ", self.other_unknown, self.late_outcomes)?;
         let [sent, failed, canceled] = self.ends;
         write!(f, "status events: {sent} SENT, {failed} FAILED, {canceled} CANCELED")

@@ -10,8 +10,8 @@ use crate::support::installed::PYTHON;
 async fn requests_conform_to_the_published_schema() {
     let mut peer = HttpPeer::start(&[Behaviour::Answer(response(200, "", ""))]).await.scripting_checks();
     let provider = provider(&peer.url());
-    let mut least = bare(UnknownOutcome::Hold);
-    least.email = Email {
+    let mut minimal = bare(UnknownOutcome::Hold);
+    minimal.email = Email {
         from: mailbox(None, "a@example.com"),
         to: Vec::new(),
         cc: Vec::new(),
@@ -23,10 +23,10 @@ async fn requests_conform_to_the_published_schema() {
         tags: Vec::new(),
         metadata: BTreeMap::new(),
         document_type: None,
-        ..least.email
+        ..minimal.email
     };
     let mut documents = Vec::new();
-    for message in [message(), least] {
+    for message in [message(), minimal] {
         provider.send(submission(message, &[0])).await;
         documents.extend(peer.request().await.body);
         documents.push(b'\n');

@@ -62,8 +62,8 @@ async fn one_statement_counts_each_message_once_while_statuses_change() {
     while looks < 50 || traffic.sent.load(Ordering::SeqCst) < 500 {
         // The count includes what was committed before the statement started, and nothing that was started after it
         // ended.
-        let at_least = traffic.accepted.load(Ordering::SeqCst);
-        let sent_at_least = traffic.sent.load(Ordering::SeqCst);
+        let min = traffic.accepted.load(Ordering::SeqCst);
+        let min_sent = traffic.sent.load(Ordering::SeqCst);
         let (rows, ids, without_status, sent): (i64, i64, i64, i64) = sqlx::query_as(
             "select count(*), count(distinct id), count(*) filter (where status is null),
                 count(*) filter (where status = 'SUCCESS_SENT')
@@ -72,10 +72,10 @@ async fn one_statement_counts_each_message_once_while_statuses_change() {
         .fetch_one(&traffic.db.sql)
         .await
         .unwrap();
-        let at_most = traffic.started.load(Ordering::SeqCst);
+        let max = traffic.started.load(Ordering::SeqCst);
         assert_eq!((rows, without_status), (ids, 0));
-        assert!(at_least <= rows && rows <= at_most, "{at_least} <= {rows} <= {at_most}");
-        assert!(sent_at_least <= sent && sent <= rows, "{sent_at_least} <= {sent} <= {rows}");
+        assert!(min <= rows && rows <= max, "{min} <= {rows} <= {max}");
+        assert!(min_sent <= sent && sent <= rows, "{min_sent} <= {sent} <= {rows}");
         looks += 1;
     }
     traffic.stop.store(true, Ordering::SeqCst);

@@ -66,8 +66,8 @@ async fn a_hundred_reloads_fail_no_call_lose_and_repeat_no_email_and_leak_nothin
             let address = format!("{caller}-{nth}@example.net");
             connection.clone().send_email(with_key("key", email_to(&address))).await.expect("no call fails");
             addresses.borrow_mut().insert(address);
-            let most = (addresses.borrow().len() as u64).saturating_sub(AHEAD);
-            inbox.wait_until(|inbox| inbox.count() >= most, PATIENCE).await.expect("they arrive");
+            let expected = (addresses.borrow().len() as u64).saturating_sub(AHEAD);
+            inbox.wait_until(|inbox| inbox.count() >= expected, PATIENCE).await.expect("they arrive");
         }
     };
     let reloads = async {

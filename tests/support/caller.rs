@@ -173,8 +173,8 @@ impl Caller {
         let sending = async {
             while !done.get() {
                 ids.extend(self.send_all(emails(&format!("after-{}", ids.len()), 100)).await);
-                let most = ids.len() as u64 - 50;
-                inbox.wait_until(|inbox| inbox.count() >= most, PATIENCE).await.expect("they arrive");
+                let expected = ids.len() as u64 - 50;
+                inbox.wait_until(|inbox| inbox.count() >= expected, PATIENCE).await.expect("they arrive");
             }
         };
         tokio::join!(sending, async {

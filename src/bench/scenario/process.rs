@@ -77,9 +77,9 @@ pub(super) async fn telemetry(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, B
     for service in &mut services {
         service.finish().await?;
     }
-    let row = |case, rate, at_least| {
+    let row = |case, rate, min_ratio| {
         let (rate, without) = (Figure::per_second("rate", rate), Figure::per_second("without", without));
-        ReportRow::compare(case, [rate], [without]).at_least(at_least)
+        ReportRow::compare(case, [rate], [without]).at_least(min_ratio)
     };
     Ok(vec![row("every span exported", exported, 0.85), row("a collector that hangs", not_answered, 0.95)])
 }

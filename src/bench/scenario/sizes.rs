@@ -73,7 +73,7 @@ async fn measure<T>(
 pub(super) fn figures(measured: &[f64], goal: Option<f64>) -> Vec<Figure> {
     let figures = [
         Figure::per_second("rate", measured[0]),
-        Figure { at_most: goal, ..Figure::new("service_cpu", measured[1], Unit::Microseconds) },
+        Figure { max: goal, ..Figure::new("service_cpu", measured[1], Unit::Microseconds) },
         Figure::new("postgres_cpu", measured[2], Unit::Microseconds),
     ];
     figures.into_iter().filter(|figure| !figure.value.is_nan()).collect()

@@ -20,7 +20,7 @@ use crate::{
 };
 
 /// Connections that a Postgres with default settings can spare.
-const MOST_CONNECTIONS: usize = 48;
+const MAX_CONNECTIONS: usize = 48;
 
 /// Caps the goal for accepting at this share of the combined rate of a bare call and a bare insert. The share is a
 /// little below what the service reaches on two cores.
@@ -69,10 +69,11 @@ pub(super) async fn accept(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
     let inbox = Inbox::new(Keep::COUNTS);
     let mut service = TestService::new(testbed.schema(&inbox).await?, inbox);
     let few = service.settings.database.max_connections;
-    let many = few.max(scale.callers.min(MOST_CONNECTIONS) as u32);
+    let many = few.max(scale.callers.min(MAX_CONNECTIONS) as u32);
     let mut rows = Vec::new();
     // Calls of many callers can share a commit, those of one caller cannot.
-    for (callers, messages, at_least) in [(scale.callers, scale.messages, 3.0), (1, (scale.messages / 10).max(10), 0.8)]
+    for (callers, messages, min_ratio) in
+        [(scale.callers, scale.messages, 3.0), (1, (scale.messages / 10).max(10), 0.8)]
     {
         service.start(callers).await?;
         let (_few, floor) = baseline::insert_callers(&service.schema, few, callers).await?;
@@ -86,13 +87,13 @@ pub(super) async fn accept(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
         service.stop().await?;
         // Cap the goal: on a fast disk, commits cost the plain handler so little that no service could reach the ratio.
         let best = baseline::call_and_insert(testbed, callers, messages).await?;
-        let at_least = f64::min(at_least, (SHARE_OF_BEST * best.value / floor * 100.0).round() / 100.0);
+        let min_ratio = f64::min(min_ratio, (SHARE_OF_BEST * best.value / floor * 100.0).round() / 100.0);
         let against = [
             Figure::per_second("floor", floor),
             Figure::per_second("floor_with_more_connections", floor_with_more),
             best,
         ];
-        rows.push(ReportRow::compare(case, with_cost([rate, wal, commits]), against).at_least(at_least));
+        rows.push(ReportRow::compare(case, with_cost([rate, wal, commits]), against).at_least(min_ratio));
     }
     Ok(rows)
 }

@@ -27,7 +27,7 @@ struct AccountLimit {
 /// A lower limit, found by refused calls.
 #[derive(Clone, Copy, Debug)]
 struct LoweredLimit {
-    most: usize,
+    max: usize,
     step: usize,
     /// When the limit last grew, or a call was last refused.
     at: Instant,
@@ -39,7 +39,7 @@ impl AccountLimit {
     }
 
     fn now(&self) -> usize {
-        self.lowered.map_or(self.allowed, |lowered| lowered.most)
+        self.lowered.map_or(self.allowed, |lowered| lowered.max)
     }
 
     /// Whether the limit is lower than configured.
@@ -64,19 +64,19 @@ impl AccountLimit {
         let missing = share.slots(self.now()).saturating_sub(others);
         let if_all_alike = if others > 0 { others.saturating_mul(share.processes()) } else { usize::MAX };
         // Another process may have taken all connections. Keep a slot for each, so that this process can try again.
-        let least = if others > 0 { 1 } else { share.processes().min(self.allowed) };
-        let most = (self.now() - missing).min(if_all_alike).max(least);
-        if most < self.allowed {
-            self.lowered = Some(LoweredLimit { most: most.min(self.now()), step: 1, at: now });
+        let min = if others > 0 { 1 } else { share.processes().min(self.allowed) };
+        let max = (self.now() - missing).min(if_all_alike).max(min);
+        if max < self.allowed {
+            self.lowered = Some(LoweredLimit { max: max.min(self.now()), step: 1, at: now });
         }
     }
 
     /// Raises the limit if it is time to. Call it when all slots are in use. Returns whether the limit changed.
     fn grow(&mut self, now: Instant) -> bool {
         let Some(lowered) = self.lowered.filter(|lowered| lowered.at + GROW_EVERY <= now) else { return false };
-        let most = lowered.most.saturating_add(lowered.step);
+        let max = lowered.max.saturating_add(lowered.step);
         self.lowered =
-            (most < self.allowed).then_some(LoweredLimit { most, step: lowered.step.saturating_mul(2), at: now });
+            (max < self.allowed).then_some(LoweredLimit { max, step: lowered.step.saturating_mul(2), at: now });
         true
     }
 }
@@ -283,12 +283,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn one_call_is_always_allowed_and_refusals_without_own_calls_change_nothing() {
-        for (allowed, share, most) in
+        for (allowed, share, max) in
             [(1, LimitShare::new(0, 1), 1), (5, LimitShare::new(0, 1), 2), (5, LimitShare::WHOLE, 5)]
         {
             let mut limit = AccountLimit::new(allowed);
             (0..3).for_each(|_| limit.shrink(share, 0, Instant::now()));
-            assert_eq!((limit.now(), limit.is_lowered()), (most, most < allowed));
+            assert_eq!((limit.now(), limit.is_lowered()), (max, max < allowed));
         }
     }
 

@@ -18,10 +18,10 @@ const LINES: Quota = Quota::per_hour(NonZeroU32::MIN);
 
 /// How many codes are tracked. A provider that uses a different code for each message must not fill the log and the
 /// memory.
-const MOST_CODES: usize = 50;
+const MAX_CODES: usize = 50;
 
 /// How many words of the provider's answer are logged, and how long each may be.
-const MOST_WORDS: usize = 40;
+const MAX_WORDS: usize = 40;
 const LONGEST_WORD: usize = 40;
 
 /// The codes of one provider that were logged lately.
@@ -50,10 +50,10 @@ impl RefusalLog {
     }
 
     fn is_due(&self, code: &str) -> bool {
-        if self.0.len() >= MOST_CODES {
+        if self.0.len() >= MAX_CODES {
             self.0.retain_recent();
         }
-        self.0.len() < MOST_CODES && self.0.check_key(&code.to_owned()).is_ok()
+        self.0.len() < MAX_CODES && self.0.check_key(&code.to_owned()).is_ok()
     }
 }
 
@@ -78,7 +78,7 @@ fn without_content(said: &str, email: &Email) -> String {
     });
     let preview = email.original().map(|_| eml::preview(email));
     let email = preview.as_ref().unwrap_or(email);
-    let said: Vec<&str> = words(said).take(MOST_WORDS).collect();
+    let said: Vec<&str> = words(said).take(MAX_WORDS).collect();
     let mut content: HashSet<&str> = lines(email).flat_map(words).collect();
     let mut in_a_row = HashSet::new();
     let (asked, asked_in_a_row) = (said.iter().copied().collect::<HashSet<_>>(), rows(&said).collect::<HashSet<_>>());
@@ -141,7 +141,7 @@ mod tests {
         ] {
             assert_eq!(without_content(said, &email), expected);
         }
-        assert_eq!(words(&without_content(&"no ".repeat(500), &email)).count(), MOST_WORDS);
+        assert_eq!(words(&without_content(&"no ".repeat(500), &email)).count(), MAX_WORDS);
     }
 
     #[test]
@@ -155,7 +155,7 @@ mod tests {
     fn each_code_is_logged_once_and_the_number_of_codes_is_limited() {
         let refusals = RefusalLog::new();
         assert_eq!(["400", "400", "422 too_long"].map(|code| refusals.is_due(code)), [true, false, true]);
-        assert!((0..10 * MOST_CODES).filter(|n| refusals.is_due(&n.to_string())).count() < MOST_CODES);
+        assert!((0..10 * MAX_CODES).filter(|n| refusals.is_due(&n.to_string())).count() < MAX_CODES);
     }
 
     #[test]

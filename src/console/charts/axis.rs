@@ -22,9 +22,9 @@ impl ValueAxis {
     /// An axis whose step is 1, 2 or 5 times a power of ten. It has fractions only if all values are below 1.
     pub(super) fn linear(values: impl Iterator<Item = f64>) -> Self {
         let max = values.filter(|value| *value > 0.0).reduce(f64::max).unwrap_or(1.0);
-        let least = (max / f64::from(MAX_GAPS)).max(if max < 1.0 { 0.01 } else { 1.0 });
-        let power = 10f64.powi(least.log10().floor() as i32);
-        let step = power * [1.0, 2.0, 5.0].into_iter().find(|factor| factor * power >= least).unwrap_or(10.0);
+        let min_step = (max / f64::from(MAX_GAPS)).max(if max < 1.0 { 0.01 } else { 1.0 });
+        let power = 10f64.powi(min_step.log10().floor() as i32);
+        let step = power * [1.0, 2.0, 5.0].into_iter().find(|factor| factor * power >= min_step).unwrap_or(10.0);
         Self::Linear { step, gaps: (max / step).ceil() as i32 }
     }
 
@@ -94,8 +94,8 @@ impl TimeAxis {
 
     /// The distance between two ticks.
     pub(super) fn tick_minutes(self) -> i64 {
-        let least = (self.time(self.last) - self.start).whole_minutes() / i64::from(MAX_GAPS);
-        [15, 30, 60, 120, 180, 360].into_iter().find(|minutes| *minutes >= least).unwrap_or(24 * 60)
+        let min_step = (self.time(self.last) - self.start).whole_minutes() / i64::from(MAX_GAPS);
+        [15, 30, 60, 120, 180, 360].into_iter().find(|minutes| *minutes >= min_step).unwrap_or(24 * 60)
     }
 
     pub(super) fn rate_unit(self) -> RateUnit {

@@ -95,9 +95,9 @@ fn model(sent: &[u8], syntax: Syntax) -> Option<(Vec<u8>, &[u8])> {
     Some(((2..end + 2).filter(|at| !is_added(*at)).map(|at| all[at]).collect(), &sent[end + 3..]))
 }
 
-fn text(words: &'static [&'static [u8]], most: usize) -> impl Strategy<Value = Vec<u8>> {
+fn text(words: &'static [&'static [u8]], max: usize) -> impl Strategy<Value = Vec<u8>> {
     let word = prop_oneof![20 => select(words).prop_map(<[u8]>::to_vec), 1 => vec(any::<u8>(), 1..4)];
-    vec(word, 0..most).prop_map(|words| words.concat())
+    vec(word, 0..max).prop_map(|words| words.concat())
 }
 
 fn sizes() -> impl Strategy<Value = Vec<usize>> {

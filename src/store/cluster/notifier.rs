@@ -18,7 +18,7 @@ use crate::message::Clock;
 use crate::store::LaneId;
 
 /// How many future due times are kept until the dispatcher reads them.
-const LATER_AT_MOST: usize = 10_000;
+const MAX_FUTURE_DUE_TIMES: usize = 10_000;
 
 /// Wakes the dispatcher of this process, and collects notifications for other processes. Clones share their state.
 #[derive(Clone, Debug, Default)]
@@ -120,7 +120,7 @@ impl Notifier {
             *earliest = due_at.min(*earliest);
         } else {
             due_work.later.insert((due_at, lane));
-            if due_work.later.len() > LATER_AT_MOST {
+            if due_work.later.len() > MAX_FUTURE_DUE_TIMES {
                 due_work.later.pop_last();
                 due_work.rescan = true;
             }

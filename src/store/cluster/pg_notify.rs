@@ -10,7 +10,7 @@ use crate::store::{LaneId, Notifier, PeerEvents, StoreError, database::Listening
 
 /// For more lanes than this, receivers are asked to scan all lanes. A payload has 8000 bytes at most (PostgreSQL
 /// documentation, NOTIFY), and a lane takes 25.
-const LANES_AT_MOST: usize = 200;
+const MAX_LANES: usize = 200;
 
 /// Asks receivers to scan all lanes.
 const RESCAN: &str = "*";
@@ -78,7 +78,7 @@ fn encode(for_others: &PeerMessage) -> Option<String> {
         due_at if *due_at <= now && now - *due_at < LATE => lane.to_string(),
         due_at => format!("{lane}@{}", due_at.unix_timestamp_nanos() / 1_000_000),
     };
-    match for_others.rescan || for_others.lanes.len() > LANES_AT_MOST {
+    match for_others.rescan || for_others.lanes.len() > MAX_LANES {
         true => words.push(RESCAN.to_owned()),
         false => words.extend(for_others.lanes.iter().map(word)),
     }

@@ -181,7 +181,7 @@ async fn find_messages(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<H
         // With sorted ids, each page of the index is read only once.
         ids.sort_unstable();
         ids.dedup();
-        let (least, greatest) = id_range(&ids);
+        let (min_id, max_id) = id_range(&ids);
         let statement = sqlx::query_as!(
             FoundMessage,
             r#"
@@ -197,8 +197,8 @@ async fn find_messages(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<H
             ) as found
             "#,
             &ids,
-            least,
-            greatest,
+            min_id,
+            max_id,
             ERASED_ADDRESS
         );
         messages.extend(statement.fetch_all(&mut *tx).await?.into_iter().map(|message| (message.id, message)));

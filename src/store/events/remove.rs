@@ -77,7 +77,7 @@ impl EventLog {
     pub(in crate::store) async fn erase_events_without_message(
         &self,
         address: &EmailAddress,
-        least: Uuid,
+        min_id: Uuid,
         below: Uuid,
     ) -> Result<(), StoreError> {
         let pattern = AddressPattern::of(address.as_str());
@@ -99,7 +99,7 @@ impl EventLog {
                             and message.id < $2
                     )
                 ",
-                least,
+                min_id,
                 below,
                 pattern.exact(),
                 ERASED_ADDRESS,

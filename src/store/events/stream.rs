@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// The maximum number of recipients in the status events of one read, unless its first event has more.
-const MOST_RECIPIENTS: i32 = 1_000;
+const MAX_RECIPIENTS: i32 = 1_000;
 
 /// Which events a stream reads.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -147,7 +147,7 @@ impl EventLog {
         let mut recipients = 0;
         let fitting = rows.iter().take_while(|row| {
             recipients += row.recipients;
-            recipients <= MOST_RECIPIENTS
+            recipients <= MAX_RECIPIENTS
         });
         rows.truncate(fitting.count().max(1));
         self.read_events(rows).await.map(Some)

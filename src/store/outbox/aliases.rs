@@ -18,7 +18,7 @@ impl Outbox {
     /// Returns the given ids that belong to a message or are an alias. One statement.
     pub(crate) async fn known_ids(&self, ids: &[MessageId]) -> Result<HashSet<MessageId>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
-        let (least, greatest) = id_range(&uuids);
+        let (min_id, max_id) = id_range(&uuids);
         let statement = || {
             sqlx::query_scalar!(
                 r#"
@@ -38,8 +38,8 @@ impl Outbox {
                 ) as found
                 "#,
                 &uuids,
-                least,
-                greatest
+                min_id,
+                max_id
             )
             .fetch_all(&self.database.general)
         };

@@ -37,9 +37,9 @@ impl EventLog {
         if ids.is_empty() {
             return Ok(());
         }
-        let (least, greatest) = id_range(&ids);
+        let (min_id, max_id) = id_range(&ids);
         let statement = || {
-            sqlx::query_file_as!(AttemptRow, "src/store/events/status/recipients.sql", &ids, &ordinals, least, greatest)
+            sqlx::query_file_as!(AttemptRow, "src/store/events/status/recipients.sql", &ids, &ordinals, min_id, max_id)
                 .fetch_all(&self.database.general)
         };
         let rows = self.database.general.repeat("event_recipients", statement).await?;

@@ -40,10 +40,10 @@ pub(crate) use packing::{RowContent, with_call_limit};
 pub(in crate::store) const NEWEST_VERSION: i16 = Kind::Submitted.packed_version();
 
 /// The maximum size of an encoded mailbox in bytes: a 254-byte address, a 256-character name, and their protobuf tags.
-pub(super) const MAILBOX_AT_MOST: i32 = 1_500;
+pub(super) const MAX_MAILBOX_BYTES: i32 = 1_500;
 
 /// The maximum number of mailboxes besides the recipients: the sender and those in Reply-To.
-pub(super) const OTHER_MAILBOXES_AT_MOST: i32 = 30;
+pub(super) const MAX_OTHER_MAILBOXES: i32 = 30;
 
 /// Whether an email arrived as fields or as MIME. The content version records this even after an erasure.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -155,7 +155,7 @@ impl Outbox {
 
     async fn rows(&self, ids: &[MessageId]) -> Result<Vec<ContentRow>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
-        let (least, greatest) = id_range(&uuids);
+        let (min_id, max_id) = id_range(&uuids);
         let statement = || async {
             sqlx::query_as!(
                 ContentRow,
@@ -183,8 +183,8 @@ impl Outbox {
                 ) as message
                 "#,
                 &uuids,
-                least,
-                greatest
+                min_id,
+                max_id
             )
             .fetch_all(&self.database.general)
             .await

@@ -17,7 +17,7 @@ use uuid::Uuid;
 use zstd::bulk::{Compressor, Decompressor};
 
 use super::{
-    MAILBOX_AT_MOST, NEWEST_VERSION, OTHER_MAILBOXES_AT_MOST,
+    MAX_MAILBOX_BYTES, MAX_OTHER_MAILBOXES, NEWEST_VERSION,
     encoding::{PlainContent, with_head_length},
 };
 use crate::{
@@ -33,14 +33,14 @@ const ZSTD_LEVEL: i32 = 1;
 const SMALLEST_COMPRESSED: usize = 2048;
 
 /// Content stays uncompressed if compression saves less than its size divided by this (2 %).
-const LEAST_GAIN: usize = 50;
+const MIN_GAIN_DIVISOR: usize = 50;
 
 /// Larger content is packed and unpacked on a blocking thread, so that it does not delay other tasks.
 const BLOCKING_BYTES: usize = 1024 * 1024;
 
 /// A version that predates packed content searches only this many bytes of it during an erasure. Content with a longer
 /// head is not packed, so that no address is missed after a rollback to that version.
-const LONGEST_HEAD: usize = ((1 + OTHER_MAILBOXES_AT_MOST) * MAILBOX_AT_MOST) as usize;
+const LONGEST_HEAD: usize = ((1 + MAX_OTHER_MAILBOXES) * MAX_MAILBOX_BYTES) as usize;
 
 thread_local! {
     // The contexts are reused, because creating one takes longer than compressing a short email.
@@ -171,7 +171,7 @@ impl Outbox {
 impl PlainContent {
     pub(super) fn compressed(self) -> RowContent {
         let frame = compress(self.body());
-        if frame.len() + self.bytes.len() / LEAST_GAIN >= self.body().len() {
+        if frame.len() + self.bytes.len() / MIN_GAIN_DIVISOR >= self.body().len() {
             return self.into();
         }
         self.with_body(&stored::Content { compressed_body: frame.into(), ..Default::default() })

@@ -83,7 +83,7 @@ impl Outbox {
         let columns = AttemptColumns::of(&all);
         let ids = column(&all, |one| one.lease.id.as_uuid());
         let next = column(&all, |one| NextRow::of(&one.next));
-        let (least, greatest) = id_range(&ids);
+        let (min_id, max_id) = id_range(&ids);
         let statement = || async {
             let mut tx = self.begin_on(&ids).await?;
             let held = query_with_attempts!(
@@ -103,8 +103,8 @@ impl Outbox {
                 &column(&next, |next| Some(next.deferral?.by.as_str())) as _,
                 &column(&next, |next| Some(i32::try_from(next.deferral?.rounds).unwrap_or(i32::MAX))) as _,
                 &column(&next, |next| obstacles::write(next.obstacle?)) as _,
-                least,
-                greatest
+                min_id,
+                max_id
             )
             .fetch_all(&mut tx)
             .await?;
@@ -132,7 +132,7 @@ impl Outbox {
         let ids = column(late, |one| one.lease.id.as_uuid());
         let accepted = column(late, |one| history::list(history::accepted(&one.attempts)));
         let columns = AttemptColumns::of(late);
-        let (least, greatest) = id_range(&ids);
+        let (min_id, max_id) = id_range(&ids);
         let statement = || async {
             let mut tx = self.begin_on(&ids).await?;
             let rows = query_with_attempts!(
@@ -140,8 +140,8 @@ impl Outbox {
                 columns,
                 &ids,
                 &accepted,
-                least,
-                greatest
+                min_id,
+                max_id
             )
             .fetch_all(&mut tx)
             .await?;

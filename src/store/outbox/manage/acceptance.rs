@@ -20,7 +20,7 @@ impl Outbox {
     /// statement.
     pub(crate) async fn content_sizes(&self, ids: &[MessageId]) -> Result<Vec<usize>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
-        let (least, greatest) = id_range(&uuids);
+        let (min_id, max_id) = id_range(&uuids);
         let statement = || {
             sqlx::query_scalar!(
                 r#"
@@ -35,8 +35,8 @@ impl Outbox {
                 order by wanted.index
                 "#,
                 &uuids,
-                least,
-                greatest
+                min_id,
+                max_id
             )
             .fetch_all(&self.database.general)
         };

@@ -88,11 +88,11 @@ impl Outbox {
         dry_run: DryRun,
     ) -> Result<Vec<CanceledMessage>, StoreError> {
         let uuids: Vec<Uuid> = ids.iter().map(|id| id.as_uuid()).collect();
-        let (least, greatest) = id_range(&uuids);
+        let (min_id, max_id) = id_range(&uuids);
         let client = client.map(ClientId::as_str);
         let is_dry_run = dry_run == DryRun::Yes;
         let statement = || {
-            sqlx::query_file!("src/store/outbox/manage/cancel.sql", &uuids, client, least, greatest, is_dry_run)
+            sqlx::query_file!("src/store/outbox/manage/cancel.sql", &uuids, client, min_id, max_id, is_dry_run)
                 .fetch_all(&self.database.general)
         };
         let rows = self.database.general.repeat("cancel", statement).await?;

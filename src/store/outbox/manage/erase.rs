@@ -106,11 +106,11 @@ impl Outbox {
     ) -> Result<Erased, StoreError> {
         let below = from.map_or(Uuid::max(), |cursor| cursor.below);
         let Some(day) = self.day_below(below).await? else { return Ok(Erased::default()) };
-        let (least, next) = day.ids();
+        let (min_id, next) = day.ids();
         let candidates =
-            self.database.slow.repeat("erase", || self.find_candidates(address, least, below.min(next))).await?;
+            self.database.slow.repeat("erase", || self.find_candidates(address, min_id, below.min(next))).await?;
         let is_more = candidates.examined == WINDOW;
-        let end = candidates.last.filter(|_| is_more).unwrap_or(least);
+        let end = candidates.last.filter(|_| is_more).unwrap_or(min_id);
         let mut erased = Erased {
             examined: candidates.examined,
             count: 0,
@@ -149,21 +149,21 @@ impl Outbox {
     async fn find_candidates(
         &self,
         address: &EmailAddress,
-        least: Uuid,
+        min_id: Uuid,
         below: Uuid,
     ) -> sqlx::Result<ErasureCandidates> {
         let pattern = AddressPattern::of(address.as_str());
         let mut tx = self.database.slow.begin(BY_INDEX).await?;
         let rows = sqlx::query_file!(
             "src/store/outbox/manage/erase_candidates.sql",
-            least,
+            min_id,
             below,
             i64::try_from(WINDOW).unwrap_or(i64::MAX),
             pattern.exact(),
             address.domain().as_bytes(),
             pattern.in_content(),
-            content::MAILBOX_AT_MOST,
-            content::OTHER_MAILBOXES_AT_MOST
+            content::MAX_MAILBOX_BYTES,
+            content::MAX_OTHER_MAILBOXES
         )
         .fetch_all(&mut tx)
         .await?;
@@ -184,7 +184,7 @@ impl Outbox {
     /// Erases messages of one day. Returns how many it erased, and how many it skipped because they are to be sent
     /// after all.
     async fn erase_messages(&self, address: &EmailAddress, day: Day, ids: &[Uuid]) -> sqlx::Result<(u64, u64)> {
-        let ((least, greatest), pattern) = (id_range(ids), AddressPattern::of(address.as_str()));
+        let ((min_id, max_id), pattern) = (id_range(ids), AddressPattern::of(address.as_str()));
         let mut tx = self.begin_on_contents_of([day]).await?;
         // The lock makes a late outcome either commit before the erasure, or run after it and see the message erased.
         lock_messages(&mut tx, ids).await?;
@@ -211,8 +211,8 @@ impl Outbox {
         let row = sqlx::query_file!(
             "src/store/outbox/manage/erase.sql",
             &sorted,
-            least,
-            greatest,
+            min_id,
+            max_id,
             pattern.exact(),
             ERASED_ADDRESS,
             pattern.anywhere()

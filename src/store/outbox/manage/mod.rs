@@ -110,7 +110,7 @@ impl Outbox {
     ) -> Result<Vec<StatusSnapshot>, StoreError> {
         let uuids: Vec<Uuid> = watched.iter().map(|(id, _)| id.as_uuid()).collect();
         let seen: Vec<Option<&str>> = watched.iter().map(|(_, seen)| seen.as_ref().map(|seen| &*seen.0)).collect();
-        let (least, greatest) = id_range(&uuids);
+        let (min_id, max_id) = id_range(&uuids);
         let client = client.map(ClientId::as_str);
         let statement = || {
             sqlx::query_file_as!(
@@ -118,8 +118,8 @@ impl Outbox {
                 "src/store/outbox/manage/status.sql",
                 &uuids,
                 client,
-                least,
-                greatest,
+                min_id,
+                max_id,
                 &seen as _,
                 interval(LIVES_FOR)
             )

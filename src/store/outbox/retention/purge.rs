@@ -190,7 +190,7 @@ impl Outbox {
         if ids.is_empty() {
             return Ok(0);
         }
-        let (least, greatest) = id_range(ids);
+        let (min_id, max_id) = id_range(ids);
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::of_id(*id)).collect();
         let drop = || async {
             let mut tx = self.begin_on_contents_of(days.iter().copied()).await?;
@@ -218,8 +218,8 @@ impl Outbox {
                     and message.id <= $3
                 "#,
                 ids,
-                least,
-                greatest
+                min_id,
+                max_id
             )
             .execute(&mut tx)
             .await?

@@ -36,12 +36,12 @@ impl Outbox {
     /// Removes the bodies in one transaction. A message that retention or an erasure has emptied has no content to
     /// replace.
     async fn remove_bodies(&self, ids: &[Uuid]) -> sqlx::Result<u64> {
-        let (least, greatest) = id_range(ids);
+        let (min_id, max_id) = id_range(ids);
         let days: BTreeSet<Day> = ids.iter().map(|id| Day::of_id(*id)).collect();
         let mut tx = self.begin_on_contents_of(days).await?;
         // An erasure takes the same locks, so it runs before the content is read or after it is written.
         lock_messages(&mut tx, ids).await?;
-        let rows = sqlx::query_file!("src/store/outbox/retention/sensitive_take.sql", ids, least, greatest)
+        let rows = sqlx::query_file!("src/store/outbox/retention/sensitive_take.sql", ids, min_id, max_id)
             .fetch_all(&mut tx)
             .await?;
         let (found, (versions, contents)): (Vec<_>, (Vec<_>, Vec<_>)) =
@@ -50,12 +50,12 @@ impl Outbox {
             "src/store/outbox/retention/sensitive_replace.sql",
             &found,
             &contents,
-            least,
-            greatest,
+            min_id,
+            max_id,
             &versions
         );
         let removed = replace.execute(&mut tx).await?.rows_affected();
-        sqlx::query_file!("src/store/outbox/retention/sensitive_keys.sql", ids, least, greatest)
+        sqlx::query_file!("src/store/outbox/retention/sensitive_keys.sql", ids, min_id, max_id)
             .execute(&mut tx)
             .await?;
         tx.commit().await?;

@@ -157,11 +157,11 @@ impl Outbox {
     /// [need events](Filter::needs_events). One statement.
     pub(crate) async fn count_matching(&self, filter: &Filter) -> Result<MatchCounts, StoreError> {
         let statuses = filter.status_names().unwrap_or_default();
-        let (least, below) = filter.ids();
+        let (min_id, below) = filter.ids();
         let statement = || {
             sqlx::query_file!(
                 "src/store/outbox/manage/list/count_matching.sql",
-                least,
+                min_id,
                 below,
                 &statuses,
                 filter.client.as_ref().map(ClientId::as_str),

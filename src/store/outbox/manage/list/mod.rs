@@ -116,7 +116,7 @@ impl Outbox {
         if named.is_none() {
             phases.push((Phase::Rest, of_filter.as_ref()));
         }
-        let (least, below) = query.filter.ids();
+        let (min_id, below) = query.filter.ids();
         for (phase, lookup) in phases {
             let criteria = Criteria { query, phase, exact: &exact, subjects };
             let below = if phase == from.phase { below.min(from.below) } else { below };
@@ -128,7 +128,7 @@ impl Outbox {
                     (Some(_), None) => continue,
                     _ => day.ids(),
                 };
-                let bounds = Bounds { least: least.max(first), below: below.min(next), size: limit + 1 };
+                let bounds = Bounds { min_id: min_id.max(first), below: below.min(next), size: limit + 1 };
                 if let ControlFlow::Break(next) = self.fill(&mut page, criteria, lookup, bounds).await? {
                     return Ok(page.finish(Some(next)));
                 }
@@ -147,7 +147,7 @@ impl Outbox {
         mut lookup: Option<&Lookup>,
         mut bounds: Bounds,
     ) -> Result<ControlFlow<PageCursor>, StoreError> {
-        while bounds.least < bounds.below {
+        while bounds.min_id < bounds.below {
             if page.is_spent() {
                 return Ok(ControlFlow::Break(PageCursor { phase: criteria.phase, below: bounds.below }));
             }

@@ -152,13 +152,13 @@ async fn matching(tx: &mut Tx, criteria: Criteria<'_>, ids: &[Uuid], wanted: usi
         return Ok(Vec::new());
     }
     let Criteria { query: ListQuery { filter, search }, phase, exact, .. } = criteria;
-    let ((least, greatest), statuses) = (id_range(ids), filter.status_names());
+    let ((min_id, max_id), statuses) = (id_range(ids), filter.status_names());
     sqlx::query_file_as!(
         SummaryRow,
         "src/store/outbox/manage/list/summaries.sql",
         ids,
-        least,
-        greatest,
+        min_id,
+        max_id,
         count(wanted),
         filter.client.as_ref().map(ClientId::as_str),
         filter.correlation_id.as_deref(),

@@ -36,7 +36,7 @@ pub(super) struct MessageTexts {
 pub(super) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<MessageTexts>> {
     let (mut texts, mut length) = (Vec::with_capacity(ids.len()), FIRST_HEAD);
     while !ids.is_empty() {
-        let (least, greatest) = id_range(&ids);
+        let (min_id, max_id) = id_range(&ids);
         let rows = sqlx::query!(
             r#"
             select wanted.id as "id!", found.recipients as "recipients!", found.labels as "labels!", found.head as "head!"
@@ -54,8 +54,8 @@ pub(super) async fn read(tx: &mut Tx, mut ids: Vec<Uuid>) -> sqlx::Result<Vec<Me
             ) as found
             "#,
             &ids,
-            least,
-            greatest,
+            min_id,
+            max_id,
             length
         )
         .fetch_all(&mut *tx)

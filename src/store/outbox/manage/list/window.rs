@@ -56,10 +56,10 @@ impl Lookup {
     }
 }
 
-/// The id range of the next window: from `least` (inclusive) to `below` (exclusive), within one day.
+/// The id range of the next window: from `min_id` (inclusive) to `below` (exclusive), within one day.
 #[derive(Clone, Copy)]
 pub(super) struct Bounds {
-    pub least: Uuid,
+    pub min_id: Uuid,
     pub below: Uuid,
     /// The maximum number of messages in the window.
     pub size: usize,
@@ -103,13 +103,13 @@ impl Outbox {
         let Some(spellings) = lookup.address.as_ref().map_or(Some(Vec::new()), AddressPattern::index_spellings) else {
             return Ok(None);
         };
-        let day = Day::of_id(bounds.least);
+        let day = Day::of_id(bounds.min_id);
         let sql = include_str!("look_up.sql").replace("MESSAGES", &day.table("message"));
         let sql = sql.replace("EVENTS", &day.table("event"));
         let statement = || async {
             let mut tx = self.database.slow.begin(LOOK_UP_SETTINGS).await?;
             let found = sqlx::query_as::<_, (bool, Vec<Uuid>, Vec<i64>)>(AssertSqlSafe(sql.clone()))
-                .bind(bounds.least)
+                .bind(bounds.min_id)
                 .bind(bounds.below)
                 .bind(count(bounds.size))
                 .bind(&spellings)
@@ -139,7 +139,7 @@ impl Outbox {
             let mut tx = self.database.slow.begin(BY_INDEX).await?;
             let found = sqlx::query_file!(
                 "src/store/outbox/manage/list/scan.sql",
-                bounds.least,
+                bounds.min_id,
                 bounds.below,
                 count(bounds.size),
                 filter.lane.is_some() || only(|status| !status.is_finished()),
