@@ -241,8 +241,8 @@ async fn the_command_reports_the_cpu_of_each_size_and_prints_no_log_lines() {
     let report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
     let cases =
         ["4 KB text", "73 KB HTML", "1 MB PDF"].map(|size| [format!("{size}, accept"), format!("{size}, send")]);
-    for (nth, case) in cases.as_flattened().iter().enumerate() {
-        let row = &report["scenarios"][nth];
+    for (index, case) in cases.as_flattened().iter().enumerate() {
+        let row = &report["scenarios"][index];
         assert_eq!(row["case"], *case, "{row:#}");
         for figure in ["rate_per_second", "service_cpu_us", "postgres_cpu_us"] {
             assert!(row["figures"][figure].is_number(), "{row:#}");
@@ -263,12 +263,12 @@ async fn the_scenario_of_events_stores_events_in_each_case() {
         ("full load, send", compared.to_vec()),
         ("half load", [&compared[..], &times].concat()),
     ];
-    for (nth, (case, figures)) in cases.into_iter().enumerate() {
-        let row = &report["scenarios"][nth];
+    for (index, (case, figures)) in cases.into_iter().enumerate() {
+        let row = &report["scenarios"][index];
         assert_eq!(row["case"], case, "{row:#}");
         assert!(figures.iter().all(|figure| row["figures"][figure].is_number()), "{row:#}");
         let ratio = row["goal"].as_str().expect("a goal").split(", ").next();
-        assert_eq!(ratio, Some(["", "ratio ≥ 0.7", "ratio ≥ 0.7", "ratio ≥ 0.9"][nth]), "{row:#}");
+        assert_eq!(ratio, Some(["", "ratio ≥ 0.7", "ratio ≥ 0.7", "ratio ≥ 0.9"][index]), "{row:#}");
     }
 }
 
@@ -276,11 +276,11 @@ async fn the_scenario_of_events_stores_events_in_each_case() {
 #[ignore = "slow"]
 async fn status_events_are_measured_by_stream_and_by_webhook() {
     let report = run(&Database::new().await, &["status-events"], PROGRAM).await.to_json();
-    for (nth, case) in ["nobody asks", "by stream", "by webhook"].into_iter().enumerate() {
-        let row = &report["scenarios"][nth];
+    for (index, case) in ["nobody asks", "by stream", "by webhook"].into_iter().enumerate() {
+        let row = &report["scenarios"][index];
         assert_eq!(row["case"], case, "{row:#}");
         assert!(row["figures"]["postgres_cpu_us"].is_number(), "{row:#}");
-        assert_eq!(row["ratio"].is_number(), nth > 0, "{row:#}");
+        assert_eq!(row["ratio"].is_number(), index > 0, "{row:#}");
     }
 }
 

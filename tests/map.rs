@@ -29,8 +29,8 @@ fn every_module_uses_only_what_the_map_allows() {
 #[test]
 fn every_module_uses_only_modules_above_it_in_the_map() {
     let rows = read_rows();
-    for (nth, (module, allowed)) in rows.iter().enumerate() {
-        let above = &rows[..nth];
+    for (index, (module, allowed)) in rows.iter().enumerate() {
+        let above = &rows[..index];
         let later = allowed.iter().find(|used| above.iter().all(|(name, _)| name != *used));
         assert_eq!(later, None, "{module} may use a module that stands below it");
     }

@@ -33,7 +33,7 @@ pub(super) fn read_cursor(client: &ClientId, cursor: &str) -> Result<StreamPosit
 fn decode(cursor: &str) -> Option<StreamPosition> {
     let mut bytes = [0; 33];
     URL_SAFE_NO_PAD.decode_slice(cursor, &mut bytes).ok()?;
-    let number = |nth: usize| bytes[1 + 8 * nth..].first_chunk().copied().map(i64::from_be_bytes);
+    let number = |index: usize| bytes[1 + 8 * index..].first_chunk().copied().map(i64::from_be_bytes);
     match bytes[0] {
         WITH_STATUS => Some(StreamPosition { delivery: number(0)?, status: number(1)?, subscription: number(2) }),
         _ => Some(StreamPosition { delivery: number(0)?, ..StreamPosition::default() }),

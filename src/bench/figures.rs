@@ -15,8 +15,8 @@ pub(super) fn percentile(values: &[f64], percent: f64) -> Result<f64, BenchError
 /// Takes the percentile of each column of `measured`, which has one row per measurement.
 pub(super) fn percentiles<const N: usize>(measured: &[[f64; N]], percent: f64) -> Result<[f64; N], BenchError> {
     let mut percentiles = [0.0; N];
-    for (nth, value) in percentiles.iter_mut().enumerate() {
-        let values: Vec<f64> = measured.iter().map(|values| values[nth]).collect();
+    for (index, value) in percentiles.iter_mut().enumerate() {
+        let values: Vec<f64> = measured.iter().map(|values| values[index]).collect();
         *value = percentile(&values, percent)?;
     }
     Ok(percentiles)

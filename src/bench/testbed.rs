@@ -137,8 +137,8 @@ impl<'a> Testbed<'a> {
     ) -> Result<[f64; N], BenchError> {
         measure(messages.div_ceil(10)).await?;
         let mut measured = Vec::new();
-        for nth in 1..=self.scale.repeats {
-            self.say(&format!("{what}, {nth} of {}", self.scale.repeats));
+        for index in 1..=self.scale.repeats {
+            self.say(&format!("{what}, {index} of {}", self.scale.repeats));
             measured.push(measure(messages).await?);
         }
         percentiles(&measured, 50.0)

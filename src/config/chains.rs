@@ -113,8 +113,8 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
         check_name("chains", name, &settings.chains, problems);
         check_chain(&format!("chains.{name}"), chain, settings, problems);
     }
-    for (nth, route) in settings.routes.iter().enumerate() {
-        check_route(&format!("routes[{nth}]"), route, settings, problems);
+    for (index, route) in settings.routes.iter().enumerate() {
+        check_route(&format!("routes[{index}]"), route, settings, problems);
     }
 }
 
@@ -122,8 +122,8 @@ pub(super) fn check(settings: &Settings, problems: &mut Problems) {
 pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     let mut warnings = Vec::new();
     if let Some(all) = settings.routes.iter().position(Route::matches_all) {
-        for nth in all + 1..settings.routes.len() {
-            warnings.push(format!("routes[{nth}]: is never used, since every message matches routes[{all}]"));
+        for index in all + 1..settings.routes.len() {
+            warnings.push(format!("routes[{index}]: is never used, since every message matches routes[{all}]"));
         }
     }
     // Only the role `api` chooses chains.

@@ -186,9 +186,9 @@ impl ContentStore {
             ((day, object), self.clone().read_ranges(self.path_of(day, object), ranges).boxed().shared())
         };
         let objects: HashMap<_, _> = ranges.into_iter().map(read_object).collect();
-        let read_part = |(location, nth): (&Location, usize)| {
+        let read_part = |(location, index): (&Location, usize)| {
             let (parts, key) = (objects[&(location.day, location.object)].clone(), location.key);
-            async move { Ok(SealedPart { bytes: parts.await?[nth].clone(), key }) }.boxed()
+            async move { Ok(SealedPart { bytes: parts.await?[index].clone(), key }) }.boxed()
         };
         locations.iter().zip(positions).map(read_part).collect()
     }

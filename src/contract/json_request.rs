@@ -278,7 +278,7 @@ impl Email {
     fn into_proto(self, folder: Option<&Path>) -> Result<v1::Email, JsonError> {
         let mailbox = |Mailbox { address, name }| v1::Mailbox { address, name };
         let mailboxes = |list: Vec<Mailbox>| list.into_iter().map(mailbox).collect();
-        let attachments = self.attachments.into_iter().enumerate().map(|(nth, each)| each.into_proto(nth, folder));
+        let attachments = self.attachments.into_iter().enumerate().map(|(index, each)| each.into_proto(index, folder));
         Ok(v1::Email {
             from: self.from.map(mailbox),
             to: mailboxes(self.to),
@@ -298,9 +298,9 @@ impl Email {
 }
 
 impl Attachment {
-    fn into_proto(self, nth: usize, folder: Option<&Path>) -> Result<v1::Attachment, JsonError> {
+    fn into_proto(self, index: usize, folder: Option<&Path>) -> Result<v1::Attachment, JsonError> {
         let wrong = |cause: &str| JsonError::Field {
-            field: format!("email.attachments[{nth}]"),
+            field: format!("email.attachments[{index}]"),
             cause: cause.to_owned(),
             message: format!("attachment {:?}: {cause}", excerpt(&self.filename)),
         };

@@ -236,12 +236,12 @@ impl Intake {
     async fn accept_all(&self, messages: Numbered<NewMessage>, origin: IdOrigin, answers: &mut [Option<Answer>]) {
         // The span records the message's ids only if the call has a single email.
         let span = if answers.len() == 1 { Span::current() } else { Span::none() };
-        let accept = |(nth, message)| {
+        let accept = |(index, message)| {
             let span = &span;
-            async move { (nth, self.accept(message, origin, span).await) }
+            async move { (index, self.accept(message, origin, span).await) }
         };
-        for (nth, answer) in join_all(messages.into_iter().map(accept)).await {
-            answers[nth] = Some(answer);
+        for (index, answer) in join_all(messages.into_iter().map(accept)).await {
+            answers[index] = Some(answer);
         }
     }
 
@@ -311,16 +311,16 @@ impl Intake {
         };
         let mut earlier = earlier.map(Vec::into_iter);
         let mut again = Vec::new();
-        for (nth, ParsedRequest { key, message, validate_only }) in requests {
+        for (index, ParsedRequest { key, message, validate_only }) in requests {
             let earlier = match &mut earlier {
                 _ if key.is_none() => None,
                 Ok(earlier) => earlier.next().flatten(),
                 Err(error) => {
-                    answers[nth] = Some(Err(error.clone().into()));
+                    answers[index] = Some(Err(error.clone().into()));
                     continue;
                 }
             };
-            answers[nth] = Some(match (earlier, message) {
+            answers[index] = Some(match (earlier, message) {
                 (Some(Accepted::Duplicate { id, status }), _) => {
                     if !validate_only {
                         telemetry::count_duplicate(client.as_str());
@@ -331,7 +331,7 @@ impl Intake {
                 (Some(Accepted::KeyReused { id }), Ok(_)) => Err(Error::KeyReused(id)),
                 (Some(Accepted::New) | None, Ok(_)) if validate_only => Ok(Submitted::Valid),
                 (Some(Accepted::New) | None, Ok(message)) => {
-                    again.push((nth, NewMessage { idempotency: key, ..message }));
+                    again.push((index, NewMessage { idempotency: key, ..message }));
                     continue;
                 }
             });
@@ -447,14 +447,14 @@ async fn parse_requests<T: Send + 'static>(
 fn split_repeats(requests: Vec<ParsedRequest>) -> (Numbered<NewMessage>, Numbered<ParsedRequest>) {
     let (mut first, mut rest) = (Vec::new(), Vec::new());
     let mut keys = HashSet::new();
-    for (nth, request) in requests.into_iter().enumerate() {
+    for (index, request) in requests.into_iter().enumerate() {
         match request {
             ParsedRequest { key, message: Ok(message), validate_only: false }
                 if key.as_ref().is_none_or(|key| keys.insert(key.key.clone())) =>
             {
-                first.push((nth, NewMessage { idempotency: key, ..message }));
+                first.push((index, NewMessage { idempotency: key, ..message }));
             }
-            request => rest.push((nth, request)),
+            request => rest.push((index, request)),
         }
     }
     (first, rest)

@@ -218,7 +218,7 @@ impl Capabilities {
         let is_named =
             |index: usize| self.envelope_apart || offered.iter().any(|recipient| usize::from(recipient.0) == index);
         let list = |first: usize, list: &[Mailbox]| -> usize {
-            let named = list.iter().enumerate().filter(|(nth, _)| is_named(first + nth));
+            let named = list.iter().enumerate().filter(|(index, _)| is_named(first + index));
             list_length(named.map(|(_, mailbox)| mailbox))
         };
         let lists = [list(0, &email.to), list(email.to.len(), &email.cc)];
@@ -274,8 +274,8 @@ impl MissingCapability {
             }
             MissingCapability::Recipients(_) | MissingCapability::NoTo => "email.to".to_owned(),
             MissingCapability::InlineImages => {
-                let nth = email.attachments.iter().position(|attachment| attachment.content_id.is_some());
-                format!("email.attachments[{}].content_id", nth.unwrap_or_default())
+                let index = email.attachments.iter().position(|attachment| attachment.content_id.is_some());
+                format!("email.attachments[{}].content_id", index.unwrap_or_default())
             }
             MissingCapability::Smtputf8 => mailbox_field(email, "address", |mailbox| !mailbox.address.is_ascii()),
             MissingCapability::Name(limit) => mailbox_field(email, "name", |mailbox| is_named_longer(mailbox, limit)),
@@ -360,8 +360,8 @@ fn mailbox_field(email: &Email, part: &str, is_at_fault: impl Fn(&Mailbox) -> bo
     }
     let lists = [("to", &email.to), ("cc", &email.cc), ("bcc", &email.bcc), ("reply_to", &email.reply_to)];
     let found = lists.iter().find_map(|(name, list)| {
-        let nth = list.iter().position(&is_at_fault)?;
-        Some(format!("email.{name}[{nth}].{part}"))
+        let index = list.iter().position(&is_at_fault)?;
+        Some(format!("email.{name}[{index}].{part}"))
     });
     found.unwrap_or_else(|| "email".to_owned())
 }

@@ -81,8 +81,8 @@ fn a_file_that_a_spreadsheet_saved_has_the_same_entries() {
     ];
     let expected = read(file).entries;
     assert_eq!((expected[0].address.as_str(), expected[0].detail.as_str()), ("jörg@x.example", "5 €"));
-    for (nth, variant) in variants.iter().map(read).enumerate() {
-        assert_eq!((&variant.entries, variant.invalid), (&expected, 0), "variant {nth}");
+    for (index, variant) in variants.iter().map(read).enumerate() {
+        assert_eq!((&variant.entries, variant.invalid), (&expected, 0), "variant {index}");
     }
 }
 

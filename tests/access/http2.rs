@@ -108,9 +108,9 @@ async fn ten_thousand_calls_on_one_connection_do_not_delay_others() {
     let service = guarded().await;
     let client = connect(service.address).await;
     let mut open = Vec::new();
-    for nth in 0..10_000 {
+    for index in 0..10_000 {
         // Every second call is authenticated, and never sends its request.
-        open.push(begin(&client, if nth % 2 == 0 { &[KEY] } else { &[] }).await);
+        open.push(begin(&client, if index % 2 == 0 { &[KEY] } else { &[] }).await);
     }
     let mut other = EmailServiceClient::new(lazy(&service));
     assert_authenticated(

@@ -49,21 +49,22 @@ async fn only_the_invalid_requests_of_a_batch_are_refused() {
     let service = service().await;
     let mut client = client(&service).await;
     let mistakes = mistakes();
-    let wrong = |nth: usize| (nth % 100 < mistakes.len()).then(|| &mistakes[nth % 100]);
-    let requests = |nth: usize| wrong(nth).map_or_else(|| keyed(&format!("invoice-{nth}")), |(wrong, _)| wrong.clone());
+    let wrong = |index: usize| (index % 100 < mistakes.len()).then(|| &mistakes[index % 100]);
+    let requests =
+        |index: usize| wrong(index).map_or_else(|| keyed(&format!("invoice-{index}")), |(wrong, _)| wrong.clone());
     let answers = send(&mut client, (0..1_000).map(requests).collect()).await;
-    for (nth, answer) in answers.iter().enumerate() {
-        match (wrong(nth), answer) {
+    for (index, answer) in answers.iter().enumerate() {
+        match (wrong(index), answer) {
             (None, Ok(response)) => {
-                assert_eq!((response.status(), response.deduplicated), (Status::NotYetSent, false), "{nth}");
-                assert!(!response.message_id.is_empty(), "{nth}");
+                assert_eq!((response.status(), response.deduplicated), (Status::NotYetSent, false), "{index}");
+                assert!(!response.message_id.is_empty(), "{index}");
             }
             (Some((_, fields)), Err(error)) => {
                 let named: Vec<&str> = error.field_violations.iter().map(|wrong| wrong.field.as_str()).collect();
-                assert_eq!(named, *fields, "{nth}");
+                assert_eq!(named, *fields, "{index}");
                 assert_eq!((error.code, error.reason.as_str()), (Code::InvalidArgument as i32, "INVALID_REQUEST"));
             }
-            (_, answer) => panic!("{nth}: {answer:?}"),
+            (_, answer) => panic!("{index}: {answer:?}"),
         }
     }
     assert_eq!(service.database.count("message").await, 1_000 - 10 * mistakes.len() as i64);
@@ -118,7 +119,7 @@ async fn a_repeated_key_in_a_batch_belongs_to_its_first_valid_request() {
     let requests = vec![mistaken, keyed("k"), same_by_another, other, keyed("k"), request(), request(), keyed("l")];
     let answers = send(&mut client, requests).await;
 
-    let accepted = |nth: usize| answers[nth].as_ref().unwrap_or_else(|error| panic!("{nth}: {error:?}"));
+    let accepted = |index: usize| answers[index].as_ref().unwrap_or_else(|error| panic!("{index}: {error:?}"));
     let first = accepted(1);
     assert!(!first.deduplicated);
     for repeat in [accepted(2), accepted(4)] {
@@ -201,8 +202,8 @@ async fn idempotency_keys_of_a_batch_belong_to_its_client() {
 #[tokio::test]
 async fn requests_beyond_the_queue_limit_are_refused_one_by_one() {
     let service = service_with(|settings| settings.server.waiting_bytes = 300_000).await;
-    let large = |nth: usize| {
-        let mut request = keyed(&format!("report-{nth}"));
+    let large = |index: usize| {
+        let mut request = keyed(&format!("report-{index}"));
         request.email.as_mut().expect("an email").text = "x".repeat(100_000);
         request
     };

@@ -29,7 +29,7 @@ async fn every_lane_is_listed_with_its_waiting_messages() {
     let keys: Vec<_> = listed.iter().map(|lane| (lane.priority(), lane.client.as_str(), lane.paused)).collect();
     assert_eq!(keys, [(Priority::High, "orders", false), (Priority::Normal, "default", false)]);
     assert_eq!(listed[1].next_due_at.expect("something waits").seconds, send_at.seconds);
-    let [due, later] = [0, 1].map(|nth| listed[nth].counts.clone().expect("counts"));
+    let [due, later] = [0, 1].map(|index| listed[index].counts.clone().expect("counts"));
     assert_eq!((due.waiting, due.scheduled, due.longest_wait.is_some(), due.oldest_message_id), (1, 0, true, id));
     assert_eq!((later.waiting, later.scheduled, later.failed, later.longest_wait), (0, 1, 0, None));
 

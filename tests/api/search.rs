@@ -69,7 +69,7 @@ async fn drop_indexes(service: &Service) {
     service.database.execute(sql).await;
 }
 
-/// Adds copies of a message with older ids and these recipients, which may use `nth`.
+/// Adds copies of a message with older ids and these recipients, which may use `index`.
 async fn add_older(service: &Service, id: &str, count: usize, recipients: &str) {
     let sql = format!(
         "insert into message (
@@ -206,7 +206,7 @@ async fn exact_matches_come_first_and_pages_have_no_gaps_or_repeats() {
             sent.push(send(&service, email(recipients, "Hello")).await);
         }
     }
-    let expected = [5, 4, 1, 0, 3, 2].map(|nth| sent[nth].as_str());
+    let expected = [5, 4, 1, 0, 3, 2].map(|index| sent[index].as_str());
     for page_size in 1..=7 {
         let (messages, _) = all_pages(&service, ListMessagesRequest { page_size, ..search("ada@x.example") }).await;
         assert_eq!(ids(&messages), expected, "pages of {page_size}");
@@ -235,8 +235,8 @@ async fn pages_continue_across_days_with_and_without_indexes() {
     for days in 1..=3 {
         let time = time::OffsetDateTime::from_unix_timestamp((today >> 80) as i64 / 1_000 - days * 86_400).unwrap();
         service.database.outbox.create_partitions_of(time.date()).await.unwrap();
-        for (nth, address, list) in [(0, "ada@x.example", &mut exact), (1, "nevada@x.example", &mut partial)] {
-            let older = uuid::Uuid::from_u128(today - ((days as u128 * 86_400_000) << 80) - nth);
+        for (index, address, list) in [(0, "ada@x.example", &mut exact), (1, "nevada@x.example", &mut partial)] {
+            let older = uuid::Uuid::from_u128(today - ((days as u128 * 86_400_000) << 80) - index);
             let sql = format!(
                 "create temporary table older as select * from message where id = '{id}';
                 update older set id = '{older}', recipients = '{{{address}}}';
@@ -288,7 +288,7 @@ async fn an_old_address_is_found_at_once_and_other_searches_go_on_page_by_page()
 #[tokio::test]
 async fn subjects_are_read_after_many_recipients_and_from_large_contents() {
     let service = service().await;
-    let recipients: Vec<String> = (0..50).map(|nth| format!("{}{nth}@x.example", "long".repeat(15))).collect();
+    let recipients: Vec<String> = (0..50).map(|index| format!("{}{index}@x.example", "long".repeat(15))).collect();
     let subject = format!("{} last", "я".repeat(990));
     let mut large = email(&recipients.iter().map(String::as_str).collect::<Vec<_>>(), &subject);
     let content = "line of a report\n".repeat(100_000).into();

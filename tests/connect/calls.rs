@@ -147,10 +147,10 @@ async fn a_request_is_read_as_the_sql_function_reads_it() {
         ("/email/attachments", pdf("JVBERi0x\nLjc")),
         ("/email/attachments", pdf("JVBERi0xLjcK-_8=")),
     ];
-    for (nth, (path, value)) in cases.into_iter().enumerate() {
+    for (index, (path, value)) in cases.into_iter().enumerate() {
         let (mut request, (parent, field)) = (email(), path.rsplit_once('/').unwrap());
         request.pointer_mut(parent).unwrap()[field] = value;
-        request["idempotencyKey"] = json!(format!("case-{nth}"));
+        request["idempotencyKey"] = json!(format!("case-{index}"));
         let call = sqlx::query_scalar("select postrider_intake.send_email($1)").bind(&request);
         let id: Uuid = call.fetch_one(&app.database.sql).await.expect(path);
         until("it is read", || async { app.database.count(&format!("message where id = '{id}'")).await == 1 }).await;

@@ -164,7 +164,7 @@ async fn the_warning_before_a_retry_follows_the_list_as_it_is() {
     two.email.as_mut().unwrap().cc = vec![Mailbox { address: "bob@example.net".into(), name: String::new() }];
     let notice = SendEmailRequest { ignore_suppression: true, idempotency_key: "notice".into(), ..email_to(ADA) };
     let ids = system.failed("shop", [email_to(ADA), two, notice]).await;
-    let retry = async |nth: usize| visitor.get(&format!("retry?id={}", ids[nth])).await;
+    let retry = async |index: usize| visitor.get(&format!("retry?id={}", ids[index])).await;
     visitor.post("add-suppression", &format!("address={ADA}")).await;
     retry(0).await.assert(200, "A retry will fail again.");
     retry(1).await.assert(200, "A retry leaves out suppressed recipients.");

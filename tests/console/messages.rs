@@ -77,7 +77,7 @@ async fn a_million_messages_are_counted_listed_and_searched() {
     let browser = system.browser(Scripts::Off, "").await;
     for (link, newest) in [("1,000,000 Sent", 1_000_000), ("Next page", 999_950), ("First page", 1_000_000)] {
         browser.press(link).await;
-        let expected: Vec<String> = (0..50).map(|nth| format!("…{:012}", newest - nth)).collect();
+        let expected: Vec<String> = (0..50).map(|index| format!("…{:012}", newest - index)).collect();
         assert_eq!(browser.texts(".messages code").await, expected, "{link}");
     }
     for filter in ["status=FAILED&client=shop", "recipient=rare-0@example.net"] {

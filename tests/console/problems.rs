@@ -274,8 +274,8 @@ async fn wrong_addresses_are_a_figure_and_a_problem_only_above_a_rate() {
     let system = System::start().await;
     let (visitor, database) = (Visitor::signed_in(&system.app, KEY).await, &system.app.database);
     system.failed("shop", emails("rejected", 2)).await;
-    for nth in 0..18 {
-        visitor.post("add-suppression", &format!("address=listed-{nth}@example.net")).await;
+    for index in 0..18 {
+        visitor.post("add-suppression", &format!("address=listed-{index}@example.net")).await;
     }
     let mut listed = emails("listed", 18);
     let last = listed.split_off(17);
@@ -339,10 +339,10 @@ async fn no_retry_is_offered_for_messages_that_cannot_be_retried() {
     let system = System::start().await;
     let ids = system.refused("shop", emails("a", 2)).await;
     let (visitor, database) = (Visitor::signed_in(&system.app, KEY).await, &system.app.database);
-    for (nth, change, has_retry) in [(0, "expire_at = now()", true), (1, "cancel_requested = true", false)] {
-        database.execute(&format!("update pending set {change} where id = '{}'", ids[nth])).await;
+    for (index, change, has_retry) in [(0, "expire_at = now()", true), (1, "cancel_requested = true", false)] {
+        database.execute(&format!("update pending set {change} where id = '{}'", ids[index])).await;
         let overview = visitor.get("").await;
-        overview.assert(200, &format!("{} cannot be retried", nth + 1));
+        overview.assert(200, &format!("{} cannot be retried", index + 1));
         assert_eq!((overview.text().contains("Retry…"), overview.text().contains("Cancel…")), (has_retry, true));
     }
     system.app.finish().await;

@@ -207,8 +207,8 @@ async fn a_new_process_skips_providers_that_others_know_to_be_unavailable() {
         knows.kill().await;
 
         let fresh = Process::start(&database, &setup).await;
-        for nth in 0..5 {
-            let id = fresh.send(email_to(&format!("second-{nth}@example.net"))).await;
+        for index in 0..5 {
+            let id = fresh.send(email_to(&format!("second-{index}@example.net"))).await;
             let status = fresh.wait_for(&id, Status::SuccessSent).await;
             assert_eq!(history(&status), ["1 ATTEMPT backup ACCEPTED"], "{fault}");
         }
@@ -244,9 +244,9 @@ async fn a_message_that_every_relay_refuses_for_its_own_sake_keeps_no_other_wait
     let (first, second) = (peer().await, peer().await);
     let setup = Setup::new().smtp("first", first.address).smtp("second", second.address);
     let app = TestApp::start(&setup.set("retry.max_rounds", 3)).await;
-    let refused = app.send_all((0..2).map(|nth| email_to(&format!("x{nth}@outside.example")))).await;
-    for nth in 0..20 {
-        let id = app.send(email_to(&format!("ada-{nth}@example.net"))).await;
+    let refused = app.send_all((0..2).map(|index| email_to(&format!("x{index}@outside.example")))).await;
+    for index in 0..20 {
+        let id = app.send(email_to(&format!("ada-{index}@example.net"))).await;
         let status = app.wait_for(&id, Status::SuccessSent).await;
         assert_eq!(history(&status), ["1 ATTEMPT first ACCEPTED"]);
     }

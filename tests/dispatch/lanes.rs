@@ -63,15 +63,15 @@ async fn a_paused_lane_waits_until_it_is_resumed_and_the_others_do_not() {
     assert!(app.set_lane_mode(lane(true)).await.unwrap());
     // Once the process knows of the pause, messages of the lane do not use the express path either.
     let mut paused = Vec::new();
-    for nth in 0.. {
-        let id = app.send(email_to(&format!("paused-{nth}@example.net"))).await;
-        let other = format!("other-{nth}@example.net");
+    for index in 0.. {
+        let id = app.send(email_to(&format!("paused-{index}@example.net"))).await;
+        let other = format!("other-{index}@example.net");
         app.send_as("other", email_to(&other)).await;
         arrived_at(&gateway.inbox(), &other).await;
         match app.status(&id).await.status() {
             Status::NotYetSent if paused.len() == 5 => break,
             Status::NotYetSent => paused.push(id),
-            _ => assert!(paused.is_empty() && nth < 100, "it was sent though the lane is paused"),
+            _ => assert!(paused.is_empty() && index < 100, "it was sent though the lane is paused"),
         }
     }
     assert!(!app.set_lane_mode(lane(false)).await.unwrap());
@@ -92,8 +92,8 @@ async fn content_in_memory_stays_within_its_limit() {
     // With its MIME form, each message takes half of the limit.
     let setup = Setup::new().http("gateway", &gateway.url()).set("dispatch.content_bytes", 1024 * 1024);
     let app = TestApp::start(&setup.set("dispatch.drain_limit", "0ms")).await;
-    let large = |nth: usize| {
-        let mut request = email_to(&format!("ada-{nth}@example.net"));
+    let large = |index: usize| {
+        let mut request = email_to(&format!("ada-{index}@example.net"));
         let content = vec![b'x'; 210_000];
         let attachment = Attachment {
             filename: "a.txt".into(),

@@ -16,13 +16,13 @@ use crate::support::{
 /// Words that must not be in the log. Each occurs in one of the messages below.
 const SECRETS: [&str; 5] = ["ada-secret", "shop-secret", "subject-secret", "body-secret", "name-secret"];
 
-fn secret(nth: usize) -> SendEmailRequest {
-    let mut request = email_to(&format!("ada-secret-{nth}@example.net"));
+fn secret(index: usize) -> SendEmailRequest {
+    let mut request = email_to(&format!("ada-secret-{index}@example.net"));
     let email = request.email.as_mut().unwrap();
     email.from = Some(Mailbox { address: "shop-secret@shop.example".into(), name: "name-secret".into() });
     email.subject = "subject-secret".into();
     email.text = "body-secret".into();
-    SendEmailRequest { idempotency_key: format!("key-{nth}"), ..request }
+    SendEmailRequest { idempotency_key: format!("key-{index}"), ..request }
 }
 
 #[tokio::test]

@@ -24,8 +24,8 @@ async fn an_operator_turns_a_provider_off_and_on_in_every_process() {
     let set = one.set_provider_mode("first", ProviderMode::Off).await.unwrap();
     assert_eq!((set.mode(), set.circuit()), (ProviderMode::Off, CircuitState::Closed));
     until("both know", || async { one.mode_is("first", "off") && other.mode_is("first", "off") }).await;
-    for (nth, app) in [&one, &other].into_iter().enumerate() {
-        let id = app.send(email_to(&format!("off-{nth}@example.net"))).await;
+    for (index, app) in [&one, &other].into_iter().enumerate() {
+        let id = app.send(email_to(&format!("off-{index}@example.net"))).await;
         let status = app.wait_for(&id, Status::SuccessSent).await;
         assert_eq!(history(&status), ["1 ATTEMPT second ACCEPTED"]);
         let skipped = &status.events[0].skipped[0];
@@ -107,8 +107,8 @@ async fn a_process_without_notifications_reads_provider_modes_while_it_sends() {
     let other = TestApp::start_on(database.clone(), &setup.set("process.roles", json!(["api"]))).await;
     other.set_provider_mode("first", ProviderMode::Off).await.unwrap();
     let began = Instant::now();
-    for nth in 0.. {
-        let id = one.send(email_to(&format!("ada-{nth}@example.net"))).await;
+    for index in 0.. {
+        let id = one.send(email_to(&format!("ada-{index}@example.net"))).await;
         if history(&one.wait_for(&id, Status::SuccessSent).await) == ["1 ATTEMPT second ACCEPTED"] {
             break;
         }

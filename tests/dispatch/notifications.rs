@@ -42,8 +42,8 @@ async fn a_process_is_notified_of_messages_that_another_accepted_also_after_it_r
     let (api, dispatch) = pair(&database, &gateway.url(), |setup| setup).await;
     until("both listen", || async { listeners(&database).await.len() == 2 }).await;
     let began = Instant::now();
-    for nth in 0..5 {
-        let id = api.send(email_to(&format!("ada-{nth}@example.net"))).await;
+    for index in 0..5 {
+        let id = api.send(email_to(&format!("ada-{index}@example.net"))).await;
         api.wait_for(&id, Status::SuccessSent).await;
     }
 
@@ -73,8 +73,8 @@ async fn behind_a_transaction_pooler_polling_is_enough() {
         setup.set("dispatch.poll_shortest", "20ms").set("dispatch.poll_longest", "200ms")
     };
     let (api, dispatch) = pair(&database, &gateway.url(), by_transaction).await;
-    for nth in 0..5 {
-        let id = api.send(email_to(&format!("ada-{nth}@example.net"))).await;
+    for index in 0..5 {
+        let id = api.send(email_to(&format!("ada-{index}@example.net"))).await;
         api.wait_for(&id, Status::SuccessSent).await;
     }
     assert!(listeners(&database).await.is_empty());

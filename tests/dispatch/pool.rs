@@ -34,9 +34,9 @@ async fn a_provider_that_does_not_respond_blocks_no_connection_and_no_call() {
     until("a hundred sends are held", || async { gateway.connections() == 100 }).await;
 
     let promptly = Duration::from_secs(20);
-    for (nth, id) in held.iter().take(20).enumerate() {
+    for (index, id) in held.iter().take(20).enumerate() {
         let call = async {
-            let more = app.send(email_to(&format!("more-{nth}@example.net"))).await;
+            let more = app.send(email_to(&format!("more-{index}@example.net"))).await;
             app.status(&more).await;
             app.status(id).await
         };
@@ -67,7 +67,7 @@ async fn an_idle_process_releases_connections_and_quota() {
     let send = async |address: String| {
         connect().await.send_email(with_key(email_to(&address))).await.unwrap().into_inner().message_id
     };
-    let ids = join_all((0..100).map(|nth| send(format!("ada-{nth}@example.net")))).await;
+    let ids = join_all((0..100).map(|index| send(format!("ada-{index}@example.net")))).await;
     let taken = "select taken from client_quota";
     assert!(app.database.scalar::<i64>(taken).await >= 500);
     until("all are sent", || async { gateway.inbox().count() == 100 }).await;

@@ -45,8 +45,8 @@ async fn a_scheduled_message_is_sent_on_time() {
     let app = TestApp::start(&setup().http("gateway", &gateway.url())).await;
     let dues = [in_ms(1200), in_ms(700), in_ms(950)];
     let mut ids = Vec::new();
-    for (nth, due_at) in dues.iter().enumerate() {
-        ids.push(app.send(scheduled(&format!("ada-{nth}@example.net"), *due_at)).await);
+    for (index, due_at) in dues.iter().enumerate() {
+        ids.push(app.send(scheduled(&format!("ada-{index}@example.net"), *due_at)).await);
     }
     for (id, due_at) in ids.iter().zip(dues) {
         is_sent_in_time(&app, id, due_at).await;
@@ -60,8 +60,8 @@ async fn messages_scheduled_before_a_process_started_are_sent_on_time() {
     let api = TestApp::start_on(database.clone(), &setup().set("process.roles", json!(["api"]))).await;
     let dues = [in_ms(2500), in_ms(2800), in_ms(3100)];
     let mut ids = Vec::new();
-    for (nth, due_at) in dues.iter().enumerate() {
-        ids.push(api.send(scheduled(&format!("ada-{nth}@example.net"), *due_at)).await);
+    for (index, due_at) in dues.iter().enumerate() {
+        ids.push(api.send(scheduled(&format!("ada-{index}@example.net"), *due_at)).await);
     }
     let sending = setup().set("process.roles", json!(["dispatch", "maintain"])).http("gateway", &gateway.url());
     let dispatch = TestApp::start_on(database.clone(), &sending).await;

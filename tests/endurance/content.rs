@@ -120,7 +120,7 @@ async fn send_through_failures(
     setup: &Setup,
     all: usize,
 ) -> (Process, BTreeMap<String, usize>) {
-    let part = |nth: usize| nth * all / 4..(nth + 1) * all / 4;
+    let part = |index: usize| index * all / 4..(index + 1) * all / 4;
     let first = Process::start(database, setup).await;
     let web = WebPort::of(&first).await;
     let is_up = || async { web.metrics().await.series("postrider_content_store_up").iter().any(|(_, up)| *up == 1.0) };

@@ -56,9 +56,9 @@ async fn kill_under_load(what: &str, protocol: Protocol) {
 async fn kill_again_and_again(mut member: Member, form: Form) -> (Member, Vec<Caught>) {
     let (times, longest_life) = form.of((2, 800), (16, 3_000));
     let mut kills = Vec::new();
-    for nth in 0..times {
+    for index in 0..times {
         sleep(Duration::from_millis(rand::random_range(100..=longest_life))).await;
-        if nth % 2 == 0 {
+        if index % 2 == 0 {
             member.waits_for_ever().await;
         }
         let (stopped, caught) = member.kill().await;

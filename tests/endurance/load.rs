@@ -76,11 +76,11 @@ impl Load {
 async fn send_until(stop: CancellationToken, test_bed: Arc<TestBed>, caller: usize) -> Accepted {
     let mut accepted = Accepted::default();
     while !stop.is_cancelled() {
-        let nth = accepted.ids.len();
-        let request = email_to(&format!("reader-{caller}-{nth}@example.net"));
-        let request = if test_bed.knows_keys() && nth % HELD == 1 { held(request) } else { request };
+        let index = accepted.ids.len();
+        let request = email_to(&format!("reader-{caller}-{index}@example.net"));
+        let request = if test_bed.knows_keys() && index % HELD == 1 { held(request) } else { request };
         let id = send(&test_bed, &request, &mut accepted.failed_calls).await;
-        if nth % REPEATED == 0 {
+        if index % REPEATED == 0 {
             let again = send(&test_bed, &request, &mut accepted.failed_calls).await;
             assert_eq!(again, id, "one key, two messages");
         }

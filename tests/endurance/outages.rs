@@ -31,8 +31,8 @@ async fn nothing_is_lost_when_the_database_crashes_every_few_seconds() {
     let postgres = own_server().await;
     under_load("database crashes", form, Access::by(&postgres.url("postrider")), async |fleet| {
         let (began, mut under_way) = (Instant::now(), 0);
-        for nth in 1..=times {
-            sleep_until(began + every * nth).await;
+        for index in 1..=times {
+            sleep_until(began + every * index).await;
             under_way += crash(&postgres, &fleet.test_bed).await;
             postgres.restart(Mode::Fast).await.expect("it starts again");
         }
@@ -70,9 +70,9 @@ async fn nothing_is_lost_when_every_connection_is_closed_each_second() {
         let mut seconds = interval(Duration::from_secs(1));
         seconds.tick().await;
         let mut under_way = 0;
-        for nth in 0.. {
+        for index in 0.. {
             // On a slow machine the first of them may find no email at the provider.
-            if nth >= form.of(3, 60) && (under_way > 0 || nth > 60) {
+            if index >= form.of(3, 60) && (under_way > 0 || index > 60) {
                 break;
             }
             seconds.tick().await;

@@ -43,10 +43,10 @@ async fn nothing_is_lost_when_database_connections_stop_responding() {
 /// provider then.
 async fn fall_silent_again_and_again(member: &Member, relay: &DatabaseRelay, times: usize) -> usize {
     let mut under_way = 0;
-    for nth in 0..times {
+    for index in 0..times {
         sleep(Duration::from_millis(rand::random_range(WORKS))).await;
         member.is_waiting_for_an_answer().await;
-        let is_cut_off = nth % 2 == 0;
+        let is_cut_off = index % 2 == 0;
         if is_cut_off {
             relay.freeze_all();
         } else {

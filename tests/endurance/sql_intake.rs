@@ -130,8 +130,8 @@ async fn survives_kills(reader: &str) {
 
 /// Commits that many requests, and rolls one back before every fifth.
 async fn session(shop: &Shop, commits: usize, committed: &AtomicUsize) {
-    for nth in 0..commits {
-        let sql = if nth % 5 == 0 { &format!("begin; {ORDER}; rollback; {ORDER}") } else { ORDER };
+    for index in 0..commits {
+        let sql = if index % 5 == 0 { &format!("begin; {ORDER}; rollback; {ORDER}") } else { ORDER };
         until("it commits", || async { sqlx::raw_sql(AssertSqlSafe(sql)).execute(&shop.sql).await.is_ok() }).await;
         committed.fetch_add(1, Ordering::Relaxed);
     }

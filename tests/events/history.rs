@@ -93,8 +93,8 @@ async fn status_and_view_show_the_same_latest_event_in_any_order_of_arrival() {
         [(Bounced, 9), (Unsubscribed, 1)],
         [(Unsubscribed, 1), (Complained, 1)],
     ];
-    for (nth, [earlier, later]) in cases.into_iter().enumerate() {
-        let [first, second] = ["first", "Second"].map(|name| format!("{name}-{nth}@example.net"));
+    for (index, [earlier, later]) in cases.into_iter().enumerate() {
+        let [first, second] = ["first", "Second"].map(|name| format!("{name}-{index}@example.net"));
         let id = sent_to(&app, &[&first, ADA, &second]).await;
         let second = second.to_lowercase();
         let events = [(&first, earlier), (&first, later), (&second, later), (&second, earlier), (&first, earlier)];

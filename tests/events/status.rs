@@ -256,8 +256,8 @@ async fn failed_webhooks_of_both_sorts_are_listed_in_order_counted_and_retried()
     let setup = posting_to(&endpoint).set("events.webhook.retry_for", "0s");
     let app = TestApp::start(&setup.set("events.webhook.kinds", json!(["CANCELED", "DELAYED"]))).await;
     let (url, mut posted) = (app.url(), Vec::new());
-    for nth in 0..3 {
-        match nth {
+    for index in 0..3 {
+        match index {
             1 => record(&app.database, delays(&message(url, "default").await, 0..1)).await,
             _ => assert_eq!(app.status(&canceled(&app).await).await.status(), Status::Canceled),
         }

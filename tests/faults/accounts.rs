@@ -63,8 +63,8 @@ async fn a_relay_that_defers_one_message_after_another_is_skipped() {
     let app = TestApp::start(&setup.set("providers.first.breaker.consecutive_failures", 3)).await;
     first.switch().switch_to("status:mail:450 4.7.0 come back later").unwrap();
     let mut histories = Vec::new();
-    for nth in 0..4 {
-        let id = app.send(email_to(&format!("ada-{nth}@example.net"))).await;
+    for index in 0..4 {
+        let id = app.send(email_to(&format!("ada-{index}@example.net"))).await;
         let status = app.wait(&id, |status| !status.events.is_empty() && status.status() != Status::InProcess).await;
         histories.push(history(&status).join(", "));
     }
@@ -93,8 +93,8 @@ async fn use_with_three(small: SmallRelay) {
     let (taken, refused) = (small.taken(), small.refused());
     assert!(taken >= 3 && refused <= 40, "{taken} taken, {refused} refused");
     // By then the limit of the relay is known.
-    for nth in 0..20 {
-        let id = app.send(email_to(&format!("later-{nth}@example.net"))).await;
+    for index in 0..20 {
+        let id = app.send(email_to(&format!("later-{index}@example.net"))).await;
         let status = app.wait_for(&id, Status::SuccessSent).await;
         assert_eq!(history(&status), ["1 ATTEMPT small ACCEPTED"]);
     }

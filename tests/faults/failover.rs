@@ -28,10 +28,10 @@ async fn a_definite_failure_is_failed_over_in_the_same_round() {
         (http::Fault::Status { code: 429, retry_after: None }, "THROTTLED"),
         (http::Fault::Status { code: 413, retry_after: None }, "UNFIT_HERE"),
     ];
-    for (nth, (fault, class)) in table.into_iter().enumerate() {
+    for (index, (fault, class)) in table.into_iter().enumerate() {
         until("its cooldown is over", || async { !app.waits("first") }).await;
         first.set_fault(fault.clone()).unwrap();
-        let id = app.send(email_to(&format!("ada-{nth}@example.net"))).await;
+        let id = app.send(email_to(&format!("ada-{index}@example.net"))).await;
         let status = app.wait_for(&id, Status::SuccessSent).await;
         assert_eq!(history(&status), [format!("1 ATTEMPT first {class}"), "1 ATTEMPT second ACCEPTED".into()]);
         assert_eq!(status.rounds, 1, "{fault}");
@@ -45,9 +45,9 @@ async fn a_relay_that_defers_everything_does_not_delay_emails() {
     let (first, second) = (relay("first").await, relay("second").await);
     let setup = Setup::new().smtp("first", first.address()).smtp("second", second.address());
     let app = TestApp::start(&setup.set("retry.pause", "1h")).await;
-    for (nth, stage) in [smtp::Stage::Mail, smtp::Stage::Rcpt, smtp::Stage::Dot].into_iter().enumerate() {
+    for (index, stage) in [smtp::Stage::Mail, smtp::Stage::Rcpt, smtp::Stage::Dot].into_iter().enumerate() {
         first.set_fault(smtp::Fault::Status { stage, reply: smtp::Reply::new(451, "4.3.0 mail system full") }).unwrap();
-        let id = app.send(email_to(&format!("ada-{nth}@example.net"))).await;
+        let id = app.send(email_to(&format!("ada-{index}@example.net"))).await;
         let status = app.wait_for(&id, Status::SuccessSent).await;
         assert_eq!(history(&status), ["1 ATTEMPT first UNAVAILABLE", "1 ATTEMPT second ACCEPTED"], "{stage}");
     }
@@ -72,15 +72,15 @@ async fn a_provider_that_throttles_is_skipped_for_as_long_as_it_asked() {
         let rested = at(status.events[0].started_at) - at(throttled.events[0].started_at);
         assert!(history(&status) == ["1 ATTEMPT second ACCEPTED"] || rested >= Duration::from_secs(1), "{rested}");
     }
-    for nth in 0.. {
-        let id = app.send(email_to(&format!("later-{nth}@example.net"))).await;
+    for index in 0.. {
+        let id = app.send(email_to(&format!("later-{index}@example.net"))).await;
         let status = app.wait_for(&id, Status::SuccessSent).await;
         if first.inbox().count() > 0 {
             let rested = at(status.events[0].started_at) - at(throttled.events[0].started_at);
             assert!(rested >= Duration::from_secs(1), "asked again after {rested}");
             break;
         }
-        assert!(nth < 10_000, "it is never asked again");
+        assert!(index < 10_000, "it is never asked again");
     }
     app.finish().await;
 }
@@ -115,13 +115,13 @@ async fn refused_credentials_are_failed_over_and_their_repair_is_detected() {
     assert_eq!(history(&status), ["1 ATTEMPT first MISCONFIGURED", "1 ATTEMPT second ACCEPTED"]);
     first.set_fault(http::Fault::None).unwrap();
 
-    for nth in 0.. {
-        let id = app.send(email_to(&format!("later-{nth}@example.net"))).await;
+    for index in 0.. {
+        let id = app.send(email_to(&format!("later-{index}@example.net"))).await;
         app.wait_for(&id, Status::SuccessSent).await;
         if first.inbox().count() > 0 {
             break;
         }
-        assert!(nth < 10_000, "it is never asked again");
+        assert!(index < 10_000, "it is never asked again");
     }
     app.finish().await;
 }
@@ -171,8 +171,8 @@ async fn a_connection_closed_while_idle_causes_no_failure() {
     let (relay, gateway) = (relay("relay").await, gateway("gateway").await);
     for setup in [Setup::new().smtp("provider", relay.address()), Setup::new().http("provider", &gateway.url())] {
         let app = TestApp::start(&setup).await;
-        for nth in 0..3 {
-            let id = app.send(email_to(&format!("ada-{nth}@example.net"))).await;
+        for index in 0..3 {
+            let id = app.send(email_to(&format!("ada-{index}@example.net"))).await;
             let status = app.wait_for(&id, Status::SuccessSent).await;
             assert_eq!(history(&status), ["1 ATTEMPT provider ACCEPTED"]);
             relay.cut_connections();

@@ -60,13 +60,13 @@ async fn a_provider_with_an_open_circuit_is_skipped_and_the_circuit_closes_by_it
     assert_eq!(history(&status), ["1 ATTEMPT second ACCEPTED"]);
 
     first.set_fault(http::Fault::None).unwrap();
-    for nth in 0.. {
-        let id = app.send(email_to(&format!("later-{nth}@example.net"))).await;
+    for index in 0.. {
+        let id = app.send(email_to(&format!("later-{index}@example.net"))).await;
         app.wait_for(&id, Status::SuccessSent).await;
         if first.inbox().count() >= 3 {
             break;
         }
-        assert!(nth < 10_000, "the circuit never closes");
+        assert!(index < 10_000, "the circuit never closes");
     }
     app.finish().await;
 }

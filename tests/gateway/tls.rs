@@ -59,7 +59,7 @@ async fn a_self_signed_certificate_in_the_file_is_trusted_for_its_name_and_time(
         Pair::self_signed(common_name, |it| it.subject_alt_names.push(name))
     };
     let (another_name, past) = (Some("certificate for another host name"), rcgen::date_time_ymd(2001, 1, 1));
-    for (nth, (shown, cause)) in [
+    for (index, (shown, cause)) in [
         (with_name("gateway", "localhost"), None),
         (Pair::self_signed("LocalHost", |_| {}), None),
         (Pair::self_signed("localhost", |it| it.is_ca = rcgen::IsCa::ExplicitNoCa), None),
@@ -75,8 +75,8 @@ async fn a_self_signed_certificate_in_the_file_is_trusted_for_its_name_and_time(
         let peer = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], shown.serving()).await;
         let provider = provider_with(&peer.url(), |s| s.ca_file = Some(file.path().to_owned()));
         let outcome = provider.send(submission(message(), &[0])).await;
-        assert_eq!(outcome.cause.as_ref().map(|cause| cause.as_str()), cause, "row {nth}");
-        assert_eq!(outcome.signal == ProviderSignal::Healthy, cause.is_none(), "row {nth}");
+        assert_eq!(outcome.cause.as_ref().map(|cause| cause.as_str()), cause, "row {index}");
+        assert_eq!(outcome.signal == ProviderSignal::Healthy, cause.is_none(), "row {index}");
     }
 }
 

@@ -87,10 +87,10 @@ pub fn explore<M: Model>(model: &M) -> Result<Extent, Box<Counterexample<M>>> {
     for state in model.initial() {
         search.meet(state, None)?;
     }
-    let mut nth = 0;
-    while nth < search.found.len() {
-        search.go_on_from(nth)?;
-        nth += 1;
+    let mut index = 0;
+    while index < search.found.len() {
+        search.go_on_from(index)?;
+        index += 1;
     }
     search.check_paths_to_end()?;
     Ok(Extent {
@@ -102,17 +102,17 @@ pub fn explore<M: Model>(model: &M) -> Result<Extent, Box<Counterexample<M>>> {
 }
 
 impl<M: Model> Search<'_, M> {
-    fn go_on_from(&mut self, nth: usize) -> Result<(), Box<Counterexample<M>>> {
-        let before = self.found[nth].state.clone();
+    fn go_on_from(&mut self, index: usize) -> Result<(), Box<Counterexample<M>>> {
+        let before = self.found[index].state.clone();
         for action in self.model.actions(&before) {
             self.steps += 1;
             let after = self.model.after(&before, action);
             if let Some(violation) = self.model.step_violation(&before, action, &after) {
-                return Err(self.counterexample(violation, Some((nth, action)), after));
+                return Err(self.counterexample(violation, Some((index, action)), after));
             }
-            let number = self.meet(after, Some((nth, action)))?;
-            if self.model.is_progress(action) && number != nth {
-                self.found[number].led_from.push(nth);
+            let number = self.meet(after, Some((index, action)))?;
+            if self.model.is_progress(action) && number != index {
+                self.found[number].led_from.push(index);
             }
         }
         Ok(())
@@ -128,7 +128,7 @@ impl<M: Model> Search<'_, M> {
         match self.numbers.entry(state) {
             Entry::Occupied(known) => Ok(*known.get()),
             Entry::Vacant(new) => {
-                let depth = from.map_or(0, |(nth, _)| self.found[nth].depth + 1);
+                let depth = from.map_or(0, |(index, _)| self.found[index].depth + 1);
                 self.found.push(Found { state: new.key().clone(), from, depth, led_from: Vec::new() });
                 new.insert(number);
                 Ok(number)
@@ -139,9 +139,9 @@ impl<M: Model> Search<'_, M> {
     /// Checks that every state has a path to an end, by searching backwards from the ends.
     fn check_paths_to_end(&self) -> Result<(), Box<Counterexample<M>>> {
         let mut has_way: Vec<bool> = self.found.iter().map(|found| self.model.is_end(&found.state)).collect();
-        let mut open: Vec<usize> = (0..has_way.len()).filter(|&nth| has_way[nth]).collect();
-        while let Some(nth) = open.pop() {
-            for &from in &self.found[nth].led_from {
+        let mut open: Vec<usize> = (0..has_way.len()).filter(|&index| has_way[index]).collect();
+        while let Some(index) = open.pop() {
+            for &from in &self.found[index].led_from {
                 if !std::mem::replace(&mut has_way[from], true) {
                     open.push(from);
                 }
@@ -149,8 +149,8 @@ impl<M: Model> Search<'_, M> {
         }
         match has_way.iter().position(|has| !has) {
             None => Ok(()),
-            Some(nth) => {
-                let found = &self.found[nth];
+            Some(index) => {
+                let found = &self.found[index];
                 Err(self.counterexample("there is no path to an end".into(), found.from, found.state.clone()))
             }
         }
@@ -163,9 +163,9 @@ impl<M: Model> Search<'_, M> {
         state: M::State,
     ) -> Box<Counterexample<M>> {
         let mut path = Vec::new();
-        while let Some((nth, action)) = from {
+        while let Some((index, action)) = from {
             path.push(action);
-            from = self.found[nth].from;
+            from = self.found[index].from;
         }
         path.reverse();
         Box::new(Counterexample { violation, path, state })

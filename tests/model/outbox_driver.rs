@@ -253,7 +253,7 @@ impl OutboxDriver<'_> {
             skipped: Vec::new(),
             round_spent: outcome.spends_round(),
             accepted: outcome.accepted,
-            unknown_since: unknown.map(|nth| started_at[nth]),
+            unknown_since: unknown.map(|index| started_at[index]),
             next: self.next(now, decision, is_untried),
         }
     }

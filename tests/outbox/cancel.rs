@@ -174,16 +174,16 @@ async fn a_concurrent_claim_and_cancel_agree_in_any_order() {
     let db = Database::new().await;
     let other = db.another_process().await.outbox;
     let (mut claims, mut cancels) = (0, 0);
-    for nth in 0..60 {
+    for index in 0..60 {
         let id = Draft::default().accept(&db.outbox, 1).await[0];
         let claiming = async {
-            if nth % 3 == 0 {
+            if index % 3 == 0 {
                 tokio::task::yield_now().await;
             }
             claim(&other, 1).await
         };
         let canceling = async {
-            if nth % 3 == 1 {
+            if index % 3 == 1 {
                 tokio::task::yield_now().await;
             }
             cancel(&db, id).await

@@ -98,12 +98,12 @@ async fn a_refused_row_does_not_affect_the_rest_of_its_group() {
     let mut messages: Vec<_> = (0..30).map(|_| Draft::default().new_message(&db.outbox)).collect();
     Arc::make_mut(&mut messages[17].message).correlation_id = "secret\0".into();
     let receipts = join_all(messages.into_iter().map(|new| intake.accept(new))).await;
-    for (nth, receipt) in receipts.into_iter().enumerate() {
+    for (index, receipt) in receipts.into_iter().enumerate() {
         match receipt {
-            Err(Error::Outbox(StoreError::Refused(reason))) if nth == 17 => {
+            Err(Error::Outbox(StoreError::Refused(reason))) if index == 17 => {
                 assert!(!reason.contains("secret"), "{reason}");
             }
-            other => assert_eq!(other.unwrap().accepted, Accepted::New, "{nth}"),
+            other => assert_eq!(other.unwrap().accepted, Accepted::New, "{index}"),
         }
     }
     assert_eq!(db.count("message").await, 29);

@@ -41,9 +41,9 @@ async fn messages_wait_by_obstacle_and_the_oldest_are_released_first() {
     claimed.sort_by_key(|one| one.lease.id);
     let (one, other) =
         (of_domain("one.example"), Obstacle { bound_to: Some(ProviderName::new("first")), ..of_domain("x") });
-    let way = |nth| [Some(&one), Some(&other), None][nth % 3];
+    let way = |index| [Some(&one), Some(&other), None][index % 3];
     let settlements: Vec<Settlement> =
-        claimed.iter().enumerate().map(|(nth, claimed)| met(&db, claimed, way(nth))).collect();
+        claimed.iter().enumerate().map(|(index, claimed)| met(&db, claimed, way(index))).collect();
     db.outbox.settle(&settlements).await.unwrap();
     assert!(ids(&db).await.is_empty());
     let mut seen = db.outbox.obstacles().await.unwrap();

@@ -67,11 +67,12 @@ async fn the_number_of_statements_does_not_grow_with_the_messages() {
         let leases: Vec<_> = claimed.iter().map(|one| one.lease).collect();
         db.outbox.renew(&leases, super::HOUR).await.unwrap();
         assert_eq!(statements.take(), 1, "renewal of {count}");
-        let class = |nth: usize| if nth.is_multiple_of(2) { OutcomeClass::Accepted } else { OutcomeClass::Unavailable };
+        let class =
+            |index: usize| if index.is_multiple_of(2) { OutcomeClass::Accepted } else { OutcomeClass::Unavailable };
         let settlements: Vec<Settlement> = claimed
             .iter()
             .enumerate()
-            .map(|(nth, one)| settlement(one, 1, vec![attempt("primary", &[class(nth)])]))
+            .map(|(index, one)| settlement(one, 1, vec![attempt("primary", &[class(index)])]))
             .collect();
         db.outbox.settle(&settlements).await.unwrap();
         let taken = statements.take();

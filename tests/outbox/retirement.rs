@@ -104,14 +104,14 @@ impl Traffic {
     async fn send(self) {
         while self.goes_on() {
             let claimed = claim(&self.db.outbox, 7).await;
-            let class = |nth: usize| if nth % 4 == 3 { OutcomeClass::Unavailable } else { OutcomeClass::Accepted };
+            let class = |index: usize| if index % 4 == 3 { OutcomeClass::Unavailable } else { OutcomeClass::Accepted };
             let settlements: Vec<Settlement> = claimed
                 .iter()
                 .enumerate()
-                .map(|(nth, one)| settlement(one, 1, vec![attempt("primary", &[class(nth)])]))
+                .map(|(index, one)| settlement(one, 1, vec![attempt("primary", &[class(index)])]))
                 .collect();
             self.db.outbox.settle(&settlements).await.unwrap();
-            let sent = claimed.iter().enumerate().filter(|(nth, _)| class(*nth) == OutcomeClass::Accepted);
+            let sent = claimed.iter().enumerate().filter(|(index, _)| class(*index) == OutcomeClass::Accepted);
             self.sent.lock().unwrap().extend(sent.map(|(_, one)| one.lease.id));
             self.db.execute(AGAIN).await;
         }

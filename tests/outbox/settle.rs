@@ -492,8 +492,8 @@ fn waits(db: &Database) -> Next {
 async fn statuses_are_counted_after_mixed_outcomes() {
     let db = Database::new().await;
     Draft::default().accept(&db.outbox, 9).await;
-    for (nth, one) in claim(&db.outbox, 8).await.iter().enumerate() {
-        let class = OutcomeClass::ALL[nth % 4];
+    for (index, one) in claim(&db.outbox, 8).await.iter().enumerate() {
+        let class = OutcomeClass::ALL[index % 4];
         db.outbox.settle(&[settlement(one, 1, vec![attempt("primary", &[class])])]).await.unwrap();
     }
     let rows: Vec<(String, i64)> =

@@ -82,8 +82,8 @@ async fn an_attempt_that_is_written_late_is_in_the_interval_in_which_it_ended() 
     write(&db.store).await;
     for hours in [6, 24] {
         let statistics = db.store.statistics.read(hours).await.unwrap();
-        let nth = (attempt.started_at + attempt.duration - statistics.start) / statistics.step;
-        assert_eq!(statistics.providers["primary"][nth as usize].sent, 1);
+        let index = (attempt.started_at + attempt.duration - statistics.start) / statistics.step;
+        assert_eq!(statistics.providers["primary"][index as usize].sent, 1);
     }
     let statistics = db.store.statistics.read(1).await.unwrap();
     assert!(statistics.providers["primary"].iter().all(|counts| counts.sent == 0));

@@ -180,7 +180,7 @@ async fn many_recipients_are_all_named_with_few_texts_and_few_events_in_a_read()
         let [event] = &reader.events().await[..] else { panic!("one event") };
         let rejected = event.recipients.iter().filter(|recipient| recipient.state == RecipientState::Rejected);
         assert_eq!((event.recipients.len(), rejected.count()), (1_000, 990));
-        let has_text = |nth: &usize| !event.recipients[*nth].verdict.as_ref().unwrap().detail.is_empty();
+        let has_text = |index: &usize| !event.recipients[*index].verdict.as_ref().unwrap().detail.is_empty();
         assert!((0..1_000).filter(has_text).eq(10..110));
     }
 }

@@ -153,8 +153,8 @@ async fn counts_stay_right_when_transaction_ids_reach_those_of_a_restored_databa
         .execute("update tally set is_opening = true, xact = (pg_current_xact_id()::text::bigint + 40)::text::xid8")
         .await;
     let app = TestApp::start_on(database.clone(), &setup).await;
-    for nth in 0..60 {
-        app.send(email_to(&format!("ada-{nth}@example.org"))).await;
+    for index in 0..60 {
+        app.send(email_to(&format!("ada-{index}@example.org"))).await;
     }
     app.finish().await;
     assert_eq!(database.outbox.counts().await.unwrap().iter().map(|(_, count)| count).sum::<u64>(), 63);

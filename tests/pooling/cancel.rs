@@ -13,9 +13,9 @@ use crate::support::{caller::until, postgres::Database};
 
 /// Starts a call that needs a transaction, and cancels it the nth time that it makes progress. Returns `false` if it
 /// finished before.
-async fn go_away_at(nth: u32, outbox: &Outbox) -> bool {
+async fn go_away_at(index: u32, outbox: &Outbox) -> bool {
     let mut asking = Box::pin(outbox.database().missing_migrations());
-    let mut left = nth;
+    let mut left = index;
     poll_fn(move |context| {
         left -= 1;
         match asking.poll_unpin(context) {
@@ -48,13 +48,13 @@ async fn no_transaction_stays_open_when_its_call_is_canceled() {
             if round >= 10 && went_away > 0 {
                 break;
             }
-            let mut nth = 1;
-            while go_away_at(nth, &outbox).await {
+            let mut index = 1;
+            while go_away_at(index, &outbox).await {
                 until("what was begun is undone", undone).await;
                 assert_eq!(outbox.database().missing_migrations().await.unwrap(), 0);
-                nth += 1;
+                index += 1;
             }
-            went_away += nth - 1;
+            went_away += index - 1;
         }
         assert!(went_away > 0, "no call was canceled");
         outbox.database().close().await;

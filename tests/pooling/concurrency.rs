@@ -38,7 +38,7 @@ struct Known {
 /// One of many tasks, which uses the outbox of one process.
 #[derive(Clone)]
 struct Task {
-    nth: usize,
+    index: usize,
     outbox: Outbox,
     intake: CommitQueue,
     known: Arc<Known>,
@@ -47,7 +47,7 @@ struct Task {
 impl Task {
     /// A message of this task, with that many recipients.
     fn message(&self, what: &str, recipients: usize) -> NewMessage {
-        let key = format!("{what} of {}", self.nth);
+        let key = format!("{what} of {}", self.index);
         let mut new = Draft { recipients, ..Draft::keyed(&key, "request") }.new_message(&self.outbox);
         let message = Arc::make_mut(&mut new.message);
         message.correlation_id.clone_from(&key);
@@ -62,7 +62,7 @@ impl Task {
     }
 
     async fn run(self) {
-        match self.nth % 6 {
+        match self.index % 6 {
             0 => self.accept().await,
             1 => self.take_in().await,
             2 | 3 => self.send().await,
@@ -73,7 +73,7 @@ impl Task {
 
     /// Accepts some messages, reads them, and accepts them again.
     async fn accept(self) {
-        let messages: Vec<_> = (1..=1 + self.nth % 5).map(|n| self.message(&format!("accept {n}"), n)).collect();
+        let messages: Vec<_> = (1..=1 + self.index % 5).map(|n| self.message(&format!("accept {n}"), n)).collect();
         let accepted = self.outbox.accept(&messages).await.unwrap();
         assert_eq!(accepted, vec![Accepted::New; messages.len()]);
         self.ask(&messages).await;
@@ -132,7 +132,7 @@ impl Task {
         let mut first = self.message("send", 2);
         "own".clone_into(&mut first.chain);
         self.outbox.accept(std::slice::from_ref(&first)).await.unwrap();
-        let claimed = claim_of(&self.outbox, if self.nth.is_multiple_of(2) { "default" } else { "own" }, 3).await;
+        let claimed = claim_of(&self.outbox, if self.index.is_multiple_of(2) { "default" } else { "own" }, 3).await;
         for one in &claimed {
             assert!(self.known.tokens.lock().unwrap().insert(one.lease.token), "a token was given out twice");
         }
@@ -144,7 +144,7 @@ impl Task {
         let lost = strangers.iter().map(|&lease| (lease, LeaseStatus::Lost));
         let held = leases.iter().map(|&lease| (lease, HELD));
         assert_eq!(renewed, lost.chain(held).collect::<Vec<_>>());
-        if self.nth.is_multiple_of(5) {
+        if self.index.is_multiple_of(5) {
             let released = self.outbox.release(&leases).await.unwrap();
             assert_eq!(released, leases.len() as u64);
             *self.known.released.lock().unwrap() += leases.len();
@@ -158,7 +158,7 @@ impl Task {
         let recipients = self.outbox.status(&[claimed.lease.id], None).await.unwrap()[0].recipients.len() as u16;
         let open: Vec<_> = (0..recipients).map(RecipientIndex).collect();
         let failed = attempt("primary", &vec![OutcomeClass::Unavailable; recipients.into()]);
-        let next = ProviderName::new(&format!("provider {}", self.nth));
+        let next = ProviderName::new(&format!("provider {}", self.index));
         let holding = self.outbox.record_attempt_start(&claimed.lease, 1, &[failed], &open, &next, None).await.unwrap();
         assert_eq!(holding, HELD);
         let told = self.outbox.status(&[claimed.lease.id], None).await.unwrap().remove(0);
@@ -185,7 +185,7 @@ impl Task {
         assert!(error.to_string().contains("no partition"), "{error}");
         assert!(self.outbox.status(&[old.message.id], None).await.unwrap().is_empty());
         assert_eq!(self.outbox.end_overdue(&[]).await.unwrap(), 0);
-        assert!(claim_of(&self.outbox, &format!("chain {}", self.nth), 7).await.is_empty());
+        assert!(claim_of(&self.outbox, &format!("chain {}", self.index), 7).await.is_empty());
         let gone = Lease { id: old.message.id, token: 7 };
         assert_eq!(self.outbox.renew(&[gone], Duration::from_secs(1)).await.unwrap(), [(gone, LeaseStatus::Lost)]);
         assert_eq!(self.outbox.release(&[gone]).await.unwrap(), 0);
@@ -231,9 +231,9 @@ async fn crowd(pooling: Pooling) {
         processes.push((outbox.clone(), CommitQueue::new(outbox, 64 * 1024 * 1024, None, Notifier::default())));
     }
     let mut tasks = JoinSet::new();
-    for nth in 0..TASKS {
-        let (outbox, intake) = processes[nth % processes.len()].clone();
-        tasks.spawn(Task { nth, outbox, intake, known: known.clone() }.run());
+    for index in 0..TASKS {
+        let (outbox, intake) = processes[index % processes.len()].clone();
+        tasks.spawn(Task { index, outbox, intake, known: known.clone() }.run());
     }
     tasks.join_all().await;
 

@@ -36,14 +36,14 @@ async fn sent_and_others(outbox: &Outbox) -> (u64, u64) {
 async fn by_turns(outboxes: &[Outbox]) {
     for round in 1..=4 {
         let mut ids = Vec::new();
-        for (nth, outbox) in outboxes.iter().enumerate() {
+        for (index, outbox) in outboxes.iter().enumerate() {
             ids.push(Draft::keyed(format!("key {round}"), "request").accept(outbox, 1).await);
-            Draft::default().accept(outbox, nth).await;
+            Draft::default().accept(outbox, index).await;
         }
-        for (nth, outbox) in outboxes.iter().enumerate() {
+        for (index, outbox) in outboxes.iter().enumerate() {
             let claimed = claim_of(outbox, "default", 100).await;
-            assert_eq!(claimed.len(), nth + 1, "its own alone");
-            assert_eq!(outbox.contents(&ids[nth]).await.unwrap().len(), 1);
+            assert_eq!(claimed.len(), index + 1, "its own alone");
+            assert_eq!(outbox.contents(&ids[index]).await.unwrap().len(), 1);
             let (sent, refused) = claimed.split_at(1);
             let sent = settlement(&sent[0], 1, vec![attempt("primary", &[OutcomeClass::Accepted])]);
             assert_eq!(outbox.settle(&[sent]).await.unwrap(), [SettleResult::Done]);
@@ -52,13 +52,13 @@ async fn by_turns(outboxes: &[Outbox]) {
                 assert_eq!(outbox.settle(&[refused]).await.unwrap(), [SettleResult::Done]);
             }
         }
-        for (nth, outbox) in outboxes.iter().enumerate() {
+        for (index, outbox) in outboxes.iter().enumerate() {
             for (other, ids) in ids.iter().enumerate() {
                 let known = outbox.status(ids, None).await.unwrap();
-                assert_eq!(known.len(), usize::from(other == nth));
+                assert_eq!(known.len(), usize::from(other == index));
                 assert!(known.iter().all(|one| one.status == Status::SuccessSent));
             }
-            assert_eq!(sent_and_others(outbox).await, (round, round * nth as u64));
+            assert_eq!(sent_and_others(outbox).await, (round, round * index as u64));
         }
     }
 }
@@ -73,8 +73,8 @@ async fn of_any_name(seen: &Database) {
     let at_once = Retention { finished: std::time::Duration::ZERO, ..Retention::default() };
     let later = outboxes[1].clock().now() + 2 * time::Duration::DAY;
     RetentionJob::new(outboxes[1].clone(), at_once).run_at(later).await.unwrap();
-    for (nth, outbox) in outboxes.iter().enumerate() {
-        assert_eq!(sent_and_others(outbox).await.0, if nth == 1 { 0 } else { 4 });
+    for (index, outbox) in outboxes.iter().enumerate() {
+        assert_eq!(sent_and_others(outbox).await.0, if index == 1 { 0 } else { 4 });
         outbox.database().close().await;
     }
     assert_eq!(seen.count("outbox").await, 0, "nor in the schema of the default name");

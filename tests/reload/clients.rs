@@ -103,7 +103,7 @@ async fn a_quota_keeps_its_reservation_and_a_changed_one_applies_at_once() {
         with_client(without_sending(), "shop", &["key"], USUAL).set("clients.shop.messages_per_day", messages)
     };
     let server = Server::start(&quota(64_000)).await;
-    let send = async |nth: u32| server.send_with("key", email_to(&format!("{nth}@example.net"))).await;
+    let send = async |index: u32| server.send_with("key", email_to(&format!("{index}@example.net"))).await;
     let taken = async || server.database.scalar::<i64>("select taken from client_quota").await;
     send(1).await.unwrap();
     assert_eq!(taken().await, 500);

@@ -24,17 +24,17 @@ const AHEAD: u64 = 100;
 
 /// The settings of the nth reload. It adds a provider, changes one, keeps one and removes one. Gateways and relays take
 /// turns, and the providers share one position so that all of them send.
-fn settings(nth: usize, gateway: &str, relay: SocketAddr) -> Setup {
+fn settings(index: usize, gateway: &str, relay: SocketAddr) -> Setup {
     let (mut setup, mut shares) = (Setup::new(), Vec::new());
-    for number in nth..nth + 3 {
+    for number in index..index + 3 {
         let name = format!("p{number}");
         setup = if number.is_multiple_of(2) { setup.http(&name, gateway) } else { setup.smtp(&name, relay) };
         // A connection that is left behind would stay open.
         setup = if number.is_multiple_of(2) { setup } else { setup.set(&format!("providers.{name}.idle"), "1h") };
-        setup = setup.set(&format!("providers.{name}.concurrency"), if number == nth { 3 } else { 4 });
+        setup = setup.set(&format!("providers.{name}.concurrency"), if number == index { 3 } else { 4 });
         shares.push(format!("{name} = 1"));
     }
-    let setup = with_client(setup, "shop", &["key", &format!("unused-{nth}")], &["send"]);
+    let setup = with_client(setup, "shop", &["key", &format!("unused-{index}")], &["send"]);
     setup.default_chain(&format!("[{{ {} }}]", shares.join(", ")))
 }
 
@@ -62,8 +62,8 @@ async fn a_hundred_reloads_fail_no_call_lose_and_repeat_no_email_and_leak_nothin
 
     let (is_done, addresses) = (Cell::new(false), RefCell::new(BTreeSet::new()));
     let call = async |caller: usize| {
-        for nth in (0..).take_while(|_| !is_done.get()) {
-            let address = format!("{caller}-{nth}@example.net");
+        for index in (0..).take_while(|_| !is_done.get()) {
+            let address = format!("{caller}-{index}@example.net");
             connection.clone().send_email(with_key("key", email_to(&address))).await.expect("no call fails");
             addresses.borrow_mut().insert(address);
             let expected = (addresses.borrow().len() as u64).saturating_sub(AHEAD);
@@ -71,9 +71,9 @@ async fn a_hundred_reloads_fail_no_call_lose_and_repeat_no_email_and_leak_nothin
         }
     };
     let reloads = async {
-        for nth in 1..=RELOADS {
+        for index in 1..=RELOADS {
             let enough = inbox.count() + BETWEEN;
-            let line = server.reload(&settings(nth, &gateway.url(), relay.address())).await;
+            let line = server.reload(&settings(index, &gateway.url(), relay.address())).await;
             assert!(
                 ["added", "changed", "removed"].iter().all(|field| line[field].to_string().contains("providers.p"))
             );

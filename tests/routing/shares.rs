@@ -57,8 +57,8 @@ async fn providers_that_share_a_position_follow_each_other_in_the_same_order_eac
     assert_eq!(lines.len(), 2, "each of the two is first for some: {lines:?}");
 
     west.set_fault(Fault::None).unwrap();
-    for nth in 0..20 {
-        let id = app.send(email_to(&format!("up-{nth}@example.net"))).await;
+    for index in 0..20 {
+        let id = app.send(email_to(&format!("up-{index}@example.net"))).await;
         let status = app.wait_for(&id, Status::SuccessSent).await;
         assert_eq!((status.rounds, taken_by(&status)), (1, "west".to_owned()));
     }

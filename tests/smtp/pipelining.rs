@@ -178,14 +178,14 @@ async fn if_a_reply_is_missing_no_recipient_is_taken_for_refused() {
         script().on("MAIL", Act::Swallow).on("RCPT TO:<one", no()).on("DATA", say("451 4.3.0 later")),
         script().on("MAIL", Act::Swallow).on("RCPT TO:<two", no()).on("DATA", say("451 4.3.0 later")),
     ];
-    for (nth, script) in table.into_iter().enumerate() {
+    for (index, script) in table.into_iter().enumerate() {
         let peer = SmtpPeer::start([script]).await;
         let relay = provider(&impatient(peer.address));
         let outcome = relay.send(message_to(&["one", "two"], "Hello\r\n")).await;
-        assert_eq!(classes(&outcome), [OutcomeClass::Unavailable; 2], "case {nth}");
-        assert_eq!(outcome.signal, ProviderSignal::Failing { retry_after: None }, "case {nth}");
-        assert!(peer.seen().stored.is_empty(), "case {nth}");
-        assert_eq!(verdict(&relay.send(message()).await).0, OutcomeClass::Accepted, "case {nth}");
+        assert_eq!(classes(&outcome), [OutcomeClass::Unavailable; 2], "case {index}");
+        assert_eq!(outcome.signal, ProviderSignal::Failing { retry_after: None }, "case {index}");
+        assert!(peer.seen().stored.is_empty(), "case {index}");
+        assert_eq!(verdict(&relay.send(message()).await).0, OutcomeClass::Accepted, "case {index}");
     }
 }
 

@@ -116,11 +116,11 @@ fn filled_in(arguments: &str) -> Vec<String> {
     let values = [("SHELL", "bash"), ("PRIORITY", "normal"), ("SCENARIO", "accept"), ("[", ""), ("]", ""), ("…", "")];
     let arguments = values.iter().fold(arguments.to_owned(), |text, (open, value)| text.replace(open, value));
     let count = arguments.split(' ').map(|word| word.split('|').count()).max().unwrap_or(1);
-    let nth = |nth: usize| {
-        let words = arguments.split(' ').map(|word| word.split('|').cycle().nth(nth).unwrap_or_default());
+    let variant = |index: usize| {
+        let words = arguments.split(' ').map(|word| word.split('|').cycle().nth(index).unwrap_or_default());
         words.collect::<Vec<_>>().join(" ")
     };
-    (0..count).map(nth).collect()
+    (0..count).map(index).collect()
 }
 
 /// Checks that the program accepts these arguments. If they call a service, checks it also with the connection options,

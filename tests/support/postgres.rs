@@ -238,8 +238,8 @@ impl Server {
     }
 
     fn unique_name(&self) -> String {
-        let nth = self.databases.fetch_add(1, Ordering::Relaxed);
-        format!("postrider_test_{}_{nth}", std::process::id())
+        let index = self.databases.fetch_add(1, Ordering::Relaxed);
+        format!("postrider_test_{}_{index}", std::process::id())
     }
 
     async fn execute(&self, sql: &str) {

@@ -118,9 +118,9 @@ impl Recorder {
     /// Records an email. It may be answered when this returns. If the client disconnects meanwhile, the email may stay
     /// unanswered.
     pub async fn take(&self, message: String, by: String) {
-        let mut nth = 0;
+        let mut index = 0;
         self.note.send_modify(|arrivals| {
-            nth = arrivals.len();
+            index = arrivals.len();
             arrivals.push(Arrival { message, by: by.clone(), is_answered: false });
         });
         sleep(Duration::from_millis(rand::random_range(ANSWERS_AFTER))).await;
@@ -128,7 +128,7 @@ impl Recorder {
         if self.unanswered.borrow().contains(&by) {
             pending::<()>().await;
         }
-        self.note.send_modify(|arrivals| arrivals[nth].is_answered = true);
+        self.note.send_modify(|arrivals| arrivals[index].is_answered = true);
     }
 }
 

@@ -107,11 +107,11 @@ fn bind(address: SocketAddr) -> TcpSocket {
 async fn serve(listener: TcpListener, socket: PathBuf, state: watch::Sender<State>) {
     let mut connections = JoinSet::new();
     while let Ok((client, _)) = listener.accept().await {
-        let nth = state.borrow().connections;
+        let index = state.borrow().connections;
         state.send_modify(|state| state.connections += 1);
         let (socket, passage) = (socket.clone(), state.subscribe());
         // Either side may disconnect at any time.
-        connections.spawn(async move { drop(connect(client, socket, Passage { nth, state: passage }).await) });
+        connections.spawn(async move { drop(connect(client, socket, Passage { index, state: passage }).await) });
     }
 }
 
@@ -143,13 +143,13 @@ async fn pass(
 /// Whether one connection passes data.
 #[derive(Clone)]
 struct Passage {
-    nth: u64,
+    index: u64,
     state: watch::Receiver<State>,
 }
 
 impl Passage {
     async fn is_open(&mut self) {
-        let nth = self.nth;
-        self.state.wait_for(|state| nth >= state.frozen_before).await.expect("the relay outlives its connections");
+        let index = self.index;
+        self.state.wait_for(|state| index >= state.frozen_before).await.expect("the relay outlives its connections");
     }
 }

@@ -168,8 +168,8 @@ async fn metrics_match_what_happened() {
 async fn no_data_of_a_message_is_in_the_log_or_in_metrics() {
     let loud = |setup: Setup| setup.set("telemetry.log_level", "info,postrider=trace");
     let traffic = Traffic::start(loud).await;
-    for nth in 0..5 {
-        traffic.happens(nth).await;
+    for index in 0..5 {
+        traffic.happens(index).await;
     }
     let (log, metrics) = (traffic.service.log(), traffic.web.metrics().await.0);
     assert!(log.lines().count() > 20 && metrics.lines().count() > 200, "{log}{metrics}");

@@ -158,8 +158,8 @@ async fn every_query_of_the_dashboards_gives_data_and_an_alert_fires() {
 
     let (mut open, deadline) = (queries(), Instant::now() + PATIENCE);
     assert!(open.len() > 50);
-    for nth in 0.. {
-        traffic.happens(nth).await;
+    for index in 0.. {
+        traffic.happens(index).await;
         let mut left = Vec::new();
         for (place, query, shown) in open {
             let series = prometheus.query(&query).await;

@@ -73,8 +73,8 @@ impl Traffic {
 
     /// One message is sent and reported on, one fails over, one is refused, one has an unknown outcome, and one cannot
     /// be stored. Returns the id of the one that failed over.
-    pub async fn happens(&self, nth: usize) -> String {
-        let secret = |name: &str| secret(&format!("{name}-{nth}"));
+    pub async fn happens(&self, index: usize) -> String {
+        let secret = |name: &str| secret(&format!("{name}-{index}"));
         self.primary.set_fault(http::Fault::None).expect("it can");
         self.backup.set_fault(smtp::Fault::None).expect("it can");
         let sent = self.service.send(secret("sent")).await;
@@ -89,7 +89,7 @@ impl Traffic {
         let failed_over = self.service.send(secret("over")).await;
         self.service.wait_for(&failed_over, Status::SuccessSent).await;
 
-        let words = smtp::Reply::new(550, &format!("5.1.1 no mailbox ada-secret-no-{nth}@example.net"));
+        let words = smtp::Reply::new(550, &format!("5.1.1 no mailbox ada-secret-no-{index}@example.net"));
         let refuse = smtp::Fault::Status { stage: smtp::Stage::Rcpt, reply: words };
         self.backup.set_fault(refuse).expect("it can");
         let refused = self.service.send(secret("no")).await;

@@ -124,17 +124,17 @@ fn split_batch(json: &str) -> Result<Vec<&RawValue>, Violations> {
 fn read_batch(json: &str) -> Result<pb::SendEmailBatchRequest, Status> {
     let texts = split_batch(json)?;
     check_count("requests", texts.len())?;
-    let read = |(nth, text): (usize, &RawValue)| read_email(text.get()).map_err(|wrong| in_batch(nth, &wrong));
+    let read = |(index, text): (usize, &RawValue)| read_email(text.get()).map_err(|wrong| in_batch(index, &wrong));
     Ok(pb::SendEmailBatchRequest { requests: texts.into_iter().enumerate().map(read).collect::<Result<_, _>>()? })
 }
 
 /// Prefixes the violations of one request with its position in the batch.
-fn in_batch(nth: usize, violations: &Violations) -> Violations {
+fn in_batch(index: usize, violations: &Violations) -> Violations {
     let mut all = Violations::default();
     for violation in violations.listed() {
         let field = match violation.field.as_str() {
-            "request" => format!("requests[{nth}]"),
-            field => format!("requests[{nth}].{field}"),
+            "request" => format!("requests[{index}]"),
+            field => format!("requests[{index}].{field}"),
         };
         all.add(field, violation.description.as_str());
     }

@@ -242,8 +242,8 @@ impl Refusal {
     /// Prefixes the path of the refused field with the name of its parent field.
     fn below(self, outer: &Field, counts: &Counts) -> Self {
         let Self::TooMany { field, entries } = self else { return self };
-        let nth = outer.list.map(|list| format!("[{}]", counts[list.entries as usize] - 1)).unwrap_or_default();
-        Self::TooMany { field: format!("{}{nth}.{field}", outer.name), entries }
+        let index = outer.list.map(|list| format!("[{}]", counts[list.entries as usize] - 1)).unwrap_or_default();
+        Self::TooMany { field: format!("{}{index}.{field}", outer.name), entries }
     }
 }
 

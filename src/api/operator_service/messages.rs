@@ -110,10 +110,10 @@ pub(super) fn read_selection(selection: Option<pb::MessageSelection>) -> Result<
 fn read_ids(message_ids: &[String]) -> Result<Vec<MessageId>, Status> {
     check_count("selection.ids.message_ids", message_ids.len())?;
     let (mut ids, mut violations) = (Vec::new(), Violations::default());
-    for (nth, text) in message_ids.iter().enumerate() {
+    for (index, text) in message_ids.iter().enumerate() {
         match text.parse::<MessageId>() {
             Ok(id) => ids.push(id),
-            Err(error) => violations.add(format!("selection.ids.message_ids[{nth}]"), format!("is {error}")),
+            Err(error) => violations.add(format!("selection.ids.message_ids[{index}]"), format!("is {error}")),
         }
     }
     if violations.is_empty() { Ok(ids) } else { Err(violations.into()) }
@@ -143,8 +143,8 @@ fn read_filter(at: &str, filter: Option<pb::MessageFilter>) -> Result<Filter, St
     }
     let field = |name: &str| format!("{at}.{name}");
     let mut violations = Violations::default();
-    let statuses = filter.statuses.iter().enumerate().filter_map(|(nth, &value)| {
-        violations.take(read_status(value).ok_or_else(|| no_value(&format!("{at}.statuses[{nth}]"), value)))
+    let statuses = filter.statuses.iter().enumerate().filter_map(|(index, &value)| {
+        violations.take(read_status(value).ok_or_else(|| no_value(&format!("{at}.statuses[{index}]"), value)))
     });
     let statuses = statuses.collect();
     let pb::MessageFilter { client, provider, recipient, recipient_domain, tag, correlation_id, document_type, .. } =
@@ -242,7 +242,7 @@ fn binding(list: &pb::ListMessagesRequest) -> [u8; BINDING] {
     // The filter uses the same field numbers, so appending the raw bytes would be ambiguous. Append their hash.
     let search = (search.encoded_len() > 0).then(|| Sha256::digest(search.encode_to_vec()).to_vec());
     let hash: [u8; 32] = Sha256::digest([filter, search.unwrap_or_default()].concat()).into();
-    std::array::from_fn(|nth| hash[nth])
+    std::array::from_fn(|index| hash[index])
 }
 
 #[cfg(test)]

@@ -43,8 +43,8 @@ pub(super) fn read_entry_removal(request: &pb::RemoveSuppressionsRequest) -> Res
     let mut filter = read_filter(request.filter.clone())?;
     if !request.addresses.is_empty() {
         check_count("addresses", request.addresses.len())?;
-        let key = |(nth, text): (usize, &String)| {
-            input::address(&format!("addresses[{nth}]"), text).map(|address| address.key())
+        let key = |(index, text): (usize, &String)| {
+            input::address(&format!("addresses[{index}]"), text).map(|address| address.key())
         };
         filter.addresses = Some(request.addresses.iter().enumerate().map(key).collect::<Result<_, _>>()?);
     }

@@ -61,7 +61,7 @@ async fn alone(testbed: &Testbed<'_>, service: &TestService, load: &mut EventLoa
         let before = service.cpu_microseconds().await?;
         let ((), stored) = load.during(wait).await?;
         let after = service.cpu_microseconds().await?;
-        let each = |nth: usize| (after[nth] - before[nth]) / stored.count as f64;
+        let each = |index: usize| (after[index] - before[index]) / stored.count as f64;
         Ok([stored.per_second, each(0), each(1)])
     };
     let measured = testbed.medians("events alone", 0, measure).await?;

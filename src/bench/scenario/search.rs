@@ -42,22 +42,24 @@ pub(super) async fn search(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
     let mut client = client.map_err(failed("no connection to gRPC"))?;
 
     // Pick message numbers that are multiples of ten, because those messages have a second recipient.
-    let old = |nth: u64| nth * (count / PER_ADDRESS / SEARCHES / 10) * 10;
+    let old = |index: u64| index * (count / PER_ADDRESS / SEARCHES / 10) * 10;
     let cases: [Case<'_>; 7] = [
-        ("address", 1_000.0, &|nth| format!("Customer.{}@mail.example", old(nth))),
-        ("second recipient", 1_000.0, &|nth| format!("copy.{}@mail.example", old(nth))),
-        ("idempotency key", 1_000.0, &|nth| format!("KEY-{}", old(nth))),
-        ("correlation ID", 1_000.0, &|nth| format!("ORDER-{}", old(nth))),
-        ("provider's ID", 1_000.0, &|nth| format!("queued{}", old(nth))),
-        ("message ID", 1_000.0, &|nth| format!("{:012x}70008000{:f>12x}", first_ms + old(nth) * step_ms, old(nth))),
-        ("words of a subject", 2_000.0, &|nth| format!("no{}. invoice", count - 1 - nth)),
+        ("address", 1_000.0, &|index| format!("Customer.{}@mail.example", old(index))),
+        ("second recipient", 1_000.0, &|index| format!("copy.{}@mail.example", old(index))),
+        ("idempotency key", 1_000.0, &|index| format!("KEY-{}", old(index))),
+        ("correlation ID", 1_000.0, &|index| format!("ORDER-{}", old(index))),
+        ("provider's ID", 1_000.0, &|index| format!("queued{}", old(index))),
+        ("message ID", 1_000.0, &|index| {
+            format!("{:012x}70008000{:f>12x}", first_ms + old(index) * step_ms, old(index))
+        }),
+        ("words of a subject", 2_000.0, &|index| format!("no{}. invoice", count - 1 - index)),
     ];
     let mut rows = Vec::new();
     for (name, limit, text) in cases {
         let mut times = Vec::new();
-        for nth in 0..SEARCHES {
+        for index in 0..SEARCHES {
             let began = Instant::now();
-            let page = client.list_messages(ListMessagesRequest { search: text(nth), ..Default::default() }).await;
+            let page = client.list_messages(ListMessagesRequest { search: text(index), ..Default::default() }).await;
             if page.map_err(failed("a search failed"))?.into_inner().messages.is_empty() {
                 return Err(BenchError::Other(format!("a search by {name} found nothing")));
             }

@@ -65,7 +65,7 @@ async fn measure<T>(
     let (before, began) = (service.cpu_microseconds().await?, Instant::now());
     work.await?;
     let (time, after) = (began.elapsed(), service.cpu_microseconds().await?);
-    let each = |nth: usize| (after[nth] - before[nth]) / messages as f64;
+    let each = |index: usize| (after[index] - before[index]) / messages as f64;
     Ok([rate(messages, time), each(0), each(1)])
 }
 

@@ -41,8 +41,8 @@ pub(super) async fn status_events(testbed: &Testbed<'_>) -> Result<Vec<ReportRow
     start_stream(&services[1], streamed.clone(), &mut clients).await?;
     let send = async |n| {
         let mut measured = [0.0; 9];
-        for (nth, received) in [None, Some(&streamed), Some(&posted)].into_iter().enumerate() {
-            measured[3 * nth..][..3].copy_from_slice(&measure(&services[nth], n, received).await?);
+        for (index, received) in [None, Some(&streamed), Some(&posted)].into_iter().enumerate() {
+            measured[3 * index..][..3].copy_from_slice(&measure(&services[index], n, received).await?);
         }
         Ok(measured)
     };
@@ -68,7 +68,7 @@ async fn measure(service: &TestService, messages: u64, received: Option<&Receive
         timeout(SEND_TIMEOUT, all).await.map(drop).map_err(|_| timed_out("status events", SEND_TIMEOUT))?;
     }
     let after = service.cpu_microseconds().await?;
-    let each = |nth: usize| (after[nth] - before[nth]) / messages as f64;
+    let each = |index: usize| (after[index] - before[index]) / messages as f64;
     Ok([rate(messages, time), each(0), each(1)])
 }
 

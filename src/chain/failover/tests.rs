@@ -130,7 +130,8 @@ async fn a_provider_that_cannot_carry_the_message_is_skipped_without_a_time() {
 /// The answer of an all-or-nothing provider that refuses the recipient `bad`.
 fn refuses(bad: u16, of: &[u16]) -> MockAnswer {
     let class = |recipient| if recipient == bad { RecipientRejected } else { UnfitHere };
-    let verdict = |&nth: &u16| (RecipientIndex(nth), Verdict::new(class(nth), OutcomeScope::Recipient, "400", ""));
+    let verdict =
+        |&index: &u16| (RecipientIndex(index), Verdict::new(class(index), OutcomeScope::Recipient, "400", ""));
     let verdicts = of.iter().map(verdict).collect();
     MockAnswer::Exactly(Outcome { verdicts, provider_message_id: None, signal: HEALTHY, cause: None })
 }

@@ -188,14 +188,14 @@ mod tests {
     async fn a_message_refused_alone_uses_up_its_rounds_and_the_provider_stays_in_service() {
         let test = TestChain::of(["a", "b"]);
         let bad = another();
-        for (nth, counts) in [false, true, true, true, true].into_iter().enumerate() {
+        for (index, counts) in [false, true, true, true, true].into_iter().enumerate() {
             test.mock("a").will([refused()]);
             test.mock("b").will([refused()]);
             let round = test.send(bad.clone()).await;
             assert_eq!(
                 (summary(&round).as_str(), round.counts()),
                 ("a:MISCONFIGURED b:MISCONFIGURED", counts),
-                "{nth}"
+                "{index}"
             );
             assert_eq!(round.obstacle, None);
             assert_eq!(summary(&test.send(another()).await), "a:ACCEPTED");

@@ -65,7 +65,7 @@ impl DatabaseUrl {
 
         let listed = LISTED.iter().filter_map(|name| Some(parameters.get(name)?.value.as_str()));
         let count = listed.chain([hosts]).map(|list| list.split(',').count()).max().unwrap_or(1);
-        let server = |nth| Ok(Address::of(nth, hosts, &parameters, variables)?.url(&common, &parameters));
+        let server = |index| Ok(Address::of(index, hosts, &parameters, variables)?.url(&common, &parameters));
         let servers = (0..count).map(server).collect::<Result<_, String>>()?;
         let target = parameters.get(TARGET).map(|target| Target::parse(&target.value)).transpose()?;
         let target = target.unwrap_or(if count > 1 { Target::ReadWrite } else { Target::Any });
@@ -92,10 +92,10 @@ const LISTED: [&str; 3] = ["host", "hostaddr", "port"];
 struct Address([String; 3]);
 
 impl Address {
-    fn of(nth: usize, hosts: &str, parameters: &Parameters, variables: Variables<'_>) -> Result<Self, String> {
-        let (host, port) = split_port(nth_of(hosts, nth, "host")?)?;
+    fn of(index: usize, hosts: &str, parameters: &Parameters, variables: Variables<'_>) -> Result<Self, String> {
+        let (host, port) = split_port(list_item(hosts, index, "host")?)?;
         let [listed_host, ip, listed_port] =
-            LISTED.map(|name| parameters.get(name).map(|list| nth_of(&list.value, nth, name)).transpose());
+            LISTED.map(|name| parameters.get(name).map(|list| list_item(&list.value, index, name)).transpose());
         let (ip, port) = (ip?.unwrap_or_default(), listed_port?.unwrap_or(port));
         let mut host = listed_host?.map_or(host, str::to_owned);
         if host.is_empty() {
@@ -161,7 +161,7 @@ impl Target {
 }
 
 /// The value for one server in a list with commas. A single value applies to all servers.
-fn nth_of<'a>(list: &'a str, nth: usize, name: &str) -> Result<&'a str, String> {
-    let found = if list.contains(',') { list.split(',').nth(nth) } else { Some(list) };
+fn list_item<'a>(list: &'a str, index: usize, name: &str) -> Result<&'a str, String> {
+    let found = if list.contains(',') { list.split(',').nth(index) } else { Some(list) };
     found.ok_or_else(|| format!("it has fewer values for {name} than servers"))
 }

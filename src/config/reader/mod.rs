@@ -190,10 +190,10 @@ impl Visitor for SettingsReader<'_> {
             }
         };
         let mut list = Vec::new();
-        for (nth, item) in items.into_iter().enumerate() {
+        for (index, item) in items.into_iter().enumerate() {
             match item {
                 RawValue::Table(table) => {
-                    list.push(SettingsReader::read(format!("{path}[{nth}]."), table, S::default(), self.problems))
+                    list.push(SettingsReader::read(format!("{path}[{index}]."), table, S::default(), self.problems))
                 }
                 other => self.problems.add(&path, Some(&other.show()), "expected a table"),
             }

@@ -244,8 +244,8 @@ impl Visitor for SettingsPrinter {
     }
 
     fn list<S: Section + Default>(&mut self, key: &str, known: Vec<S>) -> Vec<S> {
-        let one = |(nth, section): (usize, S)| {
-            self.below(&format!("{key}[{nth}]"), &format!("[{key}]"), |printer| section.visit(printer))
+        let one = |(index, section): (usize, S)| {
+            self.below(&format!("{key}[{index}]"), &format!("[{key}]"), |printer| section.visit(printer))
         };
         known.into_iter().enumerate().map(one).collect()
     }

@@ -155,7 +155,11 @@ impl Visitor for SettingsHasher {
     }
 
     fn list<S: Section + Default>(&mut self, key: &str, known: Vec<S>) -> Vec<S> {
-        known.into_iter().enumerate().map(|(nth, section)| self.section(&format!("{key}[{nth}]"), section)).collect()
+        known
+            .into_iter()
+            .enumerate()
+            .map(|(index, section)| self.section(&format!("{key}[{index}]"), section))
+            .collect()
     }
 
     fn values<T: Value>(&mut self, key: &str, known: BTreeMap<String, T>) -> BTreeMap<String, T> {

@@ -13,7 +13,7 @@ function update(shown, fresh) {
   if (shown.isEqualNode(fresh)) return;
   const isSameElement = shown.cloneNode().isEqualNode(fresh.cloneNode()) && shown.nodeName !== "FORM";
   if (!isSameElement || shown.childNodes.length !== fresh.childNodes.length) return shown.replaceWith(fresh);
-  [...fresh.childNodes].forEach((child, nth) => update(shown.childNodes[nth], child));
+  [...fresh.childNodes].forEach((child, index) => update(shown.childNodes[index], child));
 }
 
 function warn(reason) {

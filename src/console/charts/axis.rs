@@ -45,11 +45,11 @@ impl ValueAxis {
     /// The height and label of each tick.
     pub(super) fn ticks(self) -> impl Iterator<Item = (f64, String)> {
         let (Self::Linear { gaps, .. } | Self::Logarithmic { gaps, .. }) = self;
-        let label = move |nth: i32| match self {
-            Self::Linear { step, .. } => abbreviated(step * f64::from(nth)),
-            Self::Logarithmic { lowest, .. } => milliseconds(10f64.powi(lowest + nth)),
+        let label = move |index: i32| match self {
+            Self::Linear { step, .. } => abbreviated(step * f64::from(index)),
+            Self::Logarithmic { lowest, .. } => milliseconds(10f64.powi(lowest + index)),
         };
-        (0..=gaps).map(move |nth| (f64::from(nth) / f64::from(gaps), label(nth)))
+        (0..=gaps).map(move |index| (f64::from(index) / f64::from(gaps), label(index)))
     }
 }
 
@@ -79,17 +79,17 @@ impl TimeAxis {
     }
 
     /// When an interval begins, in UTC: `09:05`, or `Mon 09:00` on an axis of several days.
-    pub(super) fn label(self, nth: usize) -> String {
-        let time = self.time(nth).to_utc();
-        let day = if self.has_days() { format!("{} ", self.weekday(nth)) } else { String::new() };
+    pub(super) fn label(self, index: usize) -> String {
+        let time = self.time(index).to_utc();
+        let day = if self.has_days() { format!("{} ", self.weekday(index)) } else { String::new() };
         format!("{day}{:02}:{:02}", time.hour(), time.minute())
     }
 
     /// The intervals that begin at a round time, with their labels.
     pub(super) fn ticks(self) -> impl Iterator<Item = (usize, String)> {
         let minutes = self.tick_minutes();
-        let round = (0..=self.last).filter(move |nth| self.time(*nth).unix_timestamp() % (minutes * 60) == 0);
-        round.map(move |nth| (nth, if self.has_days() { self.weekday(nth) } else { self.label(nth) }))
+        let round = (0..=self.last).filter(move |index| self.time(*index).unix_timestamp() % (minutes * 60) == 0);
+        round.map(move |index| (index, if self.has_days() { self.weekday(index) } else { self.label(index) }))
     }
 
     /// The distance between two ticks.
@@ -108,12 +108,12 @@ impl TimeAxis {
         self.time(self.last) - self.start > time::Duration::DAY
     }
 
-    fn weekday(self, nth: usize) -> String {
-        self.time(nth).to_utc().weekday().to_string().chars().take(3).collect()
+    fn weekday(self, index: usize) -> String {
+        self.time(index).to_utc().weekday().to_string().chars().take(3).collect()
     }
 
-    fn time(self, nth: usize) -> OffsetDateTime {
-        self.start + self.step * nth as u32
+    fn time(self, index: usize) -> OffsetDateTime {
+        self.start + self.step * index as u32
     }
 }
 

@@ -46,8 +46,8 @@ pub(super) struct Series<'a> {
 }
 
 /// The CSS classes for the line of the provider or client with this index.
-pub(super) fn line_class(nth: usize) -> String {
-    format!("color-{} dash-{}", nth % COLORS, nth % DASHES)
+pub(super) fn line_class(index: usize) -> String {
+    format!("color-{} dash-{}", index % COLORS, index % DASHES)
 }
 
 impl Chart<'_> {
@@ -89,9 +89,9 @@ impl Chart<'_> {
                         g class=(series.class) { path d=(line) {} path.dots d=(dots) {} }
                     }
                     g transform="translate(-.5)" {
-                        @for nth in 0..=self.time.last {
-                            @if let Some(text) = self.tooltip(nth) {
-                                rect x=(nth) width="1" height=(HEIGHT) { title { (text) } }
+                        @for index in 0..=self.time.last {
+                            @if let Some(text) = self.tooltip(index) {
+                                rect x=(index) width="1" height=(HEIGHT) { title { (text) } }
                             }
                         }
                     }
@@ -129,32 +129,32 @@ impl Chart<'_> {
     }
 
     /// The tooltip of an interval, which lists its values above zero; `None` if there are none.
-    fn tooltip(&self, nth: usize) -> Option<String> {
+    fn tooltip(&self, index: usize) -> Option<String> {
         let line = |series: &Series<'_>| {
-            let value = series.values.get(nth)?.filter(|value| *value > 0.0)?;
+            let value = series.values.get(index)?.filter(|value| *value > 0.0)?;
             let text = match self.quantity {
-                Quantity::Rate if nth == self.time.last => format!("{} so far", decimal(value)),
+                Quantity::Rate if index == self.time.last => format!("{} so far", decimal(value)),
                 Quantity::Rate => self.with_unit(value / self.time.rate_unit().per_interval),
                 Quantity::Level | Quantity::Latency => self.with_unit(value),
             };
             Some(format!("\n{}: {text}", series.name))
         };
         let lines: String = self.series.iter().filter_map(line).collect();
-        let end = if nth == self.time.last { "now".to_owned() } else { self.time.label(nth + 1) };
-        (!lines.is_empty()).then(|| format!("{}–{end}{lines}", self.time.label(nth)))
+        let end = if index == self.time.last { "now".to_owned() } else { self.time.label(index + 1) };
+        (!lines.is_empty()).then(|| format!("{}–{end}{lines}", self.time.label(index)))
     }
 
     /// The text alternative: the highest and the latest value of each line.
     fn description(&self) -> String {
         let sentence = |series: &Series<'_>| {
             let points = self.points(series).into_iter().enumerate();
-            let mut points = points.filter_map(|(nth, value)| Some((nth, value?)));
+            let mut points = points.filter_map(|(index, value)| Some((index, value?)));
             let highest = points.clone().reduce(|best, point| if point.1 > best.1 { point } else { best })?;
             if highest.1 == 0.0 {
                 return Some(format!(" {}: none.", series.name));
             }
             let [highest, latest] = [highest, points.next_back()?]
-                .map(|(nth, value)| format!("{} at {}", self.with_unit(value), self.time.label(nth)));
+                .map(|(index, value)| format!("{} at {}", self.with_unit(value), self.time.label(index)));
             Some(format!(" {}: highest {highest}, latest {latest}.", series.name))
         };
         format!("Line chart, times in UTC.{}", self.series.iter().filter_map(sentence).collect::<String>())
@@ -181,8 +181,8 @@ fn grid(time: TimeAxis, axis: ValueAxis) -> Markup {
         }
         g.time-axis text-anchor="middle" {
             text text-anchor="end" x="-1.9em" y="100%" dy="1.6em" { "UTC" }
-            @for (nth, label) in time.ticks() {
-                @let x = percent(nth as f64 / time.last as f64);
+            @for (index, label) in time.ticks() {
+                @let x = percent(index as f64 / time.last as f64);
                 line x1=(x) x2=(x) y2="100%" {}
                 text x=(x) y="100%" dy="1.6em" { (label) }
             }
@@ -192,7 +192,7 @@ fn grid(time: TimeAxis, axis: ValueAxis) -> Markup {
 
 /// The path data of a line and of its dots. Points without neighbors get a dot, and so does the current one.
 pub(super) fn paths(points: &[Option<f64>], axis: ValueAxis) -> (String, String) {
-    let y_of = |nth: usize| points.get(nth)?.map(|value| ((1.0 - axis.height(value)) * HEIGHT).round() as i32);
+    let y_of = |index: usize| points.get(index)?.map(|value| ((1.0 - axis.height(value)) * HEIGHT).round() as i32);
     let (mut line, mut dots) = (String::new(), String::new());
     for (x, y) in (0..points.len()).filter_map(|x| Some((x, y_of(x)?))) {
         let neighbors = (x.checked_sub(1).and_then(y_of), y_of(x + 1));

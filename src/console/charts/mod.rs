@@ -115,7 +115,7 @@ fn client_time_axis(statistics: &ClientStatistics) -> TimeAxis {
 }
 
 fn throughput(statistics: &Statistics) -> Vec<Series<'_>> {
-    let sent = |nth: usize| statistics.providers.values().filter_map(|all| all.get(nth)).map(|one| one.sent).sum();
+    let sent = |index: usize| statistics.providers.values().filter_map(|all| all.get(index)).map(|one| one.sent).sum();
     vec![
         counted("Accepted", "series-accepted", statistics.accepted.iter().copied()),
         counted("Sent", "series-sent dash-1", (0..statistics.accepted.len()).map(sent)),
@@ -150,9 +150,9 @@ struct ProviderLines<'a> {
 
 /// The providers that were called. Colors are assigned before filtering, so that they do not depend on the period.
 fn providers(statistics: &Statistics) -> Vec<ProviderLines<'_>> {
-    let all = statistics.providers.iter().enumerate().map(|(nth, (name, intervals))| ProviderLines {
+    let all = statistics.providers.iter().enumerate().map(|(index, (name, intervals))| ProviderLines {
         name,
-        class: line_class(nth),
+        class: line_class(index),
         intervals,
         totals: statistics.of_provider(name),
     });

@@ -105,7 +105,7 @@ fn fields(id: &str, email: &Email) -> Markup {
             (dl_item("Subject", &email.subject))
             @for (name, list) in mailboxes.into_iter().filter(|(_, list)| !list.is_empty()) {
                 dt { (name) }
-                dd { @for (nth, each) in list.iter().enumerate() { @if nth > 0 { ", " } (mailbox(each)) } }
+                dd { @for (index, each) in list.iter().enumerate() { @if index > 0 { ", " } (mailbox(each)) } }
             }
             (dl_item("Tags", &email.tags.join(", ")))
             (dl_item("Metadata", &metadata.join(", ")))

@@ -281,7 +281,7 @@ fn a_part_that_cannot_be_decoded_is_refused() {
 
 #[test]
 fn depth_and_number_of_parts_are_limited() {
-    let nested = |depth| (0..depth).fold(TEXT.to_owned(), |inner, nth| multipart(&format!("x{nth}x"), &[&inner]));
+    let nested = |depth| (0..depth).fold(TEXT.to_owned(), |inner, index| multipart(&format!("x{index}x"), &[&inner]));
     let quoted = "Content-Type: message/rfc822\nContent-Transfer-Encoding: quoted-printable\n\n";
     let [deep, forwards] = [30, 29].map(|depth| format!("part 1{}", ".1".repeat(depth)));
     assert_answers(

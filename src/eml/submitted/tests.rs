@@ -284,7 +284,7 @@ fn lists_past_their_limit_refuse_the_whole_email() {
     let settings =
         config::Policy { max_recipients: 2, recipients: vec!["example.com".to_owned()], ..Default::default() };
     let many = |name: &str, count: usize| {
-        let addresses: Vec<String> = (0..count).map(|nth| format!("{nth}@other.example")).collect();
+        let addresses: Vec<String> = (0..count).map(|index| format!("{index}@other.example")).collect();
         to_ada(format!("{name}: {}\n\na", addresses.join(",\n ")))
     };
     let [a, b, c] = ["a@example.com", "b@example.com", "c@example.com"];

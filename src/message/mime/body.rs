@@ -136,13 +136,13 @@ fn line_limit(is_line_end_next: bool) -> usize {
 /// How many bytes at the start need no escape: tabs, and printable ASCII except "=".
 fn literal_length(bytes: &[u8]) -> usize {
     let (blocks, rest) = bytes.as_chunks::<32>();
-    for (nth, block) in blocks.iter().enumerate() {
+    for (index, block) in blocks.iter().enumerate() {
         let (block, all) = (u8x32::from_array(*block), u8x32::splat);
         let printable = block.max(all(b' ')).min(all(b'~')).simd_eq(block);
         let literal = (printable ^ block.simd_eq(all(b'='))) | block.simd_eq(all(b'\t'));
         let length = literal.to_bitmask().trailing_ones() as usize;
         if length < 32 {
-            return nth * 32 + length;
+            return index * 32 + length;
         }
     }
     blocks.len() * 32 + rest.iter().take_while(|byte| matches!(byte, b'\t' | b' '..=b'<' | b'>'..=b'~')).count()

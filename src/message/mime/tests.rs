@@ -270,11 +270,11 @@ fn expected(mailboxes: &[Mailbox]) -> Vec<(Option<String>, String)> {
 fn assert_headers(read: &mail_parser::Message<'_>, headers: &[EmailHeader]) {
     let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
     for header in headers {
-        let nth = seen.entry(&header.name).or_default();
+        let index = seen.entry(&header.name).or_default();
         let values = read.header_as(header.name.as_str(), HeaderForm::Text);
-        let value = values.get(*nth).and_then(|v| v.as_text()).unwrap_or_default();
+        let value = values.get(*index).and_then(|v| v.as_text()).unwrap_or_default();
         assert_eq!(value, header.value, "{}", header.name);
-        *nth += 1;
+        *index += 1;
     }
 }
 

@@ -81,7 +81,7 @@ impl OpenEntry<'_> {
 
 /// A result such as "3 canceled, 1 may have been sent". Counts of zero are left out, except the first.
 pub(super) fn counts(counts: &[(u64, &str)]) -> String {
-    let shown = counts.iter().enumerate().filter(|(nth, (count, _))| *nth == 0 || *count > 0);
+    let shown = counts.iter().enumerate().filter(|(index, (count, _))| *index == 0 || *count > 0);
     shown.map(|(_, (count, words))| format!("{count} {words}")).collect::<Vec<_>>().join(", ")
 }
 

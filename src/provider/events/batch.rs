@@ -118,10 +118,10 @@ impl EventBatch {
         convert: impl Fn(T) -> E,
     ) -> Self {
         let mut batch = Self::default();
-        for (nth, item) in items.iter().enumerate() {
+        for (index, item) in items.iter().enumerate() {
             match serde_json::from_str(item.get()) {
-                Ok(item) => batch.add(request, nth, convert(item)),
-                Err(error) => batch.add_unreadable(nth, &error.to_string()),
+                Ok(item) => batch.add(request, index, convert(item)),
+                Err(error) => batch.add_unreadable(index, &error.to_string()),
             }
         }
         batch
@@ -139,11 +139,11 @@ impl EventBatch {
         Self { ignored: 1, ..Self::default() }
     }
 
-    /// Adds the events of the request's `nth` item.
+    /// Adds the events of the request's `index` item.
     pub(in crate::provider) fn add(
         &mut self,
         request: &EventRequest<'_>,
-        nth: usize,
+        index: usize,
         events: impl IntoIterator<Item = RawEvent>,
     ) {
         let mut events = events.into_iter().peekable();
@@ -151,15 +151,15 @@ impl EventBatch {
         for event in events {
             match event.parse(request) {
                 Ok(event) => self.events.push(event),
-                Err(error) => self.add_unreadable(nth, &error),
+                Err(error) => self.add_unreadable(index, &error),
             }
         }
     }
 
-    pub(in crate::provider) fn add_unreadable(&mut self, nth: usize, error: &str) {
+    pub(in crate::provider) fn add_unreadable(&mut self, index: usize, error: &str) {
         self.unreadable += 1;
         if self.errors.len() < MAX_ERRORS {
-            self.errors.push(format!("events[{nth}]: {error:.200}"));
+            self.errors.push(format!("events[{index}]: {error:.200}"));
         }
     }
 }

@@ -36,11 +36,11 @@ impl EventSource for GatewayEvents {
 pub(in crate::provider) fn read_json(request: &EventRequest<'_>) -> Result<EventBatch, EventRefusal> {
     let body: Body<'_> = request.json("a JSON object with the array \"events\"")?;
     let mut batch = EventBatch::default();
-    for (nth, item) in body.events.iter().enumerate() {
+    for (index, item) in body.events.iter().enumerate() {
         let event = serde_json::from_str(item.get()).map_err(|_| "expected an object with distinct keys".to_owned());
         match event.and_then(GatewayEvent::convert) {
-            Ok(event) => batch.add(request, nth, event),
-            Err(error) => batch.add_unreadable(nth, &error),
+            Ok(event) => batch.add(request, index, event),
+            Err(error) => batch.add_unreadable(index, &error),
         }
     }
     Ok(batch)

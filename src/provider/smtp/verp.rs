@@ -60,5 +60,5 @@ impl ReturnPath {
 
 fn mac(key: &hmac::Key, id: MessageId, recipient: &EmailAddress) -> Mac {
     let tag = hmac::sign(key, format!("verp {id} {}", recipient.key()).as_bytes());
-    std::array::from_fn(|nth| tag.as_ref()[nth])
+    std::array::from_fn(|index| tag.as_ref()[index])
 }

@@ -70,11 +70,11 @@ impl Endpoint {
 
     /// Connects and logs in. Tries the next TLS mode if the server may have refused the connection because of the mode.
     pub(super) async fn connect(&self) -> Result<PgConnection, ConnectError> {
-        let (mut nth, mut refused) = (0, None::<ConnectError>);
+        let (mut index, mut refused) = (0, None::<ConnectError>);
         loop {
-            let error = match self.options_with(self.modes[nth]).connect().await {
+            let error = match self.options_with(self.modes[index]).connect().await {
                 Ok(connection) => {
-                    self.worked.store(nth, Ordering::Relaxed);
+                    self.worked.store(index, Ordering::Relaxed);
                     return Ok(connection);
                 }
                 Err(error) => error,
@@ -83,8 +83,8 @@ impl Endpoint {
                 Some(before) => before.and(self.explain(&error)),
                 None => self.explain(&error),
             };
-            nth += 1;
-            if nth == self.modes.len() || !has_code(&error, &REFUSED_FOR_TLS) {
+            index += 1;
+            if index == self.modes.len() || !has_code(&error, &REFUSED_FOR_TLS) {
                 return Err(failed);
             }
             refused = Some(failed);

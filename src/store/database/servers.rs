@@ -116,7 +116,7 @@ impl Servers {
     /// Tries the next server when the one before has failed or is slow.
     async fn ask_in_turn(&self, setup_sql: &str) -> Result<Connected, ConnectError> {
         let first = self.first();
-        let mut to_ask = (0..self.servers.len()).map(|nth| (first + nth) % self.servers.len()).peekable();
+        let mut to_ask = (0..self.servers.len()).map(|index| (first + index) % self.servers.len()).peekable();
         let mut asked = FuturesUnordered::new();
         let mut failed: Option<ConnectError> = None;
         loop {
@@ -186,8 +186,8 @@ impl Servers {
         Err(ConnectError::takes_no_writes(&self.servers[server].endpoint.name, takes))
     }
 
-    async fn ask(&self, nth: usize, setup_sql: &str) -> Result<Connected, ConnectError> {
-        let server = &self.servers[nth];
+    async fn ask(&self, index: usize, setup_sql: &str) -> Result<Connected, ConnectError> {
+        let server = &self.servers[index];
         let name = &server.endpoint.name;
         // The future is boxed so that it does not enlarge every caller's future.
         let mut connection = Box::pin(server.endpoint.connect()).await?;
@@ -198,7 +198,7 @@ impl Servers {
             server.note_read_only();
             return Err(ConnectError::takes_no_writes(name, takes.as_deref().unwrap_or_default()));
         }
-        Ok(Connected { connection, server: nth })
+        Ok(Connected { connection, server: index })
     }
 }
 

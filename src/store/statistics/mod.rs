@@ -148,7 +148,7 @@ impl StatisticsStore {
         let mut providers = BTreeMap::new();
         for row in self.database.general.repeat("statistics", statement).await? {
             let all = providers.entry(row.provider).or_insert_with(|| vec![AttemptCounts::default(); intervals]);
-            if let Some(counts) = usize::try_from(row.nth).ok().and_then(|nth| all.get_mut(nth)) {
+            if let Some(counts) = usize::try_from(row.nth).ok().and_then(|index| all.get_mut(index)) {
                 let latency = row.latency.into_iter().map(unsigned).collect();
                 *counts = AttemptCounts { sent: unsigned(row.sent), failures: unsigned(row.failures), latency };
             }

@@ -82,10 +82,10 @@ async fn reports_are_read_in_the_forms_that_servers_give_them() {
             email.replace(fields, &format!("Content-Transfer-Encoding: base64\n\n{}", BASE64_STANDARD.encode(fields)))
         },
     ];
-    for (nth, form) in forms.into_iter().enumerate() {
-        let sent = account.send(&[format!("form-{nth}@example.net")]).await;
+    for (index, form) in forms.into_iter().enumerate() {
+        let sent = account.send(&[format!("form-{index}@example.net")]).await;
         account.report(&[form(bounce_of(&account, &sent)).into()]).await;
-        assert_eq!(account.latest(&sent.id).await, ["Bounced NoSuchAddress"], "{nth}");
+        assert_eq!(account.latest(&sent.id).await, ["Bounced NoSuchAddress"], "{index}");
     }
     let tagged = account.send(&["ada+shop@example.net"]).await;
     let in_xtext =
@@ -137,13 +137,13 @@ async fn a_bounce_in_free_text_and_a_complaint_of_outlook_find_their_message_and
          X-HmXmrOriginalRecipient: RECIPIENT\nMessage-ID: <ID@shop.example>\n\n--b--\n"
             .to_owned(),
     ];
-    for (nth, email) in emails.iter().enumerate() {
-        let sent = account.send(&[format!("free-{nth}@example.net")]).await;
+    for (index, email) in emails.iter().enumerate() {
+        let sent = account.send(&[format!("free-{index}@example.net")]).await;
         let email = email.replace("RECIPIENT", &sent.to[0]).replace("<ID@", &format!("<{}@", sent.id));
         let email = email.replace("RETURN_PATH", sent.custom.as_str().unwrap());
         pipe(&account, SECRET, &[], email.as_bytes()).await.well();
-        assert_eq!(account.latest(&sent.id).await, [if nth < 3 { "Bounced NoSuchAddress" } else { "Complained" }]);
-        assert!(account.is_suppressed(&sent.to[0]).await, "{nth}");
+        assert_eq!(account.latest(&sent.id).await, [if index < 3 { "Bounced NoSuchAddress" } else { "Complained" }]);
+        assert!(account.is_suppressed(&sent.to[0]).await, "{index}");
     }
     let without_address = |path: &str| format!("{daemon}\nTo: <{path}>\n\n550 bob... User unknown");
     let one = account.send(&["alice@example.net"]).await;

@@ -52,7 +52,9 @@ fn values() -> impl Strategy<Value = Value> {
 fn places(value: &Value, path: &str) -> Vec<String> {
     let children: Vec<(String, &Value)> = match value {
         Value::Object(fields) => fields.iter().map(|(name, value)| (format!("{path}/{name}"), value)).collect(),
-        Value::Array(items) => items.iter().enumerate().map(|(nth, item)| (format!("{path}/{nth}"), item)).collect(),
+        Value::Array(items) => {
+            items.iter().enumerate().map(|(index, item)| (format!("{path}/{index}"), item)).collect()
+        }
         _ => Vec::new(),
     };
     children.into_iter().flat_map(|(path, child)| places(child, &path).into_iter().chain([path])).collect()
@@ -105,8 +107,8 @@ fn a_changed_event_is_acknowledged_and_touches_no_recipient_that_it_does_not_nam
         })
     });
     let changes = vec((any::<Index>(), prop::option::weighted(0.8, values())), 1..4);
-    generated::check(300, (0..KINDS.len(), select(FACTS.to_vec()), changes), |(nth, fact, changes)| {
-        runtime.block_on(check(&accounts[nth].0, &accounts[nth].1, fact, &changes))
+    generated::check(300, (0..KINDS.len(), select(FACTS.to_vec()), changes), |(index, fact, changes)| {
+        runtime.block_on(check(&accounts[index].0, &accounts[index].1, fact, &changes))
     });
     for (account, _) in accounts {
         runtime.block_on(account.app.finish());

@@ -59,8 +59,8 @@ async fn only_unknown_addresses_and_complaints_suppress(account: &mut Account) {
         (Fact::HardBounce("550 5.1.1 <billing@shop.example>... User unknown"), "Bounced Other", false),
         (Fact::HardBounce("550 Zustellung abgelehnt"), "Bounced Other", false),
     ];
-    for (nth, (fact, shown, is_suppressed)) in cases.into_iter().enumerate() {
-        let sent = account.send(&[format!("kind-{nth}@example.net")]).await;
+    for (index, (fact, shown, is_suppressed)) in cases.into_iter().enumerate() {
+        let sent = account.send(&[format!("kind-{index}@example.net")]).await;
         account.report(&[account.event(&sent, fact)]).await;
         assert_eq!(account.latest(&sent.id).await, [shown], "{fact:?}");
         assert_eq!(account.is_suppressed(&sent.to[0]).await, is_suppressed, "{fact:?}");
@@ -77,8 +77,8 @@ async fn forged_requests_are_refused(account: &mut Account) {
         forged.push(Post { body: genuine.body.replace("genuine@", "victim@"), ..genuine });
         forged.extend([-3, 3].map(|days| account.signed_by(Signer::Provider, now() + days * DAY, &events)));
     }
-    for (nth, post) in forged.iter().enumerate() {
-        assert_eq!(account.post(post).await.0, 401, "{nth}");
+    for (index, post) in forged.iter().enumerate() {
+        assert_eq!(account.post(post).await.0, 401, "{index}");
     }
     assert_eq!(account.history(&sent.id).await.len(), 1);
     assert!(!account.is_suppressed("victim@example.net").await);
@@ -110,7 +110,7 @@ async fn a_delay_that_arrives_a_day_late_does_not_replace_the_delivery(account: 
 async fn an_event_changes_only_the_recipient_that_it_names(account: &mut Account) {
     let sent = account.send(&["anna@example.net", "boris@example.net", "vera@example.net"]).await;
     let facts = [(1, UNKNOWN_USER), (2, Fact::Complained)];
-    account.report(&facts.map(|(nth, fact)| account.event_at(&sent, &sent.to[nth], fact, now()))).await;
+    account.report(&facts.map(|(index, fact)| account.event_at(&sent, &sent.to[index], fact, now()))).await;
     let expected = match account.kind {
         Kind::Ses => ["", "Bounced NoSuchAddress", ""],
         _ => ["", "Bounced NoSuchAddress", "Complained"],
@@ -124,10 +124,10 @@ async fn an_event_changes_only_the_recipient_that_it_names(account: &mut Account
 
 /// 500 in one body, or 25 requests from a provider that has no batches.
 async fn all_events_of_a_batch_are_stored(account: &mut Account) {
-    let to: Vec<String> = (0..25).map(|nth| format!("many-{nth}@example.net")).collect();
+    let to: Vec<String> = (0..25).map(|index| format!("many-{index}@example.net")).collect();
     let (sent, start) = (account.send(&to).await, now());
     let count = if account.kind.has_batches() { 500 } else { to.len() };
-    let event = |nth: usize| account.event_at(&sent, &to[nth % to.len()], Fact::Delayed, start - nth as i64);
+    let event = |index: usize| account.event_at(&sent, &to[index % to.len()], Fact::Delayed, start - index as i64);
     account.report(&(0..count).map(event).collect::<Vec<_>>()).await;
     assert_eq!(account.history(&sent.id).await.len(), count);
 }

@@ -17,8 +17,8 @@ use crate::support::{
 /// Changes the bounce of an unknown user by each patch, and compares what is shown and whether it suppresses.
 async fn check_variants(kind: Kind, variants: &[(Value, &str)]) {
     let mut account = Account::start(kind).await;
-    for (nth, (patch, expected)) in variants.iter().enumerate() {
-        let sent = account.send(&[format!("variant-{nth}@example.net")]).await;
+    for (index, (patch, expected)) in variants.iter().enumerate() {
+        let sent = account.send(&[format!("variant-{index}@example.net")]).await;
         let patch = patch.to_string().replace("ADDRESS@", &sent.to[0]).parse().unwrap();
         account.report(&[merge(account.event(&sent, UNKNOWN_USER), &patch)]).await;
         let suppressed = if account.is_suppressed(&sent.to[0]).await { ", suppressed" } else { "" };

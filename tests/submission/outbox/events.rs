@@ -82,9 +82,9 @@ async fn the_test_providers_tell_emails_with_one_message_id_apart_and_report_on_
     let endpoint = |provider| EventEndpoint::new(system.app.events_address(), provider, SECRET).unwrap();
     system.relay.report_to(endpoint("relay"));
     system.gateway.report_to(endpoint("gateway"));
-    for (nth, inbox) in [system.relay.inbox(), system.gateway.inbox()].into_iter().enumerate() {
+    for (index, inbox) in [system.relay.inbox(), system.gateway.inbox()].into_iter().enumerate() {
         let mut ids = Vec::new();
-        for number in [2 * nth, 2 * nth + 1] {
+        for number in [2 * index, 2 * index + 1] {
             let id = system.submit(&email(number), Status::SuccessSent).await.message_id;
             system.app.wait(&id, |status| reported(status) == [Some(DeliveryEventKind::Delivered); 3]).await;
             ids.push(id);

@@ -102,8 +102,8 @@ async fn commands_may_be_pipelined_and_a_session_has_no_limit_on_them() {
 #[tokio::test]
 async fn missing_senders_and_headers_are_made_up_for_and_bcc_is_removed() {
     let mut relayed = Relayed::start().await;
-    for (nth, mail) in ["MAIL FROM:<>", "MAIL FROM:<root@host>", "MAIL FROM:root"].into_iter().enumerate() {
-        let (mail, _) = relayed.send(mail, &format!("null-{nth}@example.org"), format!("{EMAIL}.\r\n")).await;
+    for (index, mail) in ["MAIL FROM:<>", "MAIL FROM:<root@host>", "MAIL FROM:root"].into_iter().enumerate() {
+        let (mail, _) = relayed.send(mail, &format!("null-{index}@example.org"), format!("{EMAIL}.\r\n")).await;
         assert_eq!(mail.sender, FROM);
     }
     let cron = "From: root (Cron Daemon)\r\nTo: root\r\nSubject: Cron\r\n\r\nDone.\r\n.\r\n";
@@ -132,9 +132,9 @@ async fn only_crlf_dot_crlf_ends_an_email() {
     }
     let second = format!("{MAIL}\r\nRCPT TO:<second@example.org>\r\nDATA\r\nSubject: Second\r\n");
     let ends = ["\n.\n", "\n.\r\n", "\r\n.\n", "\r.\r", "\r\n.\r", "\r.\r\n"];
-    for (nth, end) in ends.into_iter().enumerate() {
+    for (index, end) in ends.into_iter().enumerate() {
         let data = format!("{EMAIL}a{end}{second}.\r\n");
-        let (_, text) = relayed.send(MAIL, &format!("first-{nth}@example.org"), data).await;
+        let (_, text) = relayed.send(MAIL, &format!("first-{index}@example.org"), data).await;
         assert!(text.ends_with(&second), "{end:?}: {text:?}");
     }
     assert_eq!((relayed.app.database.count("message").await, relayed.relay.inbox().count()), (8, 8));

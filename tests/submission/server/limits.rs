@@ -47,7 +47,7 @@ async fn an_email_that_is_too_large_is_read_to_its_dot_and_gets_552() {
 async fn too_many_recipients_get_no_452_but_554_for_the_whole_email() {
     let app = TestApp::start(&accepting().set("policy.max_recipients", 2)).await;
     let mut client = SmtpClient::connect(app.submission_address()).await;
-    let many: Vec<String> = (0..300).map(|nth| format!("{nth}@example.org")).collect();
+    let many: Vec<String> = (0..300).map(|index| format!("{index}@example.org")).collect();
     let many: Vec<&str> = many.iter().map(String::as_str).collect();
     for recipients in [&many[..3], &many] {
         let reply = client.try_send(FROM, recipients, EMAIL).await;

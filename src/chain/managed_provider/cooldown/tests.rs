@@ -143,10 +143,10 @@ fn slow_start_admits_one_call_and_more_with_each_success() {
         assert_eq!(test.cooldowns.slow_start_capacity(), Some(capacity));
         let calls: Vec<CooldownCall> = (0..capacity).map(|_| test.begin("a.example")).collect();
         assert_eq!(test.wait("a.example"), Some((UnavailableReason::BeingProbed, 1)));
-        for (nth, call) in calls.into_iter().enumerate() {
+        for (index, call) in calls.into_iter().enumerate() {
             // A success of an earlier call does not raise the limit, nor does a call without a result.
-            test.end(if nth == 0 { call } else { late }, "a.example", CallReport::Works);
-            if nth > 0 {
+            test.end(if index == 0 { call } else { late }, "a.example", CallReport::Works);
+            if index > 0 {
                 test.end(call, "a.example", CallReport::Nothing);
             }
         }

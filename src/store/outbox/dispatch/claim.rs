@@ -357,7 +357,7 @@ impl ReclaimRow {
 impl ClaimRow {
     /// The index of its lane in the request; out of range if no message was found.
     fn lane(&self) -> usize {
-        self.lane_nth.and_then(|nth| usize::try_from(nth - 1).ok()).unwrap_or(usize::MAX)
+        self.lane_nth.and_then(|index| usize::try_from(index - 1).ok()).unwrap_or(usize::MAX)
     }
 
     fn due_at(&self) -> OffsetDateTime {

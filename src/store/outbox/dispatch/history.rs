@@ -23,7 +23,7 @@ pub(in crate::store) fn read_provider(stored: Option<&str>) -> Option<ProviderNa
 pub(in crate::store) struct AttemptColumns<'a> {
     pub(in crate::store) id: Vec<Uuid>,
     pub(in crate::store) token: Vec<i64>,
-    pub(in crate::store) nth: Vec<i32>,
+    pub(in crate::store) index: Vec<i32>,
     pub(in crate::store) round: Vec<i32>,
     pub(in crate::store) provider: Vec<&'a str>,
     pub(in crate::store) started_at: Vec<OffsetDateTime>,
@@ -49,10 +49,10 @@ impl<'a> AttemptColumns<'a> {
     }
 
     pub(in crate::store) fn push_all(&mut self, lease: Lease, round: u32, attempts: &'a [Attempt]) {
-        for (nth, attempt) in (0..).zip(attempts) {
+        for (index, attempt) in (0..).zip(attempts) {
             self.id.push(lease.id.as_uuid());
             self.token.push(lease.token);
-            self.nth.push(nth);
+            self.index.push(index);
             self.round.push(i32::try_from(round).unwrap_or(i32::MAX));
             self.push(attempt);
         }
@@ -92,7 +92,7 @@ macro_rules! query_with_attempts {
             $file,
             &$columns.id,
             &$columns.token,
-            &$columns.nth,
+            &$columns.index,
             &$columns.round,
             &$columns.provider as _,
             &$columns.started_at,
