@@ -3,7 +3,7 @@
 use std::{cell::Cell, ops::Range, time::Duration};
 
 use bytes::Bytes;
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use time::OffsetDateTime;
 use tokio::{
     task::JoinSet,
     time::{Instant, sleep_until},
@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::{BenchError, database::Schema, figures::rate, testbed::Testbed};
-use crate::sandbox::events::EventEndpoint;
+use crate::{rfc3339, sandbox::events::EventEndpoint};
 
 const EVENTS_PER_BODY: u32 = 500;
 
@@ -55,7 +55,7 @@ impl StoredMessages {
 
     /// Builds a request body of random events. Each has a unique ID, so none is deduplicated.
     fn random_body(&self) -> Bytes {
-        let now = OffsetDateTime::now_utc().format(&Rfc3339).unwrap_or_default();
+        let now = rfc3339::exact(OffsetDateTime::now_utc()).unwrap_or_default();
         let events: Vec<String> = (0..EVENTS_PER_BODY).map(|_| self.random_event(&now)).collect();
         format!(r#"{{"events":[{}]}}"#, events.join(",")).into()
     }

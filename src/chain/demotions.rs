@@ -11,7 +11,8 @@ use super::{Chain, Offer, failover::FailoverRound, managed_provider::ManagedProv
 use crate::{
     delivery::{ProviderName, SkipEnd},
     message::Priority,
-    provider_health::{Demotion, registry::rfc3339_rounded_up},
+    provider_health::Demotion,
+    rfc3339,
 };
 
 /// At most one in this many emails that a demotion diverts is used as a trial.
@@ -128,7 +129,7 @@ fn tolerates_trial(offer: &Offer) -> bool {
 }
 
 fn describe(demotion: &Demotion) -> String {
-    let since = rfc3339_rounded_up(demotion.demoted_at);
+    let since = rfc3339::rounded_up(demotion.demoted_at);
     format!("demoted for {} since {since}: {}", demotion.scope, demotion.evidence())
 }
 

@@ -7,6 +7,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use super::{CommandError, ConfigFile, ExitStatus, output};
 use crate::{
     config::{self, IntakeReader, Settings},
+    rfc3339,
     sql_intake::{self, Resumed, SetupError},
 };
 
@@ -85,7 +86,7 @@ async fn resume(settings: &Settings, name: &str) -> Result<(), CommandError> {
     let done = match sql_intake::resume(settings, name).await.map_err(|error| failure(name, &error))? {
         Resumed::NothingSkipped => "no problem of the slot is known, and nothing was skipped".to_owned(),
         Resumed::AfterGap(since) => {
-            let since = since.map(|time| humantime::format_rfc3339_seconds(time.into()).to_string());
+            let since = since.and_then(|time| rfc3339::seconds(time.to_utc()).ok());
             let since = since.as_deref().unwrap_or("the installation");
             format!("the slot can be read again. Requests committed since {since} may be missing")
         }

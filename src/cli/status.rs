@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use serde_json::{Value, json};
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use time::OffsetDateTime;
 use tokio::time::{Instant, sleep};
 
 use super::{
@@ -12,7 +12,10 @@ use super::{
     connection::{ConnectionOptions, EmailClient},
     output::{self, Format},
 };
-use crate::proto::v1::{self, GetStatusRequest, GetStatusResponse, WatchStatusRequest};
+use crate::{
+    proto::v1::{self, GetStatusRequest, GetStatusResponse, WatchStatusRequest},
+    rfc3339,
+};
 
 /// Show the status and the history of a message.
 #[derive(Debug, Args)]
@@ -247,7 +250,7 @@ pub(super) fn time(timestamp: Option<prost_types::Timestamp>) -> String {
     let time = timestamp.and_then(|at| {
         OffsetDateTime::from_unix_timestamp(at.seconds).ok()?.replace_nanosecond(at.nanos.try_into().ok()?).ok()
     });
-    time.and_then(|time| time.truncate_to_millisecond().format(&Rfc3339).ok()).unwrap_or_default()
+    time.and_then(|time| rfc3339::milliseconds(time).ok()).unwrap_or_default()
 }
 
 /// Like `time`, but always with three decimals, so that the times in a column have the same width.

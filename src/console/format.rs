@@ -4,8 +4,11 @@ use maud::{Markup, html};
 use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc3339, macros::format_description};
 
 use super::parameters::link;
-use crate::delivery::{DeliveryEventKind, Status};
 pub(super) use crate::wording::{age, capitalized, count, decimal, duration, label, milliseconds, number};
+use crate::{
+    delivery::{DeliveryEventKind, Status},
+    rfc3339,
+};
 
 /// How serious a state is. It decides the color; the text beside it always says the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -64,7 +67,7 @@ pub(super) fn state(status: Option<Status>, delivery: Option<DeliveryEventKind>)
 
 /// Date and time, to the second. The script shows it in the browser's zone.
 pub(super) fn time(time: OffsetDateTime) -> Markup {
-    html! { time datetime=[time.truncate_to_millisecond().format(&Rfc3339).ok()] { (time_text(time)) } }
+    html! { time datetime=[rfc3339::milliseconds(time).ok()] { (time_text(time)) } }
 }
 
 /// The name of the time zone of the page. The script replaces it with the browser's.

@@ -5,12 +5,12 @@
 //! `@name` (docs.mattermost.com, "Slack compatibility"), so these characters are replaced even inside code spans.
 
 use serde_json::{Map, Value, json};
-use time::format_description::well_known::Rfc3339;
 
 use super::{
     Notice,
     wording::{Entry, Installation, TEST_TEXT, clean, entries},
 };
+use crate::rfc3339;
 
 /// Once the text has this many bytes, no further problem is added. Even with the longest problem, the text then stays
 /// below the 16,383 characters at which Mattermost splits a post.
@@ -41,7 +41,7 @@ fn fields(entry: &Entry<'_>) -> Value {
         "code": problem.code.as_str(),
         "severity": problem.severity.as_str(),
         "subject": subject,
-        "since": problem.since.and_then(|since| since.format(&Rfc3339).ok()),
+        "since": problem.since.and_then(|since| rfc3339::exact(since).ok()),
         "summary": entry.summary,
         "detail": entry.detail,
         "next_step": entry.next_step,

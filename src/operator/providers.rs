@@ -10,8 +10,9 @@ use crate::{
     delivery::StepResult,
     provider_health::{
         Assessment, ChainCondition, CircuitState, Demotion, ProblemOrigin, ProviderMode, ProviderStatus,
-        UnavailableReason, registry::rfc3339_rounded_up, with_cause,
+        UnavailableReason, with_cause,
     },
+    rfc3339,
     store::ProviderRecord,
 };
 
@@ -108,7 +109,7 @@ fn reasons(state: &ProviderStatus, now: OffsetDateTime) -> Vec<String> {
     let until = |reason: UnavailableReason, until: OffsetDateTime| {
         let (words, cause) = (reason.of(provider), known.causes.get(&reason));
         match until > now {
-            true => with_cause(format!("{words} until {}", rfc3339_rounded_up(until)), cause),
+            true => with_cause(format!("{words} until {}", rfc3339::rounded_up(until)), cause),
             false => format!("{}, and is tried again", with_cause(words, cause)),
         }
     };

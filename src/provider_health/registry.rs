@@ -5,10 +5,10 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::RwLock;
-use time::{Duration, OffsetDateTime, format_description::well_known::Rfc3339};
+use time::OffsetDateTime;
 
 use super::{Demotion, ProviderHealth, ProviderMode, ProviderStatus, with_cause};
-use crate::delivery::ProviderName;
+use crate::{delivery::ProviderName, rfc3339};
 
 /// The state of one provider when it last changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -90,7 +90,7 @@ impl ProviderRegistry {
             return Some(reason.of(provider));
         }
         let (reason, until) = health.unavailable(now)?;
-        let words = format!("{} until {}", reason.of(provider), rfc3339_rounded_up(until));
+        let words = format!("{} until {}", reason.of(provider), rfc3339::rounded_up(until));
         Some(with_cause(words, health.causes.get(&reason)))
     }
 
@@ -103,15 +103,9 @@ impl ProviderRegistry {
     }
 }
 
-/// Formats a time as RFC 3339 in UTC. It rounds up to the second, so that a caller who waits until then is not early.
-pub fn rfc3339_rounded_up(time: OffsetDateTime) -> String {
-    let up = (time + Duration::nanoseconds(999_999_999)).to_utc().truncate_to_second();
-    up.format(&Rfc3339).unwrap_or_else(|_| up.to_string())
-}
-
 #[cfg(test)]
 mod tests {
-    use time::macros::datetime;
+    use time::{Duration, macros::datetime};
 
     use super::*;
     use crate::provider_health::{CircuitState, Cooldown, OpenCircuit, UnavailableReason};

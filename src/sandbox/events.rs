@@ -7,13 +7,13 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use bytes::Bytes;
 use rustls::{ClientConfig, RootCertStore, crypto::ring};
 use serde_json::{Value, json};
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use time::OffsetDateTime;
 use tokio::{sync::mpsc, time::sleep};
 use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
 use super::{SandboxError, inbox::Mail};
-use crate::config::WebhookSecret;
+use crate::{config::WebhookSecret, rfc3339};
 
 /// The capacity of the event queue. Events that do not fit are dropped.
 const MAX_WAITING: usize = 20_000;
@@ -121,7 +121,7 @@ impl EventReporter {
             event["id"] = format!("{message_id}/{recipient}/{index}").into();
             event["message_id"] = message_id.into();
             event["recipient"] = recipient.into();
-            event["occurred_at"] = OffsetDateTime::now_utc().format(&Rfc3339).ok().into();
+            event["occurred_at"] = rfc3339::exact(OffsetDateTime::now_utc()).ok().into();
             // A full queue must not delay emails.
             drop(self.waiting.try_send(event));
         }

@@ -11,7 +11,6 @@ use axum::{
     routing::{get, post},
 };
 use serde_json::{Value, json};
-use time::format_description::well_known::Rfc3339;
 use url::Url;
 
 use super::{
@@ -20,6 +19,7 @@ use super::{
     inbox_page,
     listener::{AcceptLoop, FaultyListener, serve_http},
 };
+use crate::rfc3339;
 
 /// The page runs no scripts and loads only its style sheet; its buttons post to this server.
 const POLICY: &str =
@@ -115,7 +115,7 @@ async fn page(State(shared): State<Arc<Shared>>) -> Html<String> {
 }
 
 fn received_at(mail: &Mail) -> String {
-    mail.received_at.truncate_to_millisecond().format(&Rfc3339).unwrap_or_default()
+    rfc3339::milliseconds(mail.received_at).unwrap_or_default()
 }
 
 /// Rejects requests that another site makes through the user's browser: those whose `Host` is not a loopback name (DNS

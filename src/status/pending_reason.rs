@@ -7,10 +7,8 @@ use crate::{
     delivery::{OutcomeClass, ProviderName, Skip, SkipEnd, Status},
     intake::RefusalCode,
     message::Priority,
-    provider_health::{
-        registry::{ProviderRegistry, rfc3339_rounded_up},
-        with_cause,
-    },
+    provider_health::{registry::ProviderRegistry, with_cause},
+    rfc3339,
     store::{ContentFault, MessageStatus},
 };
 
@@ -93,7 +91,7 @@ fn waiting_for_dispatcher(message: &MessageStatus, registry: &ProviderRegistry, 
 }
 
 fn due_text(message: &MessageStatus, due: OffsetDateTime) -> String {
-    let at = rfc3339_rounded_up(due);
+    let at = rfc3339::rounded_up(due);
     match message.status {
         _ if message.content_fault.is_some() => format!("the next try is at {at}"),
         Status::NotYetSent if message.skipped.is_empty() => format!("its scheduled time, {at}"),
@@ -147,7 +145,7 @@ fn skips_text(message: &MessageStatus) -> String {
 fn skip_text(skip: &Skip) -> String {
     let Skip { provider, reason, until, cause } = skip;
     let words = match until.time() {
-        Some(until) => format!("provider {provider}: {reason} until {}", rfc3339_rounded_up(until)),
+        Some(until) => format!("provider {provider}: {reason} until {}", rfc3339::rounded_up(until)),
         None => format!("provider {provider}: {reason}"),
     };
     with_cause(words, cause.as_ref())

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Recipient, recipients};
 use crate::{
     delivery::{BounceReason, DeliveryEvent, DeliveryEventKind, RecipientState, Status, text_after_code},
-    provider_health::registry::rfc3339_rounded_up,
+    rfc3339,
     store::MessageStatus,
 };
 
@@ -59,7 +59,7 @@ fn sent_to_one(recipient: &Recipient<'_>, disclosure: Disclosure) -> String {
     let reply = disclosure.reply(&event.code, &event.detail);
     match event.kind {
         DeliveryEventKind::Delivered => {
-            format!("Delivered to {who} at {}", rfc3339_rounded_up(event.at.truncate_to_second()))
+            format!("Delivered to {who} at {}", rfc3339::rounded_up(event.at.truncate_to_second()))
         }
         DeliveryEventKind::Delayed => {
             format!("Not delivered to {who} yet: provider {} keeps trying{reply}", event.provider)

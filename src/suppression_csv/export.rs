@@ -2,11 +2,10 @@
 
 use std::borrow::Cow;
 
-use time::format_description::well_known::Rfc3339;
-
 use crate::{
     delivery::{ProviderName, SuppressionEntry},
     message::ClientId,
+    rfc3339,
 };
 
 /// The first line of an export.
@@ -59,7 +58,7 @@ pub fn csv_rows(entries: &[SuppressionEntry]) -> Vec<u8> {
             &entry.address,
             entry.client.as_ref().map_or("", ClientId::as_str),
             entry.reason.as_str(),
-            &entry.created_at.to_utc().format(&Rfc3339).unwrap_or_default(),
+            &rfc3339::exact(entry.created_at.to_utc()).unwrap_or_default(),
             entry.provider.as_ref().map_or("", ProviderName::as_str),
             &entry.message_id.map(|id| id.to_string()).unwrap_or_default(),
             &entry.code,

@@ -11,13 +11,13 @@ use opentelemetry::{
     Context, KeyValue,
     trace::{SpanContext, SpanId, TraceContextExt, TraceFlags, TraceId, TraceState},
 };
-use time::format_description::well_known::Rfc3339;
 use tracing::{Span, field};
 use tracing_opentelemetry::OpenTelemetrySpanExt;
 
 use crate::{
     delivery::{Outcome, OutcomeClass, ProviderName, Round, Skip},
     message::{ClientId, Message, TraceContext},
+    rfc3339,
 };
 
 /// The longest `tracestate` that is accepted: the standard asks everybody to pass on at least this much.
@@ -226,7 +226,7 @@ pub fn note_skipped(span: &Span, skipped: &[Skip]) {
             KeyValue::new("postrider.provider", provider.as_str().to_owned()),
             KeyValue::new("reason", reason.clone()),
         ];
-        if let Some(until) = until.time().and_then(|until| until.format(&Rfc3339).ok()) {
+        if let Some(until) = until.time().and_then(|until| rfc3339::exact(until).ok()) {
             attributes.push(KeyValue::new("until", until));
         }
         attributes.extend(cause.as_ref().map(|cause| KeyValue::new("cause", cause.to_string())));

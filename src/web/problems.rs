@@ -15,10 +15,12 @@ use axum::{
 use bytes::Bytes;
 use futures_util::{FutureExt as _, future::BoxFuture};
 use serde_json::{Map, Value, json};
-use time::format_description::well_known::Rfc3339;
 use tokio::{sync::Mutex, time::Instant};
 
-use crate::problem::{Problem, Severity};
+use crate::{
+    problem::{Problem, Severity},
+    rfc3339,
+};
 
 /// How long an answer is reused.
 const MAX_AGE: Duration = Duration::from_secs(5);
@@ -87,7 +89,7 @@ fn public_json(problem: &Problem) -> Value {
         "code": problem.code.as_str(),
         "severity": problem.severity.as_str(),
         "subject": subject,
-        "since": problem.since.and_then(|since| since.truncate_to_second().format(&Rfc3339).ok()),
+        "since": problem.since.and_then(|since| rfc3339::seconds(since).ok()),
         "summary": problem.summary,
     })
 }

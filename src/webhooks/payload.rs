@@ -1,16 +1,17 @@
 //! The body of a webhook's request, as `docs/event-stream.md` and `docs/events.md` show it.
 
 use serde_json::{Value, json};
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use time::OffsetDateTime;
 
 use crate::{
     delivery::{DeliveryEvent, EventCause, ProviderName, RecipientResult, StatusEvent},
     message::EmailAddress,
+    rfc3339,
     store::{ClientEvent, EventBody},
 };
 
 pub(super) fn payload(stored: &ClientEvent) -> Value {
-    let time = |at: OffsetDateTime| at.format(&Rfc3339).ok();
+    let time = |at: OffsetDateTime| rfc3339::exact(at).ok();
     let (kind, at, mut data) = match &stored.event {
         EventBody::Delivery(event) => (event.kind.as_str(), event.at, delivery_data(event)),
         EventBody::Status(event) => (event.kind.as_str(), event.at, status_data(event)),

@@ -16,6 +16,7 @@ use crate::{
     delivery::{EventCause, OutcomeClass, Status},
     operator::{self, FilterText},
     policy::{Violations, request::check_time},
+    rfc3339,
     store::{DeliveryFilter, Filter, Lane, LastProvider, ListQuery, SearchText},
 };
 
@@ -154,7 +155,7 @@ fn parse_time(text: &str) -> Option<OffsetDateTime> {
 
 /// Formats a time for an input of type `datetime-local`.
 pub fn write_time(time: OffsetDateTime) -> String {
-    time.truncate_to_millisecond().format(&Rfc3339).unwrap_or_default().replace('Z', "")
+    rfc3339::milliseconds(time).unwrap_or_default().replace('Z', "")
 }
 
 /// The collapsible filter form, whose summary shows the filters that are set. It carries the search text in a hidden

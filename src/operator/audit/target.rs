@@ -2,10 +2,11 @@
 
 use std::fmt::Display;
 
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use time::OffsetDateTime;
 
 use crate::{
     message::{ClientId, EmailAddress, MessageId},
+    rfc3339,
     store::{AuditTarget, Filter, LastProvider, SuppressionFilter},
 };
 
@@ -127,7 +128,7 @@ impl Conditions {
     }
 
     fn time(self, name: &str, time: Option<OffsetDateTime>) -> Self {
-        self.public(name, time.and_then(|time| time.format(&Rfc3339).ok()))
+        self.public(name, time.and_then(|time| rfc3339::exact(time).ok()))
     }
 
     fn into_target(self, things: &str) -> AuditTarget {

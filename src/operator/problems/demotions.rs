@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
-use super::{ReadError, Snapshot, command, rfc3339};
+use super::{ReadError, Snapshot, command, filter_time};
 use crate::{
     delivery::{EventCause, ProviderName},
     operator::{Error, Operator, ProviderView, Traffic},
@@ -104,7 +104,7 @@ fn left_behind(ended: &EndedDemotion, now: OffsetDateTime) -> Problem {
     let next_step = resend_step(&messages);
     Problem {
         // The end time keeps the key unique: a provider can be demoted for the same scope several times a day.
-        subject: ProblemSubject { name: Some(rfc3339(*ended_at)), ..subject(provider, demotion) },
+        subject: ProblemSubject { name: Some(filter_time(*ended_at)), ..subject(provider, demotion) },
         since: Some(demotion.since),
         detail: format!(
             "It was demoted until {} ago: {}. Some emails of that time were neither reported as delivered nor sent \
@@ -152,8 +152,8 @@ fn hit_emails(provider: &str, demotion: &Demotion, ended_at: Option<OffsetDateTi
         ("provider", provider),
         reported_cause(demotion).map_or(without_event, |cause| ("cause", cause.as_str())),
         ("recipient_domain", demotion.scope.recipient_domain.as_deref().unwrap_or_default()),
-        ("accepted_after", &rfc3339(demotion.since)),
-        ("accepted_before", &ended_at.map(rfc3339).unwrap_or_default()),
+        ("accepted_after", &filter_time(demotion.since)),
+        ("accepted_before", &ended_at.map(filter_time).unwrap_or_default()),
     ])
 }
 

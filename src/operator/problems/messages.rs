@@ -3,7 +3,7 @@
 
 use time::{Date, Duration, OffsetDateTime};
 
-use super::{command, rfc3339};
+use super::{command, filter_time};
 use crate::{
     delivery::{OutcomeClass, Status},
     operator::Operator,
@@ -160,7 +160,7 @@ fn expired_messages(counts: &[(Status, u64)], yesterday: Date) -> Option<Problem
     if expired == 0 || expired * 100 < all * EXPIRED_PERCENT {
         return None;
     }
-    let since = rfc3339(yesterday.midnight().assume_utc());
+    let since = filter_time(yesterday.midnight().assume_utc());
     let messages = AffectedMessages::matching(&[("status", Status::Expired.as_str()), ("accepted_after", &since)]);
     let summary = "Messages have expired before they could be sent";
     let next_step = format!("Read in their history what they waited for: {}.", command("list", &messages));

@@ -20,12 +20,13 @@ use std::{
 };
 
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use time::OffsetDateTime;
 use tokio::time::timeout;
 
 use super::{Operator, ProviderView};
 use crate::{
     problem::{AffectedMessages, Problem, ProblemCode, merge},
+    rfc3339,
     store::{Dispatchers, LaneDue, LastProvider},
 };
 pub(super) use demotions::ResolvedDemotions;
@@ -187,9 +188,9 @@ fn command(verb: &str, messages: &AffectedMessages) -> String {
     format!("`postrider {verb}{}`", options.collect::<String>())
 }
 
-/// Formats a time for a message filter: RFC 3339, truncated to milliseconds.
-fn rfc3339(time: OffsetDateTime) -> String {
-    time.truncate_to_millisecond().format(&Rfc3339).unwrap_or_default()
+/// Formats a time for a message filter.
+fn filter_time(time: OffsetDateTime) -> String {
+    rfc3339::milliseconds(time).unwrap_or_default()
 }
 
 #[cfg(test)]

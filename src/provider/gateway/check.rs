@@ -6,7 +6,7 @@
 
 use reqwest::{Url, header::HeaderMap};
 use serde_json::json;
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use time::OffsetDateTime;
 
 use super::response::GatewayResponse;
 use crate::{
@@ -16,6 +16,7 @@ use crate::{
         check::Finding,
         http_api::{ApiResponse, Request, RequestBody, body::Piece, fields},
     },
+    rfc3339,
 };
 
 /// A reserved domain (RFC 2606).
@@ -29,7 +30,7 @@ pub(super) fn request(url: Url, mut headers: HeaderMap) -> Request {
     let json = json!({
         "message_id": id,
         "internet_message_id": format!("<{id}@{DOMAIN}>"),
-        "date": now.truncate_to_second().format(&Rfc3339).unwrap_or_default(),
+        "date": rfc3339::seconds(now).unwrap_or_default(),
         "recipients": [],
         "from": {"address": format!("check@{DOMAIN}")},
         "to": [], "cc": [], "bcc": [], "reply_to": [],

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde::{Serialize, ser::Error as _};
-use time::format_description::well_known::Rfc3339;
 
 use crate::{
     message::{Attachment, EmailHeader, Mailbox, Message, RecipientIndex, mime},
     provider::http_api::{JsonAttachments, RequestBody},
+    rfc3339,
 };
 
 #[derive(Serialize)]
@@ -42,7 +42,7 @@ pub(super) fn render(message: &Message, recipients: &[(RecipientIndex, &str)]) -
     let request = Request {
         message_id: message.id.to_string(),
         internet_message_id: mime::message_id_header(message),
-        date: mime::sent_at(message).truncate_to_second().format(&Rfc3339).map_err(serde_json::Error::custom)?,
+        date: rfc3339::seconds(mime::sent_at(message)).map_err(serde_json::Error::custom)?,
         recipients: recipients.iter().map(|&(index, address)| Recipient { index: index.0, address }).collect(),
         from: Address::new(&email.from),
         to: addresses(&email.to),

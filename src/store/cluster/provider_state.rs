@@ -12,6 +12,7 @@ use crate::{
     provider_health::{
         Cooldown, HealthChange, OpenCircuit, ProviderHealth, ProviderMode, ProviderStatus, UnavailableReason,
     },
+    rfc3339,
     store::{
         StoreError,
         error::{interval, unreadable},
@@ -225,7 +226,7 @@ fn read_causes(causes: &Value) -> BTreeMap<UnavailableReason, HealthCause> {
 }
 
 fn written(time: OffsetDateTime) -> Result<String, StoreError> {
-    time.to_utc().format(&Rfc3339).map_err(unreadable)
+    rfc3339::exact(time.to_utc()).map_err(unreadable)
 }
 
 /// The names under which reasons are stored. A misconfigured sender domain is stored as `@` and the domain.

@@ -2,12 +2,13 @@
 //! the statistics.
 
 use serde_json::{Value, json};
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use time::OffsetDateTime;
 
 use crate::{
     delivery::{Attempt, HealthCause, OutcomeClass},
     message::MessageId,
     provider_health::FailureKind,
+    rfc3339,
     store::checks::FAILED_ATTEMPTS,
 };
 
@@ -54,7 +55,7 @@ impl Traffic {
 
     /// A row of `provider_traffic`, as `write.sql` reads it.
     pub(super) fn row(&self, provider: &str) -> Value {
-        let text = |time: OffsetDateTime| time.format(&Rfc3339).ok();
+        let text = |time: OffsetDateTime| rfc3339::exact(time).ok();
         let failure = self.failure.as_ref();
         json!({
             "provider": provider,

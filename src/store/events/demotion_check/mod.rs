@@ -18,7 +18,7 @@ use crate::{
         Decision, Demotion, DemotionSettings, EVIDENCE_LASTS, EmailFacts, Input, MAX_EMAILS, MAX_REPORTS, Report,
         SentEmail, decide,
     },
-    provider_health::registry::rfc3339_rounded_up,
+    rfc3339,
     store::{
         ERASED_ADDRESS, StoreError,
         cluster::demotions::{DemotionColumns, lock_demotions, save_demotions},
@@ -224,7 +224,7 @@ impl DemotionCheck {
         let provider = self.provider.as_str();
         for demotion in &decision.started {
             let (scope, reason, evidence) = (&demotion.scope, demotion.reason.as_str(), demotion.evidence());
-            let since = rfc3339_rounded_up(demotion.since.truncate_to_second());
+            let since = rfc3339::rounded_up(demotion.since.truncate_to_second());
             tracing::warn!(provider, %scope, reason, evidence, since, "a provider is demoted");
         }
         for (demotion, end) in &decision.ended {

@@ -7,6 +7,7 @@ use uuid::Uuid;
 use crate::{
     delivery::{Attempt, HealthCause, OutcomeClass, OutcomeScope, ProviderName, Skip, SkipEnd, Verdict},
     message::RecipientIndex,
+    rfc3339,
     store::{Lease, Settlement, StoreError, error::unreadable},
 };
 
@@ -231,7 +232,7 @@ pub(in crate::store) fn skips_to_json(skipped: &[Skip]) -> Option<String> {
             provider: skip.provider.as_str().to_owned(),
             reason: text(&skip.reason),
             // A time that cannot be formatted is never reached.
-            until: skip.until.time().and_then(|until| until.to_utc().format(&Rfc3339).ok()),
+            until: skip.until.time().and_then(|until| rfc3339::exact(until.to_utc()).ok()),
             until_unknown: skip.until == SkipEnd::Unknown,
             cause: skip.cause.as_ref().map(ToString::to_string),
         })

@@ -1,0 +1,48 @@
+//! Writes times as RFC 3339.
+//!
+//! The fraction of a second has no trailing zeros, and is left out if it is zero. Formatting fails for what RFC 3339
+//! cannot express: a year outside 0 to 9999, or an offset with seconds.
+
+use time::{Duration, OffsetDateTime, error::Format, format_description::well_known::Rfc3339};
+
+/// Formats a time with all its digits, in its own offset.
+pub(crate) fn exact(time: OffsetDateTime) -> Result<String, Format> {
+    time.format(&Rfc3339)
+}
+
+/// Formats a time truncated to the millisecond, in its own offset.
+pub(crate) fn milliseconds(time: OffsetDateTime) -> Result<String, Format> {
+    exact(time.truncate_to_millisecond())
+}
+
+/// Formats a time truncated to the second, in its own offset.
+pub(crate) fn seconds(time: OffsetDateTime) -> Result<String, Format> {
+    exact(time.truncate_to_second())
+}
+
+/// Formats a time in UTC for a sentence. It rounds up to the second, so that a caller who waits until then is not early.
+pub(crate) fn rounded_up(time: OffsetDateTime) -> String {
+    let rounded = (time + Duration::nanoseconds(999_999_999)).to_utc().truncate_to_second();
+    rounded.format(&Rfc3339).unwrap_or_else(|_| rounded.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use time::macros::datetime;
+
+    use super::*;
+
+    #[test]
+    fn each_precision_truncates_and_keeps_the_offset() {
+        let time = datetime!(2026-12-24 18:30:00.987_654 +1);
+        assert_eq!(exact(time).unwrap(), "2026-12-24T18:30:00.987654+01:00");
+        assert_eq!(milliseconds(time).unwrap(), "2026-12-24T18:30:00.987+01:00");
+        assert_eq!(seconds(time).unwrap(), "2026-12-24T18:30:00+01:00");
+    }
+
+    #[test]
+    fn only_a_fraction_of_a_second_is_rounded_up() {
+        assert_eq!(rounded_up(datetime!(2026-12-24 18:30:00.001 +1)), "2026-12-24T17:30:01Z");
+        assert_eq!(rounded_up(datetime!(2026-12-24 18:30:00 UTC)), "2026-12-24T18:30:00Z");
+    }
+}
