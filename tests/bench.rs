@@ -148,7 +148,7 @@ fn smallest() -> Scale {
         failover_rate: 20.0,
         failover_phase: Duration::from_millis(400),
         silence: Duration::from_millis(300),
-        pause: Duration::from_millis(200),
+        retry_delay: Duration::from_millis(200),
         breaker_window: Duration::from_secs(1),
         idle: Duration::from_millis(500),
         backlog: 2_000,

@@ -207,8 +207,8 @@ async fn let_leases_run_out(db: &Database) {
     db.execute("update pending set due_at = now() - interval '1 second' where status = 'IN_PROCESS'").await;
 }
 
-/// Ends all pauses.
-async fn let_pauses_pass(db: &Database) {
+/// Ends all retry delays.
+async fn let_delays_pass(db: &Database) {
     db.execute("update pending set due_at = now() where status in ('NOT_YET_SENT', 'REQUIRED_RESEND')").await;
 }
 
@@ -236,7 +236,7 @@ pub fn attempt(provider: &str, classes: &[OutcomeClass]) -> Attempt {
 fn policy() -> RetryPolicy {
     RetryPolicy {
         max_rounds: 3,
-        pause: 60 * SECOND,
+        base_delay: 60 * SECOND,
         growth: Growth::Linear,
         ceiling: HOUR,
         jitter: 0.0,

@@ -75,18 +75,18 @@ info:
     | 402 | QUOTA_USED_UP | the next provider is tried at once; you get no traffic for as long as Retry-After says, or a default |
     | 429 | THROTTLED | the same |
     | 408, 500 | UNAVAILABLE; OUTCOME_UNKNOWN if the sender wants no duplicates | the next provider is tried at once; counts as a failure for your circuit breaker |
-    | 409 | OUTCOME_UNKNOWN | you get the request again after a pause |
+    | 409 | OUTCOME_UNKNOWN | you get the request again after a delay |
     | 413; other 4xx without Retry-After | UNFIT_HERE | the next provider is tried at once |
     | other 4xx with Retry-After | THROTTLED | as 429 |
     | 425, 503 | UNAVAILABLE | certainly not sent: the next provider is tried at once; you get no traffic for as long as Retry-After says; counts as a failure for your circuit breaker |
-    | 502, 504, other 5xx | OUTCOME_UNKNOWN | you get the request again after a pause; counts as a failure for your circuit breaker |
+    | 502, 504, other 5xx | OUTCOME_UNKNOWN | you get the request again after a delay; counts as a failure for your circuit breaker |
     | none: timeout, connection lost, unreadable | OUTCOME_UNKNOWN | as 504 |
     | no connection | UNAVAILABLE | as 503 |
     | a certificate that cannot be verified | MISCONFIGURED | as 401 |
 
     `error.class` in a JSON body overrides the status, except for 3xx. If your gateway knows that it did not send the
     email, it can add `{"error": {"class": "unavailable"}}` to a 502, and Postrider tries the next provider without a
-    pause.
+    delay.
 
     `Retry-After` can be in seconds or a date, up to a day. Redirects, cookies and compression are not used. Postrider
     reads up to 64 KiB of a response, until the setting `timeout` has passed (30 s by default, counted from the start of

@@ -20,7 +20,7 @@ use tonic::Status;
 use super::{
     errors,
     event_cursor::{read_cursor, write_cursor},
-    watch_status::{LONGEST_PAUSE, POLL_INTERVAL, may_watch},
+    watch_status::{LONGEST_DELAY, POLL_INTERVAL, may_watch},
 };
 use crate::{
     contract::to_proto,
@@ -155,7 +155,7 @@ impl EventStreams {
     async fn poll(&self, selections: &[StreamSelection]) -> Duration {
         let found = self.events.poll_streams(selections).await;
         let found = found.inspect_err(|error| tracing::debug!(%error, "events could not be polled; trying again"));
-        let Ok(found) = found else { return LONGEST_PAUSE };
+        let Ok(found) = found else { return LONGEST_DELAY };
         let newest = self.newest.lock();
         for (selection, bounds) in zip(selections, found) {
             if let Some(position) = newest.get(selection) {

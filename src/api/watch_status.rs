@@ -122,7 +122,7 @@ fn awaits_report(message: &pb::GetStatusResponse) -> bool {
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The longest backoff after a failed poll.
-pub(super) const LONGEST_PAUSE: Duration = Duration::from_secs(2);
+pub(super) const LONGEST_DELAY: Duration = Duration::from_secs(2);
 
 /// How often a message is read even if it has not changed, to detect that it is gone.
 const REREAD_INTERVAL: Duration = Duration::from_secs(60);
@@ -233,14 +233,14 @@ impl StatusPoller {
     /// Polls while there are watches, until stopped.
     pub(super) async fn run(&self) {
         let work = async {
-            let mut pause = POLL_INTERVAL;
+            let mut delay = POLL_INTERVAL;
             loop {
                 while self.watched.lock().messages.is_empty() {
                     self.began.notified().await;
                 }
                 let began = Instant::now();
-                pause = if self.poll().await { POLL_INTERVAL } else { (pause * 2).min(LONGEST_PAUSE) };
-                sleep_until(began + pause).await;
+                delay = if self.poll().await { POLL_INTERVAL } else { (delay * 2).min(LONGEST_DELAY) };
+                sleep_until(began + delay).await;
             }
         };
         self.stop.run_until_cancelled(work).await;

@@ -156,7 +156,7 @@ const PROBLEMS_INTERVAL: Duration = Duration::from_secs(1);
 const ORPHAN_INTERVAL: Duration = Duration::from_secs(4 * HEARTBEAT_INTERVAL.as_secs());
 
 /// The delay before looking for such messages after a reload has removed a chain from this process.
-const REMOVED_CHAIN_PAUSE: Duration = Duration::from_secs(1);
+const REMOVED_CHAIN_DELAY: Duration = Duration::from_secs(1);
 
 /// How often a process that sends reads the state of providers while it cannot listen for notifications. A process that
 /// does not send reads it with each heartbeat.
@@ -166,9 +166,9 @@ const READ_INTERVAL: Duration = Duration::from_secs(2);
 const NOTIFY_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The bounds of the backoff between attempts to listen for notifications.
-const SHORTEST_PAUSE: Duration = Duration::from_millis(50);
+const SHORTEST_DELAY: Duration = Duration::from_millis(50);
 
-const LONGEST_PAUSE: Duration = Duration::from_secs(5);
+const LONGEST_DELAY: Duration = Duration::from_secs(5);
 
 /// The time limit for leaving the cluster.
 const LEAVE_LIMIT: Duration = Duration::from_secs(1);
@@ -242,23 +242,23 @@ impl ClusterMember {
     }
 
     async fn send_heartbeats(&self, joined: Arc<Member>) {
-        let mut pause = HEARTBEAT_INTERVAL;
+        let mut delay = HEARTBEAT_INTERVAL;
         // Wait one heartbeat interval, so that processes that have just started can announce their chains.
         let mut requeue_at = Instant::now() + HEARTBEAT_INTERVAL;
         let (mut member, mut announced) = (joined.clone(), joined);
         loop {
-            self.wait_for_change(&member, Instant::now() + pause).await;
+            self.wait_for_change(&member, Instant::now() + delay).await;
             member = self.member.get();
             if !self.send_heartbeat(&member).await {
-                pause = HEARTBEAT_RETRY;
+                delay = HEARTBEAT_RETRY;
                 continue;
             }
-            pause = HEARTBEAT_INTERVAL;
+            delay = HEARTBEAT_INTERVAL;
             if !Arc::ptr_eq(&member, &announced) {
                 self.announce_reload().await;
                 if announced.chains().iter().any(|chain| !member.chains().contains(chain)) {
                     // Do not requeue immediately: messages may still be on their way into the removed chain.
-                    (pause, requeue_at) = (REMOVED_CHAIN_PAUSE, Instant::now() + REMOVED_CHAIN_PAUSE);
+                    (delay, requeue_at) = (REMOVED_CHAIN_DELAY, Instant::now() + REMOVED_CHAIN_DELAY);
                 }
                 announced = member.clone();
             }
@@ -343,19 +343,19 @@ impl ClusterMember {
         if self.providers.is_none() {
             return;
         }
-        let mut pause = SHORTEST_PAUSE;
+        let mut delay = SHORTEST_DELAY;
         loop {
             let received = match self.cluster.listener().await {
                 Ok(Some(listener)) => {
-                    pause = SHORTEST_PAUSE;
+                    delay = SHORTEST_DELAY;
                     listener.forward_to(&self.notifier).await
                 }
                 Ok(None) => return,
                 Err(error) => Err(error),
             };
             log_and_continue("listen for notifications", received);
-            sleep(pause).await;
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            sleep(delay).await;
+            delay = (delay * 2).min(LONGEST_DELAY);
         }
     }
 }

@@ -116,9 +116,9 @@ impl Maintenance {
     async fn watch_partitions(&self) {
         loop {
             let is_enough = self.partitions.borrow().is_enough;
-            let pause =
+            let delay =
                 if is_enough { self.retention.interval } else { self.retention.interval.min(SHORTEST_INTERVAL) };
-            drop(timeout(pause, self.partition_missing.notified()).await);
+            drop(timeout(delay, self.partition_missing.notified()).await);
             self.log_failure("measure the clock", self.outbox.database().measure_clock()).await;
             self.check_partitions().await;
         }
@@ -278,11 +278,11 @@ impl Maintenance {
 
     /// Compacts the tally of messages by status, so that counting reads few rows.
     async fn fold_tally(&self) {
-        let mut pause = FOLD_SHORTEST;
+        let mut delay = FOLD_SHORTEST;
         loop {
-            tokio::time::sleep(pause).await;
+            tokio::time::sleep(delay).await;
             let folded = self.log_failure("fold the tally", self.outbox.fold_tally()).await.unwrap_or(0);
-            pause = if folded > 0 { FOLD_SHORTEST } else { FOLD_LONGEST };
+            delay = if folded > 0 { FOLD_SHORTEST } else { FOLD_LONGEST };
         }
     }
 

@@ -31,7 +31,7 @@ const CALLERS_PER_CONNECTION: usize = 16;
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The retry delay if the service asks for a retry without `RetryInfo`.
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// Runs the tasks concurrently, and returns the elapsed time.
 pub(super) async fn run_all<F>(tasks: impl IntoIterator<Item = F>) -> Result<Duration, BenchError>
@@ -205,7 +205,7 @@ async fn call(
             Ok(_) => return Ok(()),
             Err(status) if status.code() == Code::ResourceExhausted && began.elapsed() < CALL_TIMEOUT => {
                 let delay = status.get_details_retry_info().and_then(|info| info.retry_delay);
-                sleep(delay.unwrap_or(PAUSE)).await;
+                sleep(delay.unwrap_or(RETRY_DELAY)).await;
             }
             Err(status) => {
                 return Err(BenchError::Other(format!("a call failed: {:?}: {}", status.code(), status.message())));

@@ -68,7 +68,7 @@ pub struct Scale {
     /// The timeout for a provider that stopped answering.
     pub silence: Duration,
     /// The retry backoff after an unknown outcome.
-    pub pause: Duration,
+    pub retry_delay: Duration,
     /// The window over which the circuit breaker counts.
     pub breaker_window: Duration,
     /// How long an idle process is observed.
@@ -107,7 +107,7 @@ impl Scale {
             failover_rate: 200.0,
             failover_phase: Duration::from_secs(10),
             silence: Duration::from_secs(2),
-            pause: Duration::from_secs(2),
+            retry_delay: Duration::from_secs(2),
             breaker_window: Duration::from_secs(30),
             idle: Duration::from_secs(60),
             backlog: 3_000_000,
@@ -130,7 +130,7 @@ impl Scale {
             messages: 1_000,
             failover_phase: Duration::from_secs(2),
             silence: Duration::from_secs(1),
-            pause: Duration::from_secs(1),
+            retry_delay: Duration::from_secs(1),
             breaker_window: Duration::from_secs(5),
             idle: Duration::from_secs(6),
             backlog: 200_000,

@@ -99,7 +99,7 @@ impl ManagedProviders {
 const CHECKS_PER_PROBE: u32 = 5;
 
 /// The shortest time between two account checks.
-const MIN_CHECK_PAUSE: Duration = Duration::from_millis(10);
+const MIN_CHECK_DELAY: Duration = Duration::from_millis(10);
 
 impl ManagedProviders {
     /// Periodically checks each misconfigured account whose provider has its own API. Never returns.
@@ -121,9 +121,9 @@ impl ManagedProviders {
 
 async fn check_account(provider: &ManagedProvider) {
     let health = &provider.health;
-    let pause = (provider.settings.account_rest / CHECKS_PER_PROBE).max(MIN_CHECK_PAUSE);
+    let delay = (provider.settings.account_rest / CHECKS_PER_PROBE).max(MIN_CHECK_DELAY);
     loop {
-        sleep(pause).await;
+        sleep(delay).await;
         // One of the processes that share the account checks it and tells the others.
         if !provider.admission.concurrency.share().is_first() || !health.wants_account_check() {
             continue;

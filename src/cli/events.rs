@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The delay before the stream is reopened.
-const PAUSE: Duration = Duration::from_secs(1);
+const RECONNECT_DELAY: Duration = Duration::from_secs(1);
 
 /// Show this client's events, oldest first.
 ///
@@ -66,7 +66,7 @@ impl Events {
                 output::print_note("the stream was interrupted; connecting again")?;
                 resume = reached;
             }
-            sleep(PAUSE).await;
+            sleep(RECONNECT_DELAY).await;
         }
     }
 

@@ -20,7 +20,7 @@ use crate::proto::v1::{MessageFilter, ResendMessageRequest, ResendMessageRespons
 /// The maximum number of attempts while the service is unavailable.
 const TRIES: u32 = 3;
 
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Send a copy of one message, or of all that match.
 ///
@@ -136,7 +136,7 @@ impl Resend {
             };
             match CommandError::from_status(&status) {
                 failure if request.dry_run || super::send::stores_nothing(&status) => return Err(failure),
-                CommandError::Unavailable(_) if tries < TRIES => tokio::time::sleep(PAUSE).await,
+                CommandError::Unavailable(_) if tries < TRIES => tokio::time::sleep(RETRY_DELAY).await,
                 CommandError::Unavailable(text) => {
                     let key = &request.idempotency_key;
                     let advice = format!("the copy may have been accepted: repeat it with --idempotency-key {key}");

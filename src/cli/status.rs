@@ -54,7 +54,7 @@ pub(super) async fn wait(
     longest: Duration,
 ) -> Result<GetStatusResponse, CommandError> {
     let (deadline, quiet_until) = (Instant::now() + longest, Instant::now() + USUAL_WAIT);
-    let mut pause = Duration::from_millis(50);
+    let mut delay = Duration::from_millis(50);
     let mut shown = Vec::new();
     loop {
         let answer = get(service, client, message_id).await;
@@ -62,7 +62,7 @@ pub(super) async fn wait(
             Ok(response) => exit(response.status()) == ExitStatus::Waiting,
             Err(failure) => matches!(failure, CommandError::Unavailable(_)),
         };
-        if !goes_on || Instant::now() + pause > deadline {
+        if !goes_on || Instant::now() + delay > deadline {
             return answer;
         }
         let lines = answer.as_ref().map_or_else(|failure| vec![format!("    no status: {failure}")], progress_lines);
@@ -72,8 +72,8 @@ pub(super) async fn wait(
                 shown.push(line);
             }
         }
-        tokio::time::sleep(pause).await;
-        pause = (pause * 2).min(Duration::from_secs(1));
+        tokio::time::sleep(delay).await;
+        delay = (delay * 2).min(Duration::from_secs(1));
     }
 }
 
@@ -336,7 +336,7 @@ fn skipped_json(skipped: &v1::SkippedProvider) -> Value {
 }
 
 /// The delay before the stream is reopened, and between polls when watching as an operator.
-const PAUSE: Duration = Duration::from_millis(500);
+const WATCH_DELAY: Duration = Duration::from_millis(500);
 
 /// Show the status of a message, and each change, until it is finished.
 ///
@@ -383,7 +383,7 @@ impl Watch {
             if !may_recover || since.elapsed() > self.service.timeout() {
                 return Err(failure);
             }
-            sleep(PAUSE).await;
+            sleep(WATCH_DELAY).await;
         }
     }
 
@@ -421,7 +421,7 @@ impl Watch {
             if has_ended {
                 return Ok(exit);
             }
-            sleep(PAUSE).await;
+            sleep(WATCH_DELAY).await;
         }
     }
 

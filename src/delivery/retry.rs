@@ -13,7 +13,7 @@ pub struct RetryPolicy {
     /// The maximum number of rounds.
     pub max_rounds: u32,
     /// The delay after the first round, from which the backoff grows.
-    pub pause: Duration,
+    pub base_delay: Duration,
     /// Whether the backoff grows linearly or exponentially.
     pub growth: Growth,
     /// The longest delay, before the jitter is applied.
@@ -28,7 +28,7 @@ impl From<&config::Retry> for RetryPolicy {
     fn from(retry: &config::Retry) -> Self {
         Self {
             max_rounds: retry.max_rounds,
-            pause: retry.pause,
+            base_delay: retry.pause,
             growth: retry.growth,
             ceiling: retry.ceiling,
             jitter: retry.jitter,
@@ -39,14 +39,14 @@ impl From<&config::Retry> for RetryPolicy {
 
 impl RetryPolicy {
     /// The backoff after that many rounds. `random`, from 0 to 1, determines the jitter.
-    pub(super) fn pause_after(&self, rounds: u32, random: f64) -> Duration {
+    pub(super) fn delay_after(&self, rounds: u32, random: f64) -> Duration {
         let rounds = rounds.max(1);
         let factor = match self.growth {
             Growth::Linear => f64::from(rounds),
             Growth::Exponential => 2_f64.powi(i32::try_from(rounds - 1).unwrap_or(i32::MAX)),
         };
         let jitter = 1.0 + self.jitter * (2.0 * random - 1.0);
-        let seconds = (self.pause.as_secs_f64() * factor).min(self.ceiling.as_secs_f64()) * jitter;
+        let seconds = (self.base_delay.as_secs_f64() * factor).min(self.ceiling.as_secs_f64()) * jitter;
         Duration::try_from_secs_f64(seconds).unwrap_or(self.ceiling)
     }
 }

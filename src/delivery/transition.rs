@@ -25,7 +25,7 @@ const OBSTACLE_RECHECK: Duration = Duration::from_secs(60 * 60);
 
 /// The longest delay for a message that waits for its whole chain. The message is not claimed while no provider of the
 /// chain is available. The short delay lets it be claimed as soon as one is, however long the others stay unavailable.
-const CHAIN_PAUSE: Duration = Duration::from_secs(1);
+const CHAIN_DELAY: Duration = Duration::from_secs(1);
 
 /// The delivery state of a message when the round began.
 #[derive(Clone, Debug, PartialEq)]
@@ -176,8 +176,8 @@ pub fn next(
     }
 
     let rounds = state.rounds + u32::from(round.counts());
-    let pauses = if round.counts() { rounds } else { uncounted_pauses(state, round) };
-    let due_at = due_at(round, pauses, policy, now, random);
+    let delays = if round.counts() { rounds } else { uncounted_delays(state, round) };
+    let due_at = due_at(round, delays, policy, now, random);
     let hold = state.must_not_duplicate(sent);
     if (hold && !key_is_valid_at(state, round, due_at)) || (round.counts() && rounds >= policy.max_rounds) {
         return end(state.end_status(EndReason::NoRoundLeft, sent), open);
@@ -241,7 +241,7 @@ fn status_without_provider(round: &Round, open: &[RecipientIndex], sent: Sent) -
 
 /// The number of rounds from which the backoff is computed when this round does not count. A message that is refused
 /// again, although nothing shows that our account is misconfigured, may be retried for days, so it waits longer.
-fn uncounted_pauses(state: &DeliveryState, round: &Round) -> u32 {
+fn uncounted_delays(state: &DeliveryState, round: &Round) -> u32 {
     let is_refused = round.attempts.iter().any(|attempt| attempt.outcome.signal == ProviderSignal::Refusing);
     if is_refused && !state.untried { 5 } else { 1 }
 }
@@ -251,20 +251,20 @@ fn uncounted_pauses(state: &DeliveryState, round: &Round) -> u32 {
 /// is available.
 fn due_at(round: &Round, rounds: u32, policy: &RetryPolicy, now: OffsetDateTime, random: f64) -> OffsetDateTime {
     if round.counts() {
-        let pause = policy.pause_after(rounds, random);
+        let delay = policy.delay_after(rounds, random);
         let rests_longer = |attempt: &Attempt| match attempt.outcome.signal {
-            ProviderSignal::Failing { retry_after } => retry_after.is_some_and(|rest| rest >= pause),
+            ProviderSignal::Failing { retry_after } => retry_after.is_some_and(|rest| rest >= delay),
             _ => false,
         };
-        return now + if round.attempts.iter().all(rests_longer) { pause.min(CHAIN_PAUSE) } else { pause };
+        return now + if round.attempts.iter().all(rests_longer) { delay.min(CHAIN_DELAY) } else { delay };
     }
     match &round.obstacle {
         Some(obstacle) if obstacle.is_of_whole_chain() => {
-            let latest = now + CHAIN_PAUSE;
+            let latest = now + CHAIN_DELAY;
             round.ready_at.map_or(latest, |ready_at| ready_at.clamp(now, latest))
         }
         Some(_) => now + OBSTACLE_RECHECK,
-        None => round.ready_at.unwrap_or_else(|| now + policy.pause_after(rounds, random)).max(now),
+        None => round.ready_at.unwrap_or_else(|| now + policy.delay_after(rounds, random)).max(now),
     }
 }
 

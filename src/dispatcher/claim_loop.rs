@@ -25,12 +25,12 @@ use crate::{
 };
 
 /// After a claim that found nothing, the minimum time until the next one that is triggered only by a due time.
-const MIN_IDLE_PAUSE: Duration = Duration::from_millis(5);
+const MIN_IDLE_DELAY: Duration = Duration::from_millis(5);
 
 /// How long the statement of a lost connection usually takes to end and release its locks.
 const LOST_STATEMENT_ENDS: Duration = Duration::from_secs(1);
 
-const MAX_RETRY_PAUSE: Duration = Duration::from_secs(2);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(2);
 
 pub(super) struct ClaimLoop<'a> {
     dispatcher: &'a Dispatcher,
@@ -82,24 +82,24 @@ impl<'a> ClaimLoop<'a> {
 
     pub(super) async fn run(mut self, stop: &CancellationToken) {
         let shortest = self.dispatcher.settings.poll_shortest;
-        let mut pause = shortest;
+        let mut delay = shortest;
         while !stop.is_cancelled() {
             // Never cancel a step halfway: its messages would stay leased until the lease expires.
             let step = self.step().await;
             self.report(&step);
             match step {
-                Ok(LoopStep::FoundWork) => pause = shortest,
+                Ok(LoopStep::FoundWork) => delay = shortest,
                 Ok(LoopStep::IdleUntil(until)) => {
-                    pause = shortest;
+                    delay = shortest;
                     self.wait(until, stop).await;
                 }
                 Err(error) => {
                     self.outage.report(&error);
                     tokio::select! {
-                        () = sleep(pause) => {}
+                        () = sleep(delay) => {}
                         () = stop.cancelled() => {}
                     }
-                    pause = (pause * 2).min(MAX_RETRY_PAUSE);
+                    delay = (delay * 2).min(MAX_RETRY_DELAY);
                 }
             }
         }
@@ -233,7 +233,7 @@ impl<'a> ClaimLoop<'a> {
         let found = claims.lanes.iter().any(|lane| lane.found > 0);
         match found {
             true => self.poll_schedule.found_something(),
-            false => self.quiet_until = Instant::now() + MIN_IDLE_PAUSE,
+            false => self.quiet_until = Instant::now() + MIN_IDLE_DELAY,
         }
         self.spawn(claims, slots);
         Ok(found)
@@ -367,7 +367,7 @@ const BATCH_WAIT: Duration = Duration::from_millis(5);
 const PREFETCH_BATCH_WAIT: Duration = Duration::from_millis(20);
 
 /// The maximum time between checks of an unavailable chain or of blocked messages.
-const MAX_CHECK_PAUSE: Duration = Duration::from_secs(1);
+const MAX_CHECK_DELAY: Duration = Duration::from_secs(1);
 
 impl ClaimLoop<'_> {
     /// With a backlog, waits briefly for more capacity, so that the next claim is larger.
@@ -397,11 +397,11 @@ impl ClaimLoop<'_> {
         }
         if let Some(until) = capacities.check_at {
             next = next
-                .min(until.clamp(now + BATCH_WAIT, now + MAX_CHECK_PAUSE))
+                .min(until.clamp(now + BATCH_WAIT, now + MAX_CHECK_DELAY))
                 .min(self.poll_schedule.expire_at.max(now + BATCH_WAIT));
         }
         if !self.obstacles.is_empty() {
-            next = next.min(now + MAX_CHECK_PAUSE);
+            next = next.min(now + MAX_CHECK_DELAY);
         }
         if let Some(unblock_at) = self.content_wait.next_at() {
             next = next.min(unblock_at);

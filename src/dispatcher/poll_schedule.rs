@@ -8,18 +8,18 @@ use crate::config;
 
 /// The minimum delay after a scan, or after expiring messages, as a multiple of the time that it took. This limits the
 /// load on the database to one percent.
-const PAUSE_FACTOR: u32 = 100;
+const DELAY_FACTOR: u32 = 100;
 
 /// The upper limit of that delay after a scan, since a scan may have been slow only because it waited for a connection.
-const MAX_LOAD_PAUSE: Duration = Duration::from_secs(30);
+const MAX_LOAD_DELAY: Duration = Duration::from_secs(30);
 
-/// Replaces `PAUSE_FACTOR` for a scan that is requested with `scan_soon`.
-const REQUESTED_SCAN_PAUSE_FACTOR: u32 = 2;
+/// Replaces `DELAY_FACTOR` for a scan that is requested with `scan_soon`.
+const REQUESTED_SCAN_DELAY_FACTOR: u32 = 2;
 
 /// How often messages are expired in lanes that are not claimed from.
 const EXPIRE_EVERY: Duration = Duration::from_secs(1);
 
-const MIN_SCAN_PAUSE: Duration = Duration::from_millis(10);
+const MIN_SCAN_DELAY: Duration = Duration::from_millis(10);
 
 pub(super) struct PollSchedule {
     poll_shortest: Duration,
@@ -30,7 +30,7 @@ pub(super) struct PollSchedule {
     may_scan_at: Instant,
     /// When all lanes are claimed from, in case a notification is missing.
     pub(super) poll_at: Instant,
-    poll_pause: Duration,
+    poll_delay: Duration,
     /// When messages are expired in lanes that are not claimed from.
     pub(super) expire_at: Instant,
 }
@@ -44,7 +44,7 @@ impl PollSchedule {
             scan_at: now,
             may_scan_at: now,
             poll_at: now + settings.poll_shortest,
-            poll_pause: settings.poll_shortest,
+            poll_delay: settings.poll_shortest,
             expire_at: now,
         }
     }
@@ -55,11 +55,11 @@ impl PollSchedule {
     pub(super) fn scanned(&mut self, took: Duration, processes: usize) {
         let now = Instant::now();
         let processes = u32::try_from(processes).unwrap_or(u32::MAX);
-        let load_pause = took.saturating_mul(PAUSE_FACTOR).min(MAX_LOAD_PAUSE);
-        let pause = self.poll_longest.max(load_pause).saturating_mul(processes);
-        self.scan_at = now + pause.mul_f64(rand::random_range(1.0..1.5));
-        self.may_scan_at = now + MIN_SCAN_PAUSE.max(took * REQUESTED_SCAN_PAUSE_FACTOR);
-        self.poll_at = now + self.poll_pause;
+        let load_delay = took.saturating_mul(DELAY_FACTOR).min(MAX_LOAD_DELAY);
+        let delay = self.poll_longest.max(load_delay).saturating_mul(processes);
+        self.scan_at = now + delay.mul_f64(rand::random_range(1.0..1.5));
+        self.may_scan_at = now + MIN_SCAN_DELAY.max(took * REQUESTED_SCAN_DELAY_FACTOR);
+        self.poll_at = now + self.poll_delay;
     }
 
     /// Schedules a scan as soon as the minimum delay allows.
@@ -67,27 +67,27 @@ impl PollSchedule {
         self.scan_at = self.scan_at.min(self.may_scan_at);
     }
 
-    /// Schedules a scan after `pause` at the latest, regardless of the minimum delay.
-    pub(super) fn scan_within(&mut self, pause: Duration) {
-        self.scan_at = self.scan_at.min(Instant::now() + pause);
+    /// Schedules a scan after `delay` at the latest, regardless of the minimum delay.
+    pub(super) fn scan_within(&mut self, delay: Duration) {
+        self.scan_at = self.scan_at.min(Instant::now() + delay);
     }
 
     /// Schedules the next poll. The delay doubles until a claim finds something.
     pub(super) fn polled(&mut self) {
-        self.poll_pause = (self.poll_pause * 2).min(self.poll_longest);
-        self.poll_at = Instant::now() + self.poll_pause;
+        self.poll_delay = (self.poll_delay * 2).min(self.poll_longest);
+        self.poll_at = Instant::now() + self.poll_delay;
     }
 
     /// Resets the delay between polls, since more messages may follow.
     pub(super) fn found_something(&mut self) {
-        self.poll_pause = self.poll_shortest;
-        self.poll_at = Instant::now() + self.poll_pause;
+        self.poll_delay = self.poll_shortest;
+        self.poll_at = Instant::now() + self.poll_delay;
     }
 
     /// Schedules the next expiry after one that took this long.
     pub(super) fn expired(&mut self, took: Duration, processes: usize) {
         let processes = u32::try_from(processes).unwrap_or(u32::MAX);
-        self.expire_at = Instant::now() + EXPIRE_EVERY.max(took.saturating_mul(PAUSE_FACTOR)).saturating_mul(processes);
+        self.expire_at = Instant::now() + EXPIRE_EVERY.max(took.saturating_mul(DELAY_FACTOR)).saturating_mul(processes);
     }
 }
 
@@ -110,13 +110,13 @@ mod tests {
             [(1, 1, 5.0), (200, 1, 20.0), (1, 4, 20.0), (200, 4, 80.0), (3000, 1, 30.0)]
         {
             poll_schedule.scanned(Duration::from_millis(took_ms), processes);
-            let pause = seconds_until(poll_schedule.scan_at);
-            assert!((expected..1.5 * expected).contains(&pause), "{took_ms} {processes}: {pause}");
+            let delay = seconds_until(poll_schedule.scan_at);
+            assert!((expected..1.5 * expected).contains(&delay), "{took_ms} {processes}: {delay}");
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_scan_with_a_reason_comes_earlier_but_after_a_minimum_pause() {
+    async fn a_scan_with_a_reason_comes_earlier_but_after_a_minimum_delay() {
         let mut poll_schedule = poll_schedule();
         poll_schedule.scanned(Duration::from_millis(50), 1);
         for _ in 0..2 {
@@ -128,12 +128,12 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn polls_become_less_frequent_until_something_is_found() {
         let mut poll_schedule = poll_schedule();
-        let mut pauses = Vec::new();
+        let mut delays = Vec::new();
         for _ in 0..9 {
-            pauses.push((seconds_until(poll_schedule.poll_at) * 1000.0).round() as u64);
+            delays.push((seconds_until(poll_schedule.poll_at) * 1000.0).round() as u64);
             poll_schedule.polled();
         }
-        assert_eq!(pauses, [50, 100, 200, 400, 800, 1600, 3200, 5000, 5000]);
+        assert_eq!(delays, [50, 100, 200, 400, 800, 1600, 3200, 5000, 5000]);
         poll_schedule.found_something();
         assert_eq!(seconds_until(poll_schedule.poll_at), 0.05);
     }

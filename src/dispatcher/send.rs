@@ -292,7 +292,7 @@ impl Sender {
     /// Postpones a message that can be read later or by another process, without a round. A damaged one fails.
     async fn handle_unread(&self, claimed: &ClaimedMessage, error: &StoreError) {
         let message_id = claimed.lease.id;
-        let delay = self.retry.pause;
+        let delay = self.retry.base_delay;
         let postponement = match error {
             StoreError::NewerVersion { .. } => {
                 tracing::warn!(%message_id, %error, "the message needs a newer version of Postrider; it is postponed");

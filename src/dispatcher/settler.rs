@@ -254,7 +254,7 @@ impl Worker {
     where
         F: Future<Output = Result<T, StoreError>>,
     {
-        let mut pause = Duration::from_millis(50);
+        let mut delay = Duration::from_millis(50);
         loop {
             let answer = call().await;
             // Also retries if an operator must fix the database: the messages have been sent, so their results must not
@@ -262,8 +262,8 @@ impl Worker {
             let Err(error @ (StoreError::Unavailable(_) | StoreError::NotSetUp(_))) = answer else { return answer };
             self.outage.report(&error);
             tracing::warn!(what, %error, "outcomes are kept until the database is back");
-            tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(Duration::from_secs(2));
+            tokio::time::sleep(delay).await;
+            delay = (delay * 2).min(Duration::from_secs(2));
         }
     }
 }

@@ -22,8 +22,8 @@ use crate::{
 /// The maximum number of times that a message is stored again because of a wrong clock or a changing idempotency key.
 const TRIES: u32 = 3;
 
-const SHORTEST_PAUSE: Duration = Duration::from_millis(20);
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+const SHORTEST_DELAY: Duration = Duration::from_millis(20);
+const LONGEST_DELAY: Duration = Duration::from_secs(1);
 
 /// How long a commit is retried in total, such as during a database failover. The longer limit below applies if it is
 /// unknown whether the messages were stored.
@@ -116,7 +116,7 @@ impl Shared {
     /// stored.
     async fn store_with_retries(&self, members: &[GroupMember]) -> Result<StoredMessages, CommitError> {
         let rows: Vec<NewRow<'_>> = members.iter().map(GroupMember::row).collect();
-        let (began, mut pause, mut is_in_doubt) = (Instant::now(), SHORTEST_PAUSE, false);
+        let (began, mut delay, mut is_in_doubt) = (Instant::now(), SHORTEST_DELAY, false);
         loop {
             let failure = match self.outbox.store(&rows, self.lease()).await {
                 Ok(fresh) => return Ok(fresh),
@@ -129,8 +129,8 @@ impl Shared {
                 return Err(CommitError { may_be_stored: is_in_doubt, ..failure });
             }
             tracing::debug!(error = %failure.error, messages = members.len(), "storing messages failed; will retry");
-            tokio::time::sleep(pause.mul_f64(rand::random_range(0.5..1.0))).await;
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            tokio::time::sleep(delay.mul_f64(rand::random_range(0.5..1.0))).await;
+            delay = (delay * 2).min(LONGEST_DELAY);
         }
     }
 

@@ -107,12 +107,12 @@ impl Quota {
 }
 
 async fn give_back_when_unused(shared: Arc<Mutex<ReservedQuota>>, client: ClientId, outbox: Outbox) {
-    let mut pause = UNUSED_FOR;
+    let mut delay = UNUSED_FOR;
     loop {
-        sleep(pause).await;
+        sleep(delay).await;
         let mut reserved = shared.lock().await;
-        pause = UNUSED_FOR.saturating_sub(reserved.used_at.elapsed());
-        if pause.is_zero() {
+        delay = UNUSED_FOR.saturating_sub(reserved.used_at.elapsed());
+        if delay.is_zero() {
             reserved.give_back(&client, &outbox).await;
             reserved.is_watched = false;
             return;

@@ -27,7 +27,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How many times a failed request is retried. The backoff doubles each time, so all retries take about 100 seconds.
 const RETRIES: u32 = 10;
-const FIRST_PAUSE: Duration = Duration::from_millis(100);
+const FIRST_DELAY: Duration = Duration::from_millis(100);
 
 /// A random signing secret, as it is written in the settings.
 pub fn random_secret() -> String {
@@ -67,7 +67,7 @@ impl EventEndpoint {
             if self.post_once(&id, body.clone()).await.is_ok() {
                 return Ok(());
             }
-            sleep(FIRST_PAUSE * 2_u32.pow(retry)).await;
+            sleep(FIRST_DELAY * 2_u32.pow(retry)).await;
         }
         self.post_once(&id, body).await.map_err(not_posted)
     }

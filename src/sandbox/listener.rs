@@ -32,7 +32,7 @@ use super::SandboxError;
 const BACKLOG: u32 = 1024;
 
 /// The delay after `accept` fails, for example because no file descriptor is left.
-const PAUSE: Duration = Duration::from_millis(100);
+const ACCEPT_DELAY: Duration = Duration::from_millis(100);
 
 /// The task that accepts connections. Dropping it closes the port permanently and cuts the open connections.
 pub(super) struct AcceptLoop {
@@ -182,7 +182,7 @@ impl FaultyListener {
                     let _gone = stream.set_nodelay(true);
                     return (stream, cut);
                 }
-                Err(_) => tokio::time::sleep(PAUSE).await,
+                Err(_) => tokio::time::sleep(ACCEPT_DELAY).await,
             }
         }
     }

@@ -27,9 +27,9 @@ impl ReaderContext {
         self.health.report(&self.source.name, reporter, problems);
     }
 
-    /// Sleeps for `pause`, or until the process stops.
-    pub async fn sleep(&self, pause: Duration) {
-        self.stop.run_until_cancelled(sleep(pause)).await;
+    /// Sleeps for `delay`, or until the process stops.
+    pub async fn sleep(&self, delay: Duration) {
+        self.stop.run_until_cancelled(sleep(delay)).await;
     }
 
     /// Checks the source periodically. This is a separate loop, so that it still reports while a reader is blocked.

@@ -28,10 +28,10 @@ use crate::{message::MessageId, store::IntakePosition, telemetry};
 const BATCH_EVENTS: usize = 1500;
 const BATCH_BYTES: usize = 4 << 20;
 
-/// A batch that the outbox does not take is retried for this many times `Source::pause`. Then the slot is released
+/// A batch that the outbox does not take is retried for this many times `Source::delay`. Then the slot is released
 /// until the next try, so that requests use the table meanwhile and a source that shuts down does not wait for its
 /// reader.
-const RETRY_PAUSES: u32 = 3;
+const RETRY_DELAYS: u32 = 3;
 
 /// Reads the log whenever its slot is free, until the process stops.
 pub(super) async fn run(context: &ReaderContext) {
@@ -39,7 +39,7 @@ pub(super) async fn run(context: &ReaderContext) {
     while !context.stop.is_cancelled() {
         let ended = reader.read_if_free().await;
         context.report(Reporter::Log, ended.err().as_slice());
-        context.sleep(context.source.pause()).await;
+        context.sleep(context.source.delay()).await;
     }
 }
 
@@ -87,7 +87,7 @@ impl LogReader<'_> {
             secret,
             position,
             in_transaction: false,
-            confirm_at: Instant::now() + source.pause(),
+            confirm_at: Instant::now() + source.delay(),
             lock: LogLock::new(held),
         };
         let ended = session.run(&mut self.connection).await;
@@ -218,9 +218,9 @@ impl LogSession<'_> {
 
     async fn accept(&mut self, requests: Vec<SqlRequest>) -> Result<(), SourceFault> {
         if !requests.is_empty() {
-            let pause = self.context.source.pause();
+            let delay = self.context.source.delay();
             with_heartbeats(&mut self.stream, accept_with_retries(self.context, requests)).await?;
-            self.confirm_at = self.confirm_at.min(Instant::now() + pause);
+            self.confirm_at = self.confirm_at.min(Instant::now() + delay);
         }
         Ok(())
     }
@@ -235,13 +235,13 @@ impl LogSession<'_> {
 }
 
 async fn accept_with_retries(context: &ReaderContext, requests: Vec<SqlRequest>) -> Result<(), SourceFault> {
-    let (began, pause) = (Instant::now(), context.source.pause());
+    let (began, delay) = (Instant::now(), context.source.delay());
     loop {
         match context.acceptor.accept(requests.clone()).await {
-            Err(error) if began.elapsed() < pause * RETRY_PAUSES => context.report(Reporter::Log, &[error.into()]),
+            Err(error) if began.elapsed() < delay * RETRY_DELAYS => context.report(Reporter::Log, &[error.into()]),
             accepted => return Ok(accepted?),
         }
-        sleep(pause).await;
+        sleep(delay).await;
     }
 }
 

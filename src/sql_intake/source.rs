@@ -48,7 +48,7 @@ impl Source {
     }
 
     /// The delay after a failure, and between two steps that are not urgent.
-    pub fn pause(&self) -> Duration {
+    pub fn delay(&self) -> Duration {
         self.settings.check_interval.min(Duration::from_secs(1))
     }
 

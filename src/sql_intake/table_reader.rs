@@ -24,7 +24,7 @@ const POLL_SHORTEST: Duration = Duration::from_millis(5);
 /// poll that takes longer than `SLOW_POLL`, the reader waits `SLOW_POLL_FACTOR` times as long, up to a limit.
 const SLOW_POLL: Duration = Duration::from_millis(5);
 const SLOW_POLL_FACTOR: u32 = 20;
-const SLOW_POLL_LONGEST_PAUSE: Duration = Duration::from_secs(5);
+const SLOW_POLL_LONGEST_DELAY: Duration = Duration::from_secs(5);
 
 /// Forces an index scan. The table is usually empty, so by its statistics Postgres would scan a whole backlog for each
 /// batch.
@@ -44,25 +44,25 @@ pub(super) async fn run(context: &ReaderContext) {
     let longest = match source.settings.reader {
         IntakeReader::Table => source.settings.poll_longest,
         // The table gets requests only while nobody reads the log.
-        IntakeReader::Log => source.pause(),
+        IntakeReader::Log => source.delay(),
     };
     let mut connection = source.connection();
-    let mut pause = Duration::ZERO;
+    let mut delay = Duration::ZERO;
     while !context.stop.is_cancelled() {
         let read = read_batch(context, &mut connection).await;
-        pause = match read {
-            Ok(Poll::Empty { cost }) => pause_after_empty_poll(pause, longest, cost),
+        delay = match read {
+            Ok(Poll::Empty { cost }) => delay_after_empty_poll(delay, longest, cost),
             Ok(Poll::Accepted) => Duration::ZERO,
-            Err(_) => source.pause(),
+            Err(_) => source.delay(),
         };
         context.report(Reporter::Table, read.err().as_slice());
-        context.sleep(pause).await;
+        context.sleep(delay).await;
     }
 }
 
-fn pause_after_empty_poll(last_pause: Duration, longest: Duration, cost: Duration) -> Duration {
-    let usual = (last_pause * 2).max(POLL_SHORTEST).min(longest);
-    if cost > SLOW_POLL { usual.max((cost * SLOW_POLL_FACTOR).min(SLOW_POLL_LONGEST_PAUSE)) } else { usual }
+fn delay_after_empty_poll(last_delay: Duration, longest: Duration, cost: Duration) -> Duration {
+    let usual = (last_delay * 2).max(POLL_SHORTEST).min(longest);
+    if cost > SLOW_POLL { usual.max((cost * SLOW_POLL_FACTOR).min(SLOW_POLL_LONGEST_DELAY)) } else { usual }
 }
 
 async fn read_batch(context: &ReaderContext, connection: &mut SourceConnection<'_>) -> Result<Poll, SourceFault> {
@@ -96,10 +96,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slow_empty_poll_is_followed_by_a_longer_pause() {
+    fn a_slow_empty_poll_is_followed_by_a_longer_delay() {
         let ms = Duration::from_millis;
-        for (last_pause, cost, pause) in [(0, 1, 5), (40, 1, 80), (100, 70, 1400), (1400, 9000, 5000), (5000, 1, 100)] {
-            assert_eq!(pause_after_empty_poll(ms(last_pause), ms(100), ms(cost)), ms(pause), "{last_pause}, {cost}");
+        for (last_delay, cost, delay) in [(0, 1, 5), (40, 1, 80), (100, 70, 1400), (1400, 9000, 5000), (5000, 1, 100)] {
+            assert_eq!(delay_after_empty_poll(ms(last_delay), ms(100), ms(cost)), ms(delay), "{last_delay}, {cost}");
         }
     }
 }

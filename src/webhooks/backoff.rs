@@ -11,24 +11,24 @@ use crate::config;
 const FAILURES_IN_A_ROW: u32 = 5;
 
 /// The longest backoff between two probes of a failing endpoint.
-const LONGEST_PROBE_PAUSE: Duration = Duration::from_secs(60);
+const LONGEST_PROBE_DELAY: Duration = Duration::from_secs(60);
 
 /// The backoff after an event has had `attempts` attempts. `random`, from 0 to 1, adds a jitter of up to 10 % either
 /// way.
-pub(super) fn retry_pause(settings: &config::Webhook, attempts: u32, random: f64) -> Duration {
+pub(super) fn retry_delay(settings: &config::Webhook, attempts: u32, random: f64) -> Duration {
     doubled(settings.pause, attempts.saturating_sub(1)).min(settings.ceiling).mul_f64(0.9 + 0.2 * random)
 }
 
-fn doubled(pause: Duration, times: u32) -> Duration {
-    pause.saturating_mul(2_u32.saturating_pow(times))
+fn doubled(delay: Duration, times: u32) -> Duration {
+    delay.saturating_mul(2_u32.saturating_pow(times))
 }
 
 /// Limits this process's requests to one endpoint. A failing endpoint gets one probe at a time, with exponential
 /// backoff. As long as the failures may be specific to single events, only retries are limited.
 pub(super) struct Throttle {
     concurrency: usize,
-    first_pause: Duration,
-    longest_pause: Duration,
+    first_delay: Duration,
+    longest_delay: Duration,
     /// Failures in a row.
     failures: u32,
     /// How many of the latest failures in a row show that the endpoint accepts no events at all.
@@ -45,8 +45,8 @@ impl Throttle {
     pub(super) fn new(settings: &config::Webhook, now: Instant) -> Self {
         Self {
             concurrency: settings.concurrency,
-            first_pause: settings.pause,
-            longest_pause: settings.ceiling.min(LONGEST_PROBE_PAUSE),
+            first_delay: settings.pause,
+            longest_delay: settings.ceiling.min(LONGEST_PROBE_DELAY),
             failures: 0,
             outages: 0,
             refusals: 0,
@@ -97,7 +97,7 @@ impl Throttle {
         self.failures = self.failures.saturating_add(1);
         // Failures of requests that were already in flight when the backoff began do not extend it.
         if self.is_failing() && now >= self.next_probe {
-            self.next_probe = now + doubled(self.first_pause, self.probes).min(self.longest_pause);
+            self.next_probe = now + doubled(self.first_delay, self.probes).min(self.longest_delay);
             self.probes = self.probes.saturating_add(1);
         }
     }
@@ -110,10 +110,10 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn pauses_double_up_to_the_ceiling() {
-        let pause = |attempts, random| retry_pause(&config::Webhook::default(), attempts, random).as_secs_f64().round();
-        assert_eq!([1, 2, 3, 11, u32::MAX].map(|attempts| pause(attempts, 0.5)), [5.0, 10.0, 20.0, 3600.0, 3600.0]);
-        assert_eq!([pause(2, 0.0), pause(2, 1.0)], [9.0, 11.0]);
+    fn delays_double_up_to_the_ceiling() {
+        let delay = |attempts, random| retry_delay(&config::Webhook::default(), attempts, random).as_secs_f64().round();
+        assert_eq!([1, 2, 3, 11, u32::MAX].map(|attempts| delay(attempts, 0.5)), [5.0, 10.0, 20.0, 3600.0, 3600.0]);
+        assert_eq!([delay(2, 0.0), delay(2, 1.0)], [9.0, 11.0]);
     }
 
     #[test]

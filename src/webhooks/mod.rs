@@ -29,7 +29,7 @@ use worker::Worker;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The delay after a database statement has failed.
-const DATABASE_PAUSE: Duration = Duration::from_secs(2);
+const DATABASE_DELAY: Duration = Duration::from_secs(2);
 
 /// Why a webhook cannot be built from its settings.
 #[derive(Debug, thiserror::Error)]
@@ -202,14 +202,14 @@ impl Webhooks {
     }
 }
 
-/// Runs a job forever, and sleeps for `pause` between runs.
-async fn repeat<Job: Future<Output = Result<(), StoreError>>>(pause: Duration, job: impl Fn() -> Job) {
+/// Runs a job forever, and sleeps for `interval` between runs.
+async fn repeat<Job: Future<Output = Result<(), StoreError>>>(interval: Duration, job: impl Fn() -> Job) {
     loop {
         if let Err(error) = job().await {
             log_failure(&error);
-            sleep(DATABASE_PAUSE).await;
+            sleep(DATABASE_DELAY).await;
         }
-        sleep(pause).await;
+        sleep(interval).await;
     }
 }
 

@@ -10,8 +10,8 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    DATABASE_PAUSE,
-    backoff::{Throttle, retry_pause},
+    DATABASE_DELAY,
+    backoff::{Throttle, retry_delay},
     endpoint::{Endpoint, Failure, FailureKind},
     log_failure,
 };
@@ -65,7 +65,7 @@ impl Worker {
             // Nothing more is claimed until the outcomes are stored.
             while let Err(error) = self.settle(&outcomes, &throttle).await {
                 log_failure(&error);
-                sleep(DATABASE_PAUSE).await;
+                sleep(DATABASE_DELAY).await;
             }
             if !stop.is_cancelled() {
                 self.start_requests(&throttle, &mut requests).await;
@@ -102,7 +102,7 @@ impl Worker {
             tracing::info!(client, "webhook endpoint works again");
         }
         let Err(Failure { error, retry_after, kind }) = result else {
-            return WebhookOutcome { lease, error: None, pause: None };
+            return WebhookOutcome { lease, error: None, retry_delay: None };
         };
         if throttle.is_failing() && !was_failing {
             tracing::warn!(client, error, "webhook endpoint fails");
@@ -110,8 +110,8 @@ impl Worker {
         if throttle.is_refusing() && !was_refusing {
             tracing::warn!(client, error, "webhook endpoint refuses several events in a row");
         }
-        let pause = retry_pause(&self.settings, number, rand::random()).max(retry_after);
-        WebhookOutcome { lease, error: Some(error), pause: (kind != FailureKind::Gone).then_some(pause) }
+        let delay = retry_delay(&self.settings, number, rand::random()).max(retry_after);
+        WebhookOutcome { lease, error: Some(error), retry_delay: (kind != FailureKind::Gone).then_some(delay) }
     }
 
     async fn settle(&self, outcomes: &[WebhookOutcome], throttle: &Throttle) -> Result<(), StoreError> {

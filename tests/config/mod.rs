@@ -442,7 +442,7 @@ fn the_retry_policy_follows_the_settings() {
         RetryPolicy::from(&settings.retry),
         RetryPolicy {
             max_rounds: 10,
-            pause: Duration::from_secs(60),
+            base_delay: Duration::from_secs(60),
             growth: Growth::Exponential,
             ceiling: Duration::from_secs(7200),
             jitter: 0.1,

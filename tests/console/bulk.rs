@@ -65,7 +65,7 @@ async fn a_retry_asks_again_if_more_messages_have_failed_since_the_count() {
     browser.press("Retry…").await;
 
     system.set_fault(BAD_CONTENT);
-    system.app.database.end_pauses().await;
+    system.app.database.end_retry_delays().await;
     system.reach(&ids, Status::FailedNotRetryable).await;
     system.set_fault("none");
     browser.press("Retry 2 messages").await;

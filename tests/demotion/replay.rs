@@ -29,7 +29,7 @@ use crate::{
 pub const PRIMARY: usize = 0;
 pub const BACKUP: usize = 1;
 
-/// Longer than the pause of `until`, since many chains wait at the same time.
+/// Longer than the delay of `until`, since many chains wait at the same time.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub struct Service {

@@ -90,7 +90,7 @@ async fn messages_scheduled_by_another_process_are_sent_on_time() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_next_round_begins_when_its_pause_is_over() {
+async fn the_next_round_begins_when_its_delay_is_over() {
     let accept = response(200, "content-type: application/json\r\n", r#"{"id":"g-1"}"#);
     let gateway = HttpPeer::start(&[response(503, "", ""), accept].map(Behaviour::Answer)).await;
     let app = TestApp::start(&setup().http("gateway", &gateway.url()).set("retry.pause", "400ms")).await;

@@ -171,7 +171,7 @@ impl Member {
     }
 
     /// Suspends the process for that time, while it holds leases.
-    pub async fn pause(&self, time: Duration) {
+    pub async fn freeze(&self, time: Duration) {
         self.process.freeze();
         sleep(time).await;
         self.process.thaw();

@@ -14,7 +14,7 @@ use super::{fleet::TestBed, follower::Follower, unsent::end_unsent};
 use crate::support::caller::{PATIENCE, email_to, held};
 
 const CALLERS: usize = 6;
-/// The pause of a caller between two emails, in milliseconds.
+/// The delay of a caller between two emails, in milliseconds.
 const RESTS: std::ops::RangeInclusive<u64> = 1..=100;
 /// How long a caller waits for an answer before it calls another process.
 pub const ANSWER: Duration = Duration::from_secs(2);

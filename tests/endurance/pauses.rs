@@ -14,10 +14,10 @@ use super::{
 };
 use crate::support::{postgres::Database, slow_provider::Protocol};
 
-/// How long a process runs between two pauses, in milliseconds.
+/// How long a process runs between two freezes, in milliseconds.
 const WORKS: std::ops::RangeInclusive<u64> = 100..=1_000;
-/// How long a pause is; a lease lasts two seconds.
-const PAUSE: Duration = Duration::from_secs(3);
+/// How long a freeze lasts; a lease lasts two seconds.
+const FREEZE: Duration = Duration::from_secs(3);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
@@ -27,7 +27,7 @@ async fn nothing_is_lost_when_processes_are_suspended_and_their_outcomes_come_la
     let fleet = Fleet::start(Access::by(database.url.expose_secret()), Protocol::Http).await;
     let load = Load::start(&fleet.test_bed).await;
     // One process is never suspended, to reclaim messages of the others.
-    join_all(fleet.members[1..].iter().map(|member| pause_again_and_again(member, form.of(1, 12)))).await;
+    join_all(fleet.members[1..].iter().map(|member| freeze_again_and_again(member, form.of(1, 12)))).await;
     let ledger = Ledger::close(&fleet.test_bed, load.stop().await).await;
 
     let sums = ledger.check();
@@ -36,10 +36,10 @@ async fn nothing_is_lost_when_processes_are_suspended_and_their_outcomes_come_la
     fleet.finish().await;
 }
 
-async fn pause_again_and_again(member: &Member, times: usize) {
+async fn freeze_again_and_again(member: &Member, times: usize) {
     for _ in 0..times {
         sleep(Duration::from_millis(rand::random_range(WORKS))).await;
         member.is_waiting_for_an_answer().await;
-        member.pause(PAUSE).await;
+        member.freeze(FREEZE).await;
     }
 }

@@ -21,8 +21,8 @@ use crate::support::caller::{email_to, until};
 
 const SUPPRESSED: &str = "gone@example.net";
 
-/// The pause between sending a message and retrying or canceling it.
-const PAUSE: Duration = Duration::from_millis(200);
+/// The delay between sending a message and retrying or canceling it.
+const ACTION_DELAY: Duration = Duration::from_millis(200);
 
 /// Runs until `stop`, and returns the ids of its messages. They alone have the priority BULK.
 pub async fn end_unsent(stop: CancellationToken, test_bed: Arc<TestBed>) -> Vec<String> {
@@ -39,7 +39,7 @@ pub async fn end_unsent(stop: CancellationToken, test_bed: Arc<TestBed>) -> Vec<
         };
         let failing = send(&test_bed, &request("failing", None), &mut 0).await;
         let waiting = send(&test_bed, &request("waiting", Some(tomorrow)), &mut 0).await;
-        sleep(PAUSE).await;
+        sleep(ACTION_DELAY).await;
         // Its history says whether it was retried.
         let selection = Some(Selection::Ids(MessageIds { message_ids: vec![failing.clone()] }));
         let retry = RetryMessagesRequest { selection: Some(MessageSelection { selection }), ..Default::default() };

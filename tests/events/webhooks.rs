@@ -303,7 +303,8 @@ async fn a_webhook_begins_after_the_events_so_far_and_a_lost_lease_settles_no_fa
     let held = queue.claim_webhooks(&client, WebhookSelection::Due, 10, Duration::from_hours(1)).await.unwrap();
     let EventBody::Delivery(event) = &held[0].event.event else { panic!("a status event") };
     assert_eq!((held.len(), &*event.code, held[0].attempt), (1, "1", 2));
-    let late = WebhookOutcome { lease: lost[0].lease, error: Some("HTTP 500".into()), pause: Some(Duration::ZERO) };
+    let late =
+        WebhookOutcome { lease: lost[0].lease, error: Some("HTTP 500".into()), retry_delay: Some(Duration::ZERO) };
     queue.settle_webhooks(&client, &[late], Duration::ZERO).await.unwrap();
     assert_eq!(app.database.count("webhook_queue where lease is not null and last_error is null").await, 1);
     app.finish().await;

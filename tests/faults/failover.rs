@@ -19,7 +19,7 @@ use crate::support::{
 async fn a_definite_failure_is_failed_over_in_the_same_round() {
     let (first, second) = (gateway("first").await, relay("second").await);
     let setup = Setup::new().http("first", &first.url()).smtp("second", second.address());
-    // A message that waited for a pause would exceed the time of the test.
+    // A message that waited for a retry delay would exceed the time of the test.
     let app = TestApp::start(&setup.set("retry.pause", "1h").set("providers.first.throttle_rest", "10ms")).await;
     let table = [
         (http::Fault::Refuse, "UNAVAILABLE"),

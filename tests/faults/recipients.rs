@@ -38,7 +38,7 @@ async fn send_to_three(setup: Setup, codes: [&str; 4]) {
         (LATER, RecipientState::Open, put_off),
     ];
     assert_eq!(fates(&waiting), settled);
-    app.database.end_pauses().await;
+    app.database.end_retry_delays().await;
     let sent = app.wait_for(&id, Status::SuccessSent).await;
     assert_eq!(fates(&sent)[..2], settled[..2]);
     assert_eq!(fates(&sent)[2], (LATER, RecipientState::Accepted, in_the_end));

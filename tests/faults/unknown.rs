@@ -105,14 +105,14 @@ async fn under_hold_a_gateway_that_recognizes_keys_is_retried_and_not_failed_ove
     app.wait(&id, |status| status.status() == Status::RequiredResend).await;
     // The gateway refuses connections, so another provider would be asked if that were allowed.
     first.set_fault(http::Fault::Refuse).unwrap();
-    app.database.end_pauses().await;
+    app.database.end_retry_delays().await;
     app.wait(&id, |status| {
         status.status() == Status::RequiredResend
             && history(status).iter().any(|line| line.ends_with("first UNAVAILABLE"))
     })
     .await;
     first.set_fault(http::Fault::None).unwrap();
-    app.database.end_pauses().await;
+    app.database.end_retry_delays().await;
 
     let status = app.wait_for(&id, Status::SuccessSent).await;
     let told = history(&status);

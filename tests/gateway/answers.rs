@@ -61,7 +61,7 @@ async fn statuses_are_classified_together_with_their_headers() {
 }
 
 #[tokio::test]
-async fn an_unlisted_refusal_with_retry_after_pauses_the_gateway_whatever_its_body() {
+async fn an_unlisted_refusal_with_retry_after_starts_a_cooldown_of_the_gateway_whatever_its_body() {
     let resting = ProviderSignal::Resting { retry_after: Some(Duration::from_secs(7)) };
     for body in ["Locked", "<html>Slow down</html>", r#"{"error":{"detail":"locked"}}"#, r#"{"message":"locked"}"#] {
         let outcome = outcome_of(Behaviour::Answer(response(423, "retry-after: 7\r\n", body)), message()).await;

@@ -245,11 +245,11 @@ impl Setup {
         if self.hold { UnknownOutcome::Hold } else { UnknownOutcome::Resend }
     }
 
-    /// A pause of one step after each round, without jitter.
+    /// A delay of one step after each round, without jitter.
     fn policy(&self) -> RetryPolicy {
         RetryPolicy {
             max_rounds: u32::from(self.max_rounds),
-            pause: STEP,
+            base_delay: STEP,
             growth: Growth::Linear,
             ceiling: 100 * STEP,
             jitter: 0.0,

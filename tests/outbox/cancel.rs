@@ -6,7 +6,7 @@ use postrider::{
     store::{ClaimedMessage, HistoryKind, LeaseStatus, SettleResult},
 };
 
-use super::{Draft, HOUR, attempt, claim, claimed_one, let_pauses_pass, settlement, settlement_of};
+use super::{Draft, HOUR, attempt, claim, claimed_one, let_delays_pass, settlement, settlement_of};
 use crate::support::{caller::until, postgres::Database, statements::StatementCounter};
 
 use HistoryKind::{Attempt, Canceled, Expired};
@@ -106,7 +106,7 @@ async fn each_status_has_its_result_however_often_a_message_is_canceled() {
         let told = db.outbox.status(&[id], None).await.unwrap().remove(0);
         assert_eq!((told.status, told.finished_at.is_some()), (after, after.is_finished()));
     }
-    let_pauses_pass(&db).await;
+    let_delays_pass(&db).await;
     assert!(claim(&db.outbox, 100).await.is_empty(), "nothing of it is sent");
     db.tally_is_exact().await;
 }

@@ -598,7 +598,7 @@ async fn messages_whose_claim_was_never_answered_are_released_at_once() {
     let claimed = claim(&outbox, 10).await;
     assert_eq!(claimed.len(), 3);
 
-    // The claim is looked up again after a pause, since its statement could still have been running.
+    // The claim is looked up again after a delay, since its statement could still have been running.
     tokio::time::sleep_until(outbox.check_unconfirmed_at().unwrap()).await;
     assert_eq!(outbox.release_unconfirmed().await.unwrap(), 0, "what was claimed since then is left alone");
     assert_eq!(db.count("pending where status = 'IN_PROCESS'").await, 3);

@@ -9,7 +9,7 @@ use postrider::{
 };
 use time::{OffsetDateTime, macros::datetime};
 
-use super::{Draft, HOUR, attempt, claim, claimed_one, let_leases_run_out, let_pauses_pass, settlement, settlement_of};
+use super::{Draft, HOUR, attempt, claim, claimed_one, let_delays_pass, let_leases_run_out, settlement, settlement_of};
 use crate::support::postgres::Database;
 
 const UNTIL: OffsetDateTime = datetime!(2031-05-06 07:08:09.123456 UTC);
@@ -61,7 +61,7 @@ async fn each_attempt_keeps_its_skipped_providers_and_the_row_those_after_the_la
     assert_eq!(told.skipped, e);
 
     // The next round skips no provider.
-    let_pauses_pass(&db).await;
+    let_delays_pass(&db).await;
     let again = claim(&db.outbox, 1).await.remove(0);
     db.outbox.settle(&[settlement(&again, 1, vec![attempt("b", &[OutcomeClass::Unavailable])])]).await.unwrap();
     assert_eq!(status(&db, &one).await.skipped, []);

@@ -6,7 +6,7 @@ use postrider::{
     store::{ContentFault, HistoryKind, Lease, LeaseStatus, SettleResult},
 };
 
-use super::{Draft, HOUR, SECOND, attempt, claim, claimed_one, let_leases_run_out, let_pauses_pass, settlement};
+use super::{Draft, HOUR, SECOND, attempt, claim, claimed_one, let_delays_pass, let_leases_run_out, settlement};
 use crate::support::postgres::Database;
 
 const HELD: LeaseStatus = LeaseStatus::Held { cancel_requested: false };
@@ -67,7 +67,7 @@ async fn a_released_message_is_due_at_once_and_unchanged() {
     assert!(again.state.untried);
     let deferred = settlement(&again, 1, vec![attempt("secondary", &[OutcomeClass::Deferred])]);
     assert_eq!(db.outbox.settle(&[deferred]).await.unwrap(), [SettleResult::Done]);
-    let_pauses_pass(&db).await;
+    let_delays_pass(&db).await;
     let third = claim(&db.outbox, 10).await.remove(0);
     assert_eq!((third.provider.as_str(), third.ask_first, third.state.rounds), ("secondary", true, 1));
     assert_eq!(db.outbox.release(&[third.lease]).await.unwrap(), 1);
@@ -78,7 +78,7 @@ async fn a_released_message_is_due_at_once_and_unchanged() {
 }
 
 #[tokio::test]
-async fn a_postponed_message_is_due_after_the_pause_or_when_it_has_to_end() {
+async fn a_postponed_message_is_due_after_the_delay_or_when_it_has_to_end() {
     let db = Database::new().await;
     let drafts = [Draft::default(), Draft { expire_in: Some(HOUR), ..Draft::default() }, Draft::default()];
     let mut ids = Vec::new();

@@ -6,7 +6,7 @@ use postrider::{
     store::{Accepted, HistoryKind, Settlement, StatusSnapshot, StatusVersion},
 };
 
-use super::{Draft, attempt, claim, let_leases_run_out, let_pauses_pass, request, settlement};
+use super::{Draft, attempt, claim, let_delays_pass, let_leases_run_out, request, settlement};
 use crate::support::{postgres::Database, statements::StatementCounter};
 
 #[tokio::test]
@@ -88,7 +88,7 @@ async fn a_status_with_twenty_attempts_is_one_statement() {
     let ids = Draft { recipients: 2, ..Draft::default() }.accept(&db.outbox, 3).await;
     for _ in 0..10 {
         db.execute("update pending set rounds = 0").await;
-        let_pauses_pass(&db).await;
+        let_delays_pass(&db).await;
         for one in claim(&db.outbox, 10).await {
             let attempts = vec![
                 attempt("primary", &[OutcomeClass::Unavailable; 2]),

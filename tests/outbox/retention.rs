@@ -8,7 +8,7 @@ use postrider::{
 };
 use sqlx::Connection;
 
-use super::{DAY, Draft, HOUR, attempt, claim, let_pauses_pass, settlement};
+use super::{DAY, Draft, HOUR, attempt, claim, let_delays_pass, settlement};
 use crate::support::postgres::Database;
 
 /// Creates the partitions of a day in the past.
@@ -127,7 +127,7 @@ async fn remaining_messages_of_a_partition_are_read_and_sent_as_before() {
     assert_eq!(db.outbox.status(&ids, None).await.unwrap(), statuses);
     assert!(self::contents(&db, &ids).await == contents);
 
-    let_pauses_pass(&db).await;
+    let_delays_pass(&db).await;
     let claimed = claim(&db.outbox, 10).await.remove(0);
     assert_eq!(claimed.lease.id, waits);
     let attempts = vec![attempt("primary", &[OutcomeClass::Accepted, OutcomeClass::Accepted])];

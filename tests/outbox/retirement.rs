@@ -18,7 +18,7 @@ use sqlx::Connection;
 use tokio::{task::JoinSet, time::timeout};
 
 use super::{
-    DAY, Draft, attempt, claim, let_pauses_pass,
+    DAY, Draft, attempt, claim, let_delays_pass,
     retention::{days, make_day, retention, turn},
     settlement,
 };
@@ -220,7 +220,7 @@ async fn a_snapshot_alone_does_not_postpone_the_cleanup() {
     assert_eq!(turn(&db.outbox).await.finished, 5);
     assert_eq!(db.outbox.status(&waits, None).await.unwrap().len(), 2);
     db.tally_is_exact().await;
-    let_pauses_pass(&db).await;
+    let_delays_pass(&db).await;
     assert_eq!(send(&db.outbox, 10).await.len(), 2);
     db.tally_is_exact().await;
 }

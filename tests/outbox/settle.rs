@@ -10,7 +10,7 @@ use postrider::{
 use tokio::task::JoinSet;
 
 use super::{
-    Draft, SECOND, attempt, begin, claim, claimed_one, let_leases_run_out, let_pauses_pass, settlement, settlement_of,
+    Draft, SECOND, attempt, begin, claim, claimed_one, let_delays_pass, let_leases_run_out, settlement, settlement_of,
 };
 use crate::support::{postgres::Database, statements::StatementCounter};
 
@@ -89,7 +89,7 @@ async fn each_recipient_has_its_own_outcome() {
     db.outbox.settle(&[settlement(&claimed, 3, vec![first.clone()])]).await.unwrap();
     assert_eq!(status(&db, id).await.events[0].verdicts, first.outcome.verdicts);
 
-    let_pauses_pass(&db).await;
+    let_delays_pass(&db).await;
     let again = claim(&db.outbox, 10).await.remove(0);
     assert_eq!((again.open.as_deref(), again.state.accepted_before), (Some(&[RecipientIndex(2)][..]), true));
     assert_eq!((again.provider.as_str(), again.ask_first), ("primary", true));
@@ -106,7 +106,7 @@ async fn a_message_fails_after_the_last_round() {
     let db = Database::new().await;
     let id = Draft::default().accept(&db.outbox, 1).await[0];
     for round in 1..=3 {
-        let_pauses_pass(&db).await;
+        let_delays_pass(&db).await;
         let claimed = claim(&db.outbox, 10).await.remove(0);
         assert_eq!(claimed.state.rounds, round - 1);
         db.outbox
@@ -128,18 +128,18 @@ async fn an_untried_message_uses_no_round_and_keeps_its_provider() {
     let id = claimed.lease.id;
     assert_eq!(row(&db, id).await, "NOT_YET_SENT 0 0 due");
 
-    let_pauses_pass(&db).await;
+    let_delays_pass(&db).await;
     let second = claim(&db.outbox, 10).await.remove(0);
     db.outbox
         .settle(&[settlement(&second, 1, vec![attempt("primary", &[OutcomeClass::OutcomeUnknown])])])
         .await
         .unwrap();
-    let_pauses_pass(&db).await;
+    let_delays_pass(&db).await;
     let third = claim(&db.outbox, 10).await.remove(0);
     assert!(third.ask_first && third.state.unknown_since.is_some());
     // The provider that may have it was not ready, so none was asked.
     db.outbox.settle(&[settlement(&third, 1, Vec::new())]).await.unwrap();
-    let_pauses_pass(&db).await;
+    let_delays_pass(&db).await;
     let fourth = claim(&db.outbox, 10).await.remove(0);
     assert_eq!((fourth.provider.as_str(), fourth.ask_first, fourth.state.rounds), ("primary", true, 1));
 }
@@ -311,7 +311,7 @@ async fn recipients_accepted_late_are_not_sent_to_again() {
     let late = settlement(&first, 2, vec![attempt("primary", &[OutcomeClass::Deferred, OutcomeClass::Accepted])]);
     assert_eq!(db.outbox.settle(&[late]).await.unwrap(), [SettleResult::Late]);
     assert_eq!(status(&db, id).await.status, Status::RequiredResend);
-    let_pauses_pass(&db).await;
+    let_delays_pass(&db).await;
     let third = claim(&db.outbox, 10).await.remove(0);
     assert_eq!((third.open, third.state.accepted_before), (Some(vec![RecipientIndex(0)]), true));
 }
@@ -360,7 +360,7 @@ async fn the_holder_of_a_message_does_not_reopen_recipients_accepted_late() {
         assert_eq!(after.status, becomes, "{classes:?}");
         let kinds: Vec<HistoryKind> = after.events.iter().map(|event| event.kind).collect();
         assert_eq!(kinds, [HistoryKind::Takeover, HistoryKind::LateOutcome, HistoryKind::Attempt], "{classes:?}");
-        let_pauses_pass(&db).await;
+        let_delays_pass(&db).await;
         let again = claim(&db.outbox, 10).await;
         let open: Vec<_> = again.into_iter().map(|one| (one.open, one.state.accepted_before)).collect();
         let left = (Some(vec![RecipientIndex(0)]), true);
@@ -450,7 +450,7 @@ async fn settles_in_different_orders_do_not_deadlock() {
     let count = 60;
     Draft::default().accept(&db.outbox, count).await;
     for round in 0..10 {
-        let_pauses_pass(&db).await;
+        let_delays_pass(&db).await;
         let claimed = claim(&db.outbox, count).await;
         assert_eq!(claimed.len(), count);
         let mut tasks = JoinSet::new();

@@ -109,7 +109,7 @@ async fn a_quota_keeps_its_reservation_and_a_changed_one_applies_at_once() {
     assert_eq!(taken().await, 500);
     server.reload(&with_client(quota(64_000), "other", &["other"], USUAL)).await;
     send(2).await.unwrap();
-    // After a long pause, the first reservation was returned and another one taken.
+    // After a long idle time, the first reservation was returned and another one taken.
     assert!(taken().await <= 501, "no second reservation");
 
     server.reload(&quota(3)).await;

@@ -51,7 +51,7 @@ async fn changed_credentials_are_tried_at_once() {
     let misconfigured = || server.database.count("provider_state where misconfigured_until is not null");
     until("all processes know it", || async { misconfigured().await == 1 }).await;
 
-    // The pause of the previous settings is longer than that of these.
+    // The delay of the previous settings is longer than that of these.
     server.reload(&setup.set("providers.relay.password", "right").set("providers.relay.account_rest", "1h")).await;
     server.wait_for(&id, Status::SuccessSent).await;
     until("all processes know that it works", || async { misconfigured().await == 0 }).await;

@@ -77,7 +77,7 @@ async fn a_message_always_waits_for_the_provider_that_may_have_it() {
     let is_taken = |inbox: &Inbox| !inbox.by_recipient("slow@example.net").is_empty();
     first.inbox().wait_until(is_taken, PATIENCE).await.expect("it is taken");
     first.set_fault(Fault::None).unwrap();
-    app.database.end_pauses().await;
+    app.database.end_retry_delays().await;
     app.wait_for(&id, Status::InProcess).await;
     // Other messages are sent meanwhile.
     let other = app.send(email_to("other@example.net")).await;
@@ -88,7 +88,7 @@ async fn a_message_always_waits_for_the_provider_that_may_have_it() {
     let status = app.wait_for(&id, Status::SuccessSent).await;
     assert_eq!(history(&status), ["1 ATTEMPT first OUTCOME_UNKNOWN", "2 ATTEMPT first ACCEPTED"]);
     app.wait_for(&slow, Status::RequiredResend).await;
-    app.database.end_pauses().await;
+    app.database.end_retry_delays().await;
     app.wait_for(&slow, Status::SuccessSent).await;
     assert_eq!(second.inbox().count(), 1);
     app.finish().await;

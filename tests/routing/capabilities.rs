@@ -89,7 +89,7 @@ async fn an_accepted_message_that_becomes_unsupported_fails_with_the_reason() {
     let id = before.send(large("ada@example.net")).await;
     before.wait_for(&id, Status::RequiredResend).await;
     before.finish().await;
-    database.end_pauses().await;
+    database.end_retry_delays().await;
 
     gateway.set_fault(Fault::None).unwrap();
     let after = TestApp::start_on(database, &setup.set("providers.gateway.max_bytes", 2_000)).await;

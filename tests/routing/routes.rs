@@ -67,7 +67,7 @@ async fn a_message_stays_in_its_chain_when_the_routes_change() {
     let waiting = before.wait_for(&id, Status::RequiredResend).await;
     assert_eq!(waiting.chain, "first");
     before.finish().await;
-    database.end_pauses().await;
+    database.end_retry_delays().await;
 
     old.set_fault(postrider::sandbox::http::Fault::None).unwrap();
     let after = TestApp::start_on(database, &setup).await;

@@ -23,7 +23,7 @@ use crate::support::{
 #[tokio::test]
 async fn after_two_unknown_outcomes_of_one_provider_the_next_gets_the_message() {
     let (first, second) = (gateway("first").await, relay("second").await);
-    // The defaults except for the pause: one message alone opens no circuit.
+    // The defaults except for the retry delay: one message alone opens no circuit.
     let setup = Setup::new().http("first", &first.url()).smtp("second", second.address());
     let app = TestApp::start(&setup.set("providers.first.breaker.min_calls", 5)).await;
     first.set_fault(status(502)).unwrap();
@@ -69,13 +69,13 @@ async fn a_restart_keeps_which_provider_may_have_the_message_and_was_asked_again
     let id = app.send(email_to("ada@example.net")).await;
     app.wait_for(&id, Status::RequiredResend).await;
     app.finish().await;
-    database.end_pauses().await;
+    database.end_retry_delays().await;
 
     let app = TestApp::start_on(database.clone(), &setup).await;
     app.wait(&id, |status| status.events.len() == 2 && status.status() == Status::RequiredResend).await;
     app.finish().await;
 
-    database.end_pauses().await;
+    database.end_retry_delays().await;
     let app = TestApp::start_on(database, &setup).await;
     let sent = app.wait_for(&id, Status::SuccessSent).await;
     let expected = ["1 ATTEMPT first OUTCOME_UNKNOWN", "2 ATTEMPT first OUTCOME_UNKNOWN", "3 ATTEMPT second ACCEPTED"];
@@ -120,7 +120,7 @@ async fn when_the_provider_that_may_have_the_message_left_the_chain_the_next_get
     let resend = before.send(email_to("resend@example.net")).await;
     before.wait_for(&resend, Status::RequiredResend).await;
     before.finish().await;
-    database.end_pauses().await;
+    database.end_retry_delays().await;
 
     let after = TestApp::start_on(database, &setup.default_chain("[\"second\"]")).await;
     let sent = after.wait_for(&resend, Status::SuccessSent).await;
@@ -140,7 +140,7 @@ async fn under_hold_no_other_provider_is_asked_though_that_provider_left_the_cha
     // It recognizes keys, so it would be asked again.
     before.wait_for(&id, Status::RequiredResend).await;
     before.finish().await;
-    database.end_pauses().await;
+    database.end_retry_delays().await;
 
     let after = TestApp::start_on(database.clone(), &setup.default_chain("[\"second\"]")).await;
     let failed = after.wait_for(&id, Status::FailedOutcomeUnknown).await;

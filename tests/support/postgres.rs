@@ -84,7 +84,7 @@ impl Database {
     }
 
     /// Makes the messages due that wait for their next round. With a long `retry.pause`, the test decides when it begins.
-    pub async fn end_pauses(&self) {
+    pub async fn end_retry_delays(&self) {
         self.execute("update pending set due_at = now() where status = 'REQUIRED_RESEND'").await;
     }
 

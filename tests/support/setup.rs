@@ -19,7 +19,7 @@ pub struct Setup {
 }
 
 impl Setup {
-    /// Settings without a provider, and with short polls, pauses and leases. No circuit opens by chance, and no
+    /// Settings without a provider, and with short polls, delays and leases. No circuit opens by chance, and no
     /// provider times out because the machine is busy. Providers are not checked, so they see only the requests of a test.
     pub fn new() -> Self {
         let (settings, chain, rest, environment) = Default::default();

@@ -58,14 +58,14 @@ export class Mailer {
    */
   async #send(request) {
     const sendEmail = promisify(this.#client.sendEmail).bind(this.#client);
-    for (let pause = 200; ; pause *= 2) {
+    for (let delay = 200; ; delay *= 2) {
       try {
         return await sendEmail(request, this.#metadata, { deadline: Date.now() + 5000 });
       } catch (error) {
         const { code } = /** @type {grpc.ServiceError} */ (error);
-        if (!REPEAT.includes(code) || pause > 5000) throw error;
+        if (!REPEAT.includes(code) || delay > 5000) throw error;
       }
-      await sleep(pause);
+      await sleep(delay);
     }
   }
 }

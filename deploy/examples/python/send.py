@@ -40,7 +40,7 @@ def send(emails: EmailServiceStub, request: SendEmailRequest, tries: int = 6) ->
     """Repeats the call under its key: it may have been accepted, and is never accepted twice."""
     key = os.getenv("POSTRIDER_API_KEY")
     metadata = [("authorization", f"Bearer {key}")] if key else []
-    pause = 0.2
+    delay = 0.2
     while True:
         try:
             return emails.SendEmail(request, timeout=5, metadata=metadata)
@@ -48,8 +48,8 @@ def send(emails: EmailServiceStub, request: SendEmailRequest, tries: int = 6) ->
             tries -= 1
             if error.code() not in REPEAT or tries == 0:
                 raise
-        time.sleep(pause)
-        pause *= 2
+        time.sleep(delay)
+        delay *= 2
 
 
 def violations(error: grpc.RpcError) -> Iterator[tuple[str, str]]:

@@ -50,15 +50,15 @@ fn connect() -> Result<Emails, Box<dyn Error>> {
 
 /// Repeats the call under its key: it may have been accepted, and is never accepted twice.
 async fn send(emails: &mut Emails, email: &SendEmailRequest) -> Result<SendEmailResponse, Status> {
-    let mut pause = Duration::from_millis(200);
+    let mut delay = Duration::from_millis(200);
     loop {
         let mut request = Request::new(email.clone());
         request.set_timeout(Duration::from_secs(5));
         match emails.send_email(request).await {
             Ok(response) => return Ok(response.into_inner()),
-            Err(status) if is_worth_repeating(&status) && pause < Duration::from_secs(6) => {
-                tokio::time::sleep(pause).await;
-                pause *= 2;
+            Err(status) if is_worth_repeating(&status) && delay < Duration::from_secs(6) => {
+                tokio::time::sleep(delay).await;
+                delay *= 2;
             }
             Err(status) => return Err(status),
         }

@@ -125,7 +125,7 @@ pub(super) async fn planner(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
 }
 
 /// The delay before a postponed removal is retried.
-const PAUSE: Duration = Duration::from_millis(200);
+const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// The longest that removing the day may take.
 const REMOVAL_TIMEOUT: Duration = Duration::from_secs(900);
@@ -189,7 +189,7 @@ async fn remove_day(testbed: &Testbed<'_>, schema: &Schema, day: &ExpiredDay) ->
         } else if is_removed && reader.is_none() {
             return Ok(began.elapsed());
         }
-        sleep(PAUSE).await;
+        sleep(RETRY_DELAY).await;
     }
     Err(timed_out("the expired day to be removed", REMOVAL_TIMEOUT))
 }

@@ -77,8 +77,8 @@ async fn measure(testbed: &Testbed<'_>, protocol: Protocol) -> Result<ReportRow,
     };
     let extra =
         percentile(&delays(&outage, last), 50.0)? - percentile(&delays(&service.deliveries(&alone), last), 50.0)?;
-    let pause = if protocol == Protocol::Http { scale.pause } else { Duration::ZERO };
-    let limit = (scale.silence + pause + ALLOWANCE).as_secs_f64();
+    let retry_delay = if protocol == Protocol::Http { scale.retry_delay } else { Duration::ZERO };
+    let limit = (scale.silence + retry_delay + ALLOWANCE).as_secs_f64();
     let seconds = |name, value| Figure::new(name, value, Unit::Seconds);
     let measured = vec![
         seconds("until_none_waits", (last - times.silent).as_seconds_f64()).at_most(limit),
@@ -86,14 +86,14 @@ async fn measure(testbed: &Testbed<'_>, protocol: Protocol) -> Result<ReportRow,
         seconds("circuit_open_after", (times.opened - times.silent).as_seconds_f64()),
         Figure::per_second("rate", scale.failover_rate),
     ];
-    let against = vec![seconds("timeout", scale.silence.as_secs_f64()), seconds("pause", pause.as_secs_f64())];
+    let against = vec![seconds("timeout", scale.silence.as_secs_f64()), seconds("pause", retry_delay.as_secs_f64())];
     Ok(ReportRow { against, ..ReportRow::new(format!("{} silent", protocol.as_str()), measured) })
 }
 
 /// Applies the timeouts of the scale. The circuit stays open for the rest of the run, so that half-open probes do not
 /// affect the figures.
 fn shorten_timeouts(settings: &mut Settings, scale: &Scale) {
-    settings.retry.pause = scale.pause;
+    settings.retry.pause = scale.retry_delay;
     settings.retry.jitter = 0.0;
     for provider in settings.providers.values_mut() {
         provider.breaker.window = scale.breaker_window;
@@ -127,7 +127,7 @@ async fn stop_primary(scale: &Scale, service: &TestService) -> Result<Times, Ben
         sleep(POLL_INTERVAL).await;
     }
     let opened = OffsetDateTime::now_utc();
-    sleep(scale.silence + scale.pause).await;
+    sleep(scale.silence + scale.retry_delay).await;
     // By now the messages that waited for the silent provider are due again. They are sent before those accepted later.
     let accepted = service.inbox.count() + service.schema.count_pending().await?;
     service.arrival(accepted).await?;

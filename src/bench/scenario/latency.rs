@@ -80,12 +80,12 @@ const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(120);
 pub(super) async fn fairness(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
     let mut rows = Vec::new();
-    for (case, pause) in [("smtp".to_owned(), None), (format!("smtp, {} ms a mail", SLOW.as_millis()), Some(SLOW))] {
+    for (case, delay) in [("smtp".to_owned(), None), (format!("smtp, {} ms a mail", SLOW.as_millis()), Some(SLOW))] {
         let mut service = testbed.service(Protocol::Smtp, LISTED).await?;
         let mut neighbour = testbed.service(Protocol::Smtp, LISTED).await?;
-        if let Some(pause) = pause {
-            neighbour.providers[0].1.slow_down(pause)?;
-            service.providers[0].1.slow_down(pause)?;
+        if let Some(delay) = delay {
+            neighbour.providers[0].1.slow_down(delay)?;
+            service.providers[0].1.slow_down(delay)?;
         }
         testbed.say(&format!("{case}, alone"));
         service.start(1).await?;

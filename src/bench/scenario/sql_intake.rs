@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The maximum delay before a single transaction. The delay is random, so that calls do not synchronize with polls.
-const LONGEST_PAUSE: Duration = Duration::from_millis(100);
+const LONGEST_DELAY: Duration = Duration::from_millis(100);
 
 /// Measures the table reader and the log reader. The source is always a private Postgres, because the user's server may
 /// hold real requests or lack logical replication.
@@ -89,13 +89,13 @@ async fn send_singles(
     caller: &SqlCaller,
     messages: u64,
 ) -> Result<(Vec<Answered>, [f64; 2]), BenchError> {
-    let after_pause = async |statement, number| {
-        sleep(LONGEST_PAUSE.mul_f64(rand::random())).await;
+    let after_delay = async |statement, number| {
+        sleep(LONGEST_DELAY.mul_f64(rand::random())).await;
         caller.commit(statement, number).await
     };
     let (mut answers, mut times) = (Vec::new(), Vec::new());
     for number in service.callers.number(messages) {
-        let (sent, inserted) = (after_pause(SEND, number).await?, after_pause(INSERT, number).await?);
+        let (sent, inserted) = (after_delay(SEND, number).await?, after_delay(INSERT, number).await?);
         times.push([sent, inserted].map(|answer| milliseconds(answer.at - answer.called_at)));
         answers.push(sent);
     }

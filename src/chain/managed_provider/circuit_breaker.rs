@@ -261,9 +261,9 @@ impl CircuitBreaker {
     /// Opens the circuit. The provider's Retry-After replaces the backoff, even if it is shorter. Adding both would
     /// turn minutes into hours.
     fn open(&mut self, retry_after: Option<Duration>, now: Instant) {
-        let pause = retry_after.unwrap_or_else(|| self.back_off());
+        let delay = retry_after.unwrap_or_else(|| self.back_off());
         self.note_opening(now);
-        self.enter(State::Open { until: now + pause });
+        self.enter(State::Open { until: now + delay });
     }
 
     fn reopen(&mut self, retry_after: Option<Duration>, now: Instant) {

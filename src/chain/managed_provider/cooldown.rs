@@ -434,7 +434,7 @@ fn longest<const N: usize>(reasons: [Option<Unavailable>; N], now: Instant) -> O
 
 /// The provider's Retry-After, capped at `MAX_RETRY_AFTER`. Zero counts as none.
 pub(super) fn usable_retry_after(retry_after: Option<Duration>) -> Option<Duration> {
-    retry_after.filter(|pause| !pause.is_zero()).map(|pause| pause.min(MAX_RETRY_AFTER))
+    retry_after.filter(|delay| !delay.is_zero()).map(|delay| delay.min(MAX_RETRY_AFTER))
 }
 
 #[cfg(test)]

@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// The cooldown of a provider when other users of the account hold all its connections.
-const NO_SLOT_PAUSE: Duration = Duration::from_secs(2);
+const NO_SLOT_DELAY: Duration = Duration::from_secs(2);
 
 pub(super) struct Call {
     pub(super) permits: Permits,
@@ -136,7 +136,7 @@ fn return_slot(slot: ConcurrencyPermit, signal: ProviderSignal) -> ProviderSigna
     if let ProviderSignal::Crowded { others } = signal
         && !slot.refused(others)
     {
-        return ProviderSignal::Resting { retry_after: Some(NO_SLOT_PAUSE) };
+        return ProviderSignal::Resting { retry_after: Some(NO_SLOT_DELAY) };
     }
     signal
 }

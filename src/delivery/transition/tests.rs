@@ -9,7 +9,7 @@ const MINUTE: Duration = Duration::from_secs(60);
 fn policy() -> RetryPolicy {
     RetryPolicy {
         max_rounds: 3,
-        pause: MINUTE,
+        base_delay: MINUTE,
         growth: Growth::Linear,
         ceiling: 60 * MINUTE,
         jitter: 0.0,
@@ -144,7 +144,7 @@ fn each_recipient_has_its_own_outcome() {
 }
 
 #[test]
-fn the_pause_grows_linearly_and_the_rounds_are_limited() {
+fn the_delay_grows_linearly_and_the_rounds_are_limited() {
     let failed = round(&[("a", Unavailable)]);
     let table = [
         (0, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
@@ -158,7 +158,7 @@ fn the_pause_grows_linearly_and_the_rounds_are_limited() {
 }
 
 #[test]
-fn the_pause_grows_up_to_the_ceiling_and_varies_in_both_directions() {
+fn the_delay_grows_up_to_the_ceiling_and_varies_in_both_directions() {
     let linear = policy();
     let exponential = RetryPolicy { growth: Growth::Exponential, ..policy() };
     let jittery = RetryPolicy { jitter: 0.1, ..policy() };
@@ -173,8 +173,8 @@ fn the_pause_grows_up_to_the_ceiling_and_varies_in_both_directions() {
         (&jittery, 1, 1.0, 66),
     ];
     for (policy, rounds, random, seconds) in table {
-        let pause = policy.pause_after(rounds, random);
-        assert_eq!(pause.as_secs_f64().round() as u64, seconds, "{policy:?} after {rounds} rounds, random {random}");
+        let delay = policy.delay_after(rounds, random);
+        assert_eq!(delay.as_secs_f64().round() as u64, seconds, "{policy:?} after {rounds} rounds, random {random}");
     }
 }
 
@@ -216,7 +216,7 @@ fn a_message_that_waits_for_its_whole_chain_is_due_after_a_second_at_most() {
 }
 
 #[test]
-fn a_round_that_counts_has_its_pause_unless_all_providers_tried_ask_for_a_longer_one() {
+fn a_round_that_counts_has_its_delay_unless_all_providers_tried_ask_for_a_longer_one() {
     let failed = |provider, rests: Option<u64>| {
         let mut attempt = attempt(provider, &[Unavailable]);
         attempt.outcome.signal = ProviderSignal::Failing { retry_after: rests.map(Duration::from_secs) };

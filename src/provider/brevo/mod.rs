@@ -97,8 +97,8 @@ impl Api for Brevo {
         let accepted = (200..300).contains(&response.status);
         let classification = match field("code") {
             _ if response.status == 429 => {
-                let pause = response.retry_after().or_else(|| response.pause_in("x-sib-ratelimit-reset"));
-                Classification::new(OutcomeClass::Throttled).with_pause(pause)
+                let delay = response.retry_after().or_else(|| response.delay_in("x-sib-ratelimit-reset"));
+                Classification::new(OutcomeClass::Throttled).with_retry_after(delay)
             }
             None if accepted => return Some(Classification::accepted(fields::id_of(&json["messageId"]))),
             None => return None,

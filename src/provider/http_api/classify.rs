@@ -120,7 +120,7 @@ impl Classification {
     }
 
     /// Sets the delay that the provider asks for, for providers that use something other than Retry-After.
-    pub(in crate::provider) fn with_pause(self, retry_after: Option<Duration>) -> Self {
+    pub(in crate::provider) fn with_retry_after(self, retry_after: Option<Duration>) -> Self {
         Self { retry_after, ..self }
     }
 

@@ -64,18 +64,18 @@ impl ApiResponse {
     /// forms. `None` if it is missing, invalid, zero or in the past.
     pub(crate) fn retry_after(&self) -> Option<Duration> {
         let text = self.header("retry-after")?;
-        let pause = if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
+        let delay = if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
             // The text is all digits, so parsing fails only on overflow.
             Duration::from_secs(text.parse().unwrap_or(u64::MAX))
         } else {
             httpdate::parse_http_date(text).ok()?.duration_since(self.given_at()).ok()?
         };
-        (!pause.is_zero()).then_some(pause)
+        (!delay.is_zero()).then_some(delay)
     }
 
     /// The delay that a provider-specific header asks for. The value is either seconds to wait, or a Unix timestamp in
     /// seconds or milliseconds. No delay lasts for years, so the size of the number tells which.
-    pub(in crate::provider) fn pause_in(&self, name: &str) -> Option<Duration> {
+    pub(in crate::provider) fn delay_in(&self, name: &str) -> Option<Duration> {
         let number: u64 = self.header(name)?.parse().ok()?;
         let now = self.given_at().duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs();
         let now = Duration::from_secs(now);
@@ -179,9 +179,9 @@ mod tests {
         for (text, retry_after) in table {
             let mut response = ApiResponse::example(429, &[("x-reset", text)], "");
             response.received_at += Duration::from_secs(1_796_126_400);
-            assert_eq!(response.pause_in("x-reset"), retry_after.map(Duration::from_secs), "{text}");
+            assert_eq!(response.delay_in("x-reset"), retry_after.map(Duration::from_secs), "{text}");
         }
-        assert_eq!(ApiResponse::example(429, &[], "").pause_in("x-reset"), None);
+        assert_eq!(ApiResponse::example(429, &[], "").delay_in("x-reset"), None);
     }
 
     #[test]

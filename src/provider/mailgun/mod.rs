@@ -104,7 +104,7 @@ impl Api for Mailgun {
         let message = json.as_ref().and_then(|json| json["message"].as_str());
         let text = String::from_utf8_lossy(response.bytes());
         let words = message.unwrap_or(&text).to_lowercase();
-        let with_pause = |class| Classification::new(class).with_pause(pause(response, &text));
+        let with_retry_after = |class| Classification::new(class).with_retry_after(requested_delay(response, &text));
         let classification = match response.status {
             200..300 => return accepted(json.as_ref(), message),
             400..500 if words.contains("for test purposes only") => {
@@ -120,15 +120,15 @@ impl Api for Mailgun {
             // "Domain shop.example is not allowed to send: …", followed by the reason.
             400 | 403 if words.contains("not allowed to send") || words.contains("try again after") => {
                 if words.contains("limit") {
-                    with_pause(OutcomeClass::QuotaUsedUp)
+                    with_retry_after(OutcomeClass::QuotaUsedUp)
                 } else {
                     // The reason may lie in this email, or in one of several domains.
                     Classification::misconfigured(HealthCause::ACCOUNT_BLOCKED).with_signal(ProviderSignal::Refusing)
                 }
             }
-            402 | 420 => with_pause(OutcomeClass::QuotaUsedUp),
-            429 if words.contains("daily") => with_pause(OutcomeClass::QuotaUsedUp),
-            429 => with_pause(OutcomeClass::Throttled),
+            402 | 420 => with_retry_after(OutcomeClass::QuotaUsedUp),
+            429 if words.contains("daily") => with_retry_after(OutcomeClass::QuotaUsedUp),
+            429 => with_retry_after(OutcomeClass::Throttled),
             400 if message.is_some() => refused(context, &words),
             _ if message.is_some() => classify::by_status(context.unknown_outcome, response),
             _ => return None,
@@ -210,15 +210,15 @@ fn refused(context: &RequestContext<'_>, words: &str) -> Classification {
 
 /// The delay that Mailgun asks for: in Retry-After, as a Unix timestamp in milliseconds in `X-RateLimit-Reset`, or as a
 /// date in the text.
-fn pause(response: &ApiResponse, text: &str) -> Option<Duration> {
+fn requested_delay(response: &ApiResponse, text: &str) -> Option<Duration> {
     response
         .retry_after()
-        .or_else(|| response.pause_in("x-ratelimit-reset"))
-        .or_else(|| pause_until_date(response, text))
+        .or_else(|| response.delay_in("x-ratelimit-reset"))
+        .or_else(|| delay_until_date(response, text))
 }
 
 /// The time until the date in a text: `Tue, 01 Dec 2026 12:00:00 UTC`.
-fn pause_until_date(response: &ApiResponse, text: &str) -> Option<Duration> {
+fn delay_until_date(response: &ApiResponse, text: &str) -> Option<Duration> {
     const LENGTH: usize = "Tue, 01 Dec 2026 12:00:00 UTC".len();
     let date = |(comma, _): (usize, &str)| text.get(comma.checked_sub(3)?..comma - 3 + LENGTH);
     let dates = text.match_indices(", ").filter_map(date);

@@ -92,8 +92,8 @@ impl Api for Sendgrid {
             }
             200..300 => classify::server_error(context.unknown_outcome),
             429 => {
-                let pause = response.retry_after().or_else(|| response.pause_in("x-ratelimit-reset"));
-                Classification::new(OutcomeClass::Throttled).with_pause(pause)
+                let delay = response.retry_after().or_else(|| response.delay_in("x-ratelimit-reset"));
+                Classification::new(OutcomeClass::Throttled).with_retry_after(delay)
             }
             _ if errors.is_empty() => return None,
             400 | 403 if words.contains("sender identity") => Classification::sender_not_verified(),

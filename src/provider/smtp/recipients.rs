@@ -143,7 +143,7 @@ impl Envelope {
             }
         }
         // If the server accepted other recipients, a refusal's signal counts only if it asks us to back off.
-        let counts = |refusal: &&ReplyMeaning| meaning.is_none() || asks_for_pause(refusal);
+        let counts = |refusal: &&ReplyMeaning| meaning.is_none() || asks_to_back_off(refusal);
         let signals = refused.iter().map(|(_, refusal)| refusal).filter(counts).chain(meaning);
         let worst = signals.max_by_key(|meaning| weight(meaning.signal));
         let (signal, cause) =
@@ -164,6 +164,6 @@ fn command(message: &MessageData, recipient: RecipientIndex, offers: &Extensions
     Ok(Rcpt::new(path, Vec::new()).to_string())
 }
 
-fn asks_for_pause(meaning: &ReplyMeaning) -> bool {
+fn asks_to_back_off(meaning: &ReplyMeaning) -> bool {
     matches!(meaning.signal, ProviderSignal::Crowded { .. } | ProviderSignal::Resting { .. })
 }

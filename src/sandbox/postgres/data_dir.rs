@@ -21,7 +21,7 @@ const BEING_MADE: Duration = Duration::from_secs(60);
 
 /// How many times a folder's lock is tried before the folder counts as in use.
 const LOCK_TRIES: u32 = 10;
-const LOCK_PAUSE: Duration = Duration::from_millis(10);
+const LOCK_DELAY: Duration = Duration::from_millis(10);
 
 /// The folder of a cluster, locked by this process.
 pub(super) struct DataDir {
@@ -146,7 +146,7 @@ fn lock(folder: &Path, tries: u32) -> io::Result<Option<File>> {
     for _ in 0..tries {
         match file.try_lock() {
             Ok(()) => return Ok(Some(file)),
-            Err(TryLockError::WouldBlock) => thread::sleep(LOCK_PAUSE),
+            Err(TryLockError::WouldBlock) => thread::sleep(LOCK_DELAY),
             Err(TryLockError::Error(error)) => return Err(error),
         }
     }

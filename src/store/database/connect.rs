@@ -31,7 +31,7 @@ const MIGRATION_LIMIT: Duration = Duration::from_secs(60 * 60);
 const LOCK_LIMIT: &str = "set local lock_timeout = '500ms';";
 
 /// The delay between tries of a migration, during which other sessions can use the tables.
-const LOCK_PAUSE: Duration = Duration::from_millis(500);
+const LOCK_DELAY: Duration = Duration::from_millis(500);
 
 /// After how many tries the wait is logged.
 const TRIES_BEFORE_WARNING: u32 = 5;
@@ -117,7 +117,7 @@ impl Database {
                 );
             }
             tries += 1;
-            tokio::time::sleep(LOCK_PAUSE).await;
+            tokio::time::sleep(LOCK_DELAY).await;
         }
         Ok(())
     }

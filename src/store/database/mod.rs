@@ -48,7 +48,7 @@ use crate::{
 };
 
 /// The backoff delays before retrying a statement after a serialization failure or a deadlock.
-const PAUSES: [Duration; 4] =
+const BACKOFF_DELAYS: [Duration; 4] =
     [Duration::from_millis(5), Duration::from_millis(20), Duration::from_millis(80), Duration::from_millis(320)];
 
 /// How many times a statement is retried immediately because its connection was unusable.
@@ -167,7 +167,7 @@ impl Runner {
     where
         Run: Future<Output = sqlx::Result<T>>,
     {
-        let mut pauses = PAUSES.into_iter();
+        let mut delays = BACKOFF_DELAYS.into_iter();
         let mut reconnections = 0..RECONNECTIONS;
         loop {
             match measured(operation, run()).await {
@@ -176,8 +176,8 @@ impl Runner {
                         return Err(error.into());
                     }
                 }
-                Err(error) if is_collision(&error) => match pauses.next() {
-                    Some(pause) => tokio::time::sleep(pause.mul_f64(rand::random_range(0.5..1.5))).await,
+                Err(error) if is_collision(&error) => match delays.next() {
+                    Some(delay) => tokio::time::sleep(delay.mul_f64(rand::random_range(0.5..1.5))).await,
                     None => return Err(error.into()),
                 },
                 result => return result.map_err(StoreError::from),

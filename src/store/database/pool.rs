@@ -46,8 +46,8 @@ const IDLE_LIMIT: Duration = Duration::from_secs(15);
 const LIFETIME: Duration = Duration::from_secs(30 * 60);
 
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
-const SHORTEST_PAUSE: Duration = Duration::from_millis(10);
-const LONGEST_PAUSE: Duration = Duration::from_millis(500);
+const SHORTEST_DELAY: Duration = Duration::from_millis(10);
+const LONGEST_DELAY: Duration = Duration::from_millis(500);
 
 /// Opens connections, and checks them before they are used again.
 struct Connector {
@@ -72,7 +72,7 @@ impl Manager for Connector {
 
     /// Retries transient failures until a connection is open. The callers apply their own timeouts.
     async fn create(&self) -> sqlx::Result<Open> {
-        let mut pause = SHORTEST_PAUSE;
+        let mut delay = SHORTEST_DELAY;
         loop {
             match self.servers.connect(&self.setup_sql).await {
                 Ok(Connected { connection, server }) => {
@@ -83,8 +83,8 @@ impl Manager for Connector {
                 Err(error) if error.may_succeed_soon() => *self.failed.lock() = Some(error),
                 Err(error) => return Err(error.into()),
             }
-            sleep(pause).await;
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            sleep(delay).await;
+            delay = (delay * 2).min(LONGEST_DELAY);
         }
     }
 

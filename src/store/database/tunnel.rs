@@ -37,7 +37,7 @@ const BUFFER_BYTES: usize = 64 << 10;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The delay after `accept` fails, for example because the process has too many open files.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+const ACCEPT_DELAY: Duration = Duration::from_millis(100);
 
 /// Whether abstract Unix sockets are available. They need no file system, which may be read-only.
 const HAS_ABSTRACT_NAMES: bool = cfg!(target_os = "linux");
@@ -89,7 +89,7 @@ async fn accept(listener: UnixListener, destination: Arc<Destination>) {
             // Another process must not log in with our client certificate.
             Ok((client, _)) if is_of_this_process(&client) => drop(tokio::spawn(carry(client, destination.clone()))),
             Ok(_) => {}
-            Err(_) => sleep(ACCEPT_PAUSE).await,
+            Err(_) => sleep(ACCEPT_DELAY).await,
         }
     }
 }

@@ -61,7 +61,7 @@ pub struct WebhookOutcome {
     /// Why it failed; `None` if the endpoint accepted the event.
     pub error: Option<String>,
     /// After a failure, the backoff before the next attempt; `None` gives the webhook up.
-    pub pause: Option<Duration>,
+    pub retry_delay: Option<Duration>,
 }
 
 /// The events that are to be posted to clients.
@@ -177,10 +177,10 @@ impl WebhookQueue {
         outcomes: &[WebhookOutcome],
         retry_for: Duration,
     ) -> Result<(), StoreError> {
-        let (positions, tokens, errors, pauses): (Vec<_>, Vec<_>, Vec<_>, Vec<_>) = outcomes
+        let (positions, tokens, errors, delays): (Vec<_>, Vec<_>, Vec<_>, Vec<_>) = outcomes
             .iter()
-            .map(|WebhookOutcome { lease, error, pause }| {
-                (lease.position, lease.token, error.as_deref(), pause.map(interval))
+            .map(|WebhookOutcome { lease, error, retry_delay }| {
+                (lease.position, lease.token, error.as_deref(), retry_delay.map(interval))
             })
             .collect();
         let statement = || {
@@ -190,7 +190,7 @@ impl WebhookQueue {
                 &positions,
                 &tokens,
                 &errors as _,
-                &pauses as _,
+                &delays as _,
                 interval(retry_for)
             )
             .execute(&self.database.general)

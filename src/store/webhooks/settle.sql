@@ -1,8 +1,8 @@
 -- Stores the outcomes of attempts for client $1. An accepted webhook is deleted, whoever has its lease by now. A failure
--- counts only under its lease, and is the last one if it has no pause, or if the webhook was queued more than $6 ago.
+-- counts only under its lease, and is the last one if it has no retry delay, or if the webhook was queued more than $6 ago.
 with outcome as (
-    select position, lease, error, pause
-    from unnest($2::bigint[], $3::uuid[], $4::text[], $5::interval[]) as given (position, lease, error, pause)
+    select position, lease, error, retry_delay
+    from unnest($2::bigint[], $3::uuid[], $4::text[], $5::interval[]) as given (position, lease, error, retry_delay)
 ),
 accepted as (
     delete from webhook_queue
@@ -14,7 +14,7 @@ set
     lease = null,
     last_attempt_at = now(),
     last_error = outcome.error,
-    due_at = case when queue.queued_at > now() - $6::interval then now() + outcome.pause end
+    due_at = case when queue.queued_at > now() - $6::interval then now() + outcome.retry_delay end
 from outcome
 where queue.client in ($1, status_log($1))
     and queue.position = any($2)

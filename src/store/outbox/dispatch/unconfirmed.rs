@@ -20,7 +20,7 @@ use crate::{
 const LOG_TARGET: &str = "postrider::outbox::dispatch::unconfirmed";
 
 /// The initial backoff before a claim is looked up again, in case its statement is still running. It doubles each time.
-const FIRST_PAUSE: Duration = Duration::from_secs(1);
+const FIRST_DELAY: Duration = Duration::from_secs(1);
 
 /// The unconfirmed claims of this process. Clones share them.
 #[derive(Clone, Default)]
@@ -33,7 +33,7 @@ struct UnconfirmedClaim {
     sent_at: OffsetDateTime,
     lease: Duration,
     check_at: Instant,
-    pause: Duration,
+    delay: Duration,
 }
 
 impl UnconfirmedClaims {
@@ -53,8 +53,8 @@ impl UnconfirmedClaims {
 
     /// Remembers a claim by its tokens, which no other claim may use.
     pub(in crate::store) fn note(&self, lanes: Vec<i32>, tokens: Vec<i64>, sent_at: OffsetDateTime, lease: Duration) {
-        let (check_at, pause) = (Instant::now(), FIRST_PAUSE);
-        self.0.lock().push(UnconfirmedClaim { lanes, tokens, sent_at, lease, check_at, pause });
+        let (check_at, delay) = (Instant::now(), FIRST_DELAY);
+        self.0.lock().push(UnconfirmedClaim { lanes, tokens, sent_at, lease, check_at, delay });
     }
 
     fn take_due(&self) -> Option<UnconfirmedClaim> {
@@ -79,11 +79,11 @@ impl Outbox {
             // If there was no connection, nothing was looked up.
             let is_checked = result.as_ref().map_or_else(is_timeout, |_| true);
             if is_checked {
-                claim.check_at = Instant::now() + claim.pause;
-                claim.pause *= 2;
+                claim.check_at = Instant::now() + claim.delay;
+                claim.delay *= 2;
             }
             // Stop once the backoff exceeds the lease: the messages are then reclaimed because their leases expire.
-            if claim.pause <= claim.lease {
+            if claim.delay <= claim.lease {
                 self.unconfirmed.0.lock().push(claim);
             }
             released += result?;

@@ -51,7 +51,7 @@ public class InvoiceMailer {
                 return emails.withDeadlineAfter(5, SECONDS).sendEmail(request).getMessageId();
             } catch (StatusRuntimeException e) {
                 switch (e.getStatus().getCode()) {
-                    case UNAVAILABLE, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED -> pauseOrThrow(tries, e);
+                    case UNAVAILABLE, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED -> backOffOrThrow(tries, e);
                     case INVALID_ARGUMENT -> throw new InvalidEmail(violations(e));
                     default -> throw e; // the same however often it is called
                 }
@@ -80,7 +80,7 @@ public class InvoiceMailer {
         }
     }
 
-    private static void pauseOrThrow(int tries, StatusRuntimeException e) {
+    private static void backOffOrThrow(int tries, StatusRuntimeException e) {
         if (tries == 5) {
             throw e;
         }
