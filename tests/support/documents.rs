@@ -120,7 +120,7 @@ fn filled_in(arguments: &str) -> Vec<String> {
         let words = arguments.split(' ').map(|word| word.split('|').cycle().nth(index).unwrap_or_default());
         words.collect::<Vec<_>>().join(" ")
     };
-    (0..count).map(index).collect()
+    (0..count).map(variant).collect()
 }
 
 /// Checks that the program accepts these arguments. If they call a service, checks it also with the connection options,
