@@ -11,7 +11,7 @@ use super::{
     output::{Format, cell, table},
     overview_clients::{clients_json, clients_text},
     providers::{demotion_json, demotions_table, time_to_second},
-    send::PriorityWord,
+    send::PriorityArg,
     status::{or_null, strip, time, word},
 };
 use crate::proto::v1::{
@@ -49,7 +49,7 @@ struct LaneName {
     chain: String,
     /// Priority of the lane.
     #[arg(value_enum, ignore_case = true)]
-    priority: PriorityWord,
+    priority: PriorityArg,
     /// Client of the lane.
     #[arg(value_name = "OF_CLIENT")]
     of_client: String,

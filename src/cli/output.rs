@@ -24,14 +24,14 @@ use crate::telemetry::printable;
 pub(super) struct Format {
     /// Output format.
     #[arg(long, global = true, value_enum, default_value_t, value_name = "FORMAT")]
-    pub(super) output: FormatWord,
+    pub(super) output: FormatArg,
     /// Short for `--output json`.
     #[arg(long, global = true, hide = true)]
     pub(super) json: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub(super) enum FormatWord {
+pub(super) enum FormatArg {
     #[default]
     Text,
     Json,
@@ -39,7 +39,7 @@ pub(super) enum FormatWord {
 
 impl Format {
     pub(super) fn is_json(&self) -> bool {
-        self.json || self.output == FormatWord::Json
+        self.json || self.output == FormatArg::Json
     }
 
     /// Prints a result as JSON on several lines, or as text for people.

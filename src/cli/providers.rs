@@ -40,7 +40,7 @@ enum ProvidersAction {
         name: String,
         /// The new mode.
         #[arg(value_enum, ignore_case = true)]
-        mode: ModeWord,
+        mode: ModeArg,
     },
     /// Check providers now and print each step. Exits with 1 if a step fails.
     Test {
@@ -71,7 +71,7 @@ impl TestEmailOptions {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum ModeWord {
+enum ModeArg {
     /// In use. The provider is tried at once, even if it was unavailable or demoted.
     On,
     /// Not called. Calls in progress are completed.
@@ -80,12 +80,12 @@ enum ModeWord {
     Drain,
 }
 
-impl From<ModeWord> for ProviderMode {
-    fn from(word: ModeWord) -> Self {
+impl From<ModeArg> for ProviderMode {
+    fn from(word: ModeArg) -> Self {
         match word {
-            ModeWord::On => Self::On,
-            ModeWord::Off => Self::Off,
-            ModeWord::Drain => Self::Drain,
+            ModeArg::On => Self::On,
+            ModeArg::Off => Self::Off,
+            ModeArg::Drain => Self::Drain,
         }
     }
 }

@@ -12,7 +12,7 @@ use super::{
     connection::{self, ConnectionOptions},
     eml,
     input_files::{self, attachment, mailbox, timestamp},
-    output::{self, Format, FormatWord},
+    output::{self, Format, FormatArg},
     status,
 };
 use crate::proto::v1;
@@ -88,7 +88,7 @@ pub(super) struct Send {
     correlation_id: Option<String>,
     /// Priority over other waiting messages.
     #[arg(long, value_enum, ignore_case = true)]
-    priority: Option<PriorityWord>,
+    priority: Option<PriorityArg>,
     /// Do not resend if it is unknown whether it was sent.
     ///
     /// The message then needs manual action.
@@ -122,7 +122,7 @@ pub(super) struct Send {
     ///
     /// JSON output is one line; --wait adds another with the resulting status.
     #[arg(long, value_enum, default_value_t, value_name = "FORMAT")]
-    output: FormatWord,
+    output: FormatArg,
     /// The same as `--output json`.
     #[arg(long, hide = true)]
     output_json: bool,
@@ -131,18 +131,18 @@ pub(super) struct Send {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-pub(super) enum PriorityWord {
+pub(super) enum PriorityArg {
     High,
     Normal,
     Bulk,
 }
 
-impl From<PriorityWord> for v1::Priority {
-    fn from(word: PriorityWord) -> Self {
+impl From<PriorityArg> for v1::Priority {
+    fn from(word: PriorityArg) -> Self {
         match word {
-            PriorityWord::High => Self::High,
-            PriorityWord::Normal => Self::Normal,
-            PriorityWord::Bulk => Self::Bulk,
+            PriorityArg::High => Self::High,
+            PriorityArg::Normal => Self::Normal,
+            PriorityArg::Bulk => Self::Bulk,
         }
     }
 }

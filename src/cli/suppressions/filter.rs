@@ -28,7 +28,7 @@ pub(super) struct EntryFilter {
     pub(super) for_client: Option<String>,
     /// Only this reason.
     #[arg(long, value_enum, ignore_case = true)]
-    reason: Option<ReasonWord>,
+    reason: Option<ReasonArg>,
     /// Only entries since this time (RFC 3339).
     ///
     /// An imported entry has the time from its file; see --added-since.
@@ -56,7 +56,7 @@ pub(super) struct EntryFilter {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-pub(super) enum ReasonWord {
+pub(super) enum ReasonArg {
     Bounce,
     Complaint,
     Unsubscribe,
@@ -97,7 +97,7 @@ impl EntryFilter {
     }
 }
 
-impl ReasonWord {
+impl ReasonArg {
     pub(super) fn reason(self) -> (SuppressionReason, v1::SuppressionReason) {
         match self {
             Self::Bounce => (SuppressionReason::Bounce, v1::SuppressionReason::Bounce),
@@ -119,7 +119,7 @@ fn period(options: [(&str, &Option<String>); 2]) -> Result<[Option<Timestamp>; 2
     }
 }
 
-pub(super) fn reason_number(word: Option<ReasonWord>) -> i32 {
+pub(super) fn reason_number(word: Option<ReasonArg>) -> i32 {
     word.map_or(v1::SuppressionReason::Unspecified, |word| word.reason().1).into()
 }
 

@@ -8,7 +8,7 @@ use time::OffsetDateTime;
 
 use super::{
     client_cell,
-    filter::{ReasonWord, client_name},
+    filter::{ReasonArg, client_name},
 };
 use crate::{
     cli::{
@@ -33,10 +33,10 @@ pub(super) struct ImportFile {
     pub(super) for_client: Option<String>,
     /// The reason of rows that have no known one.
     #[arg(long, value_enum, ignore_case = true)]
-    reason: Option<ReasonWord>,
+    reason: Option<ReasonArg>,
     /// How to read dates such as 01/02/2026.
     #[arg(long, value_enum, value_name = "ORDER")]
-    date_order: Option<DateOrderWord>,
+    date_order: Option<DateOrderArg>,
     /// Import the other rows if some are invalid.
     #[arg(long)]
     skip_invalid: bool,
@@ -48,7 +48,7 @@ pub(super) struct ImportFile {
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum DateOrderWord {
+enum DateOrderArg {
     DayFirst,
     MonthFirst,
 }
@@ -106,8 +106,8 @@ impl ImportFile {
             client: self.for_client.as_deref().map(ClientId::new),
             reason: self.reason.map(|word| word.reason().0),
             date_order: self.date_order.map(|word| match word {
-                DateOrderWord::DayFirst => DateOrder::DayFirst,
-                DateOrderWord::MonthFirst => DateOrder::MonthFirst,
+                DateOrderArg::DayFirst => DateOrder::DayFirst,
+                DateOrderArg::MonthFirst => DateOrder::MonthFirst,
             }),
         };
         let (name, bytes) = (self.file.display(), read_file(&self.file)?);

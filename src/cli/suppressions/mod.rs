@@ -7,7 +7,7 @@ mod remove;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 
-use self::filter::{EntryFilter, ReasonWord, client_name, reason_number};
+use self::filter::{EntryFilter, ReasonArg, client_name, reason_number};
 use super::{
     CommandError, ExitStatus,
     connection::ConnectionOptions,
@@ -86,7 +86,7 @@ struct AddArgs {
     for_client: Option<String>,
     /// The reason; default: manual.
     #[arg(long, value_enum, ignore_case = true)]
-    reason: Option<ReasonWord>,
+    reason: Option<ReasonArg>,
     /// A note for other operators.
     #[arg(long, value_name = "TEXT")]
     note: Option<String>,
