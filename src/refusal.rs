@@ -5,12 +5,7 @@
 use std::time::Duration;
 
 use crate::{
-    clients::RateLimited,
-    config::ClientScope,
-    intake,
-    message::{MessageId, counted},
-    net::MemoryFull,
-    operator,
+    clients::RateLimited, config::ClientScope, intake, message::MessageId, net::MemoryFull, operator, plural::counted,
     policy::Violations,
 };
 

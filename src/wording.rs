@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use crate::delivery::Status;
+use crate::{delivery::Status, plural};
 
 /// Turns an API enum value, or a comma-separated list of them, into a label: `NOT_YET_SENT` becomes "Not yet sent".
 pub(crate) fn label(words: &str) -> String {
@@ -42,9 +42,9 @@ pub(crate) fn milliseconds(value: f64) -> String {
     if value.round() < 1e3 { format!("{} ms", decimal(value)) } else { format!("{} s", decimal(value / 1e3)) }
 }
 
-/// Formats a count with its noun: "1 message", "2 messages".
+/// Formats a count with thousands separators and a regular noun: "1 message", "2,000 messages".
 pub(crate) fn count(count: u64, noun: &str) -> String {
-    format!("{} {noun}{}", number(count), if count == 1 { "" } else { "s" })
+    format!("{} {noun}{}", number(count), plural::form(count, "", "s"))
 }
 
 /// A duration in its largest units.

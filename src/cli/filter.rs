@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     contract::from_proto::has_recipient_filter,
-    message::counted,
+    plural::counted,
     proto::v1::{
         DeliveryFilter, EventCause, ListMessagesRequest, ListMessagesResponse, MessageFilter, MessageIds,
         MessageSelection, MessageSummary, OutcomeClass, Status, message_selection::Selection,

@@ -12,7 +12,7 @@ use super::{
     output::{self, Format},
 };
 use crate::{
-    message::counted,
+    plural::counted,
     proto::v1::{ResendMessagesRequest, ResendMessagesResponse},
 };
 

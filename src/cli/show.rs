@@ -17,7 +17,8 @@ use super::{
     status::{self, or_null, strip},
 };
 use crate::{
-    message::{counted, safe_filename, split_extension},
+    message::{safe_filename, split_extension},
+    plural::counted,
     proto::v1::{Attachment, Email, GetMessageRequest, GetMessageResponse, Mailbox},
 };
 

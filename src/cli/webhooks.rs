@@ -12,7 +12,7 @@ use super::{
     status::{or_null, time},
 };
 use crate::{
-    message::counted,
+    plural::counted,
     proto::v1::{FailedWebhook, ListFailedWebhooksRequest, RetryWebhooksRequest},
 };
 

@@ -13,7 +13,6 @@ pub mod mime;
 mod nesting;
 mod origin;
 pub mod parser;
-mod plural;
 mod repair;
 mod structured;
 
@@ -29,7 +28,6 @@ pub(crate) use attachment::{MAX_CONTENT_ID, is_content_id, safe_filename, split_
 pub use clock::Clock;
 pub use id::{MessageId, MessageIdError};
 pub use origin::{ConversionError, Converted, Origin, Original, Requirement};
-pub(crate) use plural::counted;
 pub use repair::{Repair, Repairs};
 pub use structured::{HeaderKind, MAX_TOKEN, NotAscii, unfold};
 

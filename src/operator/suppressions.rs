@@ -11,6 +11,7 @@ use super::{
 use crate::{
     delivery::{ProviderName, SuppressionEntry, SuppressionReason, Verdict},
     message::{ClientId, EmailAddress},
+    plural::counted,
     policy::Violations,
     provider::Removal,
     store::{Actor, AuditAction, SuppressionCursor, SuppressionFilter},
@@ -198,8 +199,8 @@ impl Operator {
         }
         let mut added = 0;
         if !request.dry_run {
-            let noun = if entries.len() == 1 { "address" } else { "addresses" };
-            let target = target::described(format!("a file with {} {noun}{for_client}", entries.len()));
+            let addresses = counted(entries.len() as u64, "address", "addresses");
+            let target = target::described(format!("a file with {addresses}{for_client}"));
             let audit = self.begin_audit(actor, AuditAction::ImportSuppressions, target).await?;
             let describe = |&added: &u64| counts(&[(added, "added"), (skipped, "skipped"), (invalid, "invalid")]);
             added = audit.close(self.add_all(entries, &import_id).await, describe).await?;

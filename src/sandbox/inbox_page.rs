@@ -9,6 +9,7 @@ use url::Url;
 use uuid::Uuid;
 
 use super::{FaultSwitch, Inbox, inbox::Mail};
+use crate::plural::counted;
 
 pub(super) const STYLE: &str = include_str!("../console/assets/style.css");
 
@@ -52,9 +53,9 @@ fn emails(inbox: &Inbox, sign_in: &Url) -> Markup {
     html! {
         section.card {
             p.muted {
-                "The test providers received " (counted(counts.mails, "email"))
-                " for " (counted(counts.recipients, "recipient"))
-                @if counts.repeats > 0 { ", and recognized " (counted(counts.repeats, "repeat")) }
+                "The test providers received " (counted(counts.mails, "email", "emails"))
+                " for " (counted(counts.recipients, "recipient", "recipients"))
+                @if counts.repeats > 0 { ", and recognized " (counted(counts.repeats, "repeat", "repeats")) }
                 ". "
                 @if mails.len() > SHOWN { "The newest " (SHOWN) " are shown. " }
                 a href="/inbox" { "As JSON" }
@@ -122,8 +123,4 @@ fn faults(switch: &dyn FaultSwitch) -> Markup {
             }
         }
     }
-}
-
-fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

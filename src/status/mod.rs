@@ -11,7 +11,8 @@ use time::OffsetDateTime;
 
 use crate::{
     config::Retention,
-    message::{ClientId, MessageId, counted},
+    message::{ClientId, MessageId},
+    plural::counted,
     provider_health::registry::ProviderRegistry,
     store::{MessageStatus, Outbox, StoreError},
 };

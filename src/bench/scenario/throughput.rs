@@ -16,6 +16,7 @@ use crate::{
         service::TestService,
         testbed::Testbed,
     },
+    plural::counted,
     sandbox::{Inbox, inbox::Keep},
 };
 
@@ -29,11 +30,6 @@ const SHARE_OF_BEST: f64 = 0.62;
 /// The goal for a backlog, as a share of the baseline. It is a little below what the service reaches on two cores.
 const DRAIN_GOAL: f64 = 0.55;
 
-/// "1 caller", "64 callers".
-fn count(number: usize, what: &str) -> String {
-    format!("{number} {what}{}", if number == 1 { "" } else { "s" })
-}
-
 /// Measures the maximum write rates of the database on this machine, with any client. There is no goal: other goals are
 /// relative to these figures.
 pub(super) async fn floors(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
@@ -45,7 +41,7 @@ pub(super) async fn floors(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
     let mut rows = Vec::new();
     for (case, kind, clients, contents) in [
         (
-            format!("a commit each, {}", count(scale.callers, "client")),
+            format!("a commit each, {}", counted(scale.callers as u64, "client", "clients")),
             WriteKind::Record,
             scale.callers,
             scale.messages,
@@ -78,7 +74,7 @@ pub(super) async fn accept(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
         service.start(callers).await?;
         let (_few, floor) = baseline::insert_callers(&service.schema, few, callers).await?;
         let (_many, floor_with_more) = baseline::insert_callers(&service.schema, many, callers).await?;
-        let case = count(callers, "caller");
+        let case = counted(callers as u64, "caller", "callers");
         let calls = async |n| {
             let [rate, wal, commits] = service.schema.with_cost(n, service.callers.send(n)).await?;
             Ok([rate, wal, commits, floor.send(n).await?, floor_with_more.send(n).await?])
@@ -138,7 +134,7 @@ pub(super) async fn end_to_end(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, 
 pub(super) async fn sends(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let mut rows = Vec::new();
     for connections in [1, 8] {
-        let case = count(connections, "connection");
+        let case = counted(connections as u64, "connection", "connections");
         let provider = TestProvider::start(Protocol::Smtp, "smtp", &Inbox::new(Keep::COUNTS)).await?;
         let adapter = smtp::adapter(&provider)?;
         let send = async |n| {

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use crate::{
     cli::dev::{BACKUP, PRIMARY, SPARE},
-    message::counted,
+    plural::counted,
     proto::v1,
     sandbox::Inbox,
 };

@@ -19,7 +19,8 @@ use crate::{
         output::{self, Format, table},
     },
     delivery::SuppressionEntry,
-    message::{ClientId, counted},
+    message::ClientId,
+    plural::counted,
     proto::v1,
     suppression_csv::{CsvParts, DateOrder, Import, ImportOptions, import_id},
 };

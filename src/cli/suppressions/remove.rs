@@ -20,7 +20,7 @@ use crate::{
         output::{self, Format},
         status::{or_null, strip},
     },
-    message::counted,
+    plural::counted,
     proto::v1::{self, RemoveSuppressionsRequest},
     suppression_csv::{NamedEntry, import_id, named_entries},
 };

@@ -7,6 +7,7 @@ use std::{
 };
 
 use super::value::{Origin, Value};
+use crate::plural::counted;
 
 pub const DOMAIN_PATTERN: &str =
     "expected a domain such as \"example.com\", or \"*.example.com\" for all its subdomains; in ASCII (xn--…)";
@@ -64,10 +65,7 @@ impl SettingsErrors {
 
 impl fmt::Display for SettingsErrors {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let count = match self.lines.len() {
-            1 => "1 problem".to_owned(),
-            n => format!("{n} problems"),
-        };
+        let count = counted(self.lines.len() as u64, "problem", "problems");
         match &self.file {
             Some(file) => write!(f, "{count} in the settings ({} and the environment):", file.display())?,
             None => write!(f, "{count} in the settings (from the environment, there is no file):")?,

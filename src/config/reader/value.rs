@@ -8,6 +8,8 @@ use std::{
     time::Duration,
 };
 
+use crate::plural;
+
 // Units for the bounds of settings.
 pub const SECOND: Duration = Duration::from_secs(1);
 pub const MINUTE: Duration = Duration::from_mins(1);
@@ -172,11 +174,11 @@ impl Value for Duration {
         // Days are the largest unit: `humantime` would use months and years, whose length varies.
         let days = self.as_secs() / DAY.as_secs();
         let rest = *self - Duration::from_secs(days * DAY.as_secs());
-        let plural = if days == 1 { "" } else { "s" };
+        let unit = plural::form(days, "day", "days");
         match (days, rest.is_zero()) {
             (0, _) => format!("\"{}\"", humantime::format_duration(rest)),
-            (_, true) => format!("\"{days}day{plural}\""),
-            _ => format!("\"{days}day{plural} {}\"", humantime::format_duration(rest)),
+            (_, true) => format!("\"{days}{unit}\""),
+            _ => format!("\"{days}{unit} {}\"", humantime::format_duration(rest)),
         }
     }
 }

@@ -20,7 +20,8 @@ use tokio::{sync::Notify, time::Instant};
 
 use self::table::Table;
 use crate::{
-    message::{ClientId, Email, MessageId, counted},
+    message::{ClientId, Email, MessageId},
+    plural::counted,
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
 };
 

@@ -6,6 +6,7 @@ use time::OffsetDateTime;
 
 use crate::{
     message::{ClientId, EmailAddress, MessageId},
+    plural::counted,
     rfc3339,
     store::{AuditTarget, Filter, LastProvider, SuppressionFilter},
 };
@@ -17,8 +18,7 @@ pub(in crate::operator) fn described(description: impl Into<String>) -> AuditTar
 
 /// Messages that are named by id.
 pub(in crate::operator) fn ids(ids: &[MessageId]) -> AuditTarget {
-    let noun = if ids.len() == 1 { "message" } else { "messages" };
-    AuditTarget { messages: ids.to_vec(), ..described(format!("{} {noun}", ids.len())) }
+    AuditTarget { messages: ids.to_vec(), ..described(counted(ids.len() as u64, "message", "messages")) }
 }
 
 /// The messages that match a filter.

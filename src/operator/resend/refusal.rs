@@ -5,8 +5,9 @@ use std::time::Duration;
 use crate::{
     delivery::SuppressionEntry,
     intake,
-    message::{ClientId, MessageId, counted},
+    message::{ClientId, MessageId},
     operator::Error,
+    plural::counted,
     policy::Violations,
 };
 
