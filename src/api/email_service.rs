@@ -7,7 +7,7 @@ use prost::Message as _;
 use tonic::{Code, Request, Response, Status};
 
 use super::{
-    connect::Translated,
+    connect::ConnectCall,
     connections::connection::until_closing,
     context::{self, ApiContext, Reply, check_count, of_client, read_id},
     errors, idempotency_header,
@@ -67,7 +67,7 @@ impl EmailService for EmailApi {
         let size_bytes = request.encoded_len();
         let caller = context::caller(metadata.as_ref())?;
         let client = caller.client.clone();
-        let protocol = if extensions.get::<Translated>().is_some() { Protocol::Http } else { Protocol::Grpc };
+        let protocol = if extensions.get::<ConnectCall>().is_some() { Protocol::Http } else { Protocol::Grpc };
         let validate_only: Vec<bool> = request.requests.iter().map(|request| request.validate_only).collect();
         let answers = self.submit(caller, request.requests, size_bytes).await?;
         let mut response = pb::SendEmailBatchResponse::default();

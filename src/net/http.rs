@@ -10,7 +10,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::{net::TcpListener, time::timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::{Accepted, Connections, Protocol, UnauthenticatedConnection};
+use super::{AcceptedConnection, Connections, Protocol, UnauthenticatedConnection};
 
 /// The longest wait for the headers of the next request. Common proxies keep an idle connection for 60 s, and a request
 /// fails if we close it first.
@@ -61,7 +61,7 @@ struct HttpPort<H> {
 }
 
 impl<H: HttpHandler> Protocol for Arc<HttpPort<H>> {
-    fn serve(&self, connection: Accepted) -> BoxFuture<'static, ()> {
+    fn serve(&self, connection: AcceptedConnection) -> BoxFuture<'static, ()> {
         let (port, evicted) = (self.clone(), connection.unauthenticated.evicted.clone());
         Box::pin(async move {
             evicted.run_until_cancelled(port.answer_all(connection)).await;
@@ -75,7 +75,7 @@ impl<H: HttpHandler> Protocol for Arc<HttpPort<H>> {
 
 impl<H: HttpHandler> HttpPort<H> {
     /// Serves one connection. Its errors are caused by the peer, and are not logged.
-    async fn answer_all(self: Arc<Self>, Accepted { stream, unauthenticated, .. }: Accepted) {
+    async fn answer_all(self: Arc<Self>, AcceptedConnection { stream, unauthenticated, .. }: AcceptedConnection) {
         let port = self.clone();
         let service = service_fn(move |request| -> BoxFuture<'static, Result<Response, Infallible>> {
             let (port, peer) = (port.clone(), unauthenticated.clone());

@@ -19,10 +19,10 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 pub(crate) trait Protocol {
     /// Serves a connection. The future must end soon after `unauthenticated.evicted` is canceled: the accept loop
     /// waits for it.
-    fn serve(&self, connection: Accepted) -> BoxFuture<'static, ()>;
+    fn serve(&self, connection: AcceptedConnection) -> BoxFuture<'static, ()>;
 
     /// Handles a connection over the limit. A returned future runs as a task that does not count against the limit.
-    fn refuse(&self, _connection: Accepted) -> Option<BoxFuture<'static, ()>> {
+    fn refuse(&self, _connection: AcceptedConnection) -> Option<BoxFuture<'static, ()>> {
         None
     }
 
@@ -31,7 +31,7 @@ pub(crate) trait Protocol {
 }
 
 /// A connection that was just accepted.
-pub(crate) struct Accepted {
+pub(crate) struct AcceptedConnection {
     pub(crate) stream: TcpStream,
     pub(crate) address: SocketAddr,
     pub(crate) unauthenticated: Arc<UnauthenticatedConnection>,
@@ -84,7 +84,7 @@ impl Connections {
         stream.set_nodelay(true).unwrap_or_default();
         let permit = self.unauthenticated.make_room(&self.permits).await;
         let unauthenticated = self.unauthenticated.register();
-        let connection = Accepted { stream, address, unauthenticated: unauthenticated.clone() };
+        let connection = AcceptedConnection { stream, address, unauthenticated: unauthenticated.clone() };
         let Some(permit) = permit else {
             // Take it off the eviction list: it holds no permit, so evicting it would make no room.
             unauthenticated.mark_authenticated();

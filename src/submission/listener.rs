@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     config::{Role, Settings},
-    net::{Accepted, Connections, Protocol},
+    net::{AcceptedConnection, Connections, Protocol},
     telemetry,
 };
 
@@ -163,7 +163,7 @@ struct SmtpPort<'a> {
 }
 
 impl SmtpPort<'_> {
-    fn session(&self, Accepted { stream, address, unauthenticated }: Accepted) -> Session {
+    fn session(&self, AcceptedConnection { stream, address, unauthenticated }: AcceptedConnection) -> Session {
         // Each session gets child tokens, so that sessions do not contend for the lock of a shared token.
         let (stop, overdue) = (self.sessions.stop.child_token(), self.sessions.overdue.child_token());
         let connection = Connection { address, encryption: self.encryption, unauthenticated, stop, overdue };
@@ -172,13 +172,13 @@ impl SmtpPort<'_> {
 }
 
 impl Protocol for SmtpPort<'_> {
-    fn serve(&self, connection: Accepted) -> BoxFuture<'static, ()> {
+    fn serve(&self, connection: AcceptedConnection) -> BoxFuture<'static, ()> {
         Box::pin(self.session(connection).serve())
     }
 
     /// Tells the client that the server is full. Without TLS, that does not wait for the client. With TLS it takes a
     /// handshake, so concurrent refusals are limited.
-    fn refuse(&self, connection: Accepted) -> Option<BoxFuture<'static, ()>> {
+    fn refuse(&self, connection: AcceptedConnection) -> Option<BoxFuture<'static, ()>> {
         let permit = match self.encryption {
             Encryption::None => None,
             Encryption::Tls => Some(self.sessions.refused_handshakes.clone().try_acquire_owned().ok()?),

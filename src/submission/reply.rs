@@ -85,7 +85,7 @@ impl ErrorReply {
     }
 
     /// Whether the server is at fault, and not the client or one of the client's limits.
-    pub(super) fn is_servers_error(&self) -> bool {
+    pub(super) fn is_server_error(&self) -> bool {
         matches!(self.codes, "451 4.3.0" | "452 4.3.1")
     }
 }
@@ -156,7 +156,7 @@ mod tests {
             (intake::Error::Overloaded { retry_after: Duration::ZERO }, "452 4.3.1 OVERLOADED: too many messages"),
         ] {
             let refused = ErrorReply::from(Refusal::from(error));
-            assert!(refused.to_string().starts_with(expected) && refused.is_servers_error(), "{refused}");
+            assert!(refused.to_string().starts_with(expected) && refused.is_server_error(), "{refused}");
         }
     }
 

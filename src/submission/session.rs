@@ -194,7 +194,7 @@ impl Session {
             tracing::debug!(%from, code = refused.code(), reason = refused.reason, "an SMTP client was refused");
         }
         telemetry::count_submission_reply(refused.code(), refused.reason, 1);
-        if refused.is_servers_error() || refused.reason == reason::OVERLOADED {
+        if refused.is_server_error() || refused.reason == reason::OVERLOADED {
             self.server.intake.calls().count_failed();
         }
         if self.refuses_an_email(refused) {
@@ -409,7 +409,7 @@ async fn until_stop<T>(stop: &CancellationToken, step: impl Future<Output = Resu
 
 fn record_answer(span: &Span, answer: &Result<MessageId, ErrorReply>) {
     span.record("code", answer.as_ref().map_or_else(ErrorReply::code, |_| "250"));
-    if let Some(refused) = answer.as_ref().err().filter(|refused| refused.is_servers_error()) {
+    if let Some(refused) = answer.as_ref().err().filter(|refused| refused.is_server_error()) {
         span.record("otel.status_code", "ERROR");
         span.record("error.type", refused.reason);
     }

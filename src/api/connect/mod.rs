@@ -5,9 +5,9 @@
 //! back. The methods come from the protobuf descriptors, so adding one needs no code here.
 
 mod body;
+mod body_drainer;
 mod descriptors;
 mod json;
-mod linger;
 mod response;
 
 use std::{
@@ -28,7 +28,7 @@ use tower::Service;
 
 use self::{
     body::{Limits, Upload},
-    linger::Linger,
+    body_drainer::BodyDrainer,
 };
 use super::{errors, layers::auth::RequiredAccess, server::OPEN_REQUEST_BYTES};
 use crate::{clients::ClientDirectory, config::Reloadable, net::MemoryBudget};
@@ -57,12 +57,12 @@ pub(super) struct Translator {
     clients: Reloadable<ClientDirectory>,
     max_request_bytes: usize,
     memory: Option<MemoryBudget>,
-    linger: Linger,
+    drainer: BodyDrainer,
 }
 
 /// Marks a call that was translated from Connect.
 #[derive(Clone, Copy)]
-pub(super) struct Translated;
+pub(super) struct ConnectCall;
 
 /// The encoding of a call's messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -105,7 +105,7 @@ where
         if is_grpc(&request) {
             return Either::Left(self.inner.call(request));
         }
-        let request = self.translator.linger.around(request);
+        let request = self.translator.drainer.wrap(request);
         let call = match self.translator.check(&request) {
             Ok(call) => call,
             Err(rejection) => return Either::Right(Box::pin(ready(Ok(response::rejected(rejection))))),
@@ -123,7 +123,7 @@ impl Translator {
         max_request_bytes: usize,
         memory: Option<MemoryBudget>,
     ) -> Self {
-        Self { clients, max_request_bytes, memory, linger: Linger::new() }
+        Self { clients, max_request_bytes, memory, drainer: BodyDrainer::new() }
     }
 
     /// Checks the HTTP method, the path and the headers. Authentication comes later, as for gRPC.
@@ -170,7 +170,7 @@ impl Translator {
             parts.headers.insert("grpc-timeout", timeout.expect("digits and a letter are valid in a header"));
         }
         parts.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
-        parts.extensions.insert(Translated);
+        parts.extensions.insert(ConnectCall);
         let upload = Upload { body, length, is_gzip: call.is_gzip, limits };
         Request::from_parts(parts, upload.into_grpc(call.method.input(), call.codec))
     }

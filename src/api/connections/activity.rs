@@ -73,20 +73,20 @@ impl Drop for OpenCall {
 }
 
 /// A request body that drops its trailers, and fails if it is still incomplete when the server stops waiting for it.
-pub(in crate::api) struct Awaited {
+pub(in crate::api) struct CancellableBody {
     body: Body,
     given_up: CancellationToken,
     /// Created the first time that the body is pending.
     wait: Option<Pin<Box<WaitForCancellationFutureOwned>>>,
 }
 
-impl Awaited {
+impl CancellableBody {
     pub(in crate::api) fn new(body: Body, given_up: CancellationToken) -> Self {
         Self { body, given_up, wait: None }
     }
 }
 
-impl http_body::Body for Awaited {
+impl http_body::Body for CancellableBody {
     type Data = Bytes;
     type Error = Status;
 

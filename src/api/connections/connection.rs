@@ -17,9 +17,9 @@ use tonic::{Status, body::Body};
 use tower::{Service, ServiceExt as _};
 
 use super::{
-    activity::{Activity, Awaited, QUIET},
+    activity::{Activity, CancellableBody, QUIET},
     http1, http2,
-    stream::{Observed, Version, read_version},
+    stream::{TrackedStream, Version, read_version},
 };
 use crate::{
     api::{errors, layers::grant::Grant},
@@ -156,7 +156,7 @@ where
                 () = self.stopped_for(QUIET) => return,
             },
         };
-        let stream = Observed::new(stream, first_bytes, self.activity.clone());
+        let stream = TrackedStream::new(stream, first_bytes, self.activity.clone());
         match version {
             Version::Http1 => Box::pin(http1::serve(Arc::new(self), stream, handshake_end)).await,
             Version::Http2 => {
@@ -171,7 +171,7 @@ where
         &self,
         request: Request<Body>,
     ) -> impl Future<Output = Result<Response<Body>, Infallible>> + Send + use<S> {
-        let mut request = request.map(|body| Body::new(Awaited::new(body, self.given_up.clone())));
+        let mut request = request.map(|body| Body::new(CancellableBody::new(body, self.given_up.clone())));
         request.extensions_mut().insert(self.peer.clone());
         let (call, answer) = (self.activity.call(), self.service.clone().oneshot(request));
         async move {

@@ -22,7 +22,7 @@ use self::{
 };
 use crate::{
     config::{self, CertificateError},
-    net::{Accepted, Connections, Protocol, Tls},
+    net::{AcceptedConnection, Connections, Protocol, Tls},
     problem::ProblemSources,
 };
 
@@ -89,7 +89,7 @@ where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
     S::Future: Send + 'static,
 {
-    fn serve(&self, connection: Accepted) -> BoxFuture<'static, ()> {
+    fn serve(&self, connection: AcceptedConnection) -> BoxFuture<'static, ()> {
         let (handshake, service) = (self.handshake.clone(), self.service.clone());
         let (address, evicted) = (connection.address, connection.unauthenticated.evicted.clone());
         Box::pin(async move {
@@ -101,7 +101,7 @@ where
         })
     }
 
-    fn refuse(&self, Accepted { address, .. }: Accepted) -> Option<BoxFuture<'static, ()>> {
+    fn refuse(&self, AcceptedConnection { address, .. }: AcceptedConnection) -> Option<BoxFuture<'static, ()>> {
         tracing::debug!(%address, "a connection was closed: server.max_connections is reached");
         None
     }
@@ -113,7 +113,11 @@ where
 
 impl Handshake {
     /// Does the TLS handshake, if TLS is on, and serves the connection.
-    async fn accept<S>(&self, Accepted { stream, address, unauthenticated }: Accepted, service: S) -> io::Result<()>
+    async fn accept<S>(
+        &self,
+        AcceptedConnection { stream, address, unauthenticated }: AcceptedConnection,
+        service: S,
+    ) -> io::Result<()>
     where
         S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
         S::Future: Send + 'static,

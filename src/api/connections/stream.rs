@@ -40,7 +40,7 @@ pub(super) async fn read_version(stream: &mut (impl AsyncRead + Unpin)) -> io::R
     Ok((version, Bytes::copy_from_slice(&first)))
 }
 
-pub(super) struct Observed<S> {
+pub(super) struct TrackedStream<S> {
     stream: S,
     /// The bytes that were read to detect the version. They are replayed before the rest of the stream.
     first_bytes: Bytes,
@@ -59,7 +59,7 @@ struct Http2Input {
     unfinished: Option<UnfinishedHeaders>,
 }
 
-impl<S> Observed<S> {
+impl<S> TrackedStream<S> {
     /// A stream that begins with `first_bytes`, which were read from it already.
     pub(super) fn new(stream: S, first_bytes: Bytes, activity: Activity) -> Self {
         Self { stream, first_bytes, activity, http2: None, has_yielded: false }
@@ -90,7 +90,7 @@ impl<S> Observed<S> {
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Observed<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for TrackedStream<S> {
     fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let this = self.get_mut();
         let before = buffer.filled().len();
@@ -120,7 +120,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Observed<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Observed<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for TrackedStream<S> {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         ready!(self.poll_more_responses(context));
         let written = Pin::new(&mut self.stream).poll_write(context, bytes);
@@ -167,9 +167,10 @@ mod tests {
 
     const LIMIT: Duration = Duration::from_secs(10);
 
-    fn observed(stream: DuplexStream) -> Observed<DuplexStream> {
+    fn observed(stream: DuplexStream) -> TrackedStream<DuplexStream> {
         let unauthenticated = UnauthenticatedConnections::default().register();
-        Observed::new(stream, Bytes::new(), Activity::default()).with_http2(unauthenticated, Instant::now() + LIMIT)
+        TrackedStream::new(stream, Bytes::new(), Activity::default())
+            .with_http2(unauthenticated, Instant::now() + LIMIT)
     }
 
     #[tokio::test]
@@ -182,7 +183,7 @@ mod tests {
             tokio::spawn(async move { peer.write_all(sent.as_bytes()).await });
             let (version, first_bytes) = read_version(&mut stream).await.unwrap();
             let mut read = String::new();
-            Observed::new(stream, first_bytes, Activity::default()).read_to_string(&mut read).await.unwrap();
+            TrackedStream::new(stream, first_bytes, Activity::default()).read_to_string(&mut read).await.unwrap();
             assert_eq!((version, read.as_str()), (expected, sent));
         }
     }

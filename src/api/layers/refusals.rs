@@ -14,7 +14,7 @@ use http::{Extensions, Request, Response};
 use tonic::{Code, Status};
 use tower::Service;
 
-use super::span::is_servers_error;
+use super::span::is_server_error;
 use crate::{
     api::{connections::connection::Peer, context::client_id, errors},
     clients::{ClientDirectory, Credential},
@@ -76,7 +76,7 @@ where
         Either::Right(Box::pin(async move {
             let response = answer.await?;
             let error = error_of(&response);
-            if error.as_ref().is_none_or(|(_, status)| !is_servers_error(status)) {
+            if error.as_ref().is_none_or(|(_, status)| !is_server_error(status)) {
                 call.set_answered();
             }
             if let Some((protocol, status)) = error

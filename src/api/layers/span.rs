@@ -17,7 +17,7 @@ use tower::Service;
 use tracing::{Instrument as _, Span};
 
 use crate::{
-    api::{connect::Translated, errors::is_overloaded},
+    api::{connect::ConnectCall, errors::is_overloaded},
     proto,
     telemetry::{self, CallTimer},
 };
@@ -51,7 +51,7 @@ where
         let method = request.uri().path().trim_start_matches('/');
         // An unknown path is arbitrary input, and must not become a span name.
         let Some(method) = self.methods.get(method) else { return Box::pin(self.inner.call(request)) };
-        let system = if request.extensions().get::<Translated>().is_some() { "connectrpc" } else { "grpc" };
+        let system = if request.extensions().get::<ConnectCall>().is_some() { "connectrpc" } else { "grpc" };
         let span = telemetry::server_span(system, method, request.headers());
         let timer = CallTimer::begin(system, method);
         let answer = span.in_scope(|| self.inner.call(request)).instrument(span.clone());
@@ -67,19 +67,19 @@ where
 fn record_status<C>(span: &Span, timer: CallTimer, response: &Response<C>) {
     let status = Status::from_header_map(response.headers());
     let code = code_name(status.as_ref().map_or(Code::Ok, Status::code));
-    let is_servers_error = status.as_ref().is_some_and(is_servers_error);
+    let is_server_error = status.as_ref().is_some_and(is_server_error);
     span.record("rpc.response.status_code", code);
-    if is_servers_error {
+    if is_server_error {
         span.record("otel.status_code", "ERROR");
         span.record("error.type", code);
     }
-    timer.end(code, is_servers_error);
+    timer.end(code, is_server_error);
 }
 
 /// Whether a call counts as a server error. OpenTelemetry's semantic conventions for gRPC count only faults of the
 /// server. They exclude RESOURCE_EXHAUSTED, which often means that a client has reached its own limit. Here it counts
 /// if the server is overloaded.
-pub(super) fn is_servers_error(status: &Status) -> bool {
+pub(super) fn is_server_error(status: &Status) -> bool {
     match status.code() {
         Code::Unknown
         | Code::DeadlineExceeded
@@ -149,7 +149,7 @@ mod tests {
                 code_name(code),
                 "UNKNOWN" | "DEADLINE_EXCEEDED" | "UNIMPLEMENTED" | "INTERNAL" | "UNAVAILABLE" | "DATA_LOSS"
             );
-            assert_eq!(is_servers_error(&Status::new(code, "")), expected, "{code:?}");
+            assert_eq!(is_server_error(&Status::new(code, "")), expected, "{code:?}");
         }
     }
 
@@ -166,7 +166,7 @@ mod tests {
             // As the client receives it.
             let headers = refusal.into_http::<()>().into_parts().0.headers;
             let answered = Status::from_header_map(&headers).expect("a status");
-            assert_eq!((answered.code(), is_servers_error(&answered)), (Code::ResourceExhausted, expected));
+            assert_eq!((answered.code(), is_server_error(&answered)), (Code::ResourceExhausted, expected));
         }
     }
 }

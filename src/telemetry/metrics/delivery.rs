@@ -35,11 +35,11 @@ impl CallTimer {
     }
 
     /// Records that the call was answered with this code, and whether the server caused an error.
-    pub fn end(mut self, code: &'static str, is_servers_error: bool) {
-        self.record(code, is_servers_error);
+    pub fn end(mut self, code: &'static str, is_server_error: bool) {
+        self.record(code, is_server_error);
     }
 
-    fn record(&mut self, code: &'static str, is_servers_error: bool) {
+    fn record(&mut self, code: &'static str, is_server_error: bool) {
         self.is_over = true;
         let attributes = [
             KeyValue::new("rpc.system.name", self.system),
@@ -47,7 +47,7 @@ impl CallTimer {
             KeyValue::new("rpc.response.status_code", code),
             KeyValue::new("error.type", code),
         ];
-        let known = if is_servers_error { &attributes[..] } else { &attributes[..3] };
+        let known = if is_server_error { &attributes[..] } else { &attributes[..3] };
         CALLS.record(self.began.elapsed().as_secs_f64(), known);
     }
 }

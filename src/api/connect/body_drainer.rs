@@ -22,15 +22,15 @@ use crate::api::connections::connection::LINGER;
 const MAX_REQUESTS: usize = 1_000;
 
 /// Limits how many request bodies are drained concurrently.
-pub(super) struct Linger(Arc<Semaphore>);
+pub(super) struct BodyDrainer(Arc<Semaphore>);
 
-impl Linger {
+impl BodyDrainer {
     pub(super) fn new() -> Self {
         Self(Arc::new(Semaphore::new(MAX_REQUESTS)))
     }
 
     /// Wraps the body of an HTTP/2 request, so that its unread part is drained when it is dropped.
-    pub(super) fn around(&self, request: Request<Body>) -> Request<Body> {
+    pub(super) fn wrap(&self, request: Request<Body>) -> Request<Body> {
         if request.version() != Version::HTTP_2 {
             return request;
         }
