@@ -25,7 +25,7 @@ use super::{
     http_api::{
         Api, ApiResponse, Classification, Request, RequestBody, RequestContext, Unsupported, body::Piece, fields,
     },
-    temporary_credentials::{NotIssued, Renewed, oauth::TokenServer},
+    temporary_credentials::{CredentialCache, CredentialError, oauth::TokenServer},
 };
 use crate::{
     config::{ApiProvider, GraphAccount, OAuth},
@@ -43,7 +43,7 @@ pub(super) struct Graph {
     url: Url,
     /// The mailbox that sends all emails; `None` to use each sender's own mailbox.
     mailbox: Option<String>,
-    tokens: Arc<Renewed<TokenServer>>,
+    tokens: Arc<CredentialCache<TokenServer>>,
 }
 
 impl Graph {
@@ -59,7 +59,7 @@ impl Graph {
         let server = TokenServer::new(&OAuth { scope, ..(*account.oauth).clone() }, settings.into())
             .map_err(|error| SettingsError::new("oauth", error))?
             .ok_or_else(|| SettingsError::new("oauth.token_url", "is missing"))?;
-        Ok(Self { url, mailbox: account.mailbox.clone(), tokens: Renewed::new(name.clone(), server) })
+        Ok(Self { url, mailbox: account.mailbox.clone(), tokens: CredentialCache::new(name.clone(), server) })
     }
 
     fn send_mail(&self, mailbox: &str, body: Piece) -> Request {
@@ -103,10 +103,10 @@ impl Api for Graph {
         Ok(Request { size, ..request })
     }
 
-    fn authorize(&self, mut request: Request) -> BoxFuture<'_, Result<Request, NotIssued>> {
+    fn authorize(&self, mut request: Request) -> BoxFuture<'_, Result<Request, CredentialError>> {
         Box::pin(async move {
             let header = fields::authorization("Bearer", "token", &*self.tokens.get().await?);
-            let (name, value) = header.map_err(|_| NotIssued::refused("the token is invalid in a header"))?;
+            let (name, value) = header.map_err(|_| CredentialError::refused("the token is invalid in a header"))?;
             request.headers.insert(name, value);
             Ok(request)
         })
@@ -137,7 +137,7 @@ impl Api for Graph {
     }
 
     /// Only a request for a token shows that the secret is still valid.
-    fn renew_credentials(&self) -> Option<BoxFuture<'_, Result<(), NotIssued>>> {
+    fn renew_credentials(&self) -> Option<BoxFuture<'_, Result<(), CredentialError>>> {
         Some(Box::pin(self.tokens.renew_now()))
     }
 

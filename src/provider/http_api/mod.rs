@@ -36,7 +36,7 @@ pub(super) use self::{
 };
 use super::{
     Capabilities, MissingCapability, OtherRecipients, Provider, SettingsError, Submission, check::Finding,
-    form::with_repairs, temporary_credentials::NotIssued,
+    form::with_repairs, temporary_credentials::CredentialError,
 };
 use crate::{
     config::ApiProvider,
@@ -53,7 +53,7 @@ pub(super) trait Api: Send + Sync {
     fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, Unsupported>;
 
     /// Adds credentials that differ from request to request.
-    fn authorize(&self, request: Request) -> BoxFuture<'_, Result<Request, NotIssued>> {
+    fn authorize(&self, request: Request) -> BoxFuture<'_, Result<Request, CredentialError>> {
         Box::pin(future::ready(Ok(request)))
     }
 
@@ -66,7 +66,7 @@ pub(super) trait Api: Send + Sync {
     }
 
     /// Requests temporary credentials for a check, if that is a step of its own.
-    fn renew_credentials(&self) -> Option<BoxFuture<'_, Result<(), NotIssued>>> {
+    fn renew_credentials(&self) -> Option<BoxFuture<'_, Result<(), CredentialError>>> {
         None
     }
 

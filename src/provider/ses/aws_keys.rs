@@ -12,7 +12,7 @@ use crate::{
     provider::{
         SettingsError,
         http_api::{ClientOptions, fields},
-        temporary_credentials::{NotIssued, Renewed},
+        temporary_credentials::{CredentialCache, CredentialError},
     },
 };
 
@@ -21,7 +21,7 @@ pub(crate) struct AwsKeys(Keys);
 
 enum Keys {
     Fixed(Arc<Credentials>),
-    OfRole(Arc<Renewed<RoleKeys>>),
+    OfRole(Arc<CredentialCache<RoleKeys>>),
 }
 
 impl AwsKeys {
@@ -38,7 +38,7 @@ impl AwsKeys {
             );
         };
         let keys = RoleKeys::new(role, &account.region, &settings.into(), environment)?;
-        Ok(Self(Keys::OfRole(Renewed::new(name.clone(), keys))))
+        Ok(Self(Keys::OfRole(CredentialCache::new(name.clone(), keys))))
     }
 
     pub(crate) fn of_content_store(settings: &ContentStoreSettings, region: &str) -> Result<Self, SettingsError> {
@@ -50,7 +50,7 @@ impl AwsKeys {
         let options =
             ClientOptions { connect_timeout: *timeout, timeout: *timeout, ca_file: ca_file.as_deref(), proxy: None };
         let keys = RoleKeys::new(*role, region, &options, environment)?;
-        Ok(Self(Keys::OfRole(Renewed::new(ProviderName::new("content_store"), keys))))
+        Ok(Self(Keys::OfRole(CredentialCache::new(ProviderName::new("content_store"), keys))))
     }
 
     fn fixed(id: Option<&str>, key: &SecretString, token: Option<&SecretString>) -> Result<Self, SettingsError> {
@@ -60,7 +60,7 @@ impl AwsKeys {
     }
 
     /// The keys to use. Those of a role are requested and renewed as needed.
-    pub(crate) async fn get(&self) -> Result<Arc<Credentials>, NotIssued> {
+    pub(crate) async fn get(&self) -> Result<Arc<Credentials>, CredentialError> {
         match &self.0 {
             Keys::Fixed(keys) => Ok(keys.clone()),
             Keys::OfRole(keys) => keys.get().await,

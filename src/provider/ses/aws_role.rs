@@ -27,7 +27,7 @@ use crate::{
         SettingsError,
         http_api::{ApiResponse, ClientOptions, Request, fields},
         proxy::require_https,
-        temporary_credentials::{Issued, Issuer, NotIssued, token_server::Server},
+        temporary_credentials::{CredentialError, IssuedCredential, Issuer, token_server::Server},
     },
 };
 
@@ -109,7 +109,7 @@ impl RoleKeys {
 
     /// Requests a token, the name of the role, and its keys
     /// (<https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/instance-metadata-security-credentials.html>).
-    async fn ask_instance(&self, base: &Url) -> Result<Issued<Credentials>, NotIssued> {
+    async fn ask_instance(&self, base: &Url) -> Result<IssuedCredential<Credentials>, CredentialError> {
         let of_role = |name| fields::below(base, &["latest", "meta-data", "iam", "security-credentials", name]);
         let lifetime = HeaderName::from_static("x-aws-ec2-metadata-token-ttl-seconds");
         let headers = HeaderMap::from_iter([(lifetime, HeaderValue::from_static(METADATA_TOKEN_S))]);
@@ -120,14 +120,14 @@ impl RoleKeys {
 
         let names = self.server.ask(Request::get(of_role(""), token.clone())).await?;
         if names.status == 404 {
-            return Err(NotIssued::refused("the instance has no role"));
+            return Err(CredentialError::refused("the instance has no role"));
         }
         let response = self.server.ask(Request::get(of_role(&self.text(&names)?), token)).await?;
         self.read(&response)
     }
 
     /// The first line of a text response.
-    fn text(&self, response: &ApiResponse) -> Result<String, NotIssued> {
+    fn text(&self, response: &ApiResponse) -> Result<String, CredentialError> {
         let text = std::str::from_utf8(response.bytes()).ok().and_then(|text| text.lines().next()).map(str::trim);
         match text {
             Some(text) if response.status == 200 && !text.is_empty() => Ok(text.to_owned()),
@@ -136,7 +136,7 @@ impl RoleKeys {
     }
 
     /// Reads the JSON of instances and containers: keys, or an error code.
-    fn read(&self, response: &ApiResponse) -> Result<Issued<Credentials>, NotIssued> {
+    fn read(&self, response: &ApiResponse) -> Result<IssuedCredential<Credentials>, CredentialError> {
         let json = response.json().unwrap_or_default();
         let field = |name: &str| json[name].as_str();
         if let Some(keys) =
@@ -152,7 +152,7 @@ impl RoleKeys {
 
     /// Reads the XML of STS
     /// (<https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html>).
-    fn read_xml(&self, response: &ApiResponse) -> Result<Issued<Credentials>, NotIssued> {
+    fn read_xml(&self, response: &ApiResponse) -> Result<IssuedCredential<Credentials>, CredentialError> {
         let xml = String::from_utf8_lossy(response.bytes());
         let names = ["AccessKeyId", "SecretAccessKey", "SessionToken", "Expiration"];
         let fields = names.map(|name| element(&xml, name));
@@ -165,12 +165,12 @@ impl RoleKeys {
         }
     }
 
-    fn refusal(&self, what: &str, code: &str) -> NotIssued {
+    fn refusal(&self, what: &str, code: &str) -> CredentialError {
         match code {
             _ if THROTTLING.contains(&code) => {
-                NotIssued::throttled(&format!("{} gets too many requests", self.server.name))
+                CredentialError::throttled(&format!("{} gets too many requests", self.server.name))
             }
-            _ if TRANSIENT.contains(&code) => NotIssued::failing(&format!("{} fails, {code}", self.server.name)),
+            _ if TRANSIENT.contains(&code) => CredentialError::failing(&format!("{} fails, {code}", self.server.name)),
             _ => self.server.refuses(what, code),
         }
     }
@@ -179,7 +179,7 @@ impl RoleKeys {
 impl Issuer for RoleKeys {
     type Credential = Credentials;
 
-    async fn issue(&self) -> Result<Issued<Credentials>, NotIssued> {
+    async fn issue(&self) -> Result<IssuedCredential<Credentials>, CredentialError> {
         match &self.source {
             Source::Ec2 { base } => self.ask_instance(base).await,
             Source::Container { url, authorization } => {
@@ -250,7 +250,7 @@ impl Source {
 }
 
 impl Secret {
-    fn read(&self) -> Result<SecretString, NotIssued> {
+    fn read(&self) -> Result<SecretString, CredentialError> {
         match self {
             Secret::Value(value) => Ok(value.clone()),
             Secret::File(file) => read_file(file),
@@ -258,14 +258,16 @@ impl Secret {
     }
 }
 
-fn read_file(file: &std::path::Path) -> Result<SecretString, NotIssued> {
+fn read_file(file: &std::path::Path) -> Result<SecretString, CredentialError> {
     let secret = config::read_secret(file).and_then(|secret| secret.ok_or(io::ErrorKind::InvalidData.into()));
-    secret.map_err(|error| NotIssued::refused(&format!("the token file of the role cannot be read, {}", error.kind())))
+    secret.map_err(|error| {
+        CredentialError::refused(&format!("the token file of the role cannot be read, {}", error.kind()))
+    })
 }
 
-fn header(secret: &SecretString) -> Result<HeaderValue, NotIssued> {
+fn header(secret: &SecretString) -> Result<HeaderValue, CredentialError> {
     let value = HeaderValue::from_str(secret.expose_secret());
-    let mut value = value.map_err(|_| NotIssued::refused("the token of the role is invalid in a header"))?;
+    let mut value = value.map_err(|_| CredentialError::refused("the token of the role is invalid in a header"))?;
     value.set_sensitive(true);
     Ok(value)
 }
@@ -278,12 +280,12 @@ fn is_private(url: &Url) -> bool {
 }
 
 /// Credentials from the access key id, the secret, the session token and the expiration.
-fn issued(fields: [Option<&str>; 4]) -> Option<Issued<Credentials>> {
+fn issued(fields: [Option<&str>; 4]) -> Option<IssuedCredential<Credentials>> {
     let [Some(id), Some(secret), Some(token), Some(expiration)] = fields else { return None };
     let expiration = SystemTime::from(OffsetDateTime::parse(expiration, &Rfc3339).ok()?);
     let lifetime = expiration.duration_since(SystemTime::now()).unwrap_or(Duration::ZERO);
     let credential = Credentials::new(id, secret, Some(token.to_owned()), Some(expiration), "role");
-    Some(Issued { credential, lifetime })
+    Some(IssuedCredential { credential, lifetime })
 }
 
 /// The text of the first element with this name.

@@ -34,7 +34,7 @@ use super::{
         Unsupported, classify, fields,
     },
     proxy::require_https,
-    temporary_credentials::NotIssued,
+    temporary_credentials::CredentialError,
 };
 use crate::{
     config::{ApiProvider, SesAccount},
@@ -169,8 +169,8 @@ impl Ses {
     }
 
     /// Adds the signature (AWS Signature Version 4). It is valid for 15 minutes, so each request gets its own.
-    fn sign(&self, mut request: Request, keys: &Credentials) -> Result<Request, NotIssued> {
-        let unsigned = || NotIssued::refused("the request cannot be signed");
+    fn sign(&self, mut request: Request, keys: &Credentials) -> Result<Request, CredentialError> {
+        let unsigned = || CredentialError::refused("the request cannot be signed");
         let identity = keys.clone().into();
         let params: SigningParams<'_> = v4::SigningParams::builder()
             .identity(&identity)
@@ -227,7 +227,7 @@ impl Api for Ses {
         Ok(Request { size, ..self.endpoint.post(&["v2", "email", "outbound-emails"], body) })
     }
 
-    fn authorize(&self, request: Request) -> BoxFuture<'_, Result<Request, NotIssued>> {
+    fn authorize(&self, request: Request) -> BoxFuture<'_, Result<Request, CredentialError>> {
         Box::pin(async move { self.sign(request, &*self.keys.get().await?) })
     }
 

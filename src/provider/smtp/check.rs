@@ -13,7 +13,7 @@ use crate::{
     delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
     provider::{
         check::{CHECK_TIMEOUT, Finding, reply_line},
-        temporary_credentials::NotIssued,
+        temporary_credentials::CredentialError,
     },
 };
 
@@ -77,7 +77,9 @@ async fn without_login(session: &mut Session, limits: &StageTimeouts) -> Finding
 fn by_failure(failure: &SmtpFailure) -> (&'static str, Finding) {
     let step = match (&failure.cause, failure.stage) {
         (Cause::Local(LocalRefusal::NoToken(reason)), _) => return ("token", reason.finding()),
-        (Cause::Local(LocalRefusal::TooLate), _) => return ("token", NotIssued::failing("no token in time").finding()),
+        (Cause::Local(LocalRefusal::TooLate), _) => {
+            return ("token", CredentialError::failing("no token in time").finding());
+        }
         (_, Stage::Connect) => "connection",
         (_, Stage::Banner | Stage::Hello) => "greeting",
         (_, Stage::Tls) => "TLS",

@@ -11,7 +11,7 @@ use tokio_rustls::TlsConnector;
 use super::{
     dial::{Dialer, without_brackets},
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
-    login::{Login, Proof},
+    login::{Login, LoginSecret},
     session::Session,
     stream::{SmtpStream, StageTimeouts},
 };
@@ -22,7 +22,7 @@ use crate::{
         LoginGate, SettingsError,
         http_api::ClientOptions,
         login_gate::LoginAttempt,
-        temporary_credentials::{Renewed, oauth::TokenServer},
+        temporary_credentials::{CredentialCache, oauth::TokenServer},
         tls,
     },
 };
@@ -45,7 +45,7 @@ struct Account {
 
 enum Secret {
     Password(SecretString),
-    Tokens(Arc<Renewed<TokenServer>>),
+    Tokens(Arc<CredentialCache<TokenServer>>),
 }
 
 enum Security {
@@ -68,7 +68,7 @@ impl SmtpServer {
             proxy: Some(&settings.proxy),
         };
         let tokens = TokenServer::new(&settings.oauth, options).map_err(|error| SettingsError::new("oauth", error))?;
-        let tokens = tokens.map(|server| Secret::Tokens(Renewed::new(name.clone(), server)));
+        let tokens = tokens.map(|server| Secret::Tokens(CredentialCache::new(name.clone(), server)));
         let account = match (&settings.username, tokens.or(settings.password.clone().map(Secret::Password))) {
             (Some(_), None) => {
                 return Err(SettingsError::new("username", "is given without password or password_file"));
@@ -147,14 +147,14 @@ impl SmtpServer {
     ) -> Result<Session, SmtpFailure> {
         let tokens = match &account.secret {
             Secret::Password(password) => {
-                return self.open_as(account.login(Proof::Password(password)), attempt, limits).await;
+                return self.open_as(account.login(LoginSecret::Password(password)), attempt, limits).await;
             }
             Secret::Tokens(tokens) => tokens,
         };
         let mut is_renewed = false;
         loop {
             let token = token(tokens, limits).await?;
-            let login = account.login(Proof::Token(&token, &self.host, self.port));
+            let login = account.login(LoginSecret::Token(&token, &self.host, self.port));
             match self.open_as(login, attempt, limits).await {
                 // The token may have been revoked. A second refusal with another token means that the account is
                 // refused.
@@ -180,7 +180,7 @@ impl SmtpServer {
         let turn = timeout_at(limits.until(Stage::Auth), attempt.wait_for_turn()).await;
         turn.map_err(|_| SmtpFailure::lost(Stage::Auth, ConnectionLoss::Timeout))?;
         require_allowed(attempt)?;
-        session.authenticate(&login, limits).await.map_err(|failure| login.hidden_in(failure))?;
+        session.authenticate(&login, limits).await.map_err(|failure| login.redact_secret(failure))?;
         Ok(session)
     }
 
@@ -201,8 +201,8 @@ impl SmtpServer {
 }
 
 impl Account {
-    fn login<'a>(&'a self, proof: Proof<'a>) -> Login<'a> {
-        Login { username: &self.username, proof, mechanism: self.mechanism }
+    fn login<'a>(&'a self, secret: LoginSecret<'a>) -> Login<'a> {
+        Login { username: &self.username, secret, mechanism: self.mechanism }
     }
 }
 
@@ -246,7 +246,10 @@ fn require_allowed(attempt: &LoginAttempt<'_>) -> Result<(), SmtpFailure> {
     }
 }
 
-async fn token(tokens: &Arc<Renewed<TokenServer>>, limits: &StageTimeouts) -> Result<Arc<SecretString>, SmtpFailure> {
+async fn token(
+    tokens: &Arc<CredentialCache<TokenServer>>,
+    limits: &StageTimeouts,
+) -> Result<Arc<SecretString>, SmtpFailure> {
     let refused = |refusal| SmtpFailure::local(Stage::Auth, refusal);
     match timeout_at(limits.deadline, tokens.get()).await {
         Ok(token) => token.map_err(|reason| refused(LocalRefusal::NoToken(reason))),

@@ -7,7 +7,7 @@ use super::reply::Reply;
 use crate::{
     delivery::HealthCause,
     message::ConversionError,
-    provider::{proxy::ProxyFailure, temporary_credentials::NotIssued},
+    provider::{proxy::ProxyFailure, temporary_credentials::CredentialError},
 };
 
 /// The stages of a session, in order.
@@ -90,7 +90,7 @@ pub(super) enum LocalRefusal {
     ClearText,
     /// The login is not tried, for this reason.
     LoginBlocked(String),
-    NoToken(NotIssued),
+    NoToken(CredentialError),
     Proxy(ProxyFailure),
     TooLarge,
     NeedsSmtpUtf8,

@@ -23,12 +23,12 @@ const COMMAND_LINE: usize = 512;
 
 pub(super) struct Login<'a> {
     pub(super) username: &'a str,
-    pub(super) proof: Proof<'a>,
+    pub(super) secret: LoginSecret<'a>,
     pub(super) mechanism: Option<SmtpAuth>,
 }
 
 #[derive(Clone, Copy)]
-pub(super) enum Proof<'a> {
+pub(super) enum LoginSecret<'a> {
     Password(&'a SecretString),
     /// An access token, with the host name and port of the server.
     Token(&'a SecretString, &'a str, u16),
@@ -36,9 +36,9 @@ pub(super) enum Proof<'a> {
 
 impl Login<'_> {
     /// Redacts the password or token in a reply that echoes it, in clear text or in base64.
-    pub(super) fn hidden_in(&self, mut failure: SmtpFailure) -> SmtpFailure {
+    pub(super) fn redact_secret(&self, mut failure: SmtpFailure) -> SmtpFailure {
         let Cause::Reply(reply) = &mut failure.cause else { return failure };
-        let (Proof::Password(secret) | Proof::Token(secret, ..)) = self.proof;
+        let (LoginSecret::Password(secret) | LoginSecret::Token(secret, ..)) = self.secret;
         let secret = secret.expose_secret();
         // The base64 of a token depends on how many bytes are before it.
         let before = ["", " ", "  ", &format!("\0{}\0", self.username)];
@@ -49,12 +49,12 @@ impl Login<'_> {
     }
 }
 
-impl Proof<'_> {
+impl LoginSecret<'_> {
     /// The mechanisms for this kind of credentials, the preferred one first.
     fn mechanisms(self) -> [SmtpAuth; 2] {
         match self {
-            Proof::Password(_) => [SmtpAuth::Plain, SmtpAuth::Login],
-            Proof::Token(..) => [SmtpAuth::Xoauth2, SmtpAuth::Oauthbearer],
+            LoginSecret::Password(_) => [SmtpAuth::Plain, SmtpAuth::Login],
+            LoginSecret::Token(..) => [SmtpAuth::Xoauth2, SmtpAuth::Oauthbearer],
         }
     }
 }
@@ -65,27 +65,27 @@ impl Session {
         if !self.stream.is_private() {
             return Err(refused(LocalRefusal::ClearText));
         }
-        let usual = login.proof.mechanisms();
+        let usual = login.secret.mechanisms();
         let mechanism =
             self.offers.mechanism(login.mechanism, usual).ok_or_else(|| refused(LocalRefusal::NoMechanism))?;
-        match (mechanism, login.proof) {
-            (SmtpAuth::Plain, Proof::Password(password)) => {
+        match (mechanism, login.secret) {
+            (SmtpAuth::Plain, LoginSecret::Password(password)) => {
                 let credentials = Credentials::new(login.username.to_owned(), password.expose_secret().to_owned());
                 let command =
                     Auth::new(Mechanism::Plain, credentials, None).map_err(|_| refused(LocalRefusal::NoMechanism))?;
                 self.execute(Stage::Auth, command, limits).await?;
             }
             // The prompts are not standardized, but their order is. lettre recognizes only some of them.
-            (SmtpAuth::Login, Proof::Password(password)) => {
+            (SmtpAuth::Login, LoginSecret::Password(password)) => {
                 self.prompted("AUTH LOGIN\r\n", limits).await?;
                 self.prompted(encoded_line(login.username), limits).await?;
                 self.execute(Stage::Auth, encoded_line(password.expose_secret()), limits).await?;
             }
-            (SmtpAuth::Xoauth2, Proof::Token(token, ..)) => {
+            (SmtpAuth::Xoauth2, LoginSecret::Token(token, ..)) => {
                 let response = format!("user={}\x01auth=Bearer {}\x01\x01", login.username, token.expose_secret());
                 self.send_token("XOAUTH2", &response, "", limits).await?;
             }
-            (SmtpAuth::Oauthbearer, Proof::Token(token, host, port)) => {
+            (SmtpAuth::Oauthbearer, LoginSecret::Token(token, host, port)) => {
                 let user = login.username.replace('=', "=3D").replace(',', "=2C");
                 let token = token.expose_secret();
                 let response = format!("n,a={user},\x01host={host}\x01port={port}\x01auth=Bearer {token}\x01\x01");

@@ -281,7 +281,7 @@ mod tests {
     use super::*;
     use crate::provider::smtp::{
         failure::Cause,
-        login::{Login, Proof},
+        login::{Login, LoginSecret},
     };
     use tokio::{
         io::{AsyncReadExt, AsyncWriteExt},
@@ -309,7 +309,7 @@ mod tests {
         let name = ClientId::Domain("client.example".to_owned());
         let Ok(mut session) = Session::greet(stream, &name, &limits).await else { panic!("no greeting") };
 
-        let login = Login { username: "user", proof: Proof::Password(&"secret".into()), mechanism: None };
+        let login = Login { username: "user", secret: LoginSecret::Password(&"secret".into()), mechanism: None };
         let refused = session.authenticate(&login, &limits).await;
         assert!(matches!(refused, Err(SmtpFailure { cause: Cause::Local(LocalRefusal::ClearText), .. })));
         drop(session);

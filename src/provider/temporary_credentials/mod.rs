@@ -21,24 +21,24 @@ pub(super) trait Issuer: Send + Sync + 'static {
     type Credential: Send + Sync + 'static;
 
     /// Requests a credential. Must time out by itself, since a message waits for it.
-    fn issue(&self) -> impl Future<Output = Result<Issued<Self::Credential>, NotIssued>> + Send;
+    fn issue(&self) -> impl Future<Output = Result<IssuedCredential<Self::Credential>, CredentialError>> + Send;
 }
 
-pub(super) struct Issued<T> {
+pub(super) struct IssuedCredential<T> {
     pub(super) credential: T,
     pub(super) lifetime: Duration,
 }
 
 /// Why there is no credential. The message was not sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NotIssued {
+pub struct CredentialError {
     /// What this says about the provider, which cannot be used without a credential.
     pub(super) signal: ProviderSignal,
     /// Who refused it and why, without secrets.
     pub(super) cause: HealthCause,
 }
 
-impl NotIssued {
+impl CredentialError {
     /// Our account is misconfigured, so a retry does not help.
     pub(super) fn refused(why: &str) -> Self {
         Self::new(ProviderSignal::Misconfigured, why)
@@ -87,7 +87,7 @@ impl NotIssued {
 }
 
 /// The current credential of a provider, renewed as needed.
-pub(super) struct Renewed<I: Issuer> {
+pub(super) struct CredentialCache<I: Issuer> {
     provider: ProviderName,
     issuer: I,
     held: Mutex<Option<Held<I::Credential>>>,
@@ -105,17 +105,17 @@ struct Held<T> {
 
 struct Failed {
     at: Instant,
-    reason: NotIssued,
+    reason: CredentialError,
 }
 
-impl<I: Issuer> Renewed<I> {
+impl<I: Issuer> CredentialCache<I> {
     /// Creates an empty cache. The first credential is requested on first use.
     pub(super) fn new(provider: ProviderName, issuer: I) -> Arc<Self> {
         Arc::new(Self { provider, issuer, held: Mutex::default(), renewal: Arc::default() })
     }
 
     /// The credential to use. One that is due for renewal is still returned, and renewed in the background.
-    pub(super) async fn get(self: &Arc<Self>) -> Result<Arc<I::Credential>, NotIssued> {
+    pub(super) async fn get(self: &Arc<Self>) -> Result<Arc<I::Credential>, CredentialError> {
         let requested_at = Instant::now();
         if let Some((credential, is_due)) = self.valid() {
             if is_due && let Ok(last_failure) = self.renewal.clone().try_lock_owned() {
@@ -141,11 +141,11 @@ impl<I: Issuer> Renewed<I> {
 
     /// Replaces the credential although it is not due. A refusal does not make the account misconfigured while the
     /// previous one is valid: messages can still be sent.
-    pub(super) async fn renew_now(self: &Arc<Self>) -> Result<(), NotIssued> {
+    pub(super) async fn renew_now(self: &Arc<Self>) -> Result<(), CredentialError> {
         let last_failure = self.renewal.clone().lock_owned().await;
         match self.renew_apart(last_failure).await {
             Err(reason) if self.valid().is_some() && reason.signal == ProviderSignal::Misconfigured => {
-                Err(NotIssued { signal: ProviderSignal::Neutral, ..reason })
+                Err(CredentialError { signal: ProviderSignal::Neutral, ..reason })
             }
             renewed => renewed.map(drop),
         }
@@ -165,17 +165,17 @@ impl<I: Issuer> Renewed<I> {
     async fn renew_apart(
         self: &Arc<Self>,
         last_failure: OwnedMutexGuard<Option<Failed>>,
-    ) -> Result<Arc<I::Credential>, NotIssued> {
+    ) -> Result<Arc<I::Credential>, CredentialError> {
         let renewal = tokio::spawn(self.clone().renew(last_failure));
-        renewal.await.unwrap_or_else(|_| Err(NotIssued::failing("the request for credentials was aborted")))
+        renewal.await.unwrap_or_else(|_| Err(CredentialError::failing("the request for credentials was aborted")))
     }
 
     async fn renew(
         self: Arc<Self>,
         mut last_failure: OwnedMutexGuard<Option<Failed>>,
-    ) -> Result<Arc<I::Credential>, NotIssued> {
+    ) -> Result<Arc<I::Credential>, CredentialError> {
         match self.issuer.issue().await {
-            Ok(Issued { credential, lifetime }) => {
+            Ok(IssuedCredential { credential, lifetime }) => {
                 let (credential, now) = (Arc::new(credential), Instant::now());
                 // Stop using it before it expires: it must still be valid when a request arrives, by the server's
                 // clock.
@@ -226,21 +226,21 @@ mod tests {
     impl Issuer for Numbers {
         type Credential = usize;
 
-        async fn issue(&self) -> Result<Issued<usize>, NotIssued> {
+        async fn issue(&self) -> Result<IssuedCredential<usize>, CredentialError> {
             let number = self.asked.fetch_add(1, Ordering::SeqCst) + 1;
             sleep(Duration::from_secs(1)).await;
             match self.refused.contains(&number) {
-                true => Err(NotIssued::refused("no")),
-                false => Ok(Issued { credential: number, lifetime: HOUR }),
+                true => Err(CredentialError::refused("no")),
+                false => Ok(IssuedCredential { credential: number, lifetime: HOUR }),
             }
         }
     }
 
-    fn numbers(refused: &'static [usize]) -> Arc<Renewed<Numbers>> {
-        Renewed::new(ProviderName::new("relay"), Numbers { refused, ..Numbers::default() })
+    fn numbers(refused: &'static [usize]) -> Arc<CredentialCache<Numbers>> {
+        CredentialCache::new(ProviderName::new("relay"), Numbers { refused, ..Numbers::default() })
     }
 
-    async fn get(renewed: &Arc<Renewed<Numbers>>) -> Result<usize, NotIssued> {
+    async fn get(renewed: &Arc<CredentialCache<Numbers>>) -> Result<usize, CredentialError> {
         renewed.get().await.map(|credential| *credential)
     }
 
@@ -248,7 +248,7 @@ mod tests {
     async fn concurrent_callers_get_the_same_credential() {
         let renewed = numbers(&[1]);
         let all = || futures_util::future::join_all((0..50).map(|_| get(&renewed)));
-        assert!(all().await.iter().all(|got| *got == Err(NotIssued::refused("no"))));
+        assert!(all().await.iter().all(|got| *got == Err(CredentialError::refused("no"))));
         assert!(all().await.iter().all(|got| *got == Ok(2)), "later callers do not get an old failure");
         assert!(all().await.iter().all(|got| *got == Ok(2)));
     }

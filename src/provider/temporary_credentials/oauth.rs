@@ -14,7 +14,7 @@ use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
 use url::form_urlencoded;
 
-use super::{Issued, Issuer, NotIssued, token_server::Server};
+use super::{CredentialError, IssuedCredential, Issuer, token_server::Server};
 use crate::{
     config::OAuth,
     provider::{
@@ -75,7 +75,7 @@ impl TokenServer {
     }
 
     /// Reads a token (RFC 6749, section 5.1) or an error (section 5.2).
-    fn read(&self, response: &ApiResponse) -> Result<Issued<SecretString>, NotIssued> {
+    fn read(&self, response: &ApiResponse) -> Result<IssuedCredential<SecretString>, CredentialError> {
         let json = response.json().unwrap_or_default();
         if let Some(error) = json["error"].as_str() {
             return Err(self.refusal(error, json["error_description"].as_str().unwrap_or_default()));
@@ -88,18 +88,18 @@ impl TokenServer {
         let is_sendable = |token: &&str| !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic());
         match json["access_token"].as_str().filter(is_sendable) {
             Some(token) if response.status == 200 && is_bearer => {
-                Ok(Issued { credential: token.into(), lifetime: lifetime(&json["expires_in"]) })
+                Ok(IssuedCredential { credential: token.into(), lifetime: lifetime(&json["expires_in"]) })
             }
             _ => Err(self.server.unexpected(response)),
         }
     }
 
-    fn refusal(&self, error: &str, description: &str) -> NotIssued {
+    fn refusal(&self, error: &str, description: &str) -> CredentialError {
         let what = match error {
             "temporarily_unavailable" | "server_error" => {
-                return NotIssued::failing(&format!("the token server fails, {error}"));
+                return CredentialError::failing(&format!("the token server fails, {error}"));
             }
-            "slow_down" => return NotIssued::throttled("the token server gets too many requests"),
+            "slow_down" => return CredentialError::throttled("the token server gets too many requests"),
             "invalid_client" => "the client secret",
             "unauthorized_client" => "the client id",
             "invalid_scope" => "the scope",
@@ -118,7 +118,7 @@ impl TokenServer {
 impl Issuer for TokenServer {
     type Credential = SecretString;
 
-    async fn issue(&self) -> Result<Issued<SecretString>, NotIssued> {
+    async fn issue(&self) -> Result<IssuedCredential<SecretString>, CredentialError> {
         let mut request = Request::post_form(self.url.clone(), self.form());
         request.headers.insert(ACCEPT, HeaderValue::from_static("application/json"));
         self.read(&self.server.ask(request).await?)

@@ -2,7 +2,7 @@
 
 use tokio::time::Instant;
 
-use super::NotIssued;
+use super::CredentialError;
 use crate::{
     delivery::ProviderSignal,
     provider::{
@@ -25,8 +25,8 @@ impl Server {
 
     /// Sends a request. Fails if the server is unreachable, fails itself or limits the rate; the caller reads other
     /// refusals.
-    pub(in crate::provider) async fn ask(&self, request: Request) -> Result<ApiResponse, NotIssued> {
-        let error = |signal, what: &str| NotIssued::new(signal, &format!("{} {what}", self.name));
+    pub(in crate::provider) async fn ask(&self, request: Request) -> Result<ApiResponse, CredentialError> {
+        let error = |signal, what: &str| CredentialError::new(signal, &format!("{} {what}", self.name));
         let response =
             self.client.exchange(request, Instant::now() + self.client.timeout).await.map_err(|failure| {
                 let what = match failure {
@@ -44,22 +44,24 @@ impl Server {
                 Err(error(ProviderSignal::Resting { retry_after }, "gets too many requests"))
             }
             status @ 500.. => Err(error(ProviderSignal::Failing { retry_after }, &format!("fails, {status}"))),
-            _ if response.is_broken() => Err(NotIssued::failing(&format!("{} sent an incomplete response", self.name))),
+            _ if response.is_broken() => {
+                Err(CredentialError::failing(&format!("{} sent an incomplete response", self.name)))
+            }
             _ => Ok(response),
         }
     }
 
     /// A refusal, with the error code of the server.
-    pub(in crate::provider) fn refuses(&self, what: &str, code: &str) -> NotIssued {
+    pub(in crate::provider) fn refuses(&self, what: &str, code: &str) -> CredentialError {
         let refusal = format!("{} refused {what}", self.name);
-        let with_code = NotIssued::refused(&format!("{refusal}, {code}"));
-        // `NotIssued` drops a text that could hold an address or a secret. In that case, leave out the code.
-        if with_code.cause.as_str().starts_with(&refusal) { with_code } else { NotIssued::refused(&refusal) }
+        let with_code = CredentialError::refused(&format!("{refusal}, {code}"));
+        // `CredentialError` drops a text that could hold an address or a secret. In that case, leave out the code.
+        if with_code.cause.as_str().starts_with(&refusal) { with_code } else { CredentialError::refused(&refusal) }
     }
 
     /// The error for a response that has neither credentials nor a known error, as if it came from another kind of
     /// server.
-    pub(in crate::provider) fn unexpected(&self, response: &ApiResponse) -> NotIssued {
-        NotIssued::refused(&format!("{} gave an answer without credentials, {}", self.name, response.status))
+    pub(in crate::provider) fn unexpected(&self, response: &ApiResponse) -> CredentialError {
+        CredentialError::refused(&format!("{} gave an answer without credentials, {}", self.name, response.status))
     }
 }

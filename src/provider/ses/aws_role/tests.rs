@@ -102,7 +102,7 @@ fn refusals_contain_the_error_code_of_aws() {
     for throttled in [read_xml(400, &error("Throttling")), read(400, r#"{"code":"ThrottlingException"}"#)] {
         assert_eq!(throttled.signal, ProviderSignal::Resting { retry_after: None }, "{}", throttled.cause);
     }
-    let NotIssued { signal, cause } = read_xml(400, &error("IDPCommunicationError"));
+    let CredentialError { signal, cause } = read_xml(400, &error("IDPCommunicationError"));
     assert_eq!(signal, ProviderSignal::Failing { retry_after: None });
     assert_eq!(cause.as_str(), "AWS STS fails, IDPCommunicationError");
 }
