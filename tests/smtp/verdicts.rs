@@ -24,24 +24,24 @@ const FAILING: ProviderSignal = ProviderSignal::Failing { retry_after: None };
 const RESTING: ProviderSignal = ProviderSignal::Resting { retry_after: None };
 
 /// What a reply means: for the recipients, and for the provider.
-type Meaning = (OutcomeClass, OutcomeScope, ProviderSignal);
+type Classification = (OutcomeClass, OutcomeScope, ProviderSignal);
 
-const DOWN: Meaning = (Unavailable, OutcomeScope::Provider, FAILING);
-const OUR_ACCOUNT: Meaning = (Misconfigured, Account, ProviderSignal::Misconfigured);
-const UNCLEAR: Meaning = (Misconfigured, Account, ProviderSignal::Refusing);
-const OUR_DOMAIN: Meaning = (Misconfigured, SenderDomain, ProviderSignal::MisconfiguredForSenderDomain);
-const UNFIT: Meaning = (UnfitHere, MessageAtProvider, HEALTHY);
-const BUSY: Meaning = (Throttled, OutcomeScope::Provider, RESTING);
-const QUOTA: Meaning = (QuotaUsedUp, Account, RESTING);
-const RECIPIENT_UNFIT: Meaning = (UnfitHere, RecipientAtProvider, HEALTHY);
-const CROWDED: Meaning = (Throttled, OutcomeScope::Provider, ProviderSignal::Crowded { others: 0 });
-const LATER: Meaning = (Deferred, RecipientAtProvider, HEALTHY);
-const PUT_OFF: Meaning = (Deferred, RecipientAtProvider, ProviderSignal::Deferring);
-const REJECTED: Meaning = (RecipientRejected, Recipient, HEALTHY);
-const REFUSED: Meaning = (MessageRejected, OutcomeScope::Message, HEALTHY);
+const DOWN: Classification = (Unavailable, OutcomeScope::Provider, FAILING);
+const OUR_ACCOUNT: Classification = (Misconfigured, Account, ProviderSignal::Misconfigured);
+const UNCLEAR: Classification = (Misconfigured, Account, ProviderSignal::Refusing);
+const OUR_DOMAIN: Classification = (Misconfigured, SenderDomain, ProviderSignal::MisconfiguredForSenderDomain);
+const UNFIT: Classification = (UnfitHere, MessageAtProvider, HEALTHY);
+const BUSY: Classification = (Throttled, OutcomeScope::Provider, RESTING);
+const QUOTA: Classification = (QuotaUsedUp, Account, RESTING);
+const RECIPIENT_UNFIT: Classification = (UnfitHere, RecipientAtProvider, HEALTHY);
+const CROWDED: Classification = (Throttled, OutcomeScope::Provider, ProviderSignal::Crowded { others: 0 });
+const LATER: Classification = (Deferred, RecipientAtProvider, HEALTHY);
+const PUT_OFF: Classification = (Deferred, RecipientAtProvider, ProviderSignal::Deferring);
+const REJECTED: Classification = (RecipientRejected, Recipient, HEALTHY);
+const REFUSED: Classification = (MessageRejected, OutcomeScope::Message, HEALTHY);
 
 /// A reply at a stage, and what it means.
-type Row = (&'static str, &'static str, Meaning);
+type Row = (&'static str, &'static str, Classification);
 
 const BEFORE_A_MESSAGE: [Row; 16] = [
     ("banner", "421 4.3.2 not now", DOWN),

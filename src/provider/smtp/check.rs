@@ -4,7 +4,7 @@ use tokio::time::Instant;
 
 use super::{
     SmtpProvider, SmtpTimeouts,
-    classify::{classify, may_be_one_too_many},
+    classify::{classify, may_be_connection_limit},
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     session::Session,
     stream::StageTimeouts,
@@ -24,7 +24,7 @@ impl SmtpProvider {
         let done = self.pool.done();
         let running = self.pool.count_check();
         let mut opened = self.server.open_for_check(&limits).await;
-        if opened.as_ref().is_err_and(may_be_one_too_many) && self.pool.wait_for_leaving(limits.deadline).await {
+        if opened.as_ref().is_err_and(may_be_connection_limit) && self.pool.wait_for_leaving(limits.deadline).await {
             opened = self.server.open_for_check(&limits).await;
         }
         let (step, finding) = match opened {
@@ -40,10 +40,10 @@ impl SmtpProvider {
             Err(failure) => {
                 // Let the sends that wait for this check continue immediately.
                 drop(running);
-                let is_one_too_many = may_be_one_too_many(&failure)
+                let is_one_too_many = may_be_connection_limit(&failure)
                     && (self.pool.has_idle()
-                        || self.pool.works_for_other_checks(done, limits.deadline).await
-                        || self.pool.works_for_others(done, limits.until(Stage::Connect)).await);
+                        || self.pool.other_checks_work(done, limits.deadline).await
+                        || self.pool.other_connections_work(done, limits.until(Stage::Connect)).await);
                 let (step, finding) = by_failure(&failure);
                 match is_one_too_many {
                     true => (step, Finding::inconclusive(finding.detail).with_note("other connections are open")),
@@ -60,7 +60,7 @@ impl SmtpProvider {
 /// A server that requires a login or STARTTLS answers MAIL with 530 (RFC 4954, section 6; RFC 3207, section 4). Some
 /// refuse only the recipient, so any other reply proves nothing.
 async fn without_login(session: &mut Session, limits: &StageTimeouts) -> Finding {
-    if !session.offers.may_require_more() {
+    if !session.extensions.may_require_more() {
         return Finding::passed("none is set, and the server offers none");
     }
     match session.execute(Stage::Mail, "MAIL FROM:<>\r\n", limits).await {

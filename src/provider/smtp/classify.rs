@@ -16,7 +16,7 @@ use crate::{
 
 /// The meaning of a reply or a failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct ReplyMeaning {
+pub(super) struct ClassifiedReply {
     /// The verdict for the recipients that the reply is about.
     pub(super) verdict: Verdict,
     /// What the reply says about the provider's health.
@@ -25,8 +25,8 @@ pub(super) struct ReplyMeaning {
     pub(super) cause: Option<HealthCause>,
 }
 
-impl ReplyMeaning {
-    fn new((class, scope, signal): Meaning, code: &str, detail: &str) -> Self {
+impl ClassifiedReply {
+    fn new((class, scope, signal): Classification, code: &str, detail: &str) -> Self {
         Self { verdict: Verdict::new(class, scope, code, detail), signal, cause: None }
     }
 
@@ -41,53 +41,58 @@ impl ReplyMeaning {
     }
 }
 
-type Meaning = (OutcomeClass, OutcomeScope, ProviderSignal);
+type Classification = (OutcomeClass, OutcomeScope, ProviderSignal);
 
 const FAILING: ProviderSignal = ProviderSignal::Failing { retry_after: None };
 const RESTING: ProviderSignal = ProviderSignal::Resting { retry_after: None };
 
-const RECIPIENT_REJECTED: Meaning = (OutcomeClass::RecipientRejected, OutcomeScope::Recipient, ProviderSignal::Healthy);
-const MESSAGE_REJECTED: Meaning = (OutcomeClass::MessageRejected, OutcomeScope::Message, ProviderSignal::Healthy);
-const UNFIT_HERE: Meaning = (OutcomeClass::UnfitHere, OutcomeScope::MessageAtProvider, ProviderSignal::Healthy);
-const RECIPIENT_UNFIT: Meaning = (OutcomeClass::UnfitHere, OutcomeScope::RecipientAtProvider, ProviderSignal::Healthy);
+const RECIPIENT_REJECTED: Classification =
+    (OutcomeClass::RecipientRejected, OutcomeScope::Recipient, ProviderSignal::Healthy);
+const MESSAGE_REJECTED: Classification =
+    (OutcomeClass::MessageRejected, OutcomeScope::Message, ProviderSignal::Healthy);
+const UNFIT_HERE: Classification = (OutcomeClass::UnfitHere, OutcomeScope::MessageAtProvider, ProviderSignal::Healthy);
+const RECIPIENT_UNFIT: Classification =
+    (OutcomeClass::UnfitHere, OutcomeScope::RecipientAtProvider, ProviderSignal::Healthy);
 /// Deferred because of the recipient, or for a known transient reason such as greylisting.
-const DEFERRED: Meaning = (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Healthy);
+const DEFERRED: Classification = (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Healthy);
 /// Deferred for an unknown reason.
-const DEFERRING: Meaning = (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Deferring);
-const UNAVAILABLE: Meaning = (OutcomeClass::Unavailable, OutcomeScope::Provider, FAILING);
-const CROWDED: Meaning = (OutcomeClass::Throttled, OutcomeScope::Provider, ProviderSignal::Crowded { others: 0 });
-const THROTTLED: Meaning = (OutcomeClass::Throttled, OutcomeScope::Provider, RESTING);
-const QUOTA: Meaning = (OutcomeClass::QuotaUsedUp, OutcomeScope::Account, RESTING);
-const ACCOUNT: Meaning = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Misconfigured);
+const DEFERRING: Classification =
+    (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Deferring);
+const UNAVAILABLE: Classification = (OutcomeClass::Unavailable, OutcomeScope::Provider, FAILING);
+const CROWDED: Classification =
+    (OutcomeClass::Throttled, OutcomeScope::Provider, ProviderSignal::Crowded { others: 0 });
+const THROTTLED: Classification = (OutcomeClass::Throttled, OutcomeScope::Provider, RESTING);
+const QUOTA: Classification = (OutcomeClass::QuotaUsedUp, OutcomeScope::Account, RESTING);
+const ACCOUNT: Classification = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Misconfigured);
 /// Refused because of our account or because of the message: the reply does not say which.
-const REFUSING: Meaning = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Refusing);
-const SENDER_DOMAIN: Meaning =
+const REFUSING: Classification = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Refusing);
+const SENDER_DOMAIN: Classification =
     (OutcomeClass::Misconfigured, OutcomeScope::SenderDomain, ProviderSignal::MisconfiguredForSenderDomain);
-const UNKNOWN: Meaning = (OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, FAILING);
+const UNKNOWN: Classification = (OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, FAILING);
 
 /// The meaning of a positive reply to the final dot.
-pub(super) fn accepted(reply: &Reply) -> ReplyMeaning {
+pub(super) fn accepted(reply: &Reply) -> ClassifiedReply {
     let meaning = (OutcomeClass::Accepted, OutcomeScope::Recipient, ProviderSignal::Healthy);
-    ReplyMeaning::new(meaning, &reply.code_text(), &reply.text())
+    ClassifiedReply::new(meaning, &reply.code_text(), &reply.text())
 }
 
-pub(super) fn classify(failure: &SmtpFailure) -> ReplyMeaning {
+pub(super) fn classify(failure: &SmtpFailure) -> ClassifiedReply {
     match &failure.cause {
         Cause::Reply(reply) => refused(failure.stage, reply),
         Cause::Lost(loss) => {
             let (code, detail) = loss.describe(failure.stage);
-            ReplyMeaning::new(lost(failure.stage, *loss), code, &detail)
+            ClassifiedReply::new(lost(failure.stage, *loss), code, &detail)
         }
         Cause::Local(refusal) => refused_locally(refusal),
     }
 }
 
-fn refused(stage: Stage, reply: &Reply) -> ReplyMeaning {
+fn refused(stage: Stage, reply: &Reply) -> ClassifiedReply {
     let topic = Topic::of(reply);
     let meaning = refusal(stage, reply, topic);
-    let general = ReplyMeaning::new(meaning, &reply.code_text(), &reply.text());
+    let general = ClassifiedReply::new(meaning, &reply.code_text(), &reply.text());
     let is_spam = meaning == UNFIT_HERE && (topic == Some(Topic::Content) || reply.enhanced == Some((7, 1)));
-    ReplyMeaning {
+    ClassifiedReply {
         verdict: if is_spam { general.verdict.about_content() } else { general.verdict },
         cause: topic.map(Topic::cause),
         ..general
@@ -96,7 +101,7 @@ fn refused(stage: Stage, reply: &Reply) -> ReplyMeaning {
 
 /// Whether the failure may mean that we exceeded the server's connection limit. Many servers do not say so: they refuse
 /// or close the connection, or give a generic reason such as "try again later".
-pub(super) fn may_be_one_too_many(failure: &SmtpFailure) -> bool {
+pub(super) fn may_be_connection_limit(failure: &SmtpFailure) -> bool {
     match &failure.cause {
         Cause::Reply(reply) => match classify(failure).signal {
             ProviderSignal::Crowded { .. } | ProviderSignal::Failing { .. } => true,
@@ -113,10 +118,14 @@ pub(super) fn may_be_one_too_many(failure: &SmtpFailure) -> bool {
 }
 
 /// The meaning of a connection that was refused because of the connection limit. `others` is how many are open.
-pub(super) fn one_too_many(failure: &SmtpFailure, others: usize) -> ReplyMeaning {
+pub(super) fn connection_limit_reached(failure: &SmtpFailure, others: usize) -> ClassifiedReply {
     let verdict =
         Verdict { class: OutcomeClass::Throttled, scope: OutcomeScope::Provider, ..classify(failure).verdict };
-    ReplyMeaning { verdict, signal: ProviderSignal::Crowded { others }, cause: Some(Topic::Connections.cause()) }
+    ClassifiedReply {
+        verdict,
+        signal: ProviderSignal::Crowded { others },
+        cause: Some(Topic::ConnectionCounts.cause()),
+    }
 }
 
 /// Whether a refused RCPT only means that the envelope is full (RFC 5321, sections 4.5.3.1.8 and 4.5.3.1.10).
@@ -143,7 +152,7 @@ pub(super) fn weight(signal: ProviderSignal) -> u8 {
 
 /// Classifies a lost connection. Once the final dot may have been sent, the outcome is unknown. Before that, the server
 /// does not have the message.
-fn lost(stage: Stage, loss: ConnectionLoss) -> Meaning {
+fn lost(stage: Stage, loss: ConnectionLoss) -> Classification {
     match (stage, loss) {
         (Stage::FinalDot, _) => UNKNOWN,
         (_, ConnectionLoss::Credentials) => ACCOUNT,
@@ -151,13 +160,15 @@ fn lost(stage: Stage, loss: ConnectionLoss) -> Meaning {
     }
 }
 
-fn refused_locally(refusal: &LocalRefusal) -> ReplyMeaning {
-    let neutral = |(class, scope, _): Meaning| (class, scope, ProviderSignal::Neutral);
+fn refused_locally(refusal: &LocalRefusal) -> ClassifiedReply {
+    let neutral = |(class, scope, _): Classification| (class, scope, ProviderSignal::Neutral);
     let (unconvertible, blocked);
     let (meaning, code, detail) = match refusal {
         LocalRefusal::NoStartTls => (ACCOUNT, "tls", "the server does not offer STARTTLS, which is required"),
         LocalRefusal::BadTls { why, .. } => (ACCOUNT, "tls", why.as_str()),
-        LocalRefusal::Injected => (ACCOUNT, "tls", "the server sent clear text after its reply to STARTTLS"),
+        LocalRefusal::PlaintextAfterStartTls => {
+            (ACCOUNT, "tls", "the server sent clear text after its reply to STARTTLS")
+        }
         LocalRefusal::NoMechanism => {
             (ACCOUNT, "auth", "the server offers no authentication mechanism that may be used")
         }
@@ -171,7 +182,11 @@ fn refused_locally(refusal: &LocalRefusal) -> ReplyMeaning {
             ((verdict.class, verdict.scope, reason.signal), "token", reason.cause.as_str())
         }
         LocalRefusal::Proxy(failure) => {
-            return ReplyMeaning { verdict: failure.verdict(), signal: failure.signal(), cause: Some(failure.cause()) };
+            return ClassifiedReply {
+                verdict: failure.verdict(),
+                signal: failure.signal(),
+                cause: Some(failure.cause()),
+            };
         }
         LocalRefusal::TooLarge => (UNFIT_HERE, "size", "the message is larger than the server accepts"),
         LocalRefusal::NeedsSmtpUtf8 => {
@@ -191,14 +206,14 @@ fn refused_locally(refusal: &LocalRefusal) -> ReplyMeaning {
         LocalRefusal::NoToken(reason) => Some(reason.cause.clone()),
         _ => None,
     };
-    ReplyMeaning { cause, ..ReplyMeaning::new(meaning, code, detail) }
+    ClassifiedReply { cause, ..ClassifiedReply::new(meaning, code, detail) }
 }
 
-fn refusal(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Meaning {
+fn refusal(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Classification {
     match (topic, stage) {
         // The recipient gets another envelope.
         _ if stage == Stage::Rcpt && is_envelope_full(reply) => DEFERRED,
-        (Some(Topic::Connections), _) => CROWDED,
+        (Some(Topic::ConnectionCounts), _) => CROWDED,
         (Some(Topic::Rate), _) => THROTTLED,
         (Some(Topic::Quota), _) => QUOTA,
         (_, Stage::Connect | Stage::Banner | Stage::Hello | Stage::Tls | Stage::Auth) => match reply.is_temporary() {
@@ -216,7 +231,7 @@ fn refusal(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Meaning {
 }
 
 /// A 4yz reply to a message, if it is not about our account or sender.
-fn refused_temporarily(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Meaning {
+fn refused_temporarily(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Classification {
     match topic {
         Some(Topic::Greylisting | Topic::Recipient | Topic::SomeAccount) => DEFERRED,
         Some(Topic::ClientAddress | Topic::BlockList) => THROTTLED,
@@ -229,7 +244,7 @@ fn refused_temporarily(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Mea
 }
 
 /// A 5yz reply to a message, if it is not about our account or sender.
-fn refused_permanently(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Meaning {
+fn refused_permanently(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Classification {
     match (topic, stage) {
         // After the content, a block list may be about a link in it.
         (Some(Topic::BlockList), Stage::Body | Stage::FinalDot) => UNFIT_HERE,
@@ -252,7 +267,7 @@ fn refused_permanently(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Mea
 }
 
 /// Classifies a permanent refusal of MAIL. A reply that blames an address can only mean the sender's.
-fn sender_refused(reply: &Reply, topic: Option<Topic>) -> Meaning {
+fn sender_refused(reply: &Reply, topic: Option<Topic>) -> Classification {
     const SENDER: [&str; 3] = ["sender", "mail from", "originator"];
     let text = own_words(reply);
     let is_policy = matches!(reply.code, 550 | 553) && reply.enhanced == Some((7, 1));

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use tokio::sync::watch;
 
 #[derive(Debug, Default)]
-pub(super) struct Connections {
+pub(super) struct ConnectionCounts {
     /// The sequence numbers of the connections that are open or being opened.
     pub(super) all: BTreeSet<u64>,
     pub(super) next: u64,
@@ -19,13 +19,13 @@ pub(super) struct Connections {
 }
 
 /// A guard that counts a connection until it is dropped.
-pub(super) struct Counted {
-    pub(super) connections: watch::Sender<Connections>,
+pub(super) struct ConnectionGuard {
+    pub(super) connections: watch::Sender<ConnectionCounts>,
     pub(super) number: u64,
     pub(super) is_leaving: bool,
 }
 
-impl Counted {
+impl ConnectionGuard {
     pub(super) fn note_done(&self) {
         // This runs for every reply, and notifying is costly even if nobody waits.
         self.connections.send_if_modified(|connections| {
@@ -41,7 +41,7 @@ impl Counted {
     }
 }
 
-impl Drop for Counted {
+impl Drop for ConnectionGuard {
     fn drop(&mut self) {
         self.connections.send_modify(|connections| {
             connections.all.remove(&self.number);
@@ -51,7 +51,7 @@ impl Drop for Counted {
 }
 
 /// A guard that counts a check as running until it is dropped.
-pub(super) struct RunningCheck(pub(super) watch::Sender<Connections>);
+pub(super) struct RunningCheck(pub(super) watch::Sender<ConnectionCounts>);
 
 impl RunningCheck {
     /// Call this when the server has accepted the session.

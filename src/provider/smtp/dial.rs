@@ -116,7 +116,7 @@ async fn read_status(stream: &mut SmtpStream) -> Result<u16, ProxyFailure> {
             }
         }
     }
-    Err(no_answer(ConnectionLoss::Garbled))
+    Err(no_answer(ConnectionLoss::InvalidReply))
 }
 
 fn no_answer(loss: ConnectionLoss) -> ProxyFailure {

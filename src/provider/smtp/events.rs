@@ -41,7 +41,7 @@ impl SmtpEvents {
         };
         let mut batch = EventBatch::of_email(request, &email, id);
         let is_proven = |incoming: &IncomingEvent| match (&self.verp, &path, &incoming.event.recipient) {
-            (Some(verp), Some(path), Some(recipient)) => verp.proves(path, recipient),
+            (Some(verp), Some(path), Some(recipient)) => verp.verifies(path, recipient),
             _ => false,
         };
         (batch.events, batch.unverified) = batch.events.into_iter().partition(is_proven);

@@ -71,7 +71,7 @@ pub(super) enum ConnectionLoss {
     Eof,
     Reset,
     /// The reply is invalid, or cannot belong to the command.
-    Garbled,
+    InvalidReply,
 }
 
 /// Why we did not continue.
@@ -85,7 +85,7 @@ pub(super) enum LocalRefusal {
         cause: Option<HealthCause>,
     },
     /// The server sent clear text after its reply to STARTTLS: an attacker may have added it.
-    Injected,
+    PlaintextAfterStartTls,
     NoMechanism,
     ClearText,
     /// The login is not tried, for this reason.
@@ -133,7 +133,7 @@ impl SmtpFailure {
             && match &self.cause {
                 Cause::Reply(reply) => matches!(reply.code, 421 | 503),
                 Cause::Lost(loss) => {
-                    matches!(loss, ConnectionLoss::Eof | ConnectionLoss::Reset | ConnectionLoss::Garbled)
+                    matches!(loss, ConnectionLoss::Eof | ConnectionLoss::Reset | ConnectionLoss::InvalidReply)
                 }
                 Cause::Local(_) => false,
             }
@@ -154,7 +154,7 @@ impl ConnectionLoss {
             ConnectionLoss::Timeout => ("timeout", format!("no reply in time at {at}")),
             ConnectionLoss::Eof => ("eof", format!("the server closed the connection at {at}")),
             ConnectionLoss::Reset => ("reset", format!("the connection broke at {at}")),
-            ConnectionLoss::Garbled => ("garbled", format!("the server sent an invalid reply at {at}")),
+            ConnectionLoss::InvalidReply => ("garbled", format!("the server sent an invalid reply at {at}")),
         }
     }
 

@@ -67,7 +67,7 @@ impl Session {
         }
         let usual = login.secret.mechanisms();
         let mechanism =
-            self.offers.mechanism(login.mechanism, usual).ok_or_else(|| refused(LocalRefusal::NoMechanism))?;
+            self.extensions.mechanism(login.mechanism, usual).ok_or_else(|| refused(LocalRefusal::NoMechanism))?;
         match (mechanism, login.secret) {
             (SmtpAuth::Plain, LoginSecret::Password(password)) => {
                 let credentials = Credentials::new(login.username.to_owned(), password.expose_secret().to_owned());
@@ -126,7 +126,7 @@ impl Session {
         match reply.code {
             334 => Ok(()),
             _ if reply.is_refusal() => Err(SmtpFailure::reply(Stage::Auth, reply)),
-            _ => Err(self.lose(Stage::Auth, ConnectionLoss::Garbled)),
+            _ => Err(self.lose(Stage::Auth, ConnectionLoss::InvalidReply)),
         }
     }
 }

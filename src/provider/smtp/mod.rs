@@ -32,16 +32,16 @@ use futures_util::future::BoxFuture;
 use tokio::time::Instant;
 
 use self::{
-    classify::{ReplyMeaning, classify, may_be_one_too_many, one_too_many, weight},
+    classify::{ClassifiedReply, classify, connection_limit_reached, may_be_connection_limit, weight},
     connect::SmtpServer,
     dkim::Keys,
     failure::{LocalRefusal, SmtpFailure, Stage},
     message_data::MessageData,
     pool::Pool,
-    recipients::Transaction,
+    recipients::TransactionResult,
     session::Session,
     stream::StageTimeouts,
-    transaction::PipeliningMemory,
+    transaction::PipeliningSupport,
     verp::Verp,
 };
 use super::{
@@ -62,7 +62,7 @@ pub struct SmtpProvider {
     keys: Keys,
     verp: Option<Verp>,
     pool: Arc<Pool>,
-    pipelining: PipeliningMemory,
+    pipelining: PipeliningSupport,
     timeouts: SmtpTimeouts,
 }
 
@@ -83,7 +83,7 @@ impl SmtpProvider {
             keys: Keys::read(&settings.dkim)?,
             verp: None,
             pool: Pool::new(settings.idle, settings.connection_age, settings.messages_per_connection),
-            pipelining: PipeliningMemory::default(),
+            pipelining: PipeliningSupport::default(),
             timeouts: SmtpTimeouts {
                 connect: settings.connect_timeout,
                 command: settings.command_timeout,
@@ -137,7 +137,7 @@ impl SmtpProvider {
     }
 
     /// The message in the form for a server with these capabilities.
-    async fn prepare(&self, submission: &mut Submission, can: &Capabilities) -> Result<MessageData, ReplyMeaning> {
+    async fn prepare(&self, submission: &mut Submission, can: &Capabilities) -> Result<MessageData, ClassifiedReply> {
         let refused = |refusal| classify(&SmtpFailure::local(Stage::Connect, refusal));
         if submission.deadline <= Instant::now() {
             return Err(refused(LocalRefusal::TooLate));
@@ -181,7 +181,7 @@ impl SmtpProvider {
         message: &mut MessageData,
         left: &[RecipientIndex],
         limits: &StageTimeouts,
-    ) -> Result<Transaction, ReplyMeaning> {
+    ) -> Result<TransactionResult, ClassifiedReply> {
         loop {
             let pooled = self.pool.take();
             let is_pooled = pooled.is_some();
@@ -189,7 +189,7 @@ impl SmtpProvider {
                 Some(session) => session,
                 None => self.open(limits).await?,
             };
-            let (originals, smtputf8) = (Some(session.offers.originals()), session.offers.smtputf8);
+            let (originals, smtputf8) = (Some(session.extensions.originals()), session.extensions.smtputf8);
             let (can, email) = (Capabilities { originals, smtputf8, ..self.capabilities }, &submission.message.email);
             if needs_form(email, &can) || (email.converted().is_some() && message.needs_smtputf8 && !smtputf8) {
                 match self.prepare(submission, &can).await {
@@ -220,16 +220,16 @@ impl SmtpProvider {
     /// The server may refuse it because of its connection limit. If one of our connections belongs to a check or has
     /// just sent QUIT, this waits until it is closed and tries again. After that, a refusal counts as the connection
     /// limit if the server still works on other connections, whatever its text says, and as an outage if not.
-    async fn open(&self, limits: &StageTimeouts) -> Result<Session, ReplyMeaning> {
+    async fn open(&self, limits: &StageTimeouts) -> Result<Session, ClassifiedReply> {
         let (done, counted) = (self.pool.done(), self.pool.count());
         let checks_ended = self.pool.checks_ended();
         let mut opened = self.server.open(limits).await;
-        if opened.as_ref().is_err_and(may_be_one_too_many)
+        if opened.as_ref().is_err_and(may_be_connection_limit)
             && self.pool.wait_for_checks(checks_ended, limits.deadline).await
         {
             opened = self.server.open(limits).await;
         }
-        if opened.as_ref().is_err_and(may_be_one_too_many) && self.pool.wait_for_leaving(limits.deadline).await {
+        if opened.as_ref().is_err_and(may_be_connection_limit) && self.pool.wait_for_leaving(limits.deadline).await {
             opened = self.server.open(limits).await;
         }
         let failure = match opened {
@@ -239,11 +239,12 @@ impl SmtpProvider {
         drop(counted);
         let meaning = classify(&failure);
         let is_one_too_many = matches!(meaning.signal, ProviderSignal::Crowded { .. })
-            || may_be_one_too_many(&failure) && self.pool.works_for_others(done, limits.until(Stage::Connect)).await;
-        Err(if is_one_too_many { one_too_many(&failure, self.pool.connections()) } else { meaning })
+            || may_be_connection_limit(&failure)
+                && self.pool.other_connections_work(done, limits.until(Stage::Connect)).await;
+        Err(if is_one_too_many { connection_limit_reached(&failure, self.pool.connections()) } else { meaning })
     }
 }
 
-fn outcome_of(recipients: &[RecipientIndex], meaning: &ReplyMeaning) -> Outcome {
+fn outcome_of(recipients: &[RecipientIndex], meaning: &ClassifiedReply) -> Outcome {
     Outcome::uniform(recipients, &meaning.verdict, meaning.signal).because(meaning.cause.clone())
 }

@@ -13,7 +13,7 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    connection_count::{Connections, Counted, RunningCheck},
+    connection_count::{ConnectionCounts, ConnectionGuard, RunningCheck},
     session::{QUIT_TIMEOUT, Session},
 };
 
@@ -23,7 +23,7 @@ pub(super) struct Pool {
     keep: Duration,
     age: Duration,
     messages: u32,
-    connections: watch::Sender<Connections>,
+    connections: watch::Sender<ConnectionCounts>,
     /// Canceled when the pool must stop keeping sessions.
     retired: CancellationToken,
 }
@@ -55,14 +55,14 @@ impl Pool {
     }
 
     /// Counts a connection that is about to be opened.
-    pub(super) fn count(&self) -> Counted {
+    pub(super) fn count(&self) -> ConnectionGuard {
         let mut number = 0;
         self.connections.send_modify(|connections| {
             number = connections.next;
             connections.next += 1;
             connections.all.insert(number);
         });
-        Counted { connections: self.connections.clone(), number, is_leaving: false }
+        ConnectionGuard { connections: self.connections.clone(), number, is_leaving: false }
     }
 
     /// How many connections are open or being opened.
@@ -78,10 +78,10 @@ impl Pool {
     /// Whether the server still works on other connections after it refused one. Only a completed command proves that:
     /// a connection may look open although the server has just gone down. Waits until a command completes, the other
     /// connections are closed, or the time `until` is reached.
-    pub(super) async fn works_for_others(&self, done_before: u64, until: Instant) -> bool {
+    pub(super) async fn other_connections_work(&self, done_before: u64, until: Instant) -> bool {
         let mut connections = self.connections.subscribe();
         let next = connections.borrow().next;
-        let is_known = |connections: &Connections| {
+        let is_known = |connections: &ConnectionCounts| {
             connections.done > done_before || connections.all.first().is_none_or(|first| *first >= next)
         };
         let known = timeout_at(until, connections.wait_for(is_known)).await;
@@ -123,8 +123,8 @@ impl Pool {
             && timeout_at(deadline, connections.wait_for(|now| now.checks_ended >= awaited)).await.is_ok()
     }
 
-    /// Like [`works_for_others`](Self::works_for_others), for the connections of running checks.
-    pub(super) async fn works_for_other_checks(&self, done_before: u64, deadline: Instant) -> bool {
+    /// Like [`other_connections_work`](Self::other_connections_work), for the connections of running checks.
+    pub(super) async fn other_checks_work(&self, done_before: u64, deadline: Instant) -> bool {
         self.wait_for_checks(0, deadline).await;
         self.done() > done_before
     }
@@ -210,14 +210,14 @@ mod tests {
         let other = pool.count();
         other.note_done();
         let done = pool.done();
-        assert!(!pool.works_for_others(done, began + SECOND).await, "an earlier command proves nothing");
+        assert!(!pool.other_connections_work(done, began + SECOND).await, "an earlier command proves nothing");
         assert_eq!(began.elapsed(), SECOND);
 
         let later = async {
             sleep_until(began + 3 * SECOND).await;
             other.note_done();
         };
-        let (works, ()) = tokio::join!(pool.works_for_others(done, began + 60 * SECOND), later);
+        let (works, ()) = tokio::join!(pool.other_connections_work(done, began + 60 * SECOND), later);
         assert!(works);
         assert_eq!(began.elapsed(), 3 * SECOND);
     }
@@ -226,7 +226,7 @@ mod tests {
     async fn a_server_is_down_once_its_other_connections_are_closed() {
         let pool = Pool::new(SECOND, SECOND, 1);
         let began = Instant::now();
-        assert!(!pool.works_for_others(0, began + 60 * SECOND).await);
+        assert!(!pool.other_connections_work(0, began + 60 * SECOND).await);
         assert_eq!(began.elapsed(), Duration::ZERO, "no connection");
 
         let present = pool.count();
@@ -236,7 +236,7 @@ mod tests {
             drop(present);
             later
         };
-        let (works, _later) = tokio::join!(pool.works_for_others(0, began + 60 * SECOND), end);
+        let (works, _later) = tokio::join!(pool.other_connections_work(0, began + 60 * SECOND), end);
         assert!(!works);
         assert_eq!(began.elapsed(), SECOND);
     }

@@ -3,7 +3,7 @@
 use lettre::transport::smtp::commands::Rcpt;
 
 use super::{
-    classify::{ReplyMeaning, classify, is_envelope_full, weight},
+    classify::{ClassifiedReply, classify, is_envelope_full, weight},
     failure::{Cause, LocalRefusal, SmtpFailure, Stage},
     message_data::MessageData,
     reply::Reply,
@@ -18,7 +18,7 @@ use crate::{
 const LIMIT: usize = 100;
 
 /// The result of an envelope.
-pub(super) struct Transaction {
+pub(super) struct TransactionResult {
     /// The outcome for the recipients that got a verdict.
     pub(super) outcome: Outcome,
     /// The recipients that need another envelope.
@@ -32,20 +32,20 @@ enum State {
     /// This RCPT command has no reply yet.
     Offered(String),
     Accepted,
-    Refused(ReplyMeaning),
+    Refused(ClassifiedReply),
     /// Refused by us, without a command to the server.
-    RefusedLocally(ReplyMeaning),
+    RefusedLocally(ClassifiedReply),
     /// Refused because the envelope is full. The meaning is used only if the server accepted no recipient at all.
-    EnvelopeFull(ReplyMeaning),
+    EnvelopeFull(ClassifiedReply),
     /// Needs another envelope, since this one has [`LIMIT`] recipients.
     Beyond,
 }
 
 impl Envelope {
     /// Selects the recipients for the next envelope. Refuses those whose address cannot be written for this server.
-    pub(super) fn new(message: &MessageData, recipients: &[RecipientIndex], offers: &Extensions) -> Self {
+    pub(super) fn new(message: &MessageData, recipients: &[RecipientIndex], extensions: &Extensions) -> Self {
         let mut offered = 0;
-        let state = |&recipient: &RecipientIndex| match command(message, recipient, offers) {
+        let state = |&recipient: &RecipientIndex| match command(message, recipient, extensions) {
             Err(refusal) => (recipient, State::RefusedLocally(classify(&SmtpFailure::local(Stage::Rcpt, refusal)))),
             Ok(_) if offered == LIMIT => (recipient, State::Beyond),
             Ok(command) => {
@@ -93,7 +93,7 @@ impl Envelope {
 
     /// The result if the server accepted no recipient. An "envelope full" reply is not retried here: if the first
     /// recipient did not fit, it would not fit into another envelope either.
-    pub(super) fn settle_refused(self) -> Transaction {
+    pub(super) fn settle_refused(self) -> TransactionResult {
         self.settle(None)
     }
 
@@ -102,7 +102,7 @@ impl Envelope {
     ///
     /// A server that refuses a recipient only after the content does not say which one, so the message goes to the next
     /// provider, which may name it.
-    pub(super) fn settle_sent(self, mut meaning: ReplyMeaning, message_id: Option<String>) -> Transaction {
+    pub(super) fn settle_sent(self, mut meaning: ClassifiedReply, message_id: Option<String>) -> TransactionResult {
         let accepted = self.0.iter().filter(|(_, state)| matches!(state, State::Accepted)).count();
         if meaning.verdict.class == OutcomeClass::RecipientRejected && accepted > 1 {
             meaning.verdict.class = OutcomeClass::UnfitHere;
@@ -114,24 +114,24 @@ impl Envelope {
     }
 
     /// The session failed before the content: all recipients that were not refused get the same verdict.
-    pub(super) fn settle_failed(self, failure: &SmtpFailure) -> Transaction {
+    pub(super) fn settle_failed(self, failure: &SmtpFailure) -> TransactionResult {
         self.settle_except(|state| matches!(state, State::Refused(_) | State::RefusedLocally(_)), failure)
     }
 
     /// The replies do not match our commands, so it is unknown which recipients they were about. All get the same
     /// verdict, and none of them has the content.
-    pub(super) fn settle_mismatched(self, failure: &SmtpFailure) -> Transaction {
+    pub(super) fn settle_mismatched(self, failure: &SmtpFailure) -> TransactionResult {
         self.settle_except(|state| matches!(state, State::RefusedLocally(_)), failure)
     }
 
-    fn settle_except(mut self, keeps_its_own: fn(&State) -> bool, failure: &SmtpFailure) -> Transaction {
+    fn settle_except(mut self, keeps_its_own: fn(&State) -> bool, failure: &SmtpFailure) -> TransactionResult {
         let others = self.0.iter_mut().map(|(_, state)| state).filter(|state| !keeps_its_own(state));
         others.for_each(|state| *state = State::Accepted);
         self.settle(Some(&classify(failure)))
     }
 
     /// The result with this meaning for the accepted recipients, if there are any.
-    fn settle(self, meaning: Option<&ReplyMeaning>) -> Transaction {
+    fn settle(self, meaning: Option<&ClassifiedReply>) -> TransactionResult {
         let (mut refused, mut accepted, mut left) = (Vec::new(), Vec::new(), Vec::new());
         for (recipient, state) in self.0 {
             match (state, meaning) {
@@ -143,27 +143,27 @@ impl Envelope {
             }
         }
         // If the server accepted other recipients, a refusal's signal counts only if it asks us to back off.
-        let counts = |refusal: &&ReplyMeaning| meaning.is_none() || asks_to_back_off(refusal);
+        let counts = |refusal: &&ClassifiedReply| meaning.is_none() || asks_to_back_off(refusal);
         let signals = refused.iter().map(|(_, refusal)| refusal).filter(counts).chain(meaning);
         let worst = signals.max_by_key(|meaning| weight(meaning.signal));
         let (signal, cause) =
             worst.map_or((ProviderSignal::Neutral, None), |worst| (worst.signal, worst.cause.clone()));
         let verdicts = refused.into_iter().map(|(recipient, refusal)| (recipient, refusal.verdict)).chain(accepted);
-        Transaction {
+        TransactionResult {
             outcome: Outcome { verdicts: verdicts.collect(), provider_message_id: None, signal, cause },
             left,
         }
     }
 }
 
-fn command(message: &MessageData, recipient: RecipientIndex, offers: &Extensions) -> Result<String, LocalRefusal> {
-    if message.has_non_ascii(&[recipient]) && !offers.smtputf8 {
+fn command(message: &MessageData, recipient: RecipientIndex, extensions: &Extensions) -> Result<String, LocalRefusal> {
+    if message.has_non_ascii(&[recipient]) && !extensions.smtputf8 {
         return Err(LocalRefusal::NeedsSmtpUtf8);
     }
     let path = message.recipient(recipient).ok_or(LocalRefusal::UnsafeAddress)?;
     Ok(Rcpt::new(path, Vec::new()).to_string())
 }
 
-fn asks_to_back_off(meaning: &ReplyMeaning) -> bool {
+fn asks_to_back_off(meaning: &ClassifiedReply) -> bool {
     matches!(meaning.signal, ProviderSignal::Crowded { .. } | ProviderSignal::Resting { .. })
 }

@@ -12,7 +12,7 @@ use lettre::transport::smtp::{
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::{
-    connection_count::Counted,
+    connection_count::ConnectionGuard,
     failure::{ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     reply::Reply,
     stream::{SmtpStream, StageTimeouts},
@@ -27,7 +27,7 @@ pub(super) struct Session {
     pub(super) stream: SmtpStream,
     pub(super) began: Instant,
     /// The extensions in the last reply to EHLO.
-    pub(super) offers: Extensions,
+    pub(super) extensions: Extensions,
     /// Whether MAIL was accepted and its transaction has not ended.
     pub(super) transaction_open: bool,
     pub(super) messages: u32,
@@ -36,11 +36,11 @@ pub(super) struct Session {
     pub(super) pending_replies: usize,
     /// Whether the session cannot be used any more: a reply was lost or invalid, or the server is closing the
     /// connection.
-    pub(super) is_over: bool,
+    pub(super) is_unusable: bool,
     /// Whether the server did not reply to pipelined commands.
     pub(super) pipelining_failed: bool,
     /// Counts this connection in the pool.
-    pub(super) counted: Option<Counted>,
+    pub(super) counted: Option<ConnectionGuard>,
 }
 
 impl Session {
@@ -53,11 +53,11 @@ impl Session {
         let mut session = Self {
             stream,
             began: Instant::now(),
-            offers: Extensions::default(),
+            extensions: Extensions::default(),
             transaction_open: false,
             messages: 0,
             pending_replies: 1,
-            is_over: false,
+            is_unusable: false,
             pipelining_failed: false,
             counted: None,
         };
@@ -72,24 +72,28 @@ impl Session {
     ///
     /// Sends HELO to a server that does not know EHLO, and uses no extensions then (RFC 5321, section 3.2).
     pub(super) async fn hello(&mut self, name: &ClientId, limits: &StageTimeouts) -> Result<(), SmtpFailure> {
-        self.offers = Extensions::default();
+        self.extensions = Extensions::default();
         let hello = self.send(Stage::Hello, Ehlo::new(name.clone()), limits).await?;
         if matches!(hello.code, 500 | 502) {
             self.execute(Stage::Hello, format!("HELO {name}\r\n"), limits).await?;
             return Ok(());
         }
-        self.offers = Extensions::read(&self.require_success(Stage::Hello, hello)?);
+        self.extensions = Extensions::read(&self.require_success(Stage::Hello, hello)?);
         Ok(())
     }
 
     /// Sends STARTTLS. The caller then does the handshake and calls [`Session::hello`].
     pub(super) async fn ask_for_tls(&mut self, limits: &StageTimeouts) -> Result<(), SmtpFailure> {
-        if !self.offers.starttls {
+        if !self.extensions.starttls {
             return Err(SmtpFailure::local(Stage::Tls, LocalRefusal::NoStartTls));
         }
         self.execute(Stage::Tls, Starttls, limits).await?;
         // Clear text after the reply would be taken for a reply under TLS.
-        if self.is_in_sync() { Ok(()) } else { Err(SmtpFailure::local(Stage::Tls, LocalRefusal::Injected)) }
+        if self.is_in_sync() {
+            Ok(())
+        } else {
+            Err(SmtpFailure::local(Stage::Tls, LocalRefusal::PlaintextAfterStartTls))
+        }
     }
 
     /// Sends a command. A refusal is an error.
@@ -109,7 +113,7 @@ impl Session {
         match reply {
             reply if reply.is_done() => Ok(reply),
             reply if reply.is_refusal() => Err(SmtpFailure::reply(stage, reply)),
-            _ => Err(self.lose(stage, ConnectionLoss::Garbled)),
+            _ => Err(self.lose(stage, ConnectionLoss::InvalidReply)),
         }
     }
 
@@ -121,7 +125,7 @@ impl Session {
         limits: &StageTimeouts,
     ) -> Result<Reply, SmtpFailure> {
         if !self.is_in_sync() {
-            return Err(self.lose(stage, ConnectionLoss::Garbled));
+            return Err(self.lose(stage, ConnectionLoss::InvalidReply));
         }
         self.write(stage, command.to_string().as_bytes(), 1, limits).await?;
         self.read_reply(stage, limits).await
@@ -149,16 +153,16 @@ impl Session {
             Ok(Ok(reply)) => {
                 telemetry::note_stage(stage.names().0, reply.code);
                 self.pending_replies = self.pending_replies.saturating_sub(1);
-                self.is_over |= reply.code == 421;
+                self.is_unusable |= reply.code == 421;
                 if !reply.is_refusal() {
-                    self.counted.iter().for_each(Counted::note_done);
+                    self.counted.iter().for_each(ConnectionGuard::note_done);
                 }
                 Ok(reply)
             }
             Ok(Err(loss)) => Err(self.lose(stage, loss)),
             Err(_) => {
                 let is_pipelined = matches!(stage, Stage::Mail | Stage::Rcpt | Stage::Data);
-                self.pipelining_failed |= is_pipelined && self.offers.pipelining;
+                self.pipelining_failed |= is_pipelined && self.extensions.pipelining;
                 Err(self.lose(stage, ConnectionLoss::Timeout))
             }
         }
@@ -166,21 +170,21 @@ impl Session {
 
     /// Marks the session as unusable and returns the error.
     pub(super) fn lose(&mut self, stage: Stage, loss: ConnectionLoss) -> SmtpFailure {
-        self.is_over = true;
+        self.is_unusable = true;
         SmtpFailure::lost(stage, loss)
     }
 
     /// Whether every command has its reply and nothing else was received. Only then may another command or message
     /// follow.
     pub(super) fn is_in_sync(&self) -> bool {
-        !self.is_over && self.pending_replies == 0 && !self.stream.has_unread()
+        !self.is_unusable && self.pending_replies == 0 && !self.stream.has_unread()
     }
 
     /// Closes the session. Sends QUIT in the background, unless the session is out of sync: the server may be down
     /// then.
     pub(super) fn close(mut self) {
         if self.is_in_sync() {
-            self.counted.iter_mut().for_each(Counted::leave);
+            self.counted.iter_mut().for_each(ConnectionGuard::leave);
             tokio::spawn(async move { timeout(QUIT_TIMEOUT, self.send_quit()).await });
         }
     }
@@ -222,18 +226,18 @@ pub(super) struct Extensions {
 impl Extensions {
     /// Reads the reply to EHLO. The first line is the server's name.
     pub(super) fn read(hello: &Reply) -> Self {
-        let mut offers = Self::default();
+        let mut extensions = Self::default();
         for line in hello.lines.iter().skip(1) {
             let line = line.to_ascii_uppercase();
             // Some servers also send the old form "AUTH=PLAIN LOGIN".
             let mut words = line.split([' ', '=']).filter(|word| !word.is_empty());
             match words.next() {
-                Some("STARTTLS") => offers.starttls = true,
-                Some("SMTPUTF8") => offers.smtputf8 = true,
-                Some("8BITMIME") => offers.eight_bit = true,
-                Some("PIPELINING") => offers.pipelining = true,
-                Some("SIZE") => offers.size = Some(words.next().and_then(|size| size.parse().ok()).unwrap_or(0)),
-                Some("AUTH") => offers.mechanisms.extend(words.filter_map(|mechanism| match mechanism {
+                Some("STARTTLS") => extensions.starttls = true,
+                Some("SMTPUTF8") => extensions.smtputf8 = true,
+                Some("8BITMIME") => extensions.eight_bit = true,
+                Some("PIPELINING") => extensions.pipelining = true,
+                Some("SIZE") => extensions.size = Some(words.next().and_then(|size| size.parse().ok()).unwrap_or(0)),
+                Some("AUTH") => extensions.mechanisms.extend(words.filter_map(|mechanism| match mechanism {
                     "PLAIN" => Some(SmtpAuth::Plain),
                     "LOGIN" => Some(SmtpAuth::Login),
                     "XOAUTH2" => Some(SmtpAuth::Xoauth2),
@@ -243,7 +247,7 @@ impl Extensions {
                 _ => {}
             }
         }
-        offers
+        extensions
     }
 
     /// The highest requirement of an original MIME email that this server meets.
@@ -303,7 +307,7 @@ mod tests {
             (received, more)
         });
         let socket = TcpStream::connect(address).await.expect("a connection");
-        let stream = SmtpStream::as_if_at(([192, 0, 2, 1], 587).into(), socket).expect("a stream");
+        let stream = SmtpStream::with_fake_peer(([192, 0, 2, 1], 587).into(), socket).expect("a stream");
         let long = Duration::from_secs(10);
         let limits = StageTimeouts { connect: long, command: long, data: long, deadline: Instant::now() + long };
         let name = ClientId::Domain("client.example".to_owned());
@@ -317,7 +321,7 @@ mod tests {
         assert_eq!((received, more.as_str()), ("EHLO client.example\r\n".len(), ""));
     }
 
-    fn offers(lines: &[&str]) -> Extensions {
+    fn extensions(lines: &[&str]) -> Extensions {
         let lines: Vec<String> = lines.iter().map(|&line| line.to_owned()).collect();
         Extensions::read(&Reply::new(250, &lines))
     }
@@ -325,7 +329,8 @@ mod tests {
     #[test]
     fn keywords_are_read_in_any_case_and_form() {
         let auth = "AUTH PLAIN LOGIN xoauth2 OAUTHBEARER";
-        let all = offers(&["mx.example", "STARTTLS", "smtputf8", "8BITMIME", "SIZE 1000", "Pipelining", auth, "HELP"]);
+        let all =
+            extensions(&["mx.example", "STARTTLS", "smtputf8", "8BITMIME", "SIZE 1000", "Pipelining", auth, "HELP"]);
         let expected = Extensions {
             starttls: true,
             smtputf8: true,
@@ -336,18 +341,18 @@ mod tests {
         };
         assert_eq!(all, expected);
         assert_eq!(
-            offers(&["mx", "AUTH=LOGIN"]),
+            extensions(&["mx", "AUTH=LOGIN"]),
             Extensions { mechanisms: vec![SmtpAuth::Login], ..Extensions::default() }
         );
-        assert_eq!(offers(&["mx", "SIZE"]).size, Some(0));
-        assert_eq!(offers(&["STARTTLS"]), Extensions::default());
+        assert_eq!(extensions(&["mx", "SIZE"]).size, Some(0));
+        assert_eq!(extensions(&["STARTTLS"]), Extensions::default());
     }
 
     #[test]
     fn the_configured_mechanism_is_used_or_none() {
-        let both = offers(&["mx", "AUTH LOGIN PLAIN"]);
-        let login = offers(&["mx", "AUTH CRAM-MD5 LOGIN"]);
-        let bearer = offers(&["mx", "AUTH LOGIN OAUTHBEARER"]);
+        let both = extensions(&["mx", "AUTH LOGIN PLAIN"]);
+        let login = extensions(&["mx", "AUTH CRAM-MD5 LOGIN"]);
+        let bearer = extensions(&["mx", "AUTH LOGIN OAUTHBEARER"]);
         let password = [SmtpAuth::Plain, SmtpAuth::Login];
         let token = [SmtpAuth::Xoauth2, SmtpAuth::Oauthbearer];
         let table = [
@@ -359,8 +364,8 @@ mod tests {
             (&bearer, Some(SmtpAuth::Xoauth2), token, None),
             (&both, None, token, None),
         ];
-        for (offers, configured, usual, expected) in table {
-            assert_eq!(offers.mechanism(configured, usual), expected, "{offers:?} {configured:?}");
+        for (extensions, configured, usual, expected) in table {
+            assert_eq!(extensions.mechanism(configured, usual), expected, "{extensions:?} {configured:?}");
         }
     }
 

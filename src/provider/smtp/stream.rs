@@ -74,7 +74,7 @@ impl SmtpStream {
 
     /// Pretends that the server has this address.
     #[cfg(test)]
-    pub(super) fn as_if_at(peer: SocketAddr, socket: TcpStream) -> io::Result<Self> {
+    pub(super) fn with_fake_peer(peer: SocketAddr, socket: TcpStream) -> io::Result<Self> {
         Ok(Self { is_private: is_this_machine(peer), ..Self::new(socket)? })
     }
 
@@ -104,14 +104,14 @@ impl SmtpStream {
         let mut is_line_ended = true;
         loop {
             if is_line_ended
-                && let Some((reply, length)) = Reply::parse(&self.received).map_err(|_| ConnectionLoss::Garbled)?
+                && let Some((reply, length)) = Reply::parse(&self.received).map_err(|_| ConnectionLoss::InvalidReply)?
             {
                 self.received.advance(length);
                 return Ok(reply);
             }
             let before = self.received.len();
             if before > REPLY_LIMIT {
-                return Err(ConnectionLoss::Garbled);
+                return Err(ConnectionLoss::InvalidReply);
             }
             if let Some(end) = self.end {
                 return Err(end);

@@ -15,10 +15,10 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout};
 
 use super::{
-    classify::{ReplyMeaning, accepted, classify},
+    classify::{ClassifiedReply, accepted, classify},
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     message_data::MessageData,
-    recipients::{Envelope, Transaction},
+    recipients::{Envelope, TransactionResult},
     reply::Reply,
     session::Session,
     stream::StageTimeouts,
@@ -41,9 +41,9 @@ impl Session {
         message: &MessageData,
         recipients: &[RecipientIndex],
         limits: &StageTimeouts,
-    ) -> Result<Transaction, SmtpFailure> {
+    ) -> Result<TransactionResult, SmtpFailure> {
         let mail = self.mail_command(message, recipients)?;
-        let mut envelope = Envelope::new(message, recipients, &self.offers);
+        let mut envelope = Envelope::new(message, recipients, &self.extensions);
         let rcpt: Vec<&str> = envelope.commands().collect();
         if rcpt.is_empty() {
             return Ok(envelope.settle_refused());
@@ -52,14 +52,15 @@ impl Session {
             self.execute(Stage::Mail, Rset, limits).await?;
             self.transaction_open = false;
         }
-        if self.offers.pipelining {
+        if self.extensions.pipelining {
             let commands = format!("{mail}{}{Data}", rcpt.concat());
             self.write(Stage::Mail, commands.as_bytes(), rcpt.len() + 2, limits).await?;
         }
         let reply = self.reply_to(Stage::Mail, &mail, limits).await?;
         if let Err(failure) = self.require_success(Stage::Mail, reply) {
             // A 354 after the refusal means that the server has a transaction open after all. Do not reuse the session.
-            self.is_over |= self.read_pending_replies(Stage::Mail, limits).await?.is_some_and(|last| last.code == 354);
+            self.is_unusable |=
+                self.read_pending_replies(Stage::Mail, limits).await?.is_some_and(|last| last.code == 354);
             return Err(failure);
         }
         self.transaction_open = true;
@@ -90,21 +91,21 @@ impl Session {
 
     /// MAIL with the parameters that the message needs and the server supports.
     fn mail_command(&self, message: &MessageData, recipients: &[RecipientIndex]) -> Result<String, SmtpFailure> {
-        let offers = &self.offers;
-        if message.needs_smtputf8 && !offers.smtputf8 {
+        let extensions = &self.extensions;
+        if message.needs_smtputf8 && !extensions.smtputf8 {
             return Err(SmtpFailure::local(Stage::Mail, LocalRefusal::NeedsSmtpUtf8));
         }
-        if offers.is_too_large(message.size) {
+        if extensions.is_too_large(message.size) {
             return Err(SmtpFailure::local(Stage::Mail, LocalRefusal::TooLarge));
         }
         let mut parameters = Vec::new();
-        if offers.size.is_some() {
+        if extensions.size.is_some() {
             parameters.push(MailParameter::Size(message.size));
         }
-        if offers.smtputf8 && (message.needs_smtputf8 || message.has_non_ascii(recipients)) {
+        if extensions.smtputf8 && (message.needs_smtputf8 || message.has_non_ascii(recipients)) {
             parameters.push(MailParameter::SmtpUtfEight);
         }
-        if offers.eight_bit && message.has_eight_bit {
+        if extensions.eight_bit && message.has_eight_bit {
             parameters.push(MailParameter::Body(MailBodyParameter::EightBitMime));
         }
         Ok(Mail::new(Some(message.from.clone()), parameters).to_string())
@@ -112,7 +113,7 @@ impl Session {
 
     /// Reads the reply to a command. Sends the command first, unless it was already pipelined.
     async fn reply_to(&mut self, stage: Stage, command: &str, limits: &StageTimeouts) -> Result<Reply, SmtpFailure> {
-        if self.offers.pipelining {
+        if self.extensions.pipelining {
             self.read_reply(stage, limits).await
         } else {
             self.send(stage, command, limits).await
@@ -124,12 +125,12 @@ impl Session {
         while let Some(command) = envelope.next_command() {
             let reply = self.reply_to(Stage::Rcpt, &command, limits).await?;
             let reply = self.require_success(Stage::Rcpt, reply);
-            if self.is_over && reply.is_err() {
+            if self.is_unusable && reply.is_err() {
                 return reply.map(drop);
             }
             envelope.note_reply(reply);
             // The other recipients would get the same reply.
-            if envelope.is_full() && !self.offers.pipelining {
+            if envelope.is_full() && !self.extensions.pipelining {
                 return Ok(());
             }
         }
@@ -168,17 +169,17 @@ impl Session {
             return Err(self.interrupted(limits).await);
         }
         // The replies do not match our commands. The reply after the final dot might not either.
-        Err(self.lose(Stage::Data, ConnectionLoss::Garbled))
+        Err(self.lose(Stage::Data, ConnectionLoss::InvalidReply))
     }
 
     /// Handles a reply that arrives before the final dot. It is never an acceptance, and later replies would be out of
     /// sync, so the session ends. If it is a refusal, it becomes the reason of the failure.
     async fn interrupted(&mut self, limits: &StageTimeouts) -> SmtpFailure {
         let reply = self.read_reply(Stage::Body, limits).await;
-        self.is_over = true;
+        self.is_unusable = true;
         match reply {
             Ok(reply) if reply.is_refusal() => SmtpFailure::reply(Stage::Body, reply),
-            Ok(_) => SmtpFailure::lost(Stage::Body, ConnectionLoss::Garbled),
+            Ok(_) => SmtpFailure::lost(Stage::Body, ConnectionLoss::InvalidReply),
             Err(failure) => failure,
         }
     }
@@ -195,21 +196,21 @@ impl Session {
     /// another command's reply, the earlier replies were mismatched too, and this returns an error. A connection that
     /// closes here says nothing about earlier replies.
     async fn reset(&mut self, limits: &StageTimeouts) -> Result<(), SmtpFailure> {
-        self.is_over |= self.pending_replies > 0;
-        if self.is_over || !self.transaction_open {
+        self.is_unusable |= self.pending_replies > 0;
+        if self.is_unusable || !self.transaction_open {
             return Ok(());
         }
         let reply = timeout(RESET_TIMEOUT, self.send(Stage::Data, Rset, limits)).await;
-        self.is_over |= !matches!(&reply, Ok(Ok(reply)) if reply.is_done());
-        self.transaction_open = self.is_over;
+        self.is_unusable |= !matches!(&reply, Ok(Ok(reply)) if reply.is_done());
+        self.transaction_open = self.is_unusable;
         let is_mismatched = match &reply {
             // A server that does not know RSET uses these codes.
             Ok(Ok(reply)) => !reply.is_done() && !matches!(reply.code, 421 | 500 | 502),
-            Ok(Err(failure)) => matches!(failure.cause, Cause::Lost(ConnectionLoss::Garbled)),
+            Ok(Err(failure)) => matches!(failure.cause, Cause::Lost(ConnectionLoss::InvalidReply)),
             Err(_) => false,
         };
-        if is_mismatched && self.offers.pipelining {
-            return Err(SmtpFailure::lost(Stage::Data, ConnectionLoss::Garbled));
+        if is_mismatched && self.extensions.pipelining {
+            return Err(SmtpFailure::lost(Stage::Data, ConnectionLoss::InvalidReply));
         }
         Ok(())
     }
@@ -219,8 +220,8 @@ impl Session {
     /// replies were in order.
     fn mismatches_replies(&self, failure: &SmtpFailure) -> bool {
         match failure.cause {
-            Cause::Lost(ConnectionLoss::Garbled) => true,
-            Cause::Lost(ConnectionLoss::Timeout) => self.offers.pipelining,
+            Cause::Lost(ConnectionLoss::InvalidReply) => true,
+            Cause::Lost(ConnectionLoss::Timeout) => self.extensions.pipelining,
             _ => false,
         }
     }
@@ -233,7 +234,7 @@ impl Session {
         limits: &StageTimeouts,
     ) -> Result<Option<Reply>, SmtpFailure> {
         let mut last = None;
-        while self.pending_replies > 0 && !self.is_over {
+        while self.pending_replies > 0 && !self.is_unusable {
             last = match self.read_reply(stage, limits).await {
                 Ok(reply) => Some(reply),
                 Err(failure) if self.mismatches_replies(&failure) => return Err(failure),
@@ -256,7 +257,7 @@ impl Session {
 }
 
 /// Classifies a refusal of the content. Amazon SES reports a refused identity only at this stage.
-fn classify_content(message: &MessageData, failure: &SmtpFailure) -> ReplyMeaning {
+fn classify_content(message: &MessageData, failure: &SmtpFailure) -> ClassifiedReply {
     let meaning = classify(failure);
     match message.refused_identity(&meaning.verdict.detail) {
         Some(identity) => meaning.about(identity),
@@ -273,13 +274,13 @@ const ONE_BY_ONE: Duration = Duration::from_secs(15 * 60);
 /// Some servers and firewalls offer PIPELINING but drop the commands after the first. Each message would wait for a
 /// reply that never comes, and the circuit breaker would stay open although the server works.
 #[derive(Default)]
-pub(super) struct PipeliningMemory(Mutex<Option<Instant>>);
+pub(super) struct PipeliningSupport(Mutex<Option<Instant>>);
 
-impl PipeliningMemory {
+impl PipeliningSupport {
     /// Turns pipelining off if it failed recently.
     pub(super) fn prepare(&self, session: &mut Session) {
         let lost_at = *self.0.lock();
-        session.offers.pipelining &= lost_at.is_none_or(|lost_at| lost_at.elapsed() >= ONE_BY_ONE);
+        session.extensions.pipelining &= lost_at.is_none_or(|lost_at| lost_at.elapsed() >= ONE_BY_ONE);
     }
 
     /// Remembers whether pipelining failed in this session.

@@ -44,7 +44,7 @@ impl Verp {
     }
 
     /// Whether we wrote this return path for an email to this recipient.
-    pub(super) fn proves(&self, path: &ReturnPath, recipient: &EmailAddress) -> bool {
+    pub(super) fn verifies(&self, path: &ReturnPath, recipient: &EmailAddress) -> bool {
         self.keys.iter().any(|key| mac(key, path.id, recipient)[..].ct_eq(&path.mac).into())
     }
 }

@@ -1,5 +1,5 @@
 use super::{
-    ConnectionLoss::{Eof, Garbled, Reset, Resolve, Timeout},
+    ConnectionLoss::{Eof, InvalidReply, Reset, Resolve, Timeout},
     Stage::*,
     *,
 };
@@ -8,16 +8,16 @@ fn reply(line: &str) -> Reply {
     Reply::parse(format!("{line}\r\n").as_bytes()).expect("a reply").expect("its end").0
 }
 
-fn of_reply(stage: Stage, line: &str) -> Meaning {
+fn of_reply(stage: Stage, line: &str) -> Classification {
     let got = classify(&SmtpFailure::reply(stage, reply(line)));
     meaning_of(&got)
 }
 
-fn meaning_of(got: &ReplyMeaning) -> Meaning {
+fn meaning_of(got: &ClassifiedReply) -> Classification {
     (got.verdict.class, got.verdict.scope, got.signal)
 }
 
-fn check(table: &[(Stage, &str, Meaning)]) {
+fn check(table: &[(Stage, &str, Classification)]) {
     for (stage, line, expected) in table {
         assert_eq!(of_reply(*stage, line), *expected, "{stage:?}: {line}");
     }
@@ -63,12 +63,12 @@ fn a_connection_refused_without_a_reason_may_be_one_too_many() {
         (Auth, "535 no", false),
     ];
     for (stage, line, expected) in refusals {
-        assert_eq!(may_be_one_too_many(&SmtpFailure::reply(stage, reply(line))), expected, "{stage:?}: {line}");
+        assert_eq!(may_be_connection_limit(&SmtpFailure::reply(stage, reply(line))), expected, "{stage:?}: {line}");
     }
     let refused = ConnectionLoss::Connect(std::io::ErrorKind::ConnectionRefused);
     let losses = [(refused, true), (Eof, true), (Reset, true), (Timeout, false), (Resolve, false)];
     for (loss, expected) in losses {
-        assert_eq!(may_be_one_too_many(&SmtpFailure::lost(Banner, loss)), expected, "{loss:?}");
+        assert_eq!(may_be_connection_limit(&SmtpFailure::lost(Banner, loss)), expected, "{loss:?}");
     }
 }
 
@@ -240,7 +240,7 @@ fn a_refused_content_is_about_the_message_here_or_everywhere() {
 #[test]
 fn a_lost_reply_is_unknown_only_after_the_final_dot() {
     let refused = ConnectionLoss::Connect(std::io::ErrorKind::ConnectionRefused);
-    for loss in [Resolve, refused, ConnectionLoss::Tls, Timeout, Eof, Reset, Garbled] {
+    for loss in [Resolve, refused, ConnectionLoss::Tls, Timeout, Eof, Reset, InvalidReply] {
         for stage in [Connect, Banner, Hello, Tls, Auth, Mail, Rcpt, Data, Body, FinalDot] {
             let got = classify(&SmtpFailure::lost(stage, loss));
             let expected = if stage == FinalDot { UNKNOWN } else { UNAVAILABLE };
@@ -280,11 +280,11 @@ fn the_signal_follows_from_class_and_scope() {
 
 #[test]
 fn local_refusals_are_classified() {
-    let neutral = |(class, scope, _): Meaning| (class, scope, ProviderSignal::Neutral);
+    let neutral = |(class, scope, _): Classification| (class, scope, ProviderSignal::Neutral);
     let table = [
         (LocalRefusal::NoStartTls, ACCOUNT, "tls"),
         (LocalRefusal::BadTls { why: "expired".to_owned(), cause: None }, ACCOUNT, "tls"),
-        (LocalRefusal::Injected, ACCOUNT, "tls"),
+        (LocalRefusal::PlaintextAfterStartTls, ACCOUNT, "tls"),
         (LocalRefusal::NoMechanism, ACCOUNT, "auth"),
         (LocalRefusal::ClearText, ACCOUNT, "auth"),
         (LocalRefusal::TooLarge, UNFIT_HERE, "size"),
