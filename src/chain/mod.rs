@@ -25,7 +25,7 @@ use crate::{
     config,
     delivery::{Attempt, ProviderName, Skip},
     message::{Email, Message, MessageId, RecipientIndex},
-    provider::{MissingCapability, missing_at_all},
+    provider::{MissingCapability, missing_for_all_providers},
     provider_health::DemotionScope,
 };
 pub use capacity::{ChainCapacity, ReadyChain};
@@ -113,7 +113,7 @@ impl Chain {
 
     /// What each provider lacks to carry an email to all of its recipients. Empty if any of them can.
     pub fn missing_capabilities(&self, email: &Email) -> Vec<(ProviderName, MissingCapability)> {
-        let missing = missing_at_all(email, self.providers().map(|provider| provider.capabilities()));
+        let missing = missing_for_all_providers(email, self.providers().map(|provider| provider.capabilities()));
         let named = missing.into_iter().flatten().zip(self.providers());
         named.map(|(missing, provider)| (provider.name().clone(), missing)).collect()
     }
@@ -121,7 +121,7 @@ impl Chain {
     /// Whether a provider besides this one can carry an email to all of its recipients.
     pub fn can_avoid(&self, provider: &ProviderName, email: &Email) -> bool {
         let others = self.providers().filter(|other| other.name() != provider);
-        missing_at_all(email, others.map(|other| other.capabilities())).is_none()
+        missing_for_all_providers(email, others.map(|other| other.capabilities())).is_none()
     }
 
     fn providers(&self) -> impl Iterator<Item = &Arc<ManagedProvider>> + Clone {

@@ -17,7 +17,7 @@ pub struct Capabilities {
     pub max_recipients: Option<usize>,
     /// Whether the envelope is separate from the headers, so that the email can be sent to any subset of its
     /// recipients. Otherwise the headers name only the recipients that are offered to the provider.
-    pub envelope_apart: bool,
+    pub separate_envelope: bool,
     /// Whether it supports images inside the HTML.
     pub inline_images: bool,
     /// Whether it accepts empty attachments, which only submitted emails have.
@@ -100,7 +100,7 @@ pub enum MissingCapability {
     Recipients(usize),
     /// The provider has no separate envelope, and a recipient who is not offered has the email or may get it.
     #[error("cannot be offered some of the recipients only")]
-    Remainder,
+    PartialRecipients,
     /// It has images inside the HTML.
     #[error("does not show images inside the HTML")]
     InlineImages,
@@ -149,7 +149,7 @@ impl Capabilities {
             max_bytes: None,
             encoding: Encoding::Json,
             max_recipients: None,
-            envelope_apart: true,
+            separate_envelope: true,
             inline_images: true,
             empty_files: true,
             attachments: AttachmentNames::Any,
@@ -185,7 +185,7 @@ impl Capabilities {
         too_large
             .map(Missing::Size)
             .or(too_many.map(Missing::Recipients))
-            .or_else(|| (!self.envelope_apart && is_partial).then_some(Missing::Remainder))
+            .or_else(|| (!self.separate_envelope && is_partial).then_some(Missing::PartialRecipients))
             .or_else(|| (!self.inline_images && has_images()).then_some(Missing::InlineImages))
             .or_else(|| (!self.smtputf8 && self.names_non_ascii(email, offered)).then_some(Missing::Smtputf8))
             .or_else(|| (!self.without_to && !self.names_anybody_in_to(email, offered)).then_some(Missing::NoTo))
@@ -216,7 +216,7 @@ impl Capabilities {
     /// The approximate length of the longest header, in characters.
     fn longest_header(&self, email: &Email, offered: &[RecipientIndex]) -> usize {
         let is_named =
-            |index: usize| self.envelope_apart || offered.iter().any(|recipient| usize::from(recipient.0) == index);
+            |index: usize| self.separate_envelope || offered.iter().any(|recipient| usize::from(recipient.0) == index);
         let list = |first: usize, list: &[Mailbox]| -> usize {
             let named = list.iter().enumerate().filter(|(index, _)| is_named(first + index));
             list_length(named.map(|(_, mailbox)| mailbox))
@@ -228,7 +228,7 @@ impl Capabilities {
 
     fn names_anybody_in_to(&self, email: &Email, offered: &[RecipientIndex]) -> bool {
         let end = self.end_of_to(email, offered);
-        if self.envelope_apart { end > 0 } else { offered.iter().any(|recipient| usize::from(recipient.0) < end) }
+        if self.separate_envelope { end > 0 } else { offered.iter().any(|recipient| usize::from(recipient.0) < end) }
     }
 
     /// Returns the index below which offered recipients go into To. If all To recipients were rejected and the provider
@@ -238,7 +238,7 @@ impl Capabilities {
         let keeps_to = offered.iter().any(|recipient| usize::from(recipient.0) < email.to.len());
         match offered {
             _ if self.sends_separately(email, offered) => email.recipient_count(),
-            _ if keeps_to || self.without_to || self.envelope_apart || email.to.is_empty() => email.to.len(),
+            _ if keeps_to || self.without_to || self.separate_envelope || email.to.is_empty() => email.to.len(),
             [_] => email.recipient_count(),
             _ => email.to.len() + email.cc.len(),
         }
@@ -258,8 +258,8 @@ impl Capabilities {
 
     /// The mailboxes of the headers, and the offered recipients.
     fn named<'a>(&self, email: &'a Email, offered: &[RecipientIndex]) -> impl Iterator<Item = &'a Mailbox> {
-        let envelope_apart = self.envelope_apart;
-        let whole = email.to.iter().chain(&email.cc).filter(move |_| envelope_apart);
+        let separate_envelope = self.separate_envelope;
+        let whole = email.to.iter().chain(&email.cc).filter(move |_| separate_envelope);
         let envelope = offered.iter().filter_map(|&recipient| email.recipient(recipient));
         whole.chain(envelope).chain(&email.reply_to).chain([&email.from])
     }
@@ -269,7 +269,7 @@ impl MissingCapability {
     /// The path in the API of the field that needs the capability.
     pub fn field(self, email: &Email) -> String {
         match self {
-            MissingCapability::Size(_) | MissingCapability::Remainder | MissingCapability::Conversion(_) => {
+            MissingCapability::Size(_) | MissingCapability::PartialRecipients | MissingCapability::Conversion(_) => {
                 "email".to_owned()
             }
             MissingCapability::Recipients(_) | MissingCapability::NoTo => "email.to".to_owned(),

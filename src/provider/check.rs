@@ -12,7 +12,7 @@ const RECOGNIZED_PART: usize = 12;
 
 /// The result of the last step of a check.
 #[derive(Debug)]
-pub(super) struct Finding {
+pub(super) struct CheckFinding {
     pub(super) result: StepResult,
     pub(super) detail: String,
     pub(super) signal: ProviderSignal,
@@ -21,7 +21,7 @@ pub(super) struct Finding {
     pub(super) backoff: Option<Duration>,
 }
 
-impl Finding {
+impl CheckFinding {
     /// Our credentials are accepted, or none are needed.
     pub(super) fn passed(detail: impl Into<String>) -> Self {
         Self {

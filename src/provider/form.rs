@@ -9,7 +9,8 @@ use time::OffsetDateTime;
 use tokio::task::spawn_blocking;
 
 use super::{
-    AttachmentNames, Capabilities, MissingCapability, OtherRecipients, RepeatedHeaders, Submission, fitting::fit,
+    AttachmentNames, Capabilities, MissingCapability, OtherRecipients, RepeatedHeaders, Submission,
+    adapt::adapt_to_limits,
 };
 use crate::{
     delivery::{Outcome, OutcomeClass, Verdict, one_line},
@@ -102,7 +103,7 @@ impl Forms {
         let mut form = self.converted.get_or_init(convert).clone()?;
         form.repairs.extend(can.originals.map(|_| Repair::Converted));
         let mut email = form.message.email.clone();
-        let repairs = fit(&mut email, can);
+        let repairs = adapt_to_limits(&mut email, can);
         if repairs.is_empty() {
             return Ok(form);
         }
@@ -148,7 +149,7 @@ pub(super) fn with_repairs(mut outcome: Outcome, repairs: &Repairs) -> Outcome {
 
 /// Returns, in order, what each provider lacks to send the email to all of its recipients; `None` if any provider can
 /// send it. Converts the email, on the calling thread, only if no provider can send it unchanged.
-pub fn missing_at_all<'a>(
+pub fn missing_for_all_providers<'a>(
     email: &Email,
     providers: impl Iterator<Item = &'a Capabilities> + Clone,
 ) -> Option<Vec<MissingCapability>> {

@@ -1,10 +1,10 @@
 //! Provider adapters: the trait [`Provider`], the capabilities of a provider, and the input of a send.
 
+mod adapt;
 mod brevo;
 mod capabilities;
 mod check;
 pub mod events;
-mod fitting;
 mod form;
 pub mod gateway;
 mod graph;
@@ -23,7 +23,7 @@ mod temporary_credentials;
 mod tls;
 
 pub use capabilities::{AttachmentNames, Capabilities, Encoding, MissingCapability, OtherRecipients, RepeatedHeaders};
-pub use form::{ConversionCache, missing_at_all};
+pub use form::{ConversionCache, missing_for_all_providers};
 pub use http_api::{HttpApiProvider, Removal};
 pub(crate) use http_api::{
     client::{RequestFailure, http_client_builder},

@@ -93,7 +93,7 @@ async fn without_a_separate_envelope_only_the_offered_recipients_are_named() {
     for subject in SUBJECTS {
         let mut peer = HttpPeer::start(&[Behaviour::Answer((subject.accept)())]).await;
         let account = build(&(subject.settings)(&Way::to(&peer.base())));
-        if account.capabilities().envelope_apart {
+        if account.capabilities().separate_envelope {
             continue;
         }
         let message = message(UnknownOutcome::Resend);

@@ -138,7 +138,8 @@ fn refuses(bad: u16, of: &[u16]) -> MockAnswer {
 
 #[tokio::test(start_paused = true)]
 async fn recipients_refused_because_of_another_are_sent_to_the_same_provider_again() {
-    let test = TestChain::new([MockProvider::new("a").with(|can| can.envelope_apart = false), MockProvider::new("b")]);
+    let test =
+        TestChain::new([MockProvider::new("a").with(|can| can.separate_envelope = false), MockProvider::new("b")]);
     test.mock("a").will([refuses(1, &[0, 1, 2]), refuses(0, &[0, 2])]);
     let round = test.send(offer(3)).await;
     let (first, second) = ("UNFIT_HERE,RECIPIENT_REJECTED,UNFIT_HERE", "RECIPIENT_REJECTED,UNFIT_HERE");
@@ -170,7 +171,7 @@ async fn a_busy_provider_that_refused_because_of_another_recipient_is_waited_for
 async fn after_a_partial_success_only_providers_with_a_separate_envelope_are_asked() {
     let test = TestChain::new([
         MockProvider::new("a"),
-        MockProvider::new("b").with(|can| can.envelope_apart = false),
+        MockProvider::new("b").with(|can| can.separate_envelope = false),
         MockProvider::new("c"),
     ]);
     test.mock("a").will([MockAnswer::Each(vec![Accepted, Unavailable])]);
@@ -187,7 +188,8 @@ async fn after_a_partial_success_only_providers_with_a_separate_envelope_are_ask
 
 #[tokio::test(start_paused = true)]
 async fn after_a_partial_deferral_only_providers_with_a_separate_envelope_are_asked() {
-    let test = TestChain::new([MockProvider::new("a"), MockProvider::new("b").with(|can| can.envelope_apart = false)]);
+    let test =
+        TestChain::new([MockProvider::new("a"), MockProvider::new("b").with(|can| can.separate_envelope = false)]);
     test.mock("a").will([MockAnswer::Each(vec![Deferred, Unavailable])]);
     let round = test.send(offer(2)).await;
     assert_eq!(summary(&round), "a:DEFERRED,UNAVAILABLE b(cannot be offered some of the recipients only)");

@@ -11,10 +11,10 @@ use serde_json::Value;
 
 use super::{
     AttachmentNames, Capabilities, Encoding, RepeatedHeaders, SettingsError, Submission,
-    check::Finding,
+    check::CheckFinding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
-        Unsupported, classify,
+        UnsupportedMessage, classify,
         fields::{self, OUR_ID},
     },
 };
@@ -51,7 +51,7 @@ impl Api for Brevo {
             max_bytes: Some(20 * 1024 * 1024),
             encoding: Encoding::Json,
             max_recipients: Some(99),
-            envelope_apart: false,
+            separate_envelope: false,
             inline_images: false,
             empty_files: false,
             attachments: AttachmentNames::Only(ALLOWED),
@@ -69,7 +69,7 @@ impl Api for Brevo {
         }
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, Unsupported> {
+    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
         let (message, email) = (&submission.message, &submission.message.email);
         let mut contents = JsonAttachments::new();
         let attachments: Vec<Value> = email.attachments.iter().map(|each| file(each, &mut contents)).collect();
@@ -121,16 +121,17 @@ impl Api for Brevo {
         self.0.get(&["v3", "account"])
     }
 
-    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
+    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
         let json = response.json().unwrap_or_default();
         // Brevo's help pages give this text, but no code.
         let is_denied = json["message"].as_str().is_some_and(|text| text.starts_with("Access denied for resource"));
         if is_denied || json["code"] == "permission_denied" {
-            Finding::inconclusive(usual.detail).with_note("the key may not read the account")
+            CheckFinding::inconclusive(usual.detail).with_note("the key may not read the account")
         } else if json["relay"]["enabled"] == false {
-            Finding::misconfigured(HealthCause::ACCOUNT_BLOCKED).with_note("transactional emails are not activated")
+            CheckFinding::misconfigured(HealthCause::ACCOUNT_BLOCKED)
+                .with_note("transactional emails are not activated")
         } else if has_no_credits(&json) {
-            Finding::quota_used_up("the plan has no credits for emails")
+            CheckFinding::quota_used_up("the plan has no credits for emails")
         } else {
             usual
         }

@@ -53,6 +53,6 @@ fn json_length(text: &str) -> usize {
 /// cannot be rendered; the adapter reports that error.
 fn mime_length(can: &Capabilities, email: &Email, offered: &[RecipientIndex]) -> usize {
     let message = Message::new(ClientId::new(""), OffsetDateTime::UNIX_EPOCH, email.clone());
-    let rendered = if can.envelope_apart { mime::render(&message) } else { mime::render_for(&message, offered) };
+    let rendered = if can.separate_envelope { mime::render(&message) } else { mime::render_for(&message, offered) };
     rendered.map_or(0, |mime| mime.len())
 }

@@ -7,7 +7,7 @@ fn nothing() -> Capabilities {
     Capabilities {
         max_bytes: Some(3_000),
         max_recipients: Some(2),
-        envelope_apart: false,
+        separate_envelope: false,
         encoding: Encoding::Json,
         inline_images: false,
         empty_files: false,
@@ -120,7 +120,7 @@ fn the_field_that_needs_a_capability_is_named_by_its_path() {
 #[test]
 fn some_recipients_need_a_separate_envelope_unless_nobody_else_has_the_email() {
     let email = email(|_| ());
-    assert_eq!(nothing().missing(&email, &[RecipientIndex(1)], Reached), Some(Remainder));
+    assert_eq!(nothing().missing(&email, &[RecipientIndex(1)], Reached), Some(PartialRecipients));
     assert_eq!(nothing().missing(&email, &[RecipientIndex(1)], Refused), None);
     assert_eq!(Capabilities::unlimited().missing(&email, &[RecipientIndex(1)], Reached), None);
 }
@@ -128,7 +128,7 @@ fn some_recipients_need_a_separate_envelope_unless_nobody_else_has_the_email() {
 #[test]
 fn without_a_separate_envelope_the_headers_name_the_offered_recipients() {
     let can = Capabilities { smtputf8: false, without_to: false, ..Capabilities::unlimited() };
-    let as_one = Capabilities { envelope_apart: false, ..can.clone() };
+    let as_one = Capabilities { separate_envelope: false, ..can.clone() };
     let email = email(|e| {
         e.to.truncate(1);
         e.to[0] = non_ascii();

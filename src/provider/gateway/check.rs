@@ -13,7 +13,7 @@ use crate::{
     delivery::{ProviderSignal, StepResult},
     message::MessageId,
     provider::{
-        check::Finding,
+        check::CheckFinding,
         http_api::{ApiResponse, Request, RequestBody, body::Piece, fields},
     },
     rfc3339,
@@ -42,18 +42,19 @@ pub(super) fn request(url: Url, mut headers: HeaderMap) -> Request {
 }
 
 /// What the response to a check means; `usual` is what it would mean for an email.
-pub(super) fn classify(response: &ApiResponse, usual: Finding) -> Finding {
+pub(super) fn classify(response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
     let refusal = GatewayResponse::read(response.bytes()).and_then(|read| read.refusal).unwrap_or_default();
     let words = usual.detail.to_lowercase();
     let refuses_the_sender = response.status < 500 && words.contains("sender");
     let is_about_the_check = refuses_the_sender || words.contains("recipient") || words.contains(DOMAIN);
-    let unclear = |usual: Finding| Finding::inconclusive(usual.detail).with_note("the check has no recipients");
+    let unclear =
+        |usual: CheckFinding| CheckFinding::inconclusive(usual.detail).with_note("the check has no recipients");
     match response.status {
         401 | 429 => usual,
         // The gateway's own code has read the request.
-        _ if refusal.about_sender_domain => Finding::passed("the request is authorized"),
-        400 | 422 if refusal.is_by_contract && usual.result == StepResult::Inconclusive => {
-            Finding::passed("the request is authorized")
+        _ if refusal.about_sender_domain => CheckFinding::passed("the request is authorized"),
+        400 | 422 if refusal.follows_contract && usual.result == StepResult::Inconclusive => {
+            CheckFinding::passed("the request is authorized")
         }
         200..300 | 500 if refusal.class.is_none() && matches!(usual.signal, ProviderSignal::Failing { .. }) => {
             unclear(usual)
@@ -61,7 +62,9 @@ pub(super) fn classify(response: &ApiResponse, usual: Finding) -> Finding {
         _ if usual.result == StepResult::Failed && is_about_the_check => unclear(usual),
         400 | 422 if usual.result == StepResult::Inconclusive => unclear(usual),
         // Unless the token is refused, only a real email may mark the gateway as misconfigured and take it out of use.
-        _ if usual.signal == ProviderSignal::Misconfigured => Finding { signal: ProviderSignal::Refusing, ..usual },
+        _ if usual.signal == ProviderSignal::Misconfigured => {
+            CheckFinding { signal: ProviderSignal::Refusing, ..usual }
+        }
         _ => usual,
     }
 }

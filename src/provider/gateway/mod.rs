@@ -9,9 +9,9 @@ use reqwest::{Url, header::HeaderMap};
 
 use super::{
     Capabilities, SettingsError, Submission,
-    check::Finding,
+    check::CheckFinding,
     http_api::{
-        Api, ApiResponse, Classification, ClientOptions, HttpApiProvider, Request, RequestContext, Unsupported,
+        Api, ApiResponse, Classification, ClientOptions, HttpApiProvider, Request, RequestContext, UnsupportedMessage,
         classify::{by_status, server_error},
         fields,
     },
@@ -57,7 +57,7 @@ impl Api for MailGateway {
         self.capabilities.clone()
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, Unsupported> {
+    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
         let message = &submission.message;
         let mut headers = self.headers.clone();
         fields::insert_text(&mut headers, "idempotency-key", &message.id.to_string());
@@ -82,7 +82,7 @@ impl Api for MailGateway {
         check::request(self.url.clone(), self.headers.clone())
     }
 
-    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
+    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
         check::classify(response, usual)
     }
 
@@ -131,7 +131,7 @@ fn refused(context: &RequestContext<'_>, response: &ApiResponse, refusal: &Gatew
         Some(class) => Classification::new(class),
         // Only an error in the format of the OpenAPI contract rejects the message. Others may come from a framework or
         // a proxy.
-        None if matches!(response.status, 400 | 422) && refusal.is_by_contract => {
+        None if matches!(response.status, 400 | 422) && refusal.follows_contract => {
             Classification::new(OutcomeClass::MessageRejected)
         }
         None if (200..300).contains(&response.status) => server_error(context.unknown_outcome),

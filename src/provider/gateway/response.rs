@@ -30,7 +30,7 @@ pub(super) struct GatewayError {
     pub(super) code: Option<String>,
     pub(super) detail: String,
     /// Whether the error has the format of the contract: an `error` object whose `code` or `detail` is a string.
-    pub(super) is_by_contract: bool,
+    pub(super) follows_contract: bool,
 }
 
 #[derive(Debug, PartialEq)]
@@ -70,7 +70,7 @@ fn refusal(json: &Value) -> Option<GatewayError> {
         about_sender_domain: error["scope"] == "sender_domain",
         code: plain_code(&error["code"]),
         detail: error_text(error).or_else(|| error_text(json)).unwrap_or_default().to_owned(),
-        is_by_contract: json["error"]["code"].is_string() || json["error"]["detail"].is_string(),
+        follows_contract: json["error"]["code"].is_string() || json["error"]["detail"].is_string(),
     })
 }
 

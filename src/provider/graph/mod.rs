@@ -18,12 +18,12 @@ use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
 use url::form_urlencoded;
 
-use self::refusal::{Access, Refusal, TOKEN_ACCEPTED};
+use self::refusal::{MailboxAccess, Refusal, TOKEN_ACCEPTED};
 use super::{
     Capabilities, Encoding, SettingsError, Submission,
-    check::Finding,
+    check::CheckFinding,
     http_api::{
-        Api, ApiResponse, Classification, Request, RequestBody, RequestContext, Unsupported, body::Piece, fields,
+        Api, ApiResponse, Classification, Request, RequestBody, RequestContext, UnsupportedMessage, body::Piece, fields,
     },
     temporary_credentials::{CredentialCache, CredentialError, oauth::TokenServer},
 };
@@ -72,8 +72,8 @@ impl Graph {
         Request::post(url, fields::json(None), RequestBody::new(vec![body]))
     }
 
-    fn access(&self) -> Access {
-        Access {
+    fn access(&self) -> MailboxAccess {
+        MailboxAccess {
             has_one_mailbox: self.mailbox.is_some(),
             token_may_send: self.tokens.current().and_then(|token| grants_mail_send(&token)),
         }
@@ -88,13 +88,13 @@ impl Api for Graph {
             encoding: Encoding::Mime,
             // The default recipient limit of a mailbox.
             max_recipients: Some(500),
-            envelope_apart: false,
+            separate_envelope: false,
             smtputf8: false,
             ..Capabilities::unlimited()
         }
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, Unsupported> {
+    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
         let content = mime::render_for(&submission.message, &submission.recipients)?;
         let size = content.len() as u64;
         let mut request =
@@ -141,10 +141,10 @@ impl Api for Graph {
         Some(Box::pin(self.tokens.renew_now()))
     }
 
-    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
+    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
         match Refusal::read(response) {
             Some(refusal) => refusal.of_check(response.status, self.access()).unwrap_or(usual),
-            None if response.status == 200 && response.json().is_some() => Finding::passed(TOKEN_ACCEPTED),
+            None if response.status == 200 && response.json().is_some() => CheckFinding::passed(TOKEN_ACCEPTED),
             None => usual,
         }
     }

@@ -6,7 +6,7 @@
 use crate::{
     delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal},
     provider::{
-        check::Finding,
+        check::CheckFinding,
         http_api::{ApiResponse, Classification, RequestContext, classify, fields},
     },
 };
@@ -18,7 +18,7 @@ const MAILBOX_UNUSABLE: HealthCause = HealthCause::new("mailbox is unknown or ma
 
 /// The facts that decide whether a refusal affects one sender or all.
 #[derive(Clone, Copy)]
-pub(super) struct Access {
+pub(super) struct MailboxAccess {
     /// Whether all emails are sent by the mailbox in the settings.
     pub(super) has_one_mailbox: bool,
     /// Whether our token lists `Mail.Send`; `None` if it cannot be read. Exchange can also grant the permission itself,
@@ -65,7 +65,7 @@ impl Refusal {
         self,
         context: &RequestContext<'_>,
         response: &ApiResponse,
-        access: Access,
+        access: MailboxAccess,
     ) -> Classification {
         let of_this_email = |class| {
             Classification::new(class).about(OutcomeScope::MessageAtProvider).with_signal(ProviderSignal::Healthy)
@@ -91,26 +91,32 @@ impl Refusal {
     }
 
     /// Interprets the refusal as the response to a check; `None` if it means the same as for an email.
-    pub(super) fn of_check(self, status: u16, access: Access) -> Option<Finding> {
+    pub(super) fn of_check(self, status: u16, access: MailboxAccess) -> Option<CheckFinding> {
         const UNLISTED: &str = "the token does not list the permission Mail.Send: no email is sent unless Exchange \
                                 grants it for the sender's mailbox";
         Some(match (self.reason_with(access), access.token_may_send) {
-            (Reason::Recipients, _) if access.has_one_mailbox => Finding::passed("the application may use the mailbox"),
+            (Reason::Recipients, _) if access.has_one_mailbox => {
+                CheckFinding::passed("the application may use the mailbox")
+            }
             _ if access.has_one_mailbox => return None,
-            (Reason::Mailbox, Some(true)) => Finding::passed("the token is accepted, and has the permission Mail.Send"),
-            (Reason::Mailbox, None) => Finding::passed(TOKEN_ACCEPTED),
-            (Reason::Mailbox | Reason::AccessDenied, Some(false)) => Finding::inconclusive(UNLISTED),
+            (Reason::Mailbox, Some(true)) => {
+                CheckFinding::passed("the token is accepted, and has the permission Mail.Send")
+            }
+            (Reason::Mailbox, None) => CheckFinding::passed(TOKEN_ACCEPTED),
+            (Reason::Mailbox | Reason::AccessDenied, Some(false)) => CheckFinding::inconclusive(UNLISTED),
             (Reason::AccessDenied, _) => {
-                Finding::inconclusive("access is denied: the permission Mail.Send may be missing")
+                CheckFinding::inconclusive("access is denied: the permission Mail.Send may be missing")
             }
             // The refusal may be about the check's placeholder mailbox.
-            _ if status == 403 => Finding::inconclusive(format!("403 {} {}", self.code.unwrap_or_default(), self.text)),
+            _ if status == 403 => {
+                CheckFinding::inconclusive(format!("403 {} {}", self.code.unwrap_or_default(), self.text))
+            }
             _ => return None,
         })
     }
 
     /// If the token has the permission, a denial can only be about this one mailbox.
-    fn reason_with(&self, access: Access) -> Reason {
+    fn reason_with(&self, access: MailboxAccess) -> Reason {
         match self.reason {
             Reason::AccessDenied if access.token_may_send == Some(true) => Reason::Mailbox,
             reason => reason,

@@ -8,7 +8,7 @@ use super::{Api, ApiResponse, HttpApiProvider, Request, RequestContext, body::Bo
 use crate::{
     delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
     message::RecipientIndex,
-    provider::check::{CHECK_TIMEOUT, Finding, reply_line, without_secrets},
+    provider::check::{CHECK_TIMEOUT, CheckFinding, reply_line, without_secrets},
 };
 
 /// The header by which a server can tell a check from other requests.
@@ -46,13 +46,13 @@ impl HttpApiProvider {
     }
 
     /// Renews temporary credentials, and returns the passed "token" step; `None` if the provider has no such step.
-    async fn renew_credentials(&self, end: Instant) -> Result<Option<(&'static str, String)>, Finding> {
+    async fn renew_credentials(&self, end: Instant) -> Result<Option<(&'static str, String)>, CheckFinding> {
         let Some(renewal) = self.api.renew_credentials() else { return Ok(None) };
         let renewed = timeout_at(end, renewal).await.map_err(|_| by_failure(RequestFailure::Timeout))?;
         renewed.map(|()| Some(("token", "issued".to_owned()))).map_err(|reason| reason.finding())
     }
 
-    async fn authorize_check(&self, mut request: Request, end: Instant) -> Result<Request, Finding> {
+    async fn authorize_check(&self, mut request: Request, end: Instant) -> Result<Request, CheckFinding> {
         request.headers.insert(CHECK_HEADER, HeaderValue::from_static("true"));
         match timeout_at(end, self.api.authorize(request)).await {
             Ok(Ok(request)) => Ok(request),
@@ -71,7 +71,7 @@ impl HttpApiProvider {
     }
 
     /// The step at which a request failed, and what that means.
-    async fn unanswered(&self, failure: RequestFailure, end: Instant) -> (&'static str, Finding) {
+    async fn unanswered(&self, failure: RequestFailure, end: Instant) -> (&'static str, CheckFinding) {
         let step = match &failure {
             RequestFailure::BadCertificate { .. } | RequestFailure::Broken { code: "tls", .. } => "TLS",
             RequestFailure::Broken { code: "connection_lost", .. } => "login",
@@ -82,35 +82,38 @@ impl HttpApiProvider {
             && let Ok(request) = self.authorize_check(request, end).await
             && self.check_client.exchange(request, end).await.is_ok()
         {
-            return (step, Finding::inconclusive("the server runs, but closed the connection instead of answering"));
+            return (
+                step,
+                CheckFinding::inconclusive("the server runs, but closed the connection instead of answering"),
+            );
         }
         (step, by_failure(failure))
     }
 }
 
 /// What a response to a check means, by the rules for the response to an email.
-fn by_response(api: &dyn Api, response: &ApiResponse) -> Finding {
+fn by_response(api: &dyn Api, response: &ApiResponse) -> CheckFinding {
     let outcome = api.outcome(&RequestContext::of_check(), response);
     let (status, signal) = (response.status, outcome.signal);
-    let Some((_, verdict)) = outcome.verdicts.first() else { return Finding::inconclusive(status.to_string()) };
+    let Some((_, verdict)) = outcome.verdicts.first() else { return CheckFinding::inconclusive(status.to_string()) };
     let line = reply_line(verdict);
     let cause = outcome.why().or_else(|| HealthCause::of_code(&status.to_string()));
     match (status, verdict.class) {
-        (500.., _) => Finding::failed(line, signal, cause),
-        (429, _) | (_, OutcomeClass::Throttled) => Finding { signal, ..Finding::inconclusive(line) },
-        (_, OutcomeClass::Accepted) => Finding::passed(line),
-        (_, OutcomeClass::Misconfigured) => Finding::failed(line, ProviderSignal::Misconfigured, cause),
-        (_, OutcomeClass::QuotaUsedUp | OutcomeClass::Unavailable) => Finding::failed(line, signal, cause),
-        _ if response.is_broken() => Finding::failed(line, signal, cause),
+        (500.., _) => CheckFinding::failed(line, signal, cause),
+        (429, _) | (_, OutcomeClass::Throttled) => CheckFinding { signal, ..CheckFinding::inconclusive(line) },
+        (_, OutcomeClass::Accepted) => CheckFinding::passed(line),
+        (_, OutcomeClass::Misconfigured) => CheckFinding::failed(line, ProviderSignal::Misconfigured, cause),
+        (_, OutcomeClass::QuotaUsedUp | OutcomeClass::Unavailable) => CheckFinding::failed(line, signal, cause),
+        _ if response.is_broken() => CheckFinding::failed(line, signal, cause),
         // Other errors may be caused by the check request itself, so they say nothing about emails.
-        _ => Finding::inconclusive(line),
+        _ => CheckFinding::inconclusive(line),
     }
 }
 
-fn by_failure(failure: RequestFailure) -> Finding {
+fn by_failure(failure: RequestFailure) -> CheckFinding {
     let outcome = failure.outcome(&[RecipientIndex(0)], BodyProgress::Nothing);
     let detail = outcome.verdicts.first().map(|(_, verdict)| verdict.detail.clone()).unwrap_or_default();
-    Finding::failed(detail, outcome.signal, outcome.why())
+    CheckFinding::failed(detail, outcome.signal, outcome.why())
 }
 
 /// The credentials in the headers of a request, in each form in which a response may echo them.

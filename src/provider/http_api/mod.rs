@@ -35,7 +35,7 @@ pub(super) use self::{
     response::ApiResponse,
 };
 use super::{
-    Capabilities, MissingCapability, OtherRecipients, Provider, SettingsError, Submission, check::Finding,
+    Capabilities, MissingCapability, OtherRecipients, Provider, SettingsError, Submission, check::CheckFinding,
     form::with_repairs, temporary_credentials::CredentialError,
 };
 use crate::{
@@ -50,7 +50,7 @@ pub(super) trait Api: Send + Sync {
     fn capabilities(&self) -> Capabilities;
 
     /// The request that sends the message to the recipients in `context`.
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, Unsupported>;
+    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage>;
 
     /// Adds credentials that differ from request to request.
     fn authorize(&self, request: Request) -> BoxFuture<'_, Result<Request, CredentialError>> {
@@ -83,7 +83,7 @@ pub(super) trait Api: Send + Sync {
 
     /// What the response to a check means. `usual` is its meaning by the rules of [`outcome`](Self::outcome): an
     /// acceptance passes, a refusal of our account and an outage fail, and other errors are inconclusive.
-    fn classify_check(&self, _response: &ApiResponse, usual: Finding) -> Finding {
+    fn classify_check(&self, _response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
         usual
     }
 
@@ -162,12 +162,12 @@ impl Endpoint {
 
 /// Why this provider cannot send a message. No request was made, so this says nothing about the provider's health.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Unsupported {
+pub(super) struct UnsupportedMessage {
     code: &'static str,
     detail: String,
 }
 
-impl Unsupported {
+impl UnsupportedMessage {
     /// `detail` must not contain content of the message.
     pub(super) fn new(code: &'static str, detail: impl Into<String>) -> Self {
         Self { code, detail: detail.into() }
@@ -179,20 +179,20 @@ impl Unsupported {
     }
 }
 
-impl From<MissingCapability> for Unsupported {
+impl From<MissingCapability> for UnsupportedMessage {
     fn from(missing: MissingCapability) -> Self {
         let code = if let MissingCapability::Size(_) = missing { "size" } else { "capability" };
         Self::new(code, missing.to_string())
     }
 }
 
-impl From<serde_json::Error> for Unsupported {
+impl From<serde_json::Error> for UnsupportedMessage {
     fn from(error: serde_json::Error) -> Self {
         Self::new("encoding", error.to_string())
     }
 }
 
-impl From<crate::message::mime::MimeError> for Unsupported {
+impl From<crate::message::mime::MimeError> for UnsupportedMessage {
     fn from(error: crate::message::mime::MimeError) -> Self {
         Self::new("encoding", error.to_string())
     }
@@ -225,7 +225,9 @@ impl HttpApiProvider {
     async fn deliver(&self, mut submission: Submission) -> Outcome {
         let mut repairs = match submission.choose_form(&self.capabilities).await {
             Ok(repairs) => repairs,
-            Err(error) => return Unsupported::from(MissingCapability::from(error)).outcome(&submission.recipients),
+            Err(error) => {
+                return UnsupportedMessage::from(MissingCapability::from(error)).outcome(&submission.recipients);
+            }
         };
         if self.capabilities.sends_separately(&submission.message.email, &submission.recipients) {
             repairs.insert(Repair::SentSeparately);
@@ -275,13 +277,13 @@ impl HttpApiProvider {
         })
     }
 
-    fn prepare(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, Unsupported> {
+    fn prepare(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
         let (can, email) = (&self.capabilities, &submission.message.email);
         if let Some(missing) = can.missing(email, &submission.recipients, OtherRecipients::Refused) {
             return Err(missing.into());
         }
         if fields::has_control_in_a_line(email) {
-            return Err(Unsupported::new("encoding", "contains a control character in a text for a header"));
+            return Err(UnsupportedMessage::new("encoding", "contains a control character in a text for a header"));
         }
         let request = self.api.request(context, submission)?;
         match can.max_bytes {

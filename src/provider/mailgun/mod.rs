@@ -14,9 +14,9 @@ use secrecy::{ExposeSecret, SecretString};
 
 use super::{
     Capabilities, Encoding, SettingsError, Submission,
-    check::Finding,
+    check::CheckFinding,
     http_api::{
-        Api, ApiResponse, Classification, Endpoint, RemovalRequests, Request, RequestContext, Unsupported,
+        Api, ApiResponse, Classification, Endpoint, RemovalRequests, Request, RequestContext, UnsupportedMessage,
         body::MultipartForm,
         classify,
         fields::{self, OUR_ID},
@@ -79,7 +79,7 @@ impl Api for Mailgun {
         }
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, Unsupported> {
+    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
         let (message, email) = (&submission.message, &submission.message.email);
         let content = submission.mime.get_or_render(message)?;
         let size = content.len() as u64;
@@ -148,20 +148,22 @@ impl Api for Mailgun {
         self.post(domain, MultipartForm::new("postrider-check".to_owned()).field("o:testmode", "yes"), "messages")
     }
 
-    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
+    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
         let json = response.json().unwrap_or_default();
         let is_key_accepted = json["message"].is_string() && usual.result == StepResult::Inconclusive;
         let only_domain = json["items"][0]["name"].as_str().filter(|_| json["total_count"] == 1);
         match (&self.domain, response.status) {
-            (Some(domain), 400) if is_key_accepted && is_sandbox(domain) => Finding::sandbox(SANDBOX_DOMAIN),
-            (Some(_), 400) if is_key_accepted => Finding::passed("the key is accepted"),
-            (None, 200) if only_domain.is_some_and(is_sandbox) => Finding::sandbox(SANDBOX_DOMAIN),
+            (Some(domain), 400) if is_key_accepted && is_sandbox(domain) => CheckFinding::sandbox(SANDBOX_DOMAIN),
+            (Some(_), 400) if is_key_accepted => CheckFinding::passed("the key is accepted"),
+            (None, 200) if only_domain.is_some_and(is_sandbox) => CheckFinding::sandbox(SANDBOX_DOMAIN),
             // A domain sending key gets the same response as a wrong key, so an email must still be tried.
-            (None, 401) => Finding { signal: ProviderSignal::Refusing, ..usual }
+            (None, 401) => CheckFinding { signal: ProviderSignal::Refusing, ..usual }
                 .with_note("if this is a domain sending key, set domain so that it can be checked"),
-            (None, 403) => Finding::inconclusive(usual.detail).with_note("set domain so that the key can be checked"),
+            (None, 403) => {
+                CheckFinding::inconclusive(usual.detail).with_note("set domain so that the key can be checked")
+            }
             (None, _) if usual.signal == ProviderSignal::Misconfigured => {
-                Finding { signal: ProviderSignal::Refusing, ..usual }
+                CheckFinding { signal: ProviderSignal::Refusing, ..usual }
             }
             _ => usual,
         }

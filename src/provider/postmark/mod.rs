@@ -8,10 +8,10 @@ use serde_json::{Value, json};
 
 use super::{
     AttachmentNames, Capabilities, SettingsError, Submission,
-    check::Finding,
+    check::CheckFinding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, Removal, RemovalRequests, Request,
-        RequestBody, RequestContext, Unsupported,
+        RequestBody, RequestContext, UnsupportedMessage,
         body::Piece,
         classify,
         fields::{self, OUR_ID},
@@ -51,7 +51,7 @@ impl Api for Postmark {
         Capabilities {
             max_bytes: Some(10 * 1024 * 1024),
             max_recipients: Some(50),
-            envelope_apart: false,
+            separate_envelope: false,
             empty_files: false,
             attachments: AttachmentNames::AllBut(FORBIDDEN),
             smtputf8: false,
@@ -59,7 +59,7 @@ impl Api for Postmark {
         }
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, Unsupported> {
+    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
         let (message, email) = (&submission.message, &submission.message.email);
         let mut contents = JsonAttachments::new();
         let attachments: Vec<Value> = email.attachments.iter().map(|each| file(each, &mut contents)).collect();
@@ -109,9 +109,9 @@ impl Api for Postmark {
 
     /// A sandbox server even reports its emails as delivered
     /// (<https://postmarkapp.com/developer/user-guide/sandbox-mode>).
-    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
+    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
         if response.json().is_some_and(|server| server["DeliveryType"] == "Sandbox") {
-            return Finding::sandbox("the server is a sandbox, which accepts every email and delivers none");
+            return CheckFinding::sandbox("the server is a sandbox, which accepts every email and delivers none");
         }
         usual
     }

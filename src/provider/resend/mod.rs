@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 
 use super::{
     AttachmentNames, Capabilities, RepeatedHeaders, SettingsError, Submission,
-    check::Finding,
+    check::CheckFinding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
-        Unsupported, classify, fields,
+        UnsupportedMessage, classify, fields,
     },
     ses,
 };
@@ -48,7 +48,7 @@ impl Api for Resend {
             max_bytes: Some(40 * 1024 * 1024),
             // Documented for To, applied to all recipients.
             max_recipients: Some(50),
-            envelope_apart: false,
+            separate_envelope: false,
             empty_files: false,
             // Resend sends by Amazon SES, and documents the same list.
             attachments: AttachmentNames::AllBut(ses::REFUSED_EXTENSIONS),
@@ -61,7 +61,7 @@ impl Api for Resend {
         }
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, Unsupported> {
+    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
         let (message, email) = (&submission.message, &submission.message.email);
         let mut contents = JsonAttachments::new();
         let attachments: Vec<Value> = email.attachments.iter().map(|each| file(each, &mut contents)).collect();
@@ -118,10 +118,10 @@ impl Api for Resend {
         self.0.get(&["domains"])
     }
 
-    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
+    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
         match response.json() {
             Some(json) if response.status == 401 && json["name"] == "restricted_api_key" => {
-                Finding::passed("the key is valid, and may only send")
+                CheckFinding::passed("the key is valid, and may only send")
             }
             _ => usual,
         }

@@ -10,10 +10,10 @@ use serde_json::{Value, json};
 
 use super::{
     Capabilities, RepeatedHeaders, SettingsError, Submission,
-    check::Finding,
+    check::CheckFinding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
-        Unsupported, classify,
+        UnsupportedMessage, classify,
         fields::{self, OUR_ID},
     },
 };
@@ -41,7 +41,7 @@ impl Api for Sendgrid {
         Capabilities {
             max_bytes: Some(30 * 1024 * 1024),
             max_recipients: Some(1000),
-            envelope_apart: false,
+            separate_envelope: false,
             empty_files: false,
             repeated_headers: RepeatedHeaders::None,
             without_to: false,
@@ -51,10 +51,10 @@ impl Api for Sendgrid {
         }
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, Unsupported> {
+    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
         let (message, email) = (&submission.message, &submission.message.email);
         let mut contents = JsonAttachments::new();
-        let attachments: Result<Vec<Value>, Unsupported> =
+        let attachments: Result<Vec<Value>, UnsupportedMessage> =
             email.attachments.iter().map(|attachment| file(attachment, &mut contents)).collect();
         let personalization = fields::object([
             ("to", mailboxes(context.mailboxes(List::To, email))),
@@ -110,17 +110,17 @@ impl Api for Sendgrid {
         self.0.get(&["v3", "scopes"])
     }
 
-    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
+    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
         let json = response.json().unwrap_or_default();
         let lacks_permission = errors(response).iter().any(|error| error.message.starts_with("access forbidden"));
         match json["scopes"].as_array() {
             _ if response.status == 403 && lacks_permission => {
-                Finding::inconclusive(usual.detail).with_note("the key may not read its permissions")
+                CheckFinding::inconclusive(usual.detail).with_note("the key may not read its permissions")
             }
             _ if usual.result != StepResult::Passed => usual,
             Some(scopes) if scopes.iter().any(|scope| scope == "mail.send") => usual.with_note("the key may send"),
-            Some(_) => Finding::misconfigured(HealthCause::new("key may not send")),
-            None => Finding::inconclusive(usual.detail).with_note("the response lists no permissions"),
+            Some(_) => CheckFinding::misconfigured(HealthCause::new("key may not send")),
+            None => CheckFinding::inconclusive(usual.detail).with_note("the response lists no permissions"),
         }
     }
 
@@ -157,9 +157,9 @@ fn categories(tags: &[String]) -> Value {
     tags.iter().map(|tag| fields::ascii_tag(tag)).filter(|tag| seen.insert(tag.clone())).collect()
 }
 
-fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Result<Value, Unsupported> {
+fn file(attachment: &Attachment, contents: &mut JsonAttachments) -> Result<Value, UnsupportedMessage> {
     if attachment.content.is_empty() {
-        return Err(Unsupported::new("attachment", "empty attachments are not accepted"));
+        return Err(UnsupportedMessage::new("attachment", "empty attachments are not accepted"));
     }
     let disposition = if attachment.content_id.is_some() { "inline" } else { "attachment" };
     Ok(fields::object([

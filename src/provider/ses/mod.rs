@@ -28,10 +28,10 @@ use self::{
 };
 use super::{
     AttachmentNames, Capabilities, Encoding, RepeatedHeaders, SettingsError, Submission,
-    check::Finding,
+    check::CheckFinding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
-        Unsupported, classify, fields,
+        UnsupportedMessage, classify, fields,
     },
     proxy::require_https,
     temporary_credentials::CredentialError,
@@ -211,7 +211,7 @@ impl Api for Ses {
         }
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, Unsupported> {
+    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
         let message = &submission.message;
         let content = submission.mime.get_or_render(message)?;
         let size = content.len() as u64;
@@ -252,12 +252,12 @@ impl Api for Ses {
         self.endpoint.get(&["v2", "email", "account"])
     }
 
-    fn classify_check(&self, response: &ApiResponse, usual: Finding) -> Finding {
+    fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
         match (error_type(response), response.json()) {
             // AWS checks the signature before the policy. Whether the policy allows sending stays unknown.
-            (Some(kind), _) if kind.starts_with("AccessDenied") => Finding {
+            (Some(kind), _) if kind.starts_with("AccessDenied") => CheckFinding {
                 backoff: Some(BACKOFF_AFTER_DENIAL),
-                ..Finding::inconclusive("the key is valid, but may not read the account (ses:GetAccount)")
+                ..CheckFinding::inconclusive("the key is valid, but may not read the account (ses:GetAccount)")
             },
             (None, Some(account)) if usual.result == StepResult::Passed => account_problem(&account).unwrap_or(usual),
             _ => usual,
@@ -332,17 +332,20 @@ fn by_identity(context: &RequestContext<'_>, words: &str) -> Option<Classificati
 }
 
 /// What the answer to `GetAccount` shows (<https://docs.aws.amazon.com/ses/latest/APIReference-V2/API_GetAccount.html>).
-fn account_problem(account: &Value) -> Option<Finding> {
+fn account_problem(account: &Value) -> Option<CheckFinding> {
     if account["SendingEnabled"] == false {
-        return Some(Finding::misconfigured(HealthCause::ACCOUNT_BLOCKED));
+        return Some(CheckFinding::misconfigured(HealthCause::ACCOUNT_BLOCKED));
     }
     if account["ProductionAccessEnabled"] == false {
-        return Some(Finding::sandbox("the account has no production access, and sends only to verified addresses"));
+        return Some(CheckFinding::sandbox(
+            "the account has no production access, and sends only to verified addresses",
+        ));
     }
     let max = account["SendQuota"]["Max24HourSend"].as_f64()?;
     let sent = account["SendQuota"]["SentLast24Hours"].as_f64()?;
     // -1 stands for no limit.
-    (max >= 0.0 && sent >= max).then(|| Finding::quota_used_up(format!("{sent} of {max} emails were sent in 24 hours")))
+    (max >= 0.0 && sent >= max)
+        .then(|| CheckFinding::quota_used_up(format!("{sent} of {max} emails were sent in 24 hours")))
 }
 
 fn bad_request(context: &RequestContext<'_>, words: &str) -> Classification {

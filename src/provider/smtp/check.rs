@@ -12,7 +12,7 @@ use super::{
 use crate::{
     delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
     provider::{
-        check::{CHECK_TIMEOUT, Finding, reply_line},
+        check::{CHECK_TIMEOUT, CheckFinding, reply_line},
         temporary_credentials::CredentialError,
     },
 };
@@ -31,7 +31,7 @@ impl SmtpProvider {
             Ok(mut session) => {
                 running.note_accepted();
                 let finding = match self.server.username() {
-                    Some(username) => Finding::passed(format!("logged in as {username}")),
+                    Some(username) => CheckFinding::passed(format!("logged in as {username}")),
                     None => without_login(&mut session, &limits).await,
                 };
                 session.quit().await;
@@ -46,7 +46,7 @@ impl SmtpProvider {
                         || self.pool.other_connections_work(done, limits.until(Stage::Connect)).await);
                 let (step, finding) = by_failure(&failure);
                 match is_one_too_many {
-                    true => (step, Finding::inconclusive(finding.detail).with_note("other connections are open")),
+                    true => (step, CheckFinding::inconclusive(finding.detail).with_note("other connections are open")),
                     false => (step, finding),
                 }
             }
@@ -59,22 +59,22 @@ impl SmtpProvider {
 ///
 /// A server that requires a login or STARTTLS answers MAIL with 530 (RFC 4954, section 6; RFC 3207, section 4). Some
 /// refuse only the recipient, so any other reply proves nothing.
-async fn without_login(session: &mut Session, limits: &StageTimeouts) -> Finding {
+async fn without_login(session: &mut Session, limits: &StageTimeouts) -> CheckFinding {
     if !session.extensions.may_require_more() {
-        return Finding::passed("none is set, and the server offers none");
+        return CheckFinding::passed("none is set, and the server offers none");
     }
     match session.execute(Stage::Mail, "MAIL FROM:<>\r\n", limits).await {
         Err(failure) if matches!(&failure.cause, Cause::Reply(reply) if reply.code == 530) => {
             let cause = HealthCause::new("server requires a login or TLS");
             // The server may treat the sender of an email differently, so an email must still be tried.
-            Finding::failed(reply_line(&classify(&failure).verdict), ProviderSignal::Refusing, Some(cause))
+            CheckFinding::failed(reply_line(&classify(&failure).verdict), ProviderSignal::Refusing, Some(cause))
         }
-        _ => Finding::inconclusive("none is set; only an email can tell whether the server requires one"),
+        _ => CheckFinding::inconclusive("none is set; only an email can tell whether the server requires one"),
     }
 }
 
 /// The step at which a session could not be opened, and what that means.
-fn by_failure(failure: &SmtpFailure) -> (&'static str, Finding) {
+fn by_failure(failure: &SmtpFailure) -> (&'static str, CheckFinding) {
     let step = match (&failure.cause, failure.stage) {
         (Cause::Local(LocalRefusal::NoToken(reason)), _) => return ("token", reason.finding()),
         (Cause::Local(LocalRefusal::TooLate), _) => {
@@ -91,12 +91,12 @@ fn by_failure(failure: &SmtpFailure) -> (&'static str, Finding) {
         Cause::Lost(_) | Cause::Local(_) => meaning.verdict.detail.clone(),
     };
     if meaning.verdict.class == OutcomeClass::Throttled {
-        return (step, Finding { signal: meaning.signal, ..Finding::inconclusive(detail) });
+        return (step, CheckFinding { signal: meaning.signal, ..CheckFinding::inconclusive(detail) });
     }
     let code = match failure.cause {
         Cause::Lost(ConnectionLoss::Connect(kind)) => kind.to_string(),
         _ => meaning.verdict.code,
     };
     let cause = meaning.cause.or_else(|| HealthCause::of_code(&code));
-    (step, Finding::failed(detail, meaning.signal, cause))
+    (step, CheckFinding::failed(detail, meaning.signal, cause))
 }

@@ -11,7 +11,7 @@ use std::{sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use tokio::{sync::OwnedMutexGuard, time::Instant};
 
-use super::check::Finding;
+use super::check::CheckFinding;
 use crate::{
     delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
     message::RecipientIndex,
@@ -74,10 +74,12 @@ impl CredentialError {
     }
 
     /// What this means for a check.
-    pub(super) fn finding(&self) -> Finding {
+    pub(super) fn finding(&self) -> CheckFinding {
         match self.signal {
-            signal @ ProviderSignal::Resting { .. } => Finding { signal, ..Finding::inconclusive(self.cause.as_str()) },
-            signal => Finding::failed(self.cause.as_str(), signal, Some(self.cause.clone())),
+            signal @ ProviderSignal::Resting { .. } => {
+                CheckFinding { signal, ..CheckFinding::inconclusive(self.cause.as_str()) }
+            }
+            signal => CheckFinding::failed(self.cause.as_str(), signal, Some(self.cause.clone())),
         }
     }
 

@@ -13,7 +13,7 @@ use postrider::{
     eml,
     message::{ClientId, EmailAddress, Message, MessageId},
     policy::{MimeRequest, Policy},
-    provider::{MissingCapability, Provider, missing_at_all},
+    provider::{MissingCapability, Provider, missing_for_all_providers},
 };
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 use time::OffsetDateTime;
@@ -231,7 +231,9 @@ async fn a_damaged_email_is_refused_for_a_good_reason_or_sent_by_every_kind_of_p
         let is_signed = is_signed(case);
         for (subject, account, peer) in &mut accounts {
             let shown = format!("{}, {shown}", subject.kind);
-            if let Some(missing) = missing_at_all(&message.email, slice::from_ref(account.capabilities()).iter()) {
+            if let Some(missing) =
+                missing_for_all_providers(&message.email, slice::from_ref(account.capabilities()).iter())
+            {
                 assert!(is_signed && matches!(missing[..], [MissingCapability::Conversion(_)]), "{missing:?}, {shown}");
                 continue;
             }

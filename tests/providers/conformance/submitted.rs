@@ -5,7 +5,7 @@ use memchr::memmem;
 use postrider::{
     delivery::OutcomeClass,
     message::Requirement,
-    provider::{MissingCapability, missing_at_all},
+    provider::{MissingCapability, missing_for_all_providers},
 };
 use serde_json::Value;
 
@@ -230,7 +230,8 @@ async fn graph_sends_the_largest_email_that_is_not_refused_at_intake() {
         message.email.attachments[0].content = vec![0; bytes].into();
         message
     };
-    let missing = |bytes: usize| missing_at_all(&with_pdf(bytes).email, [account.capabilities()].into_iter());
+    let missing =
+        |bytes: usize| missing_for_all_providers(&with_pdf(bytes).email, [account.capabilities()].into_iter());
     assert_eq!(missing(2_300 * 1024), Some(vec![MissingCapability::Size(3 * 1024 * 1024)]));
     let sizes: Vec<usize> = (2_200 * 1024..2_300 * 1024).collect();
     let largest = sizes[sizes.partition_point(|bytes| missing(*bytes).is_none()) - 1];

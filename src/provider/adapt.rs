@@ -25,7 +25,7 @@ const EXTENSIONS: [(&str, &str); 6] = [
 ];
 
 /// Changes what the provider would refuse, and returns the repairs. The recipients keep their indexes.
-pub(super) fn fit(email: &mut Email, can: &Capabilities) -> Repairs {
+pub(super) fn adapt_to_limits(email: &mut Email, can: &Capabilities) -> Repairs {
     let mut repairs = Repairs::new();
     if !can.without_subject && email.subject.trim().is_empty() {
         NO_SUBJECT.clone_into(&mut email.subject);
@@ -35,15 +35,15 @@ pub(super) fn fit(email: &mut Email, can: &Capabilities) -> Repairs {
         email.to = std::mem::take(&mut email.cc);
         repairs.insert(Repair::CcAsTo);
     }
-    fit_mailboxes(email, can, &mut repairs);
-    fit_headers(&mut email.headers, can, &mut repairs);
+    adapt_mailboxes(email, can, &mut repairs);
+    adapt_headers(&mut email.headers, can, &mut repairs);
     for file in &mut email.attachments {
-        fit_file(file, can, &mut repairs);
+        adapt_file(file, can, &mut repairs);
     }
     repairs
 }
 
-fn fit_mailboxes(email: &mut Email, can: &Capabilities, repairs: &mut Repairs) {
+fn adapt_mailboxes(email: &mut Email, can: &Capabilities, repairs: &mut Repairs) {
     let count = email.reply_to.len();
     email.reply_to.retain(|mailbox| can.smtputf8 || mailbox.address.is_ascii());
     email.reply_to.truncate(can.max_reply_to.unwrap_or(count));
@@ -64,7 +64,7 @@ fn fit_mailboxes(email: &mut Email, can: &Capabilities, repairs: &mut Repairs) {
     }
 }
 
-fn fit_headers(headers: &mut Vec<EmailHeader>, can: &Capabilities, repairs: &mut Repairs) {
+fn adapt_headers(headers: &mut Vec<EmailHeader>, can: &Capabilities, repairs: &mut Repairs) {
     let mut first_of_name = HashMap::new();
     for header in std::mem::take(headers) {
         let is_too_long = can.max_header.is_some_and(|max| capabilities::header_length(&header) > max);
@@ -88,7 +88,7 @@ fn fit_headers(headers: &mut Vec<EmailHeader>, can: &Capabilities, repairs: &mut
     }
 }
 
-fn fit_file(file: &mut Attachment, can: &Capabilities, repairs: &mut Repairs) {
+fn adapt_file(file: &mut Attachment, can: &Capabilities, repairs: &mut Repairs) {
     if !can.inline_images && file.content_id.take().is_some() {
         repairs.insert(Repair::ImageAttached);
     }
@@ -170,8 +170,8 @@ mod tests {
         let given =
             [("X-A", "1"), ("List-Id", "<a>"), ("x-a", "2"), ("List-Id", "<b>"), ("X-B", "ö"), ("X-C", long.as_str())];
         let mut email = Email { headers: headers(&given), ..email() };
-        assert_eq!(fit(&mut email.clone(), &Capabilities::unlimited()), Repairs::new());
-        assert_eq!(fit(&mut email, &can), [Repair::RepeatedHeader, Repair::HeaderLeftOut].into());
+        assert_eq!(adapt_to_limits(&mut email.clone(), &Capabilities::unlimited()), Repairs::new());
+        assert_eq!(adapt_to_limits(&mut email, &can), [Repair::RepeatedHeader, Repair::HeaderLeftOut].into());
         assert!(email.headers == headers(&[("X-A", "1, 2"), ("List-Id", "<a>")]));
     }
 
@@ -187,7 +187,7 @@ mod tests {
             let (filename, content_type) = (filename.to_owned(), content_type.to_owned());
             let file = Attachment { filename, content_type, content: content.into(), content_id: None };
             let mut email = Email { attachments: vec![file], ..email() };
-            assert_eq!(fit(&mut email, &can).len(), 1);
+            assert_eq!(adapt_to_limits(&mut email, &can).len(), 1);
             assert_eq!(email.attachments[0].filename, expected);
         }
     }
