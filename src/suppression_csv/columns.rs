@@ -114,13 +114,13 @@ impl Columns {
 
 /// What a row says about its address.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Finding {
+pub(super) enum RowAction {
     Suppress(SuppressionReason),
     /// Nothing that rules out further email: a block, a full mailbox, a soft bounce, a delivery.
     Skip,
 }
 
-impl Finding {
+impl RowAction {
     /// The meaning of a provider's word; `None` if it is unknown.
     pub(super) fn of_word(word: &str) -> Option<Self> {
         use SuppressionReason::{Bounce, Complaint, Manual, Unsubscribe};

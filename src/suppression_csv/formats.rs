@@ -5,8 +5,8 @@
 //! values as the provider writes them.
 
 use super::{
-    columns::{Column, Finding},
-    table::{Row, Table},
+    columns::{Column, RowAction},
+    table::{CsvTable, Row},
     times,
 };
 use crate::delivery::SuppressionReason::{self, Manual, Unsubscribe};
@@ -34,7 +34,7 @@ pub(super) enum FileKind {
 }
 
 /// The export of a provider. Names of columns are in lower case, without spaces and punctuation.
-pub(super) struct Format {
+pub(super) struct ExportFormat {
     /// The name of the format for people. It completes the phrase "read as …".
     pub(super) name: &'static str,
     pub(super) kind: FileKind,
@@ -42,20 +42,26 @@ pub(super) struct Format {
     /// The other columns that the file may have. `None` allows any, for formats in which each row states its own
     /// reason.
     optional: Option<&'static [&'static str]>,
-    fits: fn(&Table, &Row) -> bool,
+    fits: fn(&CsvTable, &Row) -> bool,
 }
 
-static FORMATS: [Format; 11] = [
-    Format {
+static FORMATS: [ExportFormat; 11] = [
+    ExportFormat {
         name: "an export of Postrider",
         kind: FileKind::Own,
         required: &["address", "client", "reason"],
         optional: None,
         fits: has_known_reason,
     },
-    Format { name: "Brevo's log", kind: FileKind::Log, required: &["sttext"], optional: None, fits: |_, _| true },
-    Format { name: "a log of events", kind: FileKind::Log, required: &["event"], optional: None, fits: |_, _| true },
-    Format {
+    ExportFormat { name: "Brevo's log", kind: FileKind::Log, required: &["sttext"], optional: None, fits: |_, _| true },
+    ExportFormat {
+        name: "a log of events",
+        kind: FileKind::Log,
+        required: &["event"],
+        optional: None,
+        fits: |_, _| true,
+    },
+    ExportFormat {
         name: "SendGrid's bounces or blocks",
         kind: FileKind::BouncesOrBlocks,
         required: &["email", "status", "reason"],
@@ -65,7 +71,7 @@ static FORMATS: [Format; 11] = [
             status => is_smtp_status(status),
         },
     },
-    Format {
+    ExportFormat {
         name: "SendGrid's invalid emails",
         kind: FileKind::Bounces,
         required: &["email", "reason", "created"],
@@ -75,7 +81,7 @@ static FORMATS: [Format; 11] = [
             has_unix_time(table, row) && ["domain", "syntax", "invalid"].iter().any(|word| reason.contains(word))
         },
     },
-    Format {
+    ExportFormat {
         name: "Mailgun's bounces",
         kind: FileKind::Bounces,
         required: &["address", "code", "error"],
@@ -83,7 +89,7 @@ static FORMATS: [Format; 11] = [
         // Codes from 600 are Mailgun's own.
         fits: |table, row| matches!(table.cell(row, Column::Code).parse::<f32>(), Ok(400.0..700.0)),
     },
-    Format {
+    ExportFormat {
         name: "Mailgun's unsubscribes",
         kind: FileKind::AllOf(Unsubscribe),
         required: &["address", "tags"],
@@ -94,35 +100,35 @@ static FORMATS: [Format; 11] = [
             table.cell(row, Column::Tags) == "*" || time.starts_with(char::is_alphabetic) && time.ends_with("UTC")
         },
     },
-    Format {
+    ExportFormat {
         name: "Postmark's suppressions",
         kind: FileKind::Reasons,
         required: &["emailaddress", "suppressionreason"],
         optional: None,
         fits: has_known_reason,
     },
-    Format {
+    ExportFormat {
         name: "the suppressions of Amazon SES",
         kind: FileKind::Reasons,
         required: &["emailaddress", "reason", "lastupdatetime"],
         optional: None,
         fits: has_known_reason,
     },
-    Format {
+    ExportFormat {
         name: "Brevo's blocked contacts",
         kind: FileKind::Reasons,
         required: &["email", "reason", "blockedat"],
         optional: None,
         fits: has_known_reason,
     },
-    Format {
+    ExportFormat {
         name: "Resend's suppressions",
         kind: FileKind::Reasons,
         required: &["email", "origin"],
         optional: Some(&["createdat", "id", "object", "sourceid"]),
         // In a list of customers, the origin "manual" says how they were entered.
         fits: |table, row| {
-            let is_manual = Finding::of_word(table.cell(row, Column::Reason)) == Some(Finding::Suppress(Manual));
+            let is_manual = RowAction::of_word(table.cell(row, Column::Reason)) == Some(RowAction::Suppress(Manual));
             has_known_reason(table, row) && (!is_manual || table.columns.has(&["sourceid"]))
         },
     },
@@ -136,11 +142,16 @@ const AMBIGUOUS: [(&[&str], &str); 4] = [
     (&["email", "origin", "createdat", "id", "object"], "Resend's suppressions, use --reason manual"),
 ];
 
-static OTHER: Format =
-    Format { name: "a list of addresses", kind: FileKind::Other, required: &[], optional: None, fits: |_, _| true };
+static OTHER: ExportFormat = ExportFormat {
+    name: "a list of addresses",
+    kind: FileKind::Other,
+    required: &[],
+    optional: None,
+    fits: |_, _| true,
+};
 
-impl Format {
-    pub(super) fn of(table: &Table) -> &'static Self {
+impl ExportFormat {
+    pub(super) fn of(table: &CsvTable) -> &'static Self {
         let sample: Vec<Row> = table.rows().take(SAMPLE).collect();
         let is_it = |format: &&Self| {
             table.columns.has(format.required)
@@ -153,17 +164,17 @@ impl Format {
 }
 
 /// The advice to append to an error if the file may be an ambiguous export: "; if it has …". Otherwise it is empty.
-pub(super) fn advice(table: &Table) -> String {
+pub(super) fn advice(table: &CsvTable) -> String {
     let fits = |names: &[&str]| table.columns.has(&names[..2]) && table.columns.are_among(names);
     let export = AMBIGUOUS.iter().find(|(names, _)| fits(names));
     export.map(|(_, advice)| format!("; if it has {advice}")).unwrap_or_default()
 }
 
-fn has_known_reason(table: &Table, row: &Row) -> bool {
-    Finding::of_word(table.cell(row, Column::Reason)).is_some()
+fn has_known_reason(table: &CsvTable, row: &Row) -> bool {
+    RowAction::of_word(table.cell(row, Column::Reason)).is_some()
 }
 
-fn has_unix_time(table: &Table, row: &Row) -> bool {
+fn has_unix_time(table: &CsvTable, row: &Row) -> bool {
     times::is_unix_time(table.cell(row, Column::CreatedAt))
 }
 

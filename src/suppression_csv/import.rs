@@ -6,11 +6,11 @@ use ring::digest;
 use time::OffsetDateTime;
 
 use super::{
-    columns::{Column, Finding},
+    columns::{Column, RowAction},
     export::unescape_inside,
-    formats::{FileKind, Format, advice},
-    replies::{Meaning, Replies},
-    table::{Row, Table},
+    formats::{ExportFormat, FileKind, advice},
+    replies::{Replies, ReplyClass},
+    table::{CsvTable, Row},
     times::{self, DateOrder},
 };
 use crate::{
@@ -57,8 +57,8 @@ impl<Entries: Default + Extend<SuppressionEntry>> Import<Entries> {
     /// Reads a file. Rows without a time get `now`. Fails if it is not a table of addresses; the error completes the
     /// sentence "the file …".
     pub fn read(bytes: &[u8], options: ImportOptions, now: OffsetDateTime) -> Result<Self, String> {
-        let table = Table::read(bytes)?;
-        let format = Format::of(&table);
+        let table = CsvTable::read(bytes)?;
+        let format = ExportFormat::of(&table);
         let mut reader = RowReader::new(&table, format.kind, options, now);
         let mut import = Self { format: format.name, ..Self::default() };
         for row in table.rows() {
@@ -96,8 +96,8 @@ pub struct NamedEntry {
 
 /// Reads the addresses of a file, whatever else it says about them. The error completes the sentence "the file …".
 pub fn named_entries(bytes: &[u8]) -> Result<Vec<NamedEntry>, String> {
-    let table = Table::read(bytes)?;
-    let kind = Format::of(&table).kind;
+    let table = CsvTable::read(bytes)?;
+    let kind = ExportFormat::of(&table).kind;
     let reader = RowReader::new(&table, kind, ImportOptions::default(), OffsetDateTime::UNIX_EPOCH);
     let entry = |row: Row| {
         let address = reader.address(&row)?.key();
@@ -107,7 +107,7 @@ pub fn named_entries(bytes: &[u8]) -> Result<Vec<NamedEntry>, String> {
     table.rows().map(entry).collect::<Result<_, String>>().map_err(|problem| format!("cannot be read: {problem}"))
 }
 
-fn date_order(table: &Table) -> Option<DateOrder> {
+fn date_order(table: &CsvTable) -> Option<DateOrder> {
     table.rows().find_map(|row| {
         let time = table.cell(&row, Column::CreatedAt);
         // Brevo's log has dates such as 01-02-2026.
@@ -117,7 +117,7 @@ fn date_order(table: &Table) -> Option<DateOrder> {
 }
 
 struct RowReader<'a> {
-    table: &'a Table,
+    table: &'a CsvTable,
     kind: FileKind,
     options: ImportOptions,
     now: OffsetDateTime,
@@ -131,7 +131,7 @@ struct RowReader<'a> {
 }
 
 impl<'a> RowReader<'a> {
-    fn new(table: &'a Table, kind: FileKind, options: ImportOptions, now: OffsetDateTime) -> Self {
+    fn new(table: &'a CsvTable, kind: FileKind, options: ImportOptions, now: OffsetDateTime) -> Self {
         let (has_plain_columns, advice) = (table.columns.are_plain(), advice(table));
         Self {
             table,
@@ -149,7 +149,7 @@ impl<'a> RowReader<'a> {
     /// The entry for a row; `None` if the row is skipped.
     fn entry(&mut self, row: &Row) -> Result<Option<SuppressionEntry>, String> {
         let address = self.address(row)?;
-        let Finding::Suppress(reason) = self.finding(row)? else { return Ok(None) };
+        let RowAction::Suppress(reason) = self.finding(row)? else { return Ok(None) };
         let order = || *self.date_order.get_or_init(|| self.options.date_order.or_else(|| date_order(self.table)));
         let created_at = self.parse(row, Column::CreatedAt, |text| times::read(text, order))?;
         let mut entry = SuppressionEntry {
@@ -197,28 +197,28 @@ impl<'a> RowReader<'a> {
         }
     }
 
-    fn finding(&mut self, row: &Row) -> Result<Finding, String> {
-        const BOUNCE: Finding = Finding::Suppress(SuppressionReason::Bounce);
+    fn finding(&mut self, row: &Row) -> Result<RowAction, String> {
+        const BOUNCE: RowAction = RowAction::Suppress(SuppressionReason::Bounce);
         let finding = match self.stated(row) {
             Some(finding) => finding,
             None if matches!(self.kind, FileKind::Bounces | FileKind::BouncesOrBlocks) => return Ok(self.bounce(row)),
-            None => Finding::Suppress(self.assumed(row)?),
+            None => RowAction::Suppress(self.assumed(row)?),
         };
         // Providers list full mailboxes and blocks as hard bounces too.
         let has_another_cause = finding == BOUNCE && self.kind != FileKind::Own && self.reply(row).names_another_cause;
-        Ok(if has_another_cause { Finding::Skip } else { finding })
+        Ok(if has_another_cause { RowAction::Skip } else { finding })
     }
 
     /// The finding that the row states with a known word, if it has one.
-    fn stated(&self, row: &Row) -> Option<Finding> {
+    fn stated(&self, row: &Row) -> Option<RowAction> {
         let (word, code) = (self.table.cell(row, Column::Reason), self.table.cell(row, Column::Code));
         // SendGrid's column "reason" has the text of the receiving server, where "spam" is not a complaint.
         if self.kind == FileKind::BouncesOrBlocks && code.starts_with(['4', '5']) {
             return None;
         }
-        let finding = Finding::of_word(word).or_else(|| Finding::of_word(code))?;
+        let finding = RowAction::of_word(word).or_else(|| RowAction::of_word(code))?;
         // In a list of customers, "manual" says how they were entered.
-        let is_doubtful = self.kind == FileKind::Other && finding == Finding::Suppress(SuppressionReason::Manual);
+        let is_doubtful = self.kind == FileKind::Other && finding == RowAction::Suppress(SuppressionReason::Manual);
         (!is_doubtful || self.table.columns.name_reasons()).then_some(finding)
     }
 
@@ -248,8 +248,8 @@ impl<'a> RowReader<'a> {
     }
 
     /// Classifies a bounce by the reply of the receiving server.
-    fn bounce(&mut self, row: &Row) -> Finding {
-        let Meaning { bounce, names_another_cause } = self.reply(row);
+    fn bounce(&mut self, row: &Row) -> RowAction {
+        let ReplyClass { bounce, names_another_cause } = self.reply(row);
         let reason = match bounce.reason {
             _ if !bounce.permanent => None,
             BounceReason::NoSuchAddress => Some(SuppressionReason::Bounce),
@@ -258,18 +258,18 @@ impl<'a> RowReader<'a> {
             BounceReason::MailboxFull | BounceReason::Blocked | BounceReason::Content => None,
         };
         let holds = |reason: &SuppressionReason| *reason != SuppressionReason::Bounce || !names_another_cause;
-        reason.filter(holds).map_or(Finding::Skip, Finding::Suppress)
+        reason.filter(holds).map_or(RowAction::Skip, RowAction::Suppress)
     }
 
-    fn reply(&mut self, row: &Row) -> Meaning {
+    fn reply(&mut self, row: &Row) -> ReplyClass {
         let (code, reply) = (self.table.cell(row, Column::Code), self.detail(row));
-        self.replies.meaning(code, reply, bare_address(self.table.cell(row, Column::Address)))
+        self.replies.classify(code, reply, bare_address(self.table.cell(row, Column::Address)))
     }
 
     /// The column of details, or else a reason that is free text.
     fn detail<'r>(&self, row: &'r Row) -> &'r str {
         match (self.table.cell(row, Column::Detail), self.table.cell(row, Column::Reason)) {
-            ("", text) if self.kind == FileKind::BouncesOrBlocks || Finding::of_word(text).is_none() => text,
+            ("", text) if self.kind == FileKind::BouncesOrBlocks || RowAction::of_word(text).is_none() => text,
             (detail, _) => detail,
         }
     }

@@ -15,7 +15,7 @@ const CAPACITY: usize = 50_000;
 
 /// What a reply says.
 #[derive(Clone, Copy)]
-pub(super) struct Meaning {
+pub(super) struct ReplyClass {
     pub(super) bounce: Bounce,
     /// Whether it shows that the bounce was not about an unknown address.
     pub(super) names_another_cause: bool,
@@ -23,11 +23,11 @@ pub(super) struct Meaning {
 
 /// The replies that were classified so far.
 #[derive(Default)]
-pub(super) struct Replies(HashMap<[String; 3], Meaning>);
+pub(super) struct Replies(HashMap<[String; 3], ReplyClass>);
 
 impl Replies {
     /// Classifies a reply, or takes the result from the cache. `address` is the row's address as the file writes it.
-    pub(super) fn meaning(&mut self, code: &str, reply: &str, address: &str) -> Meaning {
+    pub(super) fn classify(&mut self, code: &str, reply: &str, address: &str) -> ReplyClass {
         if self.0.len() == CAPACITY {
             self.0.clear();
         }
@@ -35,7 +35,7 @@ impl Replies {
         let named = named_parts(&pattern, address);
         *self.0.entry([code.to_owned(), pattern, named]).or_insert_with(|| {
             let recipient = EmailAddress::parse(address).ok();
-            Meaning {
+            ReplyClass {
                 bounce: bounce_of_reply(code, reply, recipient.as_ref()),
                 names_another_cause: names_another_cause(code, reply, recipient.as_ref()),
             }

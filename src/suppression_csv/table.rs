@@ -21,7 +21,7 @@ const HEADER_WITHIN: usize = 20;
 const WORKBOOKS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
 
 /// A CSV file whose columns are known.
-pub(super) struct Table {
+pub(super) struct CsvTable {
     text: String,
     separator: u8,
     /// The line number of the header, from 1. Without a header, it is the line before the first row, usually 0.
@@ -38,7 +38,7 @@ pub(super) struct Row {
     cells: StringRecord,
 }
 
-impl Table {
+impl CsvTable {
     /// Finds encoding, separator and header. The error completes the sentence "the file …".
     pub(super) fn read(bytes: &[u8]) -> Result<Self, String> {
         let text = decode(bytes)?;

@@ -9,7 +9,7 @@ mod names;
 mod phrases;
 
 use self::{
-    names::{About, is_host, mailboxes, names_another_domain},
+    names::{NamedAddress, is_host, mailboxes, names_another_domain},
     phrases::{
         ABSENT, ABSENT_WORDS, ADDRESS_WORDS, AMBIGUOUS, BLOCKED, FILLERS, FULL, GAVE_UP, GENERAL_WORDS, NOT_IN_USE,
         OTHER_THINGS, PROBABLY_FULL, UNCERTAIN, UNKNOWN_DOMAIN, UNKNOWN_MAILBOX, UNROUTABLE,
@@ -50,7 +50,7 @@ pub(crate) fn names_another_cause(code: &str, reply: &str, recipient: Option<&Em
     let status = SmtpStatus::find(code, reply);
     let evidence = Evidence::new(status, reply, recipient);
     let is_another =
-        evidence.about == About::Another || evidence.reason().is_some_and(|reason| reason != NoSuchAddress);
+        evidence.about == NamedAddress::Other || evidence.reason().is_some_and(|reason| reason != NoSuchAddress);
     let is_reply = status != SmtpStatus::default() || code.parse::<u16>().is_ok();
     status.has_class(2) || status.has_class(4) || is_reply && is_another
 }
@@ -61,7 +61,7 @@ pub(super) fn reason_in(text: &str) -> Option<BounceReason> {
 }
 
 /// Whether the text gives a reason.
-pub(super) fn is_understood(text: &str) -> bool {
+pub(super) fn gives_reason(text: &str) -> bool {
     reason_in(text).is_some()
 }
 
@@ -75,7 +75,7 @@ pub(super) fn classify(given: Bounce, status: SmtpStatus, reply: &str, recipient
         (None, NoSuchAddress) if !evidence.gives_no_reason() => Other,
         (None, reason) => reason,
     };
-    let is_doubtful = reason == NoSuchAddress && evidence.about == About::Another;
+    let is_doubtful = reason == NoSuchAddress && evidence.about == NamedAddress::Other;
     Bounce { permanent: given.permanent && !status.has_class(4), reason: if is_doubtful { Other } else { reason } }
 }
 
@@ -88,7 +88,7 @@ struct Evidence {
     /// Like `text`, but without what a provider put before the status code.
     reply: String,
     step: Option<RefusedStep>,
-    about: About,
+    about: NamedAddress,
     /// The local parts of the recipient and of the addresses in the text.
     mailboxes: Vec<String>,
 }
@@ -105,18 +105,18 @@ impl Evidence {
             text,
             reply,
             step: RefusedStep::find(beginning(whole)),
-            about: About::of(quoted, recipient),
+            about: NamedAddress::of(quoted, recipient),
             mailboxes: mailboxes(unintroduced, recipient),
         };
         if evidence.is_about_domain() && names_another_domain(unintroduced, &domain) {
-            evidence.about = About::Another;
+            evidence.about = NamedAddress::Other;
         }
         evidence
     }
 
     /// Whether the reply may be about a missing domain or host rather than a missing mailbox.
     fn is_about_domain(&self) -> bool {
-        let names_no_mailbox = self.about == About::NotKnown && has(&self.reply, "exist");
+        let names_no_mailbox = self.about == NamedAddress::Unknown && has(&self.reply, "exist");
         let says_so = has_any(&self.text, UNKNOWN_DOMAIN) || has_any(&self.reply, &["domain", "host"]);
         (says_so || names_no_mailbox || self.code == Some((1, 2)))
             && !self.states(UNKNOWN_MAILBOX)
@@ -182,7 +182,10 @@ impl Evidence {
             Some((4, 4)) if has(&self.text, "invalid domain") => Some(NoSuchAddress),
             Some((2 | 3, _)) => Some(Other),
             // "<anna@example.org> does not exist".
-            _ if self.about == About::Recipient && says(ABSENT) && self.has_only(&[GENERAL_WORDS, ABSENT_WORDS]) => {
+            _ if self.about == NamedAddress::Recipient
+                && says(ABSENT)
+                && self.has_only(&[GENERAL_WORDS, ABSENT_WORDS]) =>
+            {
                 Some(NoSuchAddress)
             }
             _ => None,

@@ -8,8 +8,8 @@ use time::OffsetDateTime;
 
 use super::{
     batch::{CauseSource, RawEvent, Reported, address},
-    bounce_reason::{is_understood, reason_in},
-    notice::{Explanation, Notice},
+    bounce_reason::{gives_reason, reason_in},
+    notice::{BounceText, Explanation},
     reply_text::{SmtpStatus, addresses},
     report_email::{Fields, MAX_RECIPIENTS, ReportEmail},
 };
@@ -43,7 +43,7 @@ pub(super) fn events(email: &ReportEmail, id: MessageId) -> Vec<RawEvent> {
     if let Some(complaint) = complaint(email, &event) {
         return vec![complaint];
     }
-    let notice = Notice::new(&email.notice, &own_addresses(email));
+    let notice = BounceText::new(&email.notice, &own_addresses(email));
     let is_from_server = is_from_server(email);
     // Some servers write the fields of a report into the notice.
     let in_notice = if is_from_server { Fields::groups(&email.notice) } else { Vec::new() };
@@ -150,7 +150,7 @@ impl<'a> RecipientStatus<'a> {
     fn reply<'b>(&'b self, explanation: Option<&'b Explanation>) -> Option<&'b str> {
         let diagnostic = self.fields.without_type("diagnostic-code");
         let in_notice = || explanation.filter(|explanation| explanation.is_clear).map(|clear| clear.text.as_str());
-        let comment = || Some(self.fields.get("status")?.split_once(' ')?.1).filter(|text| is_understood(text));
+        let comment = || Some(self.fields.get("status")?.split_once(' ')?.1).filter(|text| gives_reason(text));
         let in_fields =
             diagnostic.into_iter().chain(self.supplementary_reply()).find(|text| text.contains(char::is_alphabetic));
         in_fields.or_else(in_notice).or_else(comment).or(diagnostic)
@@ -166,7 +166,7 @@ impl<'a> RecipientStatus<'a> {
 
 /// Reads a bounce or a delay warning that has no status fields. If it names no address, it is stored for the message's
 /// only recipient but suppresses nobody: it may be about a member of an alias or a list, mentioned only by name.
-fn free_text(email: &ReportEmail, notice: &Notice<'_>, event: &RawEvent) -> Vec<RawEvent> {
+fn free_text(email: &ReportEmail, notice: &BounceText<'_>, event: &RawEvent) -> Vec<RawEvent> {
     let listed: HashSet<String> =
         email.headers.all("x-failed-recipients").flat_map(addresses).take(MAX_RECIPIENTS).collect();
     let is_delay = listed.is_empty() && notice.is_delay();

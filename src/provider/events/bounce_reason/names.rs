@@ -13,30 +13,26 @@ use crate::{
 
 /// Whose address or domain a reply names.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum About {
+pub(super) enum NamedAddress {
     Recipient,
     /// Our own address, or one that the recipient forwards to.
-    Another,
-    NotKnown,
+    Other,
+    Unknown,
 }
 
-impl About {
-    /// Decides by the first address in the reply. A mailbox name without a domain can only prove `Another`.
+impl NamedAddress {
+    /// Decides by the first address in the reply. A mailbox name without a domain can only prove `Other`.
     pub(super) fn of(reply: &str, recipient: Option<&EmailAddress>) -> Self {
-        let Some(recipient) = recipient.map(EmailAddress::key) else { return Self::NotKnown };
+        let Some(recipient) = recipient.map(EmailAddress::key) else { return Self::Unknown };
         let (mailbox, domain) = mailbox_and_domain(&recipient);
         let Some(named) = addresses(reply).next() else {
             let is_another = |name: &str| name != domain && without_tag(name) != mailbox;
-            return if bare_name(&reply.to_lowercase()).is_some_and(is_another) {
-                Self::Another
-            } else {
-                Self::NotKnown
-            };
+            return if bare_name(&reply.to_lowercase()).is_some_and(is_another) { Self::Other } else { Self::Unknown };
         };
         let (named, host) = mailbox_and_domain(&named);
         // Servers rewrite an address to that of an internal host.
         let is_within = host.strip_suffix(domain).is_some_and(|sub| sub.is_empty() || sub.ends_with('.'));
-        if named == mailbox && is_within { Self::Recipient } else { Self::Another }
+        if named == mailbox && is_within { Self::Recipient } else { Self::Other }
     }
 }
 
