@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use postrider::bench::{self, Options, Report, SCENARIOS, Scale, Scenario};
+use postrider::bench::{self, BenchReport, Options, SCENARIOS, Scale, Scenario};
 use secrecy::ExposeSecret as _;
 use serde_json::Value;
 
@@ -165,7 +165,7 @@ fn smallest() -> Scale {
     }
 }
 
-async fn run(database: &Database, scenarios: &[&str], program: &str) -> Report {
+async fn run(database: &Database, scenarios: &[&str], program: &str) -> BenchReport {
     let options = Options {
         scenarios: scenarios.iter().map(|name| Scenario::find(name).expect(name)).collect(),
         scale: smallest(),

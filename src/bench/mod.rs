@@ -30,7 +30,7 @@ use crate::{
     sandbox::{Inbox, SandboxError, inbox::Keep},
     store::StoreError,
 };
-pub use report::{Figure, Report, ReportRow, Unit};
+pub use report::{BenchReport, Figure, ReportRow, Unit};
 pub use scenario::{SCENARIOS, Scenario};
 use testbed::Testbed;
 
@@ -153,9 +153,9 @@ impl Scale {
 /// # Errors
 ///
 /// When there is no database to run on.
-pub async fn run(options: &Options, progress: &Progress) -> Result<Report, BenchError> {
+pub async fn run(options: &Options, progress: &Progress) -> Result<BenchReport, BenchError> {
     let testbed = Testbed::new(options, progress).await?;
-    let mut report = Report { conditions: conditions(options), lines: Vec::new() };
+    let mut report = BenchReport { conditions: conditions(options), lines: Vec::new() };
     let version = testbed.schema(&Inbox::new(Keep::COUNTS)).await?.server_version().await?;
     report.conditions.push(format!("Postgres {version}"));
     testbed.remove_schemas().await?;

@@ -90,14 +90,14 @@ impl ReportRow {
 
 /// The results of a run.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Report {
+pub struct BenchReport {
     /// The conditions of the run, one fact each.
     pub conditions: Vec<String>,
     /// A row for each case of each scenario.
     pub lines: Vec<ReportRow>,
 }
 
-impl Report {
+impl BenchReport {
     /// As JSON, with one object per row.
     pub fn to_json(&self) -> Value {
         json!({ "conditions": self.conditions, "scenarios": self.lines.iter().map(ReportRow::to_json).collect::<Vec<_>>() })
@@ -105,7 +105,7 @@ impl Report {
 }
 
 /// A table; below each row are the parts of its baseline.
-impl fmt::Display for Report {
+impl fmt::Display for BenchReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut rows = vec![["scenario", "case", "measured", "ratio", "goal", ""].map(str::to_owned)];
         rows.extend(self.lines.iter().map(row));
@@ -163,7 +163,7 @@ mod tests {
     #[test]
     fn rows_without_a_goal_are_neither_met_nor_missed() {
         let row = ReportRow::new("", [Figure::new("left", 7.0, Unit::Count)]);
-        let report = Report { lines: vec![row], ..Report::default() };
+        let report = BenchReport { lines: vec![row], ..BenchReport::default() };
         let json = &report.to_json()["scenarios"][0];
         assert_eq!((&json["met"], &json["figures"]["left"]), (&Value::Null, &7.0.into()));
         assert!(report.to_string().trim_end().ends_with("left 7"), "{report}");
@@ -186,7 +186,7 @@ mod tests {
 
     #[test]
     fn json_has_an_object_for_each_row() {
-        let report = Report { conditions: vec!["2 cores".to_owned()], lines: vec![latency(2.5)] };
+        let report = BenchReport { conditions: vec!["2 cores".to_owned()], lines: vec![latency(2.5)] };
         let expected = json!({
             "conditions": ["2 cores"],
             "scenarios": [{
@@ -205,7 +205,7 @@ mod tests {
     #[test]
     fn the_table_is_aligned_and_shows_the_baseline() {
         let lines = vec![accept(12_345.6, 4_115.2), latency(2.5)];
-        let report = Report { conditions: vec!["2 cores".to_owned(), "release build".to_owned()], lines };
+        let report = BenchReport { conditions: vec!["2 cores".to_owned(), "release build".to_owned()], lines };
         let expected = "\
 2 cores, release build
 scenario  case        measured                     ratio  goal

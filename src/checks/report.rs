@@ -15,7 +15,7 @@ use crate::{
     telemetry::{self, CheckGauges},
 };
 
-pub(super) struct Report {
+pub(super) struct CheckReporter {
     clock: Clock,
     started_at: OffsetDateTime,
     gauges: Arc<Mutex<CheckGauges>>,
@@ -23,7 +23,7 @@ pub(super) struct Report {
     logged: BTreeMap<String, (String, bool)>,
 }
 
-impl Report {
+impl CheckReporter {
     pub(super) fn exported(clock: Clock) -> Self {
         let gauges: Arc<Mutex<CheckGauges>> = Arc::default();
         let exported = gauges.clone();

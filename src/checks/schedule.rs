@@ -22,7 +22,7 @@ use super::{
     due::{SOONER, is_email_due, is_own_turn, is_trial_due},
     has_stopped_logins,
     refused_logins::{is_retry_due, must_stop_logins},
-    report::Report,
+    report::CheckReporter,
     steps::LIMIT,
 };
 use crate::{
@@ -62,14 +62,14 @@ struct Schedule {
     /// The account that this process last saved for each provider.
     accounts: BTreeMap<ProviderName, AccountFingerprint>,
     running: JoinSet<()>,
-    report: Report,
+    report: CheckReporter,
 }
 
 impl Checker {
     /// Checks providers and sends test emails when they are due, answers the requests of other processes, and reports
     /// the results. Never returns; dropping it ends what is running.
     pub async fn run(self, notifier: Notifier) {
-        let report = Report::exported(self.store.database.clock().clone());
+        let report = CheckReporter::exported(self.store.database.clock().clone());
         let (progress, accounts, running) = Default::default();
         let mut schedule = Schedule { checker: self, progress, accounts, running, report };
         let mut read_at = Instant::now();

@@ -21,7 +21,7 @@ const BLOCKED: DemotionReason = DemotionReason::Cause(EventCause::Ip);
 fn demotion(reason: DemotionReason, domain: Option<&str>) -> Demotion {
     let scope = DemotionScope { recipient_domain: domain.map(str::to_owned), sender_domain: None };
     let started = Demotion::new(scope, reason, OffsetDateTime::now_utc(), std::time::Duration::from_hours(1));
-    Demotion { since: datetime!(2020-01-02 10:00 UTC), hit: 3, of: 6, ..started }
+    Demotion { since: datetime!(2020-01-02 10:00 UTC), affected: 3, examined: 6, ..started }
 }
 
 async fn set_demotions(system: &System, provider: &str, demotions: &[Demotion]) {
@@ -42,7 +42,7 @@ async fn a_demotion_is_a_problem_with_its_real_start_its_emails_and_where_others
     let (silent, blocked) = (demotion(DemotionReason::Silent, None), demotion(BLOCKED, Some("outlook.example")));
     let silent_at_domain = demotion(DemotionReason::Silent, Some("outlook.example"));
     let deferred = Demotion { is_deferral: true, ..blocked.clone() };
-    let suspended = Demotion { hit: 0, ..demotion(DemotionReason::Cause(EventCause::Account), None) };
+    let suspended = Demotion { affected: 0, ..demotion(DemotionReason::Cause(EventCause::Account), None) };
     for (demotion, title, filter) in [
         (&silent, "Provider primary accepted emails and reported nothing", "delivery=NONE"),
         (

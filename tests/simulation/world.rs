@@ -12,7 +12,8 @@ use postrider::{
     config::Events,
     delivery::{DeliveryEventKind, EventCause},
     provider_health::demotion::{
-        Demotion, DemotionSettings, EmailFacts, Input, MAX_EMAILS, MAX_REPORTS, Memory, Report, SentEmail, decide,
+        DecisionInput, DecisionState, Demotion, DemotionSettings, EmailFacts, MAX_EMAILS, MAX_REPORTS, ReportedEvent,
+        SentEmail, decide,
     },
 };
 use rand::{RngExt, SeedableRng};
@@ -86,7 +87,7 @@ pub struct World {
     sample: VecDeque<Row>,
     trials: Vec<Row>,
     moved_since_trial: u32,
-    memory: Memory,
+    memory: DecisionState,
     decided_at: Duration,
 }
 
@@ -114,7 +115,7 @@ impl World {
             sample: VecDeque::new(),
             trials: Vec::new(),
             moved_since_trial: 0,
-            memory: Memory::default(),
+            memory: DecisionState::default(),
             decided_at: start,
         }
     }
@@ -239,7 +240,7 @@ impl World {
     }
 
     /// Applies the events that have arrived, and returns the newest of them.
-    fn receive_events(&mut self) -> Vec<Report> {
+    fn receive_events(&mut self) -> Vec<ReportedEvent> {
         let mut reports = Vec::new();
         while let Some(entry) = self.events.first_entry().filter(|entry| entry.key().0 <= self.now) {
             let (row, Event { at, kind, cause }) = entry.remove();
@@ -249,7 +250,7 @@ impl World {
             if kind == DeliveryEventKind::Delivered {
                 sent.delivered_at = Some(time_at(at));
             }
-            reports.push(Report { email: sent.email.clone(), kind, cause, received_at: time_at(at) });
+            reports.push(ReportedEvent { email: sent.email.clone(), kind, cause, received_at: time_at(at) });
         }
         reports.reverse();
         reports.truncate(MAX_REPORTS);
@@ -270,8 +271,8 @@ impl World {
         due > 0
     }
 
-    fn decide(&mut self, reports: Vec<Report>) {
-        let input = Input {
+    fn decide(&mut self, reports: Vec<ReportedEvent>) {
+        let input = DecisionInput {
             now: time_at(self.now),
             settings: self.settings,
             reports,

@@ -27,7 +27,11 @@ fn demote(test: &TestChain, provider: &str, scopes: &[(Option<&str>, Option<&str
         let scope =
             DemotionScope { sender_domain: sender.map(str::to_owned), recipient_domain: recipient.map(str::to_owned) };
         let reason = DemotionReason::Cause(EventCause::Ip);
-        Demotion { hit: 3, of: 6, ..Demotion::new(scope, reason, datetime!(2020-01-01 10:00 UTC), Duration::ZERO) }
+        Demotion {
+            affected: 3,
+            examined: 6,
+            ..Demotion::new(scope, reason, datetime!(2020-01-01 10:00 UTC), Duration::ZERO)
+        }
     };
     let demotions = scopes.iter().map(demotion).collect();
     test.providers.merge(ProviderStatus { demotions, ..shared(provider, ProviderHealth::default(), version) });

@@ -135,7 +135,7 @@ fn emails(demotion: &Demotion) -> String {
 }
 
 fn is_suspension(demotion: &Demotion) -> bool {
-    demotion.reason == DemotionReason::Cause(EventCause::Account) && demotion.hit == 0
+    demotion.reason == DemotionReason::Cause(EventCause::Account) && demotion.affected == 0
 }
 
 /// The cause in the bounce or deferral events of the affected emails. `None` if those emails have no event.

@@ -10,7 +10,10 @@ use std::{
     mem,
 };
 
-use super::{AddressResult, Demotion, DemotionReason, DemotionScope, Input, Memory, Report, Window, decide::Cutoffs};
+use super::{
+    AddressResult, DecisionInput, DecisionState, Demotion, DemotionReason, DemotionScope, ReportedEvent, ResultWindow,
+    decide::Cutoffs,
+};
 use crate::delivery::{DeliveryEventKind, EventCause};
 
 /// A rule is met if at least `hits` of the last `of` addresses are hits, spread over at least `domains` domains.
@@ -38,13 +41,13 @@ const AT_LEAST_ONE_IN: usize = 4;
 const MAX_WINDOWS: usize = 200;
 
 /// Adds the results since the last decision to the windows. Returns a demotion for each that meets a rule.
-pub(super) fn find(memory: &mut Memory, input: &Input, cutoffs: &Cutoffs) -> Vec<Demotion> {
+pub(super) fn find(memory: &mut DecisionState, input: &DecisionInput, cutoffs: &Cutoffs) -> Vec<Demotion> {
     let mut new = new_results(memory, input);
     new.retain(|result| cutoffs.is_evidence(&result.email));
     for result in &new {
         for scope in scopes_hit_by(result) {
             let since = result.email.accepted_at;
-            let window = memory.windows.entry(scope).or_insert(Window { since, results: Vec::new() });
+            let window = memory.windows.entry(scope).or_insert(ResultWindow { since, results: Vec::new() });
             window.since = window.since.min(since);
         }
     }
@@ -66,9 +69,9 @@ pub(super) fn find(memory: &mut Memory, input: &Input, cutoffs: &Cutoffs) -> Vec
 }
 
 /// What has become of emails since the last decision, newest first.
-fn new_results(memory: &Memory, input: &Input) -> Vec<AddressResult> {
+fn new_results(memory: &DecisionState, input: &DecisionInput) -> Vec<AddressResult> {
     // A late delivery or bounce does not show that the provider works, and must not hide the deferral before it.
-    let is_evidence = |report: &&Report| {
+    let is_evidence = |report: &&ReportedEvent| {
         report.cause.is_some() || report.received_at <= report.email.sent_at + input.settings.slow_after
     };
     let reported = input.reports.iter().filter(is_evidence).map(|report| AddressResult {
@@ -107,7 +110,7 @@ fn has_enough_hits(new: &[&AddressResult]) -> bool {
 }
 
 /// Drops the windows without a hit. If too many are left, those with the fewest and oldest hits go too.
-fn drop_windows(memory: &mut Memory) {
+fn drop_windows(memory: &mut DecisionState) {
     memory.windows.retain(|_, window| window.hits().next().is_some());
     if memory.windows.len() > MAX_WINDOWS {
         let mut windows = Vec::from_iter(mem::take(&mut memory.windows));
@@ -118,7 +121,7 @@ fn drop_windows(memory: &mut Memory) {
     }
 }
 
-impl Window {
+impl ResultWindow {
     /// Prepends newer results, keeps only the latest result of each address, and truncates the window to `max`.
     fn add(&mut self, newer: &[&AddressResult], max: usize, cutoffs: &Cutoffs) {
         let had_hits = self.hits().next().is_some();
@@ -160,7 +163,7 @@ impl Rule {
 impl Hits<'_> {
     /// Builds the demotion. It is limited to one sender domain if all hits are from that domain, the cause is not the
     /// IP address, and the provider also sends for other domains.
-    fn demotion(&self, window: &DemotionScope, has_several_senders: bool, input: &Input) -> Demotion {
+    fn demotion(&self, window: &DemotionScope, has_several_senders: bool, input: &DecisionInput) -> Demotion {
         let cause = self.most_frequent_cause();
         let sender_domain = self.only_sender_domain().filter(|_| has_several_senders && cause != EventCause::Ip);
         let scope = DemotionScope { recipient_domain: window.recipient_domain.clone(), sender_domain };

@@ -22,8 +22,8 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::{
-    Demotion, DemotionReason, DemotionScope, EVIDENCE_LASTS, EmailFacts, Input, Memory, RememberedEnd, causes, silence,
-    trials,
+    DecisionInput, DecisionState, Demotion, DemotionReason, DemotionScope, EVIDENCE_LASTS, EmailFacts, RememberedEnd,
+    causes, silence, trials,
 };
 use crate::delivery::{DeliveryEventKind, EventCause};
 
@@ -51,7 +51,7 @@ pub struct Decision {
     /// The demotions that are in effect.
     pub demotions: Vec<Demotion>,
     /// The state to pass to the next decision.
-    pub memory: Memory,
+    pub memory: DecisionState,
     /// The demotions that this decision has begun.
     pub started: Vec<Demotion>,
     /// The demotions that this decision has ended, each with the reason.
@@ -87,7 +87,7 @@ impl DemotionEnd {
 }
 
 /// Makes the next decision about a provider, from the demotions and the memory of the last one.
-pub fn decide(demotions: Vec<Demotion>, memory: Memory, input: &Input) -> Decision {
+pub fn decide(demotions: Vec<Demotion>, memory: DecisionState, input: &DecisionInput) -> Decision {
     if input.settings.slow_after.is_zero() {
         let ended = demotions.into_iter().map(|demotion| (demotion, DemotionEnd::TurnedOff)).collect();
         return Decision { ended, ..Decision::default() };
@@ -115,7 +115,7 @@ pub fn decide(demotions: Vec<Demotion>, memory: Memory, input: &Input) -> Decisi
 }
 
 impl Decision {
-    fn keep_or_end(&mut self, mut demotion: Demotion, input: &Input) {
+    fn keep_or_end(&mut self, mut demotion: Demotion, input: &DecisionInput) {
         // A demotion for silence always needs a reported delivery to pass a trial, however long the silence lasts.
         let is_silent = input.settings.can_report_deliveries && demotion.reason == DemotionReason::Silent;
         trials::advance(&mut demotion, input, is_silent || self.memory.expects_deliveries(input));
@@ -131,7 +131,7 @@ impl Decision {
     }
 
     /// Adds a demotion, unless the provider is already demoted for those emails.
-    fn begin(&mut self, mut found: Demotion, input: &Input) {
+    fn begin(&mut self, mut found: Demotion, input: &DecisionInput) {
         let is_covered = self.demotions.iter().any(|demotion| demotion.scope.includes(&found.scope));
         let is_full = self.demotions.len() >= MAX_DEMOTIONS && !found.scope.is_all();
         if is_covered || is_full {
@@ -150,7 +150,7 @@ impl Decision {
     }
 }
 
-fn end_of(demotion: &Demotion, input: &Input) -> Option<DemotionEnd> {
+fn end_of(demotion: &Demotion, input: &DecisionInput) -> Option<DemotionEnd> {
     if input.reenabled_at.is_some_and(|at| at >= demotion.demoted_at) {
         Some(DemotionEnd::Reenabled)
     } else if demotion.trials_passed >= TRIALS_TO_PASS {
@@ -162,7 +162,7 @@ fn end_of(demotion: &Demotion, input: &Input) -> Option<DemotionEnd> {
     }
 }
 
-fn find_suspension(input: &Input, cutoffs: &Cutoffs) -> Option<Demotion> {
+fn find_suspension(input: &DecisionInput, cutoffs: &Cutoffs) -> Option<Demotion> {
     let suspended_at = input.suspended_at.filter(|at| *at > cutoffs.for_all)?;
     let found = input.demotion(DemotionScope::default(), DemotionReason::Cause(EventCause::Account));
     // The emails of the minutes before may not have left the provider either.
@@ -171,7 +171,7 @@ fn find_suspension(input: &Input, cutoffs: &Cutoffs) -> Option<Demotion> {
 
 /// Extends the demotion's `since` and `confirmed_at` to cover further emails that its fault has hit. Their events may
 /// arrive in any order.
-fn confirm(demotion: &mut Demotion, input: &Input, cutoffs: &Cutoffs) {
+fn confirm(demotion: &mut Demotion, input: &DecisionInput, cutoffs: &Cutoffs) {
     let hits: Vec<(&EmailFacts, OffsetDateTime)> = match demotion.reason {
         DemotionReason::Cause(cause) => {
             let hits = input.reports.iter().filter(|report| report.cause == Some(cause));
@@ -198,7 +198,7 @@ pub(super) struct Cutoffs {
 }
 
 impl Cutoffs {
-    fn new(memory: &Memory, input: &Input) -> Self {
+    fn new(memory: &DecisionState, input: &DecisionInput) -> Self {
         let ends = memory.ended.iter().filter(|ended| ended.scope.is_all()).map(|ended| ended.ended_at);
         let for_all = ends.chain(input.reenabled_at).fold(input.now - EVIDENCE_LASTS, OffsetDateTime::max);
         Self { for_all, ended: memory.ended.clone() }
@@ -210,17 +210,17 @@ impl Cutoffs {
     }
 }
 
-impl Input {
+impl DecisionInput {
     /// A demotion that begins now.
     pub(super) fn demotion(&self, scope: DemotionScope, reason: DemotionReason) -> Demotion {
         Demotion::new(scope, reason, self.now, self.settings.trial_interval)
     }
 }
 
-impl Memory {
+impl DecisionState {
     /// Whether the provider is expected to report on every email. Some providers could, but are set up to post only
     /// bounces.
-    pub(super) fn expects_deliveries(&self, input: &Input) -> bool {
+    pub(super) fn expects_deliveries(&self, input: &DecisionInput) -> bool {
         input.settings.can_report_deliveries && self.deliveries.is_some()
     }
 
@@ -231,7 +231,7 @@ impl Memory {
         self.ended.drain(..self.ended.len().saturating_sub(MAX_DEMOTIONS));
     }
 
-    fn note_events(&mut self, input: &Input) {
+    fn note_events(&mut self, input: &DecisionInput) {
         for report in input.reports.iter().rev() {
             self.note_event(&report.email, report.kind == DeliveryEventKind::Delivered);
             self.note_sender(&report.email.sender_domain, input.now);
@@ -264,12 +264,12 @@ impl Memory {
         }
     }
 
-    /// Whether this one of [`Input::emails`] was sent after the last decision's sample.
+    /// Whether this one of [`DecisionInput::emails`] was sent after the last decision's sample.
     pub(super) fn is_newly_sampled(&self, email: &EmailFacts) -> bool {
         self.sampled_until.is_none_or(|until| email.sent_at > until)
     }
 
-    fn trial_interval_for(&self, scope: &DemotionScope, input: &Input) -> Duration {
+    fn trial_interval_for(&self, scope: &DemotionScope, input: &DecisionInput) -> Duration {
         let is_relapse = |ended: &&RememberedEnd| {
             ended.scope == *scope
                 && ended.ended_at + RELAPSE_WITHIN > input.now

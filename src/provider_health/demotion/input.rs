@@ -49,7 +49,7 @@ pub struct EmailFacts {
 
 /// An event that reports a delivery, a delay or a bounce.
 #[derive(Clone, Debug)]
-pub struct Report {
+pub struct ReportedEvent {
     /// The email and address that the event is about.
     pub email: EmailFacts,
     /// Whether the email was delivered, delayed or bounced.
@@ -77,13 +77,13 @@ pub struct SentEmail {
 
 /// What is known about one provider at one moment.
 #[derive(Clone, Debug)]
-pub struct Input {
+pub struct DecisionInput {
     /// The time of the decision.
     pub now: OffsetDateTime,
     /// The provider's settings for demotion.
     pub settings: DemotionSettings,
     /// The events that have arrived since the last decision, newest first: [`MAX_REPORTS`] at most.
-    pub reports: Vec<Report>,
+    pub reports: Vec<ReportedEvent>,
     /// The last emails that were sent up to [`DemotionSettings::sample_until`], newest first: [`MAX_EMAILS`] at most.
     pub emails: Vec<SentEmail>,
     /// The open trials that the provider has accepted.
@@ -96,7 +96,7 @@ pub struct Input {
 
 /// The state that a decision saves for the next one. Its size does not depend on the traffic.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Memory {
+pub struct DecisionState {
     /// The send time up to which the last decision sampled emails.
     pub sampled_until: Option<OffsetDateTime>,
     /// When the newest email that has an event was sent.
@@ -110,14 +110,14 @@ pub struct Memory {
     /// When `last_sender_domain` last changed; `None` after a day without a change.
     pub sender_changed_at: Option<OffsetDateTime>,
     /// The window of each scope that has a recent event with a cause.
-    pub windows: BTreeMap<DemotionScope, Window>,
+    pub windows: BTreeMap<DemotionScope, ResultWindow>,
     /// The demotions that have ended within a day, oldest first.
     pub ended: Vec<RememberedEnd>,
 }
 
 /// What was reported about the last addresses of a scope.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Window {
+pub struct ResultWindow {
     /// When Postrider accepted the first email that was hit, even if it has left the window.
     pub since: OffsetDateTime,
     /// One for each address, newest first.
@@ -152,7 +152,7 @@ impl DemotionSettings {
         if slow_after.is_zero() { MAX_DECISION_INTERVAL } else { MAX_DECISION_INTERVAL.min(slow_after / 4) }
     }
 
-    /// The latest send time of [`Input::emails`]. If the provider can report deliveries, this is `slow_after` ago, so
+    /// The latest send time of [`DecisionInput::emails`]. If the provider can report deliveries, this is `slow_after` ago, so
     /// that only emails whose event is due are sampled.
     pub fn sample_until(&self, now: OffsetDateTime) -> OffsetDateTime {
         if self.can_report_deliveries { now - self.slow_after } else { now }

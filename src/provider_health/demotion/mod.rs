@@ -18,8 +18,8 @@ use uuid::Uuid;
 use crate::delivery::EventCause;
 pub use decide::{Decision, DemotionEnd, decide};
 pub use input::{
-    AddressResult, DemotionSettings, EVIDENCE_LASTS, EmailFacts, Input, MAX_EMAILS, MAX_REPORTS, Memory, RememberedEnd,
-    Report, SentEmail, Window,
+    AddressResult, DecisionInput, DecisionState, DemotionSettings, EVIDENCE_LASTS, EmailFacts, MAX_EMAILS, MAX_REPORTS,
+    RememberedEnd, ReportedEvent, ResultWindow, SentEmail,
 };
 
 /// The emails that a demotion applies to. The default is all emails.
@@ -54,9 +54,9 @@ pub struct Demotion {
     /// When the fault was last seen.
     pub confirmed_at: OffsetDateTime,
     /// How many addresses were affected when it began; zero if it began with an event about a suspended account.
-    pub hit: u32,
-    /// How many addresses were examined to find the `hit` ones.
-    pub of: u32,
+    pub affected: u32,
+    /// How many addresses were examined to find the `affected` ones.
+    pub examined: u32,
     /// Whether most of these emails were deferred, so that the provider may still deliver them.
     pub is_deferral: bool,
     /// The earliest time of the next trial.
@@ -132,8 +132,8 @@ impl Demotion {
             since: now,
             demoted_at: now,
             confirmed_at: now,
-            hit: 0,
-            of: 0,
+            affected: 0,
+            examined: 0,
             is_deferral: false,
             next_trial_at: now + trial_interval,
             trial_interval,
@@ -142,20 +142,23 @@ impl Demotion {
         }
     }
 
-    fn with_counts(self, hit: usize, of: usize) -> Self {
-        let [hit, of] = [hit, of].map(|count| u32::try_from(count).unwrap_or(u32::MAX));
-        Self { hit, of, ..self }
+    fn with_counts(self, affected: usize, examined: usize) -> Self {
+        let [affected, examined] = [affected, examined].map(|count| u32::try_from(count).unwrap_or(u32::MAX));
+        Self { affected, examined, ..self }
     }
 
     /// The evidence that began the demotion, in text that is safe to log: "3 of the last 6 addresses were blocked or
     /// deferred because of its IP address".
     pub fn evidence(&self) -> String {
-        let Self { hit, of, .. } = *self;
-        let addresses =
-            if hit == of { format!("the last {of} addresses") } else { format!("{hit} of the last {of} addresses") };
+        let Self { affected, examined, .. } = *self;
+        let addresses = if affected == examined {
+            format!("the last {of} addresses")
+        } else {
+            format!("{affected} of the last {of} addresses")
+        };
         let cause = match self.reason {
             DemotionReason::Silent => return format!("it reported nothing about the emails to {addresses}"),
-            DemotionReason::Cause(EventCause::Account) if hit == 0 => {
+            DemotionReason::Cause(EventCause::Account) if affected == 0 => {
                 return "it reported that the account is suspended".to_owned();
             }
             DemotionReason::Cause(EventCause::Ip) => "its IP address",

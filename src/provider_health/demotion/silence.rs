@@ -11,7 +11,9 @@ use std::{
 
 use time::OffsetDateTime;
 
-use super::{Demotion, DemotionReason, DemotionScope, Input, MAX_EMAILS, Memory, SentEmail, decide::Cutoffs};
+use super::{
+    DecisionInput, DecisionState, Demotion, DemotionReason, DemotionScope, MAX_EMAILS, SentEmail, decide::Cutoffs,
+};
 
 /// A provider is demoted for all emails if at least `overdue` addresses are overdue, and at least `elsewhere` of them
 /// are outside the domain that has the most. Otherwise it is demoted for that domain, if the domain alone has
@@ -40,7 +42,7 @@ const MIN_ON_TIME_DOMAINS: usize = 10;
 const UNNOTICED_FOR: Duration = Duration::from_secs(60);
 
 /// Returns a demotion for each rule that is met.
-pub(super) fn find(memory: &Memory, input: &Input, cutoffs: &Cutoffs) -> Vec<Demotion> {
+pub(super) fn find(memory: &DecisionState, input: &DecisionInput, cutoffs: &Cutoffs) -> Vec<Demotion> {
     let Some((first_delivery, _)) = memory.deliveries.filter(|_| memory.expects_deliveries(input)) else {
         return Vec::new();
     };
@@ -58,8 +60,8 @@ pub(super) fn find(memory: &Memory, input: &Input, cutoffs: &Cutoffs) -> Vec<Dem
     found.flatten().filter(is_unusual).map(|found| Demotion { since: found.since - unseen, ..found }).collect()
 }
 
-impl Memory {
-    pub(super) fn note_on_time_domains(&mut self, input: &Input) {
+impl DecisionState {
+    pub(super) fn note_on_time_domains(&mut self, input: &DecisionInput) {
         for sent in input.emails.iter().rev() {
             let is_on_time = |at| at <= sent.email.sent_at + input.settings.slow_after;
             if self.is_newly_sampled(&sent.email) && sent.delivered_at.is_some_and(is_on_time) {
@@ -76,7 +78,7 @@ impl Memory {
 }
 
 impl Rule {
-    fn apply(&self, emails: &[&SentEmail], input: &Input) -> Option<Demotion> {
+    fn apply(&self, emails: &[&SentEmail], input: &DecisionInput) -> Option<Demotion> {
         let mut seen = HashSet::new();
         let different = emails.iter().copied().filter(|sent| seen.insert(sent.email.address_hash));
         let last: Vec<&SentEmail> = different.take(LAST_ADDRESSES).collect();
@@ -87,7 +89,7 @@ impl Rule {
         let overdue: usize = by_domain.values().sum();
         let (worst_domain, at_worst_domain) = by_domain.into_iter().max_by_key(|(_, count)| *count)?;
 
-        let (recipient_domain, hit) = if overdue >= self.overdue && overdue - at_worst_domain >= self.elsewhere {
+        let (recipient_domain, affected) = if overdue >= self.overdue && overdue - at_worst_domain >= self.elsewhere {
             (None, overdue)
         } else if at_worst_domain >= self.overdue {
             (Some(worst_domain.to_owned()), at_worst_domain)
@@ -95,16 +97,16 @@ impl Rule {
             return None;
         };
         let scope = DemotionScope { recipient_domain, sender_domain: None };
-        let of = last.iter().filter(|sent| sent.email.is_in(&scope)).count();
+        let examined = last.iter().filter(|sent| sent.email.is_in(&scope)).count();
         let silent = emails.iter().filter(|sent| !sent.has_event && sent.email.is_in(&scope));
         let since = silent.map(|sent| sent.email.accepted_at).min()?;
-        Some(Demotion { since, ..input.demotion(scope, DemotionReason::Silent).with_counts(hit, of) })
+        Some(Demotion { since, ..input.demotion(scope, DemotionReason::Silent).with_counts(affected, examined) })
     }
 }
 
 /// How long before the oldest sampled email a silence may have begun. A busy provider gets more emails between two
 /// decisions than a decision samples.
-fn unseen_time(memory: &Memory, input: &Input) -> time::Duration {
+fn unseen_time(memory: &DecisionState, input: &DecisionInput) -> time::Duration {
     let oldest: Option<OffsetDateTime> = input.emails.get(MAX_EMAILS - 1).map(|sent| sent.email.sent_at);
     let Some((oldest, seen_until)) = oldest.zip(memory.sampled_until) else { return time::Duration::ZERO };
     (oldest - (seen_until - UNNOTICED_FOR)).max(time::Duration::ZERO)

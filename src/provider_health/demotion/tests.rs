@@ -11,7 +11,7 @@ const TRIAL_INTERVAL: Duration = Duration::from_mins(15);
 
 /// A provider, its emails and events, and the decisions about it.
 struct World {
-    input: Input,
+    input: DecisionInput,
     sent: Vec<SentEmail>,
     last: Decision,
 }
@@ -25,7 +25,7 @@ impl World {
     }
 
     fn without_events(can_report_deliveries: bool) -> Self {
-        let input = Input {
+        let input = DecisionInput {
             now: datetime!(2026-12-01 12:00 UTC),
             settings: DemotionSettings {
                 slow_after: SLOW_AFTER,
@@ -101,7 +101,7 @@ impl World {
         if kind == Delivered {
             sent.delivered_at = Some(received_at);
         }
-        self.input.reports.insert(0, Report { email: sent.email.clone(), kind, cause, received_at });
+        self.input.reports.insert(0, ReportedEvent { email: sent.email.clone(), kind, cause, received_at });
     }
 
     /// Lets time pass, and decides.

@@ -1,6 +1,6 @@
 //! Decides whether the trials of a demoted provider have passed.
 
-use super::{Demotion, Input, SentEmail, Trial};
+use super::{DecisionInput, Demotion, SentEmail, Trial};
 
 enum TrialResult {
     Open,
@@ -12,7 +12,7 @@ enum TrialResult {
 }
 
 /// Counts the result of the demotion's trial, once there is one.
-pub(super) fn advance(demotion: &mut Demotion, input: &Input, expects_deliveries: bool) {
+pub(super) fn advance(demotion: &mut Demotion, input: &DecisionInput, expects_deliveries: bool) {
     adopt_trial(demotion, input);
     let Some(trial) = demotion.trial else { return };
     let sent = input.trials.iter().chain(&input.emails).find(|sent| sent.id == trial.id);
@@ -31,7 +31,7 @@ pub(super) fn advance(demotion: &mut Demotion, input: &Input, expects_deliveries
 
 /// Uses an email that the provider got while a trial was due as the trial. That is a test email, or one that no other
 /// provider took.
-fn adopt_trial(demotion: &mut Demotion, input: &Input) {
+fn adopt_trial(demotion: &mut Demotion, input: &DecisionInput) {
     let is_eligible =
         |sent: &&SentEmail| demotion.is_trial_due(sent.email.sent_at) && sent.email.is_in(&demotion.scope);
     if let Some(sent) = input.emails.iter().rfind(is_eligible) {
@@ -39,7 +39,7 @@ fn adopt_trial(demotion: &mut Demotion, input: &Input) {
     }
 }
 
-fn result_of(trial: Trial, sent: Option<&SentEmail>, input: &Input, expects_deliveries: bool) -> TrialResult {
+fn result_of(trial: Trial, sent: Option<&SentEmail>, input: &DecisionInput, expects_deliveries: bool) -> TrialResult {
     let slow_after = input.settings.slow_after;
     let Some(sent) = sent else {
         return if input.now < trial.started_at + slow_after { TrialResult::Open } else { TrialResult::Void };

@@ -1,4 +1,4 @@
-//! Serializes the `Memory` that the demotion check keeps between runs. The field names are part of the stored data.
+//! Serializes the `DecisionState` that the demotion check keeps between runs. The field names are part of the stored data.
 
 use std::time::Duration;
 
@@ -7,14 +7,14 @@ use serde_json::Value;
 
 use crate::{
     delivery::EventCause,
-    provider_health::demotion::{AddressResult, DemotionScope, EmailFacts, Memory, RememberedEnd, Window},
+    provider_health::demotion::{AddressResult, DecisionState, DemotionScope, EmailFacts, RememberedEnd, ResultWindow},
     store::cluster::demotions::StoredTime,
 };
 
 /// Falls back to an empty memory if the JSON is unreadable, since later events rebuild it.
-pub(super) fn read_memory(json: &Value) -> Memory {
+pub(super) fn read_memory(json: &Value) -> DecisionState {
     let stored = StoredMemory::deserialize(json).unwrap_or_default();
-    Memory {
+    DecisionState {
         sampled_until: stored.sampled_until.map(|at| at.0),
         reported_until: stored.reported_until.map(|at| at.0),
         deliveries: stored.deliveries.map(|(first, last)| (first.0, last.0)),
@@ -26,7 +26,7 @@ pub(super) fn read_memory(json: &Value) -> Memory {
     }
 }
 
-pub(super) fn write_memory(memory: &Memory) -> Value {
+pub(super) fn write_memory(memory: &DecisionState) -> Value {
     let stored = StoredMemory {
         sampled_until: memory.sampled_until.map(StoredTime),
         reported_until: memory.reported_until.map(StoredTime),
@@ -62,15 +62,18 @@ struct StoredWindow {
 }
 
 impl StoredWindow {
-    fn of(scope: &DemotionScope, window: &Window) -> Self {
+    fn of(scope: &DemotionScope, window: &ResultWindow) -> Self {
         let DemotionScope { recipient_domain, sender_domain } = scope.clone();
         let results = window.results.iter().map(StoredResult::of).collect();
         Self { recipient_domain, sender_domain, since: StoredTime(window.since), results }
     }
 
-    fn read(self) -> (DemotionScope, Window) {
+    fn read(self) -> (DemotionScope, ResultWindow) {
         let scope = DemotionScope { recipient_domain: self.recipient_domain, sender_domain: self.sender_domain };
-        (scope, Window { since: self.since.0, results: self.results.into_iter().map(StoredResult::read).collect() })
+        (
+            scope,
+            ResultWindow { since: self.since.0, results: self.results.into_iter().map(StoredResult::read).collect() },
+        )
     }
 }
 
@@ -155,17 +158,17 @@ mod tests {
         };
         let email = EmailFacts { sender_domain, recipient_domain, address_hash: 7, accepted_at: at(1), sent_at: at(2) };
         let results = vec![AddressResult { email, cause: Some(EventCause::Authentication), is_deferral: true }];
-        let memory = Memory {
+        let memory = DecisionState {
             sampled_until: Some(at(3)),
             reported_until: Some(at(4)),
             deliveries: Some((at(5), at(6))),
             on_time_domains: vec!["fast.example".to_owned()],
             last_sender_domain: Some("news.example".to_owned()),
             sender_changed_at: Some(at(7)),
-            windows: [(scope.clone(), Window { since: at(8), results })].into(),
+            windows: [(scope.clone(), ResultWindow { since: at(8), results })].into(),
             ended: vec![RememberedEnd { scope, ended_at: at(9), trial_interval: Duration::from_millis(1_500) }],
         };
         assert_eq!(read_memory(&write_memory(&memory)), memory);
-        assert_eq!(read_memory(&serde_json::json!({ "windows": 1 })), Memory::default());
+        assert_eq!(read_memory(&serde_json::json!({ "windows": 1 })), DecisionState::default());
     }
 }

@@ -15,8 +15,8 @@ use crate::{
     delivery::{DeliveryEventKind, EventCause},
     message::address_key,
     provider_health::demotion::{
-        Decision, Demotion, DemotionSettings, EVIDENCE_LASTS, EmailFacts, Input, MAX_EMAILS, MAX_REPORTS, Report,
-        SentEmail, decide,
+        Decision, DecisionInput, Demotion, DemotionSettings, EVIDENCE_LASTS, EmailFacts, MAX_EMAILS, MAX_REPORTS,
+        ReportedEvent, SentEmail, decide,
     },
     rfc3339,
     store::{
@@ -128,7 +128,7 @@ impl DemotionCheck {
     }
 
     /// Reads the input of the decision, and returns it with the position up to which events were read.
-    async fn read_input(&self, tx: &mut Tx, position: i64, now: OffsetDateTime) -> sqlx::Result<(Input, i64)> {
+    async fn read_input(&self, tx: &mut Tx, position: i64, now: OffsetDateTime) -> sqlx::Result<(DecisionInput, i64)> {
         let known = sqlx::query!(
             r#"
             select
@@ -148,7 +148,7 @@ impl DemotionCheck {
             position
         );
         let known = known.fetch_one(&mut *tx).await?;
-        let mut input = Input {
+        let mut input = DecisionInput {
             now,
             settings: self.settings,
             reports: Vec::new(),
@@ -165,7 +165,7 @@ impl DemotionCheck {
         Ok((input, known.last_position))
     }
 
-    async fn read_reports(&self, tx: &mut Tx, after: i64, last: i64) -> sqlx::Result<Vec<Report>> {
+    async fn read_reports(&self, tx: &mut Tx, after: i64, last: i64) -> sqlx::Result<Vec<ReportedEvent>> {
         let statement = sqlx::query_file!(
             "src/store/events/demotion_check/reports.sql",
             self.provider,
@@ -175,7 +175,7 @@ impl DemotionCheck {
             ERASED_ADDRESS
         );
         let reports = statement.fetch_all(tx).await?.into_iter().filter_map(|row| {
-            Some(Report {
+            Some(ReportedEvent {
                 email: email_facts(&row.sender, &row.recipient, row.accepted_at, row.sent_at),
                 kind: DeliveryEventKind::parse(&row.kind)?,
                 cause: row.cause.as_deref().and_then(EventCause::parse),
