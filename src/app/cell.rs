@@ -11,9 +11,9 @@ use tokio_util::sync::CancellationToken;
 use super::{
     StartError,
     cluster::{ClusterMember, ProviderSync},
-    faults::Faults,
+    faults::JobFailures,
     maintenance::Maintenance,
-    problem_sources::{MissingPartitions, Sweeps, UnexplainedCalls},
+    problem_sources::{MissingPartitions, SweepFailures, UnexplainedCalls},
     providers,
     readiness::{self, DatabaseMonitor, ReadinessInputs},
     reloadable::ReloadableParts,
@@ -210,7 +210,7 @@ impl<'a> Cell<'a> {
     }
 
     pub(super) fn maintenance(&self) -> Maintenance {
-        let sweeps = Arc::new(Sweeps::new(self.store.outbox.clone()));
+        let sweeps = Arc::new(SweepFailures::new(self.store.outbox.clone()));
         let partitions = watch::Sender::new(PartitionStatus { is_enough: true, ahead: u32::MAX });
         self.problems.add(sweeps.clone());
         self.problems.add(Arc::new(MissingPartitions(partitions.subscribe())));
@@ -227,7 +227,7 @@ impl<'a> Cell<'a> {
             gauges: self.gauges.clone(),
             partitions,
             partition_missing: Arc::default(),
-            faults: Faults::default(),
+            faults: JobFailures::default(),
             sweeps,
         }
     }

@@ -187,7 +187,7 @@ pub(super) struct ClusterMember {
     pub(super) maintains: bool,
     pub(super) gauges: OutboxGauges,
     pub(super) problems: ProblemSources,
-    /// The [`outline`] of the problems in the last heartbeat.
+    /// The [`problem_keys`] of the problems in the last heartbeat.
     pub(super) reported: Mutex<BTreeSet<(String, Severity)>>,
 }
 
@@ -229,7 +229,7 @@ impl ClusterMember {
     /// Sends a heartbeat, and applies the membership that it returns. Returns whether that succeeded.
     async fn send_heartbeat(&self, member: &Member) -> bool {
         let problems = self.problems.current(self.cluster.clock().now());
-        *self.reported.lock() = outline(&problems);
+        *self.reported.lock() = problem_keys(&problems);
         let member = member.clone().with_problems(problems);
         let Some(membership) = log_and_continue("send a heartbeat", self.cluster.heartbeat(&member).await) else {
             return false;
@@ -309,7 +309,7 @@ impl ClusterMember {
     async fn problems_changed(&self) {
         loop {
             sleep(PROBLEMS_INTERVAL).await;
-            let current = outline(&self.problems.current(self.cluster.clock().now()));
+            let current = problem_keys(&self.problems.current(self.cluster.clock().now()));
             if current != *self.reported.lock() {
                 return;
             }
@@ -361,7 +361,7 @@ impl ClusterMember {
 }
 
 /// The keys and severities of problems. A change of their texts can wait for the next regular heartbeat.
-fn outline(problems: &[Problem]) -> BTreeSet<(String, Severity)> {
+fn problem_keys(problems: &[Problem]) -> BTreeSet<(String, Severity)> {
     problems.iter().map(|problem| (problem.key(), problem.severity)).collect()
 }
 

@@ -8,7 +8,7 @@ use crate::store::{FaultKind, StoreError};
 
 /// The faults of the jobs whose last run failed, by the job's name.
 #[derive(Debug, Default)]
-pub(super) struct Faults(Mutex<BTreeMap<&'static str, Fault>>);
+pub(super) struct JobFailures(Mutex<BTreeMap<&'static str, Fault>>);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fault {
@@ -18,7 +18,7 @@ enum Fault {
     Job(&'static str),
 }
 
-impl Faults {
+impl JobFailures {
     /// Records that a job failed. Returns whether the fault is new.
     pub(super) fn failed(&self, job: &'static str, error: &StoreError) -> bool {
         let is_shared = concerns_all_statements(error) || error.database_fault() == Some(FaultKind::TimedOut);
@@ -53,7 +53,7 @@ mod tests {
 
     #[test]
     fn a_fault_of_several_jobs_begins_and_ends_once() {
-        let faults = Faults::default();
+        let faults = JobFailures::default();
         let away = |kind| StoreError::from(sqlx::Error::Io(Error::from(kind)));
         assert!(!faults.done("count"));
         assert!(faults.failed("count", &away(ErrorKind::ConnectionRefused)));

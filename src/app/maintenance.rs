@@ -13,7 +13,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::{faults::Faults, problem_sources::Sweeps};
+use super::{faults::JobFailures, problem_sources::SweepFailures};
 use crate::{
     config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings},
     operator::{Operator, resending_clients},
@@ -65,8 +65,8 @@ pub(super) struct Maintenance {
     /// Notified when an email finds no partition for today.
     pub(super) partition_missing: Arc<Notify>,
     /// The failures that have been logged.
-    pub(super) faults: Faults,
-    pub(super) sweeps: Arc<Sweeps>,
+    pub(super) faults: JobFailures,
+    pub(super) sweeps: Arc<SweepFailures>,
 }
 
 impl Maintenance {

@@ -63,7 +63,7 @@ impl ProblemSource for UnexplainedCalls {
 }
 
 /// Reports when the retention runs of this process repeatedly fail to sweep the content store.
-pub(super) struct Sweeps {
+pub(super) struct SweepFailures {
     outbox: Outbox,
     missed: Mutex<Option<MissedSweeps>>,
 }
@@ -75,7 +75,7 @@ struct MissedSweeps {
     last_cause: String,
 }
 
-impl Sweeps {
+impl SweepFailures {
     pub(super) fn new(outbox: Outbox) -> Self {
         Self { outbox, missed: Mutex::default() }
     }
@@ -102,7 +102,7 @@ impl Sweeps {
     }
 }
 
-impl ProblemSource for Sweeps {
+impl ProblemSource for SweepFailures {
     fn problems(&self, _: OffsetDateTime) -> Vec<Problem> {
         let missed = self.missed.lock();
         let Some(missed) = missed.as_ref().filter(|missed| missed.count >= MIN_MISSED_SWEEPS) else {

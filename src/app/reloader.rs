@@ -12,7 +12,7 @@ use tokio::{signal::unix::Signal, task::spawn_blocking, time::timeout};
 
 use super::reloadable::ReloadableParts;
 use crate::{
-    config::{Changes, Reloaded, Settings, SettingsSource},
+    config::{Changes, ReloadResult, Settings, SettingsSource},
     store::ReloadFailure,
     telemetry,
 };
@@ -67,7 +67,7 @@ impl Reloader {
         let (source, in_use) = (self.source.clone(), self.parts.settings.get());
         let warned = in_use.warnings();
         let read = move || source.read_again().and_then(|source| Ok((source.reload(&in_use)?, source)));
-        let (Reloaded { settings, need_restart, files }, source) = read_files(read).await?;
+        let (ReloadResult { settings, need_restart, files }, source) = read_files(read).await?;
         let changes = self.apply(settings).await?;
         (self.source, self.files, self.files_failure) = (source, files, None);
         // A file may have changed since it was read.
@@ -100,7 +100,7 @@ impl Reloader {
             move || source.reload_files(&in_use, &applied).map(|reloaded| (reloaded, hash_files(&source, &files)));
         let result = match read_files(read).await {
             Ok((_, afterwards)) if afterwards != found => return,
-            Ok((Reloaded { settings, files, .. }, _)) => {
+            Ok((ReloadResult { settings, files, .. }, _)) => {
                 // A relative path may resolve to a different file than before.
                 self.files = files;
                 self.apply(settings).await

@@ -75,7 +75,7 @@ where
 
 /// A call that was answered with OK.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Answered {
+pub(super) struct AnsweredCall {
     /// The number of the email.
     pub(super) number: u64,
     /// When the call was scheduled to start, by this machine's clock.
@@ -163,9 +163,9 @@ impl Callers {
         &self,
         per_second: f64,
         work: impl Future<Output = T>,
-    ) -> Result<(Vec<Answered>, T), BenchError> {
+    ) -> Result<(Vec<AnsweredCall>, T), BenchError> {
         let mut work = pin!(work);
-        let mut calls: JoinSet<Result<Answered, BenchError>> = JoinSet::new();
+        let mut calls: JoinSet<Result<AnsweredCall, BenchError>> = JoinSet::new();
         let mut answers = Vec::new();
         let (began, began_at) = (Instant::now(), OffsetDateTime::now_utc());
         let mut clients = self.clients.iter().cycle().cloned();
@@ -179,7 +179,7 @@ impl Callers {
             let (mut client, request) = (client.expect("callers are connected"), self.request);
             calls.spawn(async move {
                 call(&mut client, || request(number)).await?;
-                Ok(Answered { number, called_at, at: OffsetDateTime::now_utc() })
+                Ok(AnsweredCall { number, called_at, at: OffsetDateTime::now_utc() })
             });
             due += Duration::from_secs_f64(1.0 / per_second);
             // Collect finished calls here, so that a failure ends the load immediately.

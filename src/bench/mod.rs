@@ -27,7 +27,7 @@ use tokio::task::JoinError;
 
 use crate::{
     app::StartError,
-    sandbox::{Inbox, SandboxError, inbox::Keep},
+    sandbox::{Inbox, SandboxError, inbox::InboxLimits},
     store::StoreError,
 };
 pub use report::{BenchReport, Figure, ReportRow, Unit};
@@ -156,7 +156,7 @@ impl Scale {
 pub async fn run(options: &Options, progress: &Progress) -> Result<BenchReport, BenchError> {
     let testbed = Testbed::new(options, progress).await?;
     let mut report = BenchReport { conditions: conditions(options), lines: Vec::new() };
-    let version = testbed.schema(&Inbox::new(Keep::COUNTS)).await?.server_version().await?;
+    let version = testbed.schema(&Inbox::new(InboxLimits::COUNTS)).await?.server_version().await?;
     report.conditions.push(format!("Postgres {version}"));
     testbed.remove_schemas().await?;
     for scenario in &options.scenarios {

@@ -27,7 +27,7 @@ use super::{
     database::Schema,
     failed,
     figures::rate,
-    load::{Answered, Callers},
+    load::{AnsweredCall, Callers},
     mail,
     provider::{Protocol, TestProvider},
 };
@@ -199,9 +199,9 @@ impl TestService {
         timeout(SEND_TIMEOUT, settled).await.map_err(|_| timed_out("the last settle", SEND_TIMEOUT))?
     }
 
-    /// The timings of those emails in `answers` that have arrived. The inbox must have `Keep::listed` set.
-    pub(super) fn deliveries(&self, answers: &[Answered]) -> Vec<Delivery> {
-        let answers: HashMap<u64, &Answered> = answers.iter().map(|answered| (answered.number, answered)).collect();
+    /// The timings of those emails in `answers` that have arrived. The inbox must have `InboxLimits::listed` set.
+    pub(super) fn deliveries(&self, answers: &[AnsweredCall]) -> Vec<Delivery> {
+        let answers: HashMap<u64, &AnsweredCall> = answers.iter().map(|answered| (answered.number, answered)).collect();
         let delivery = |mail: &Arc<Mail>| {
             let answered = answers.get(&mail::number(&mail.subject)?)?;
             Some(Delivery { called_at: answered.called_at, answered_at: answered.at, arrived_at: mail.received_at })

@@ -6,7 +6,7 @@ use sqlx::{PgPool, postgres::PgPoolOptions};
 use time::OffsetDateTime;
 use tokio::time::{sleep, timeout};
 
-use super::{BenchError, load::Answered, mail, service::timed_out};
+use super::{BenchError, load::AnsweredCall, mail, service::timed_out};
 
 /// Sends a request.
 pub(super) const SEND: &str = "select postrider_intake.send_email($1::jsonb)";
@@ -48,12 +48,12 @@ impl SqlCaller {
     }
 
     /// Runs the statement for the email with this number, as a transaction of its own.
-    pub(super) async fn commit(&self, statement: &'static str, number: u64) -> sqlx::Result<Answered> {
+    pub(super) async fn commit(&self, statement: &'static str, number: u64) -> sqlx::Result<AnsweredCall> {
         let (query, mut connection) =
             (sqlx::query(statement).bind(mail::json_request(number)), self.0.acquire().await?);
         let called_at = OffsetDateTime::now_utc();
         query.execute(&mut *connection).await?;
-        Ok(Answered { number, called_at, at: OffsetDateTime::now_utc() })
+        Ok(AnsweredCall { number, called_at, at: OffsetDateTime::now_utc() })
     }
 
     /// Sends the emails with these numbers in one transaction.

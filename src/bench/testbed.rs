@@ -13,7 +13,7 @@ use super::{
 };
 use crate::sandbox::{
     Inbox,
-    inbox::Keep,
+    inbox::InboxLimits,
     postgres::{Postgres, PostgresOptions},
 };
 
@@ -120,7 +120,7 @@ impl<'a> Testbed<'a> {
     }
 
     /// A service with a schema of its own and one provider, which is named after its protocol. It is not started yet.
-    pub(super) async fn service(&self, protocol: Protocol, keep: Keep) -> Result<TestService, BenchError> {
+    pub(super) async fn service(&self, protocol: Protocol, keep: InboxLimits) -> Result<TestService, BenchError> {
         let inbox = Inbox::new(keep);
         let mut service = TestService::new(self.schema(&inbox).await?, inbox);
         service.add_provider(protocol, protocol.as_str()).await?;

@@ -10,7 +10,7 @@ use super::{
 use crate::proto::v1::{DeliveryEventKind, GetMessageRequest, GetStatusResponse, RecipientState, RecipientStatus};
 
 /// Whether `EmailService` denied permission, so that a call to `OperatorService` is worth trying.
-pub(super) fn may_help(refusal: &Status) -> bool {
+pub(super) fn is_worth_trying(refusal: &Status) -> bool {
     refusal.code() == Code::PermissionDenied
 }
 
@@ -24,7 +24,7 @@ pub(super) async fn status(
     let request = GetMessageRequest { message_id: id.to_owned(), status_only: true };
     match client.get_message(service.request(request)).await {
         Ok(message) => Ok(message.into_inner().status.unwrap_or_default()),
-        Err(status) => Err(CommandError::from_status(if may_help(&status) { refusal } else { &status })),
+        Err(status) => Err(CommandError::from_status(if is_worth_trying(&status) { refusal } else { &status })),
     }
 }
 

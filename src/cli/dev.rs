@@ -21,7 +21,7 @@ use crate::{
         Inbox, SandboxError,
         events::{EventEndpoint, random_secret},
         http::{HttpOptions, HttpServer},
-        inbox::Keep,
+        inbox::InboxLimits,
         inbox_server::InboxServer,
         postgres::{Mode, Postgres, PostgresOptions},
         smtp::{SmtpCredentials, SmtpOptions, SmtpServer},
@@ -219,8 +219,8 @@ impl LocalSystem {
         let postgres = Postgres::start(PostgresOptions { dir, preferred_port, ..PostgresOptions::default() }).await?;
         postgres.create_database(DATABASE).await?;
         // The demo checks every email that it has sent.
-        let mails = if options.is_some() { Keep::CONTENT.mails } else { usize::MAX };
-        let inbox = Inbox::new(Keep { mails, ..Keep::CONTENT });
+        let mails = if options.is_some() { InboxLimits::CONTENT.mails } else { usize::MAX };
+        let inbox = Inbox::new(InboxLimits { mails, ..InboxLimits::CONTENT });
         let primary =
             HttpServer::start(HttpOptions { name: PRIMARY.to_owned(), inbox: inbox.clone(), token: None }).await?;
         let backup =

@@ -99,7 +99,7 @@ async fn get(
     let request = service.request(GetStatusRequest { message_id: id.to_owned() });
     match client.get_status(request).await {
         Ok(response) => Ok(response.into_inner()),
-        Err(refusal) if any_client::may_help(&refusal) => {
+        Err(refusal) if any_client::is_worth_trying(&refusal) => {
             any_client::status(service, &mut service.connect_as_operator().await?, id, &refusal).await
         }
         Err(status) => Err(CommandError::of_one_client(&status)),
@@ -395,7 +395,7 @@ impl Watch {
             until_reported: self.until_reported,
         };
         let mut changes = match client.watch_status(self.service.request(request)).await {
-            Err(refusal) if any_client::may_help(&refusal) => return self.poll(&refusal, shown).await,
+            Err(refusal) if any_client::is_worth_trying(&refusal) => return self.poll(&refusal, shown).await,
             answered => answered.map_err(|status| CommandError::of_one_client(&status))?.into_inner(),
         };
         while let Some(change) = changes.message().await.map_err(|status| CommandError::of_one_client(&status))? {

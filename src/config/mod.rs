@@ -64,7 +64,7 @@ pub use providers::{
     WhenBusy,
 };
 pub use reader::{SettingsErrors, source::read_secret};
-pub use reload::{AccountFingerprint, Changes, Fingerprint, Reloadable, Reloaded, SettingsSource};
+pub use reload::{AccountFingerprint, Changes, Fingerprint, ReloadResult, Reloadable, SettingsSource};
 pub use server::{PlainText, Server, ServerTls};
 pub use server_verifier::{ServerVerifier, explain_certificate, is_for_another_name, is_of_an_authority};
 pub use sql_intake::{IntakeReader, IntakeSource};

@@ -23,20 +23,20 @@ pub struct Inbox {
 }
 
 struct Shared {
-    keep: Keep,
+    keep: InboxLimits,
     store: Mutex<InboxStore>,
     arrived: Notify,
 }
 
 impl Default for Inbox {
     fn default() -> Self {
-        Self::new(Keep::CONTENT)
+        Self::new(InboxLimits::CONTENT)
     }
 }
 
 impl Inbox {
     /// An empty inbox.
-    pub fn new(keep: Keep) -> Self {
+    pub fn new(keep: InboxLimits) -> Self {
         Self { shared: Arc::new(Shared { keep, store: Mutex::default(), arrived: Notify::new() }) }
     }
 
@@ -125,7 +125,7 @@ pub struct Mail {
     pub repeats: u32,
     /// The headers of the HTTP request, names in lower case, without credentials. Empty for SMTP.
     pub properties: Vec<(String, String)>,
-    /// The email as it was received, unless it was dropped to stay within `Keep::bytes`.
+    /// The email as it was received, unless it was dropped to stay within `InboxLimits::bytes`.
     pub content: Content,
 }
 
@@ -206,7 +206,7 @@ pub(super) fn bare_message_id(message_id: &str) -> &str {
 
 /// How much of the received emails is kept. All of them are counted in any case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Keep {
+pub struct InboxLimits {
     /// How many emails are remembered. Duplicates of older ones are not detected.
     pub mails: usize,
     /// How many bytes of content are kept, of the newest emails.
@@ -215,11 +215,11 @@ pub struct Keep {
     pub listed: bool,
 }
 
-impl Keep {
+impl InboxLimits {
     /// For looking at emails: the last 10,000, with 256 MB of content.
-    pub const CONTENT: Keep = Keep { mails: 10_000, bytes: 256 * 1024 * 1024, listed: true };
+    pub const CONTENT: InboxLimits = InboxLimits { mails: 10_000, bytes: 256 * 1024 * 1024, listed: true };
     /// For load tests: keeps only counts, and detects duplicates among the last million emails.
-    pub const COUNTS: Keep = Keep { mails: 1_000_000, bytes: 0, listed: false };
+    pub const COUNTS: InboxLimits = InboxLimits { mails: 1_000_000, bytes: 0, listed: false };
 }
 
 /// How much arrived in total.
@@ -254,7 +254,7 @@ struct StoredMail {
 impl InboxStore {
     /// Stores an email for the recipients that have not received it yet, and returns its number. If all have received
     /// it, returns the number of the original.
-    fn receive(&mut self, mut mail: Mail, identity: &str, keep: Keep) -> u64 {
+    fn receive(&mut self, mut mail: Mail, identity: &str, keep: InboxLimits) -> u64 {
         let mut earlier = None;
         let mut keys = Vec::with_capacity(mail.recipients.len());
         if !identity.is_empty() {
@@ -285,7 +285,7 @@ impl InboxStore {
         }
     }
 
-    fn store(&mut self, mail: Mail, keys: Vec<u64>, keep: Keep) -> u64 {
+    fn store(&mut self, mail: Mail, keys: Vec<u64>, keep: InboxLimits) -> u64 {
         let number = self.counts.mails;
         self.counts.mails += 1;
         self.counts.recipients += mail.recipients.len() as u64;
@@ -299,7 +299,7 @@ impl InboxStore {
         number
     }
 
-    fn enforce_limits(&mut self, keep: Keep) {
+    fn enforce_limits(&mut self, keep: InboxLimits) {
         while self.stored.len() > keep.mails {
             self.forget_oldest();
         }
@@ -398,7 +398,7 @@ mod tests {
 
     #[test]
     fn the_oldest_contents_go_first_and_then_the_oldest_mails() {
-        let inbox = Inbox::new(Keep { mails: 3, bytes: 100, listed: true });
+        let inbox = Inbox::new(InboxLimits { mails: 3, bytes: 100, listed: true });
         for identity in ["0", "1", "2", "3", "4"] {
             receive(&inbox, identity, &["a@example.org"], 50);
         }
@@ -414,7 +414,7 @@ mod tests {
 
     #[test]
     fn counting_only_keeps_no_mail_and_still_recognizes() {
-        let inbox = Inbox::new(Keep::COUNTS);
+        let inbox = Inbox::new(InboxLimits::COUNTS);
         receive(&inbox, "1", &["a@example.org"], 10);
         receive(&inbox, "1", &["a@example.org"], 10);
         assert_eq!(inbox.counts(), Counts { mails: 1, recipients: 1, repeats: 1 });

@@ -32,12 +32,12 @@ static CAPITALS: LazyLock<HashMap<String, Vec<char>>> = LazyLock::new(|| {
 });
 
 /// The spellings of one letter.
-type Letter = Vec<String>;
+type Spellings = Vec<String>;
 
 /// All spellings of an address. No `Debug`, since it is an address.
 #[derive(Clone)]
 pub(super) struct AddressPattern {
-    local: Vec<Letter>,
+    local: Vec<Spellings>,
     /// Lowercase A-labels.
     domain: String,
 }
@@ -77,7 +77,7 @@ impl AddressPattern {
     /// Matches hex-encoded content that has the address as the protobuf field of a mailbox: its tag, its length, and
     /// the address.
     pub(super) fn in_content(&self) -> String {
-        let lengths = |letter: &Letter| letter.iter().map(String::len).collect::<Vec<_>>();
+        let lengths = |letter: &Spellings| letter.iter().map(String::len).collect::<Vec<_>>();
         let shortest: usize = self.local.iter().filter_map(|letter| lengths(letter).into_iter().min()).sum();
         let longest: usize = self.local.iter().filter_map(|letter| lengths(letter).into_iter().max()).sum();
         // Spellings may differ in length. The lookahead checks that the "@" is where this length requires it.
@@ -109,7 +109,7 @@ impl AddressPattern {
 }
 
 /// Splits a key into letters, each with all its spellings that give the same key.
-fn letters(key: &str) -> Vec<Letter> {
+fn letters(key: &str) -> Vec<Spellings> {
     // The lower case of "İ" has two characters.
     const DOTTED_I: &str = "i\u{307}";
     let (mut letters, mut start) = (Vec::new(), 0);
@@ -126,8 +126,8 @@ fn letters(key: &str) -> Vec<Letter> {
     letters
 }
 
-fn pattern(letters: &[Letter], write: impl Fn(&str) -> String) -> String {
-    let group = |letter: &Letter| letter.iter().map(|form| write(form)).collect::<Vec<_>>().join("|");
+fn pattern(letters: &[Spellings], write: impl Fn(&str) -> String) -> String {
+    let group = |letter: &Spellings| letter.iter().map(|form| write(form)).collect::<Vec<_>>().join("|");
     letters.iter().map(|letter| format!("(?:{})", group(letter))).collect()
 }
 

@@ -57,7 +57,7 @@ impl SubmissionServer {
             hostname: submission.greeting_name(),
             // Cap the size at what fits into the memory budget, so that a larger email gets a permanent error, not a
             // temporary one.
-            max_bytes: server.max_request_bytes.min(transaction::largest_in(&memory)),
+            max_bytes: server.max_request_bytes.min(transaction::max_email_bytes(&memory)),
             max_connections: submission.max_connections,
             idle_timeout: submission.idle_timeout,
             call_timeout: server.call_timeout,

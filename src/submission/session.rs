@@ -11,8 +11,8 @@ use super::{
     SubmissionServer,
     login::Identity,
     reply::{self, ErrorReply},
-    transaction::{Collected, Transaction},
-    wait::{End, Timer},
+    transaction::{ReceivedEmail, Transaction},
+    wait::{SessionEnd, Timer},
 };
 use crate::{
     intake::{self, Caller, Protocol, Submitted, with_call_limit},
@@ -77,7 +77,7 @@ enum Stage {
 /// Why a command has not succeeded.
 enum Failure {
     Refused(ErrorReply),
-    End(End),
+    SessionEnd(SessionEnd),
 }
 
 impl From<ErrorReply> for Failure {
@@ -86,9 +86,9 @@ impl From<ErrorReply> for Failure {
     }
 }
 
-impl From<End> for Failure {
-    fn from(end: End) -> Self {
-        Self::End(end)
+impl From<SessionEnd> for Failure {
+    fn from(end: SessionEnd) -> Self {
+        Self::SessionEnd(end)
     }
 }
 
@@ -115,8 +115,8 @@ impl Session {
         let end = tokio::select! {
             biased;
             end = self.run() => end,
-            () = evicted.cancelled() => End::Full,
-            () = overdue.cancelled() => End::Stopping,
+            () = evicted.cancelled() => SessionEnd::Full,
+            () = overdue.cancelled() => SessionEnd::Stopping,
         };
         self.close(end).await;
     }
@@ -125,18 +125,18 @@ impl Session {
     pub(super) async fn refuse(mut self) {
         // A client connects in order to send an email, so record this as a refused email.
         self.stage = Stage::Email;
-        let end = self.open().await.err().unwrap_or(End::Full);
+        let end = self.open().await.err().unwrap_or(SessionEnd::Full);
         self.close(end).await;
     }
 
-    async fn open(&mut self) -> Result<(), End> {
+    async fn open(&mut self) -> Result<(), SessionEnd> {
         match self.connection.encryption {
             Encryption::None => Ok(()),
             Encryption::Tls => self.handshake().await,
         }
     }
 
-    async fn run(&mut self) -> End {
+    async fn run(&mut self) -> SessionEnd {
         if let Err(end) = self.open().await {
             return end;
         }
@@ -147,30 +147,30 @@ impl Session {
                 Err(Failure::Refused(refused)) => {
                     self.reply_refused(&refused);
                     if refused.ends_session() {
-                        return End::Replied;
+                        return SessionEnd::Replied;
                     }
                 }
-                Err(Failure::End(end)) => return end,
+                Err(Failure::SessionEnd(end)) => return end,
             }
             if self.failed_logins == FAILED_LOGINS {
-                return End::Replied;
+                return SessionEnd::Replied;
             }
         }
     }
 
-    async fn close(mut self, end: End) {
+    async fn close(mut self, end: SessionEnd) {
         self.transaction = None;
         // Closing with unread input resets the connection, and the client may lose the 250 of its last email.
-        let may_have_input = matches!(end, End::Stopping);
+        let may_have_input = matches!(end, SessionEnd::Stopping);
         match end {
-            End::Replied => {}
+            SessionEnd::Replied => {}
             // Probes of load balancers end this way every few seconds.
-            End::Broken(error) => {
+            SessionEnd::Broken(error) => {
                 tracing::debug!(from = %self.connection.address, %error, "an SMTP session ended without QUIT");
             }
-            End::TimedOut(limit) => self.reply_refused(&ErrorReply::timed_out(limit)),
-            End::Stopping => self.reply_refused(&ErrorReply::stopping()),
-            End::Full => self.reply_refused(&ErrorReply::full()),
+            SessionEnd::TimedOut(limit) => self.reply_refused(&ErrorReply::timed_out(limit)),
+            SessionEnd::Stopping => self.reply_refused(&ErrorReply::stopping()),
+            SessionEnd::Full => self.reply_refused(&ErrorReply::full()),
         }
         let closing = async {
             if self.stream.close().await.is_ok() && may_have_input {
@@ -251,7 +251,7 @@ impl Session {
             Verb::Vrfy => self.stream.reply("252 2.0.0 Addresses are not verified"),
             Verb::Quit => {
                 self.stream.reply("221 2.0.0 Bye");
-                return Err(End::Replied.into());
+                return Err(SessionEnd::Replied.into());
             }
             // A web page can make a browser post commands to this port.
             Verb::Http => return self.end_with(&ErrorReply::invalid("500 5.5.1", "this port speaks SMTP, not HTTP")),
@@ -262,7 +262,7 @@ impl Session {
 
     fn end_with(&mut self, refused: &ErrorReply) -> Result<(), Failure> {
         self.reply_refused(refused);
-        Err(End::Replied.into())
+        Err(SessionEnd::Replied.into())
     }
 }
 
@@ -304,8 +304,8 @@ impl Session {
     }
 
     /// Does the TLS handshake, and discards all state from before it (RFC 3207, section 4.2).
-    async fn handshake(&mut self) -> Result<(), End> {
-        let tls = self.server.tls.as_ref().ok_or_else(|| End::Broken(io::ErrorKind::Unsupported.into()))?;
+    async fn handshake(&mut self) -> Result<(), SessionEnd> {
+        let tls = self.server.tls.as_ref().ok_or_else(|| SessionEnd::Broken(io::ErrorKind::Unsupported.into()))?;
         self.transaction = None;
         let accepted = Box::pin(tls.accept(self.stream.take_transport()));
         let accepted = self.timer.for_client(self.server.handshake_timeout, accepted);
@@ -384,7 +384,7 @@ impl Session {
     async fn submit(&mut self, transaction: Transaction) -> Result<MessageId, ErrorReply> {
         let client = transaction.client.clone();
         self.identity.confirm(&client, &self.server.clients.get())?;
-        let Collected { request, memory } = transaction.finish()?;
+        let ReceivedEmail { request, memory } = transaction.finish()?;
         let trace = telemetry::accept_context(&HeaderMap::new());
         let caller = Caller { client, correlation_id: telemetry::trace_id(&trace).map(str::to_owned), trace };
         let limit = self.server.call_timeout;
@@ -403,8 +403,11 @@ impl Session {
 }
 
 /// Waits for a step unless the process is stopping. Stopping wins even if the step is ready, so busy sessions end too.
-async fn until_stop<T>(stop: &CancellationToken, step: impl Future<Output = Result<T, End>>) -> Result<T, End> {
-    stop.run_until_cancelled(step).await.unwrap_or(Err(End::Stopping))
+async fn until_stop<T>(
+    stop: &CancellationToken,
+    step: impl Future<Output = Result<T, SessionEnd>>,
+) -> Result<T, SessionEnd> {
+    stop.run_until_cancelled(step).await.unwrap_or(Err(SessionEnd::Stopping))
 }
 
 fn record_answer(span: &Span, answer: &Result<MessageId, ErrorReply>) {

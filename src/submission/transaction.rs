@@ -24,7 +24,7 @@ const COPIES: usize = 4;
 const RECIPIENT_BYTES: usize = 64;
 
 /// Returns the size of the largest email that fits into the memory budget.
-pub(super) fn largest_in(memory: &MemoryBudget) -> usize {
+pub(super) fn max_email_bytes(memory: &MemoryBudget) -> usize {
     memory.max_for_one() / COPIES
 }
 
@@ -36,11 +36,11 @@ pub(super) struct Transaction {
     /// How many bytes of data have arrived, kept or not.
     bytes: usize,
     has_recipients: bool,
-    email: Result<Collected, Refusal>,
+    email: Result<ReceivedEmail, Refusal>,
 }
 
 /// An email, with the memory that is reserved for it.
-pub(super) struct Collected {
+pub(super) struct ReceivedEmail {
     pub(super) request: MimeRequest,
     pub(super) memory: ReservedMemory,
 }
@@ -64,7 +64,7 @@ impl Transaction {
             max_bytes,
             bytes: 0,
             has_recipients: false,
-            email: Ok(Collected { request, memory: server.memory.reserve() }),
+            email: Ok(ReceivedEmail { request, memory: server.memory.reserve() }),
         })
     }
 
@@ -103,14 +103,14 @@ impl Transaction {
 
     /// Returns the email after its final dot. Memory for its copies is reserved only here, so that a stalled client
     /// holds little.
-    pub(super) fn finish(self) -> Result<Collected, Refusal> {
+    pub(super) fn finish(self) -> Result<ReceivedEmail, Refusal> {
         let email = self.email?;
         // Capped at the limit for one request, so that the largest email still fits when its recipients are added.
         email.memory.grow_to((email.memory.bytes() * COPIES).min(email.memory.budget().max_for_one()))?;
         Ok(email)
     }
 
-    fn change(&mut self, change: impl FnOnce(&mut Collected) -> Result<(), Refusal>) {
+    fn change(&mut self, change: impl FnOnce(&mut ReceivedEmail) -> Result<(), Refusal>) {
         if let Ok(email) = &mut self.email
             && let Err(refusal) = change(email)
         {
@@ -119,7 +119,7 @@ impl Transaction {
     }
 }
 
-impl Collected {
+impl ReceivedEmail {
     fn add_recipient(&mut self, address: EmailAddress, max: usize) -> Result<(), Refusal> {
         let recipients = &mut self.request.recipients;
         if recipients.contains(&address) {

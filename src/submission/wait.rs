@@ -9,7 +9,7 @@ use tokio::{
 
 /// Why a session ends.
 #[derive(Debug)]
-pub(super) enum End {
+pub(super) enum SessionEnd {
     /// Its last reply is in the output buffer.
     Replied,
     /// The client has left, or the connection has failed.
@@ -47,7 +47,7 @@ impl Timer {
         &mut self,
         limit: Duration,
         step: impl Future<Output = io::Result<T>>,
-    ) -> Result<T, End> {
-        self.within(limit, step).await.ok_or(End::TimedOut(limit))?.map_err(End::Broken)
+    ) -> Result<T, SessionEnd> {
+        self.within(limit, step).await.ok_or(SessionEnd::TimedOut(limit))?.map_err(SessionEnd::Broken)
     }
 }

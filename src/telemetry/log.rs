@@ -44,9 +44,9 @@ pub(super) struct SpanFields;
 
 impl<'a> FormatFields<'a> for SpanFields {
     fn format_fields<R: RecordFields>(&self, writer: Writer<'a>, fields: R) -> fmt::Result {
-        let mut kept = Kept(writer, Ok(()));
-        fields.record(&mut kept);
-        kept.1
+        let mut fields = FieldWriter(writer, Ok(()));
+        fields.record(&mut fields);
+        fields.1
     }
 
     fn add_fields(&self, span: &'a mut FormattedFields<Self>, fields: &tracing::span::Record<'_>) -> fmt::Result {
@@ -54,9 +54,9 @@ impl<'a> FormatFields<'a> for SpanFields {
     }
 }
 
-struct Kept<'a>(Writer<'a>, fmt::Result);
+struct FieldWriter<'a>(Writer<'a>, fmt::Result);
 
-impl Visit for Kept<'_> {
+impl Visit for FieldWriter<'_> {
     fn record_str(&mut self, field: &Field, value: &str) {
         if let Some((_, name)) = SUBJECTS.iter().find(|(known, _)| *known == field.name()) {
             // Take a fast path: most values need no escaping, and most spans never get a log line.
@@ -107,8 +107,8 @@ where
     let has = |fields: &Fields, name: &str| fields.iter().any(|(known, _)| *known == name);
     for span in ctx.event_scope().into_iter().flatten() {
         let extensions = span.extensions();
-        let Some(kept) = extensions.get::<FormattedFields<SpanFields>>() else { continue };
-        for (name, value) in kept.fields.lines().filter_map(|line| line.split_once('=')) {
+        let Some(fields) = extensions.get::<FormattedFields<SpanFields>>() else { continue };
+        for (name, value) in fields.fields.lines().filter_map(|line| line.split_once('=')) {
             let name = SUBJECTS.iter().find(|(_, known)| *known == name).map(|(_, known)| *known);
             if let Some(name) = name.filter(|name| !has(fields, name)) {
                 fields.push((name, serde_json::from_str(value).unwrap_or_default()));

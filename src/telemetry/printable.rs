@@ -6,12 +6,12 @@ use std::borrow::Cow;
 ///
 /// Strings in JSON and TOML have the same escape, so such a document keeps its meaning.
 pub fn printable(text: &str) -> Cow<'_, str> {
-    if !text.contains(is_obeyed) {
+    if !text.contains(is_terminal_control) {
         return Cow::Borrowed(text);
     }
     let mut printable = String::with_capacity(text.len() + 16);
     for c in text.chars() {
-        match is_obeyed(c) {
+        match is_terminal_control(c) {
             true => printable.push_str(&format!("\\u{:04x}", u32::from(c))),
             false => printable.push(c),
         }
@@ -22,7 +22,7 @@ pub fn printable(text: &str) -> Cow<'_, str> {
 /// Whether a terminal interprets the character instead of showing it: control characters (C0, DEL and C1), separators
 /// of lines and paragraphs, and characters that change the writing direction (Unicode's property `Bidi_Control`) or the
 /// form of what follows (U+206A to U+206F, deprecated).
-fn is_obeyed(c: char) -> bool {
+fn is_terminal_control(c: char) -> bool {
     let changes_direction = matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}');
     c != '\n' && (c.is_control() || changes_direction || matches!(c, '\u{2028}' | '\u{2029}' | '\u{2066}'..='\u{206f}'))
 }
@@ -44,7 +44,7 @@ mod tests {
         assert!(printable(&text).chars().all(|c| c.is_ascii_graphic()), "{}", printable(&text));
         let json = serde_json::Value::from(text.as_str()).to_string();
         let printed = printable(&json);
-        assert!(!printed.contains(is_obeyed));
+        assert!(!printed.contains(is_terminal_control));
         assert_eq!(serde_json::from_str::<String>(&printed).ok(), Some(text.clone()));
         let toml = format!("text = {printed}");
         let table = toml::de::DeTable::parse(&toml).expect("valid TOML").into_inner();

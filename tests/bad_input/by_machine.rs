@@ -8,7 +8,7 @@ use postrider::{
     proto::v1::{Attachment, Email, Header, Mailbox, SendEmailRequest, SendEmailResponse},
     sandbox::{
         Inbox,
-        inbox::Keep,
+        inbox::InboxLimits,
         smtp::{SmtpOptions, SmtpServer},
     },
 };
@@ -258,7 +258,7 @@ fn run(channel: &Channel) -> i64 {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn generated_requests_are_accepted_or_refused_without_traces() {
-    let inbox = Inbox::new(Keep::COUNTS);
+    let inbox = Inbox::new(InboxLimits::COUNTS);
     let sink =
         SmtpServer::start(SmtpOptions { inbox: inbox.clone(), ..SmtpOptions::default() }).await.expect("a relay");
     let relay = format!(

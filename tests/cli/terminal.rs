@@ -52,12 +52,12 @@ async fn colours_and_progress_appear_only_on_a_terminal() {
 /// Checks that a text has no characters that control a terminal.
 #[track_caller]
 fn is_only_shown(text: &str) {
-    let is_obeyed = |c: char| {
+    let is_terminal_control = |c: char| {
         let turns =
             matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
         turns || (c.is_control() && c != '\n')
     };
-    assert!(!text.contains(is_obeyed), "{text:?}");
+    assert!(!text.contains(is_terminal_control), "{text:?}");
 }
 
 #[tokio::test]

@@ -26,7 +26,7 @@ pub struct Aiosmtpd {
 
 /// A message that was received.
 #[derive(Debug, serde::Deserialize)]
-pub struct Handed {
+pub struct ReceivedMessage {
     /// The recipients of the envelope that were not refused.
     pub to: Vec<String>,
     #[serde(deserialize_with = "from_base64")]
@@ -84,7 +84,7 @@ impl Aiosmtpd {
     }
 
     /// The next message.
-    pub async fn handed(&mut self) -> Handed {
+    pub async fn handed(&mut self) -> ReceivedMessage {
         serde_json::from_str(&self.line().await).expect("a message")
     }
 

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     proto::v1::{SendEmailRequest, SendEmailResponse},
-    sandbox::{Inbox, inbox::Keep},
+    sandbox::{Inbox, inbox::InboxLimits},
 };
 
 /// Starts a gRPC server that commits one plain insert of the email per call, and connects `callers` callers to it.
@@ -58,7 +58,7 @@ pub(super) async fn call_and_insert(
     callers: usize,
     messages: u64,
 ) -> Result<Figure, BenchError> {
-    let outbox = testbed.schema(&Inbox::new(Keep::COUNTS)).await?.outbox;
+    let outbox = testbed.schema(&Inbox::new(InboxLimits::COUNTS)).await?.outbox;
     let clients = sql::CLIENTS.min(callers);
     let insert = async |n| Ok([sql::accept_in_batches(&outbox, 0..n, clients, callers / clients).await?]);
     let [insert] = testbed.medians("statement baseline", messages, insert).await?;
@@ -74,12 +74,12 @@ pub(super) async fn steps(testbed: &Testbed<'_>, protocol: Protocol) -> Result<[
     let scale = testbed.scale;
     let echo = echo(testbed, scale.callers, scale.messages).await?;
 
-    let outbox = testbed.schema(&Inbox::new(Keep::COUNTS)).await?.outbox;
+    let outbox = testbed.schema(&Inbox::new(InboxLimits::COUNTS)).await?.outbox;
     let statements = async |n| sql::measure_statements(&outbox, n).await;
     let [accept, claim, settle] = testbed.medians("statement baseline", scale.messages, statements).await?;
     testbed.remove_schemas().await?;
 
-    let provider = TestProvider::start(protocol, protocol.as_str(), &Inbox::new(Keep::COUNTS)).await?;
+    let provider = TestProvider::start(protocol, protocol.as_str(), &Inbox::new(InboxLimits::COUNTS)).await?;
     let (adapter, connections) = (smtp::adapter(&provider)?, provider.settings().concurrency);
     let send = async |n| Ok([smtp::send(&adapter, connections, n).await?]);
     let [send] = testbed.medians("send baseline", scale.messages, send).await?;

@@ -11,13 +11,13 @@ use crate::{
         baseline::sql::{STATEMENT_BATCH, claim_request},
         database::{ExpiredDay, Schema},
         figures::{percentile, percentiles, rate},
-        load::Answered,
+        load::AnsweredCall,
         provider::Protocol,
         service::{TestService, milliseconds, timed_out},
         testbed::Testbed,
     },
     config::{DEFAULT_CHAIN, Retention},
-    sandbox::{Inbox, inbox::Keep},
+    sandbox::{Inbox, inbox::InboxLimits},
     store::RetentionJob,
 };
 
@@ -35,7 +35,7 @@ pub(super) async fn backlog(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Ben
     let few = FEW.min(scale.backlog);
     let mut schemas = Vec::new();
     for messages in [scale.backlog, few] {
-        let schema = testbed.schema(&Inbox::new(Keep::COUNTS)).await?;
+        let schema = testbed.schema(&Inbox::new(InboxLimits::COUNTS)).await?;
         testbed.generate(messages, async |n| schema.add_waiting(DEFAULT_CHAIN, LANES, n).await).await?;
         schema.vacuum_pending().await?;
         schemas.push(schema);
@@ -74,7 +74,7 @@ const PARTS: u32 = 4;
 /// compared with the same without it. Until it ends, the database keeps every row version that was replaced since.
 pub(super) async fn held(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let time = testbed.scale.held;
-    let mut service = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
+    let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
     service.start(testbed.scale.callers).await?;
     send_for(&service, time / PARTS).await?;
     testbed.say("without the transaction");
@@ -111,8 +111,8 @@ async fn send_for(service: &TestService, time: Duration) -> Result<(u64, Duratio
 /// planner statistics. A plan that suits an empty table reads all of a full one.
 pub(super) async fn planner(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
-    let mut after = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
-    let mut before = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
+    let mut after = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
+    let mut before = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
     after.schema.analyze().await?;
     after.start(scale.callers).await?;
     before.start(scale.callers).await?;
@@ -139,7 +139,7 @@ const YEAR: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 /// anything else.
 pub(super) async fn retention(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
-    let mut service = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
+    let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
     // This scenario removes the day itself; the service keeps everything.
     (service.settings.retention.finished, service.settings.retention.unresolved) = (YEAR, YEAR);
     service.start(scale.callers).await?;
@@ -170,7 +170,7 @@ pub(super) async fn retention(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, B
 }
 
 /// Milliseconds from each call to its answer.
-pub(super) fn answer_times(answers: &[Answered]) -> Vec<f64> {
+pub(super) fn answer_times(answers: &[AnsweredCall]) -> Vec<f64> {
     answers.iter().map(|answered| milliseconds(answered.at - answered.called_at)).collect()
 }
 

@@ -10,7 +10,7 @@ use crate::{
         BenchError, Figure, ReportRow,
         events::{EventLoad, StoredMessages},
         figures::{percentile, rate},
-        load::Answered,
+        load::AnsweredCall,
         provider::Protocol,
         service::{TestService, milliseconds},
         testbed::Testbed,
@@ -125,7 +125,7 @@ async fn send_steadily(
     service: &TestService,
     per_second: f64,
     time: Duration,
-) -> Result<(f64, Vec<Answered>), BenchError> {
+) -> Result<(f64, Vec<AnsweredCall>), BenchError> {
     let (before, began) = (service.callers.sent(), Instant::now());
     let phase = async {
         sleep(time).await;
@@ -138,7 +138,7 @@ async fn send_steadily(
 }
 
 /// The median milliseconds from a call to its answer, and to the arrival of its email.
-fn median_times(service: &TestService, answers: &[Answered]) -> Result<[f64; 2], BenchError> {
+fn median_times(service: &TestService, answers: &[AnsweredCall]) -> Result<[f64; 2], BenchError> {
     let deliveries = service.deliveries(answers);
     let arrivals: Vec<f64> = deliveries.iter().map(|email| milliseconds(email.arrived_at - email.called_at)).collect();
     Ok([percentile(&answer_times(answers), 50.0)?, percentile(&arrivals, 50.0)?])

@@ -15,14 +15,14 @@ use crate::{
         service::{Delivery, TestService, milliseconds, timed_out},
         testbed::Testbed,
     },
-    sandbox::inbox::Keep,
+    sandbox::inbox::InboxLimits,
 };
 
 /// The number of processes in the case with several.
 const PROCESSES: usize = 4;
 
 /// Inbox limits that keep the subject and arrival time of each email, but no content.
-pub(super) const LISTED: Keep = Keep { mails: 1_000_000, bytes: 0, listed: true };
+pub(super) const LISTED: InboxLimits = InboxLimits { mails: 1_000_000, bytes: 0, listed: true };
 
 /// The time from the answer to SendEmail to the arrival at the provider, at half of the maximum rate, with the service
 /// in this process and with four service processes.

@@ -9,7 +9,7 @@ use crate::{
         BenchError, Figure, ReportRow, STATEMENT_TARGET, Unit, failed, figures::rate, grpc::TestCollector, mail,
         provider::Protocol, testbed::Testbed,
     },
-    sandbox::inbox::Keep,
+    sandbox::inbox::InboxLimits,
 };
 
 /// Concurrent callers with large messages. Each call in progress keeps its message in memory, whatever the service
@@ -20,7 +20,7 @@ const CALLERS: usize = 8;
 /// so that large messages wait.
 pub(super) async fn large(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let messages = testbed.scale.large;
-    let mut service = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
+    let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
     service.callers.request = mail::large_request;
     service.start_processes(testbed.program, 1, CALLERS, &[]).await?;
     let rate = service.send(messages).await?;
@@ -38,7 +38,7 @@ const SETTLING: Duration = Duration::from_secs(3);
 /// Statements per second and memory of a service process that has nothing to do. The statements are counted in its log.
 pub(super) async fn idle(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let time = testbed.scale.idle;
-    let mut service = testbed.service(Protocol::Http, Keep::COUNTS).await?;
+    let mut service = testbed.service(Protocol::Http, InboxLimits::COUNTS).await?;
     let log_level = ("RUST_LOG", format!("info,{STATEMENT_TARGET}=debug"));
     service.start_processes(testbed.program, 1, 0, &[log_level]).await?;
     let process = &service.processes[0];
@@ -66,7 +66,7 @@ pub(super) async fn telemetry(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, B
     let hanging_address = hanging.local_addr().map_err(failed("no port for a collector"))?;
     let mut services = Vec::new();
     for address in [None, Some(collector.address()), Some(hanging_address)] {
-        let mut service = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
+        let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
         let variable = address.map(|address| ("OTEL_EXPORTER_OTLP_ENDPOINT", format!("http://{address}")));
         service.start_processes(testbed.program, 1, scale.callers, variable.as_slice()).await?;
         services.push(service);

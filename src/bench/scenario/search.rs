@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use crate::{
     bench::{BenchError, Figure, ReportRow, failed, figures::percentile, provider::Protocol, testbed::Testbed},
     proto::v1::{ListMessagesRequest, operator_service_client::OperatorServiceClient},
-    sandbox::inbox::Keep,
+    sandbox::inbox::InboxLimits,
 };
 
 /// The time over which the messages are spread, in milliseconds: nearly the 7 days for which they are kept.
@@ -27,7 +27,7 @@ type Case<'a> = (&'a str, f64, &'a dyn Fn(u64) -> String);
 /// search, which scans, looks for recent ones.
 pub(super) async fn search(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let count = testbed.scale.stored;
-    let mut service = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
+    let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
     let (schema, next) = (&service.schema, Cell::new(0));
     let now = schema.outbox.clock().now();
     for days in 1..=7 {

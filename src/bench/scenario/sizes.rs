@@ -8,7 +8,7 @@ use crate::{
         testbed::Testbed,
     },
     proto::v1::{ProviderMode, SendEmailRequest},
-    sandbox::inbox::Keep,
+    sandbox::inbox::InboxLimits,
 };
 
 struct Size {
@@ -34,7 +34,7 @@ const MAX_CALLERS: usize = 32;
 pub(super) async fn sizes(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let mut rows = Vec::new();
     for Size { name, request, divisor, goal } in SIZES {
-        let mut service = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
+        let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
         service.callers.request = request;
         service.start_processes(testbed.program, 1, testbed.scale.callers.min(MAX_CALLERS), &[]).await?;
         let accept_and_send = async |n| {

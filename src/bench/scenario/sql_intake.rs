@@ -9,7 +9,7 @@ use crate::{
     bench::{
         BenchError, Figure, ReportRow, failed,
         figures::{percentile, percentiles, rate},
-        load::{Answered, divide},
+        load::{AnsweredCall, divide},
         provider::Protocol,
         service::{Delivery, TestService, milliseconds},
         source::{INSERT, SEND, SESSIONS, SqlCaller},
@@ -88,7 +88,7 @@ async fn send_singles(
     service: &TestService,
     caller: &SqlCaller,
     messages: u64,
-) -> Result<(Vec<Answered>, [f64; 2]), BenchError> {
+) -> Result<(Vec<AnsweredCall>, [f64; 2]), BenchError> {
     let after_delay = async |statement, number| {
         sleep(LONGEST_DELAY.mul_f64(rand::random())).await;
         caller.commit(statement, number).await

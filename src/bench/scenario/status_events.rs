@@ -20,7 +20,7 @@ use crate::{
         testbed::Testbed,
     },
     proto::v1::{StreamEventsRequest, email_service_client::EmailServiceClient},
-    sandbox::inbox::Keep,
+    sandbox::inbox::InboxLimits,
 };
 
 /// How many events a client has received.
@@ -34,7 +34,7 @@ pub(super) async fn status_events(testbed: &Testbed<'_>) -> Result<Vec<ReportRow
     let webhook = start_endpoint(posted.clone(), &mut clients).await?;
     let mut services = Vec::new();
     for environment in [&[][..], &[], &webhook] {
-        let mut service = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
+        let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
         service.start_processes(testbed.program, 1, scale.callers, environment).await?;
         services.push(service);
     }

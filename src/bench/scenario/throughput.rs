@@ -17,7 +17,7 @@ use crate::{
         testbed::Testbed,
     },
     plural::counted,
-    sandbox::{Inbox, inbox::Keep},
+    sandbox::{Inbox, inbox::InboxLimits},
 };
 
 /// Connections that a Postgres with default settings can spare.
@@ -34,7 +34,7 @@ const DRAIN_GOAL: f64 = 0.55;
 /// relative to these figures.
 pub(super) async fn floors(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
-    let schema = testbed.schema(&Inbox::new(Keep::COUNTS)).await?;
+    let schema = testbed.schema(&Inbox::new(InboxLimits::COUNTS)).await?;
     // Each client has its own connection.
     let table = Arc::new(schema.plain_table(scale.callers.max(sql::CLIENTS) as u32).await?);
     let (few, many) = ((scale.messages / 10).max(10), scale.messages * 4);
@@ -62,7 +62,7 @@ pub(super) async fn floors(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Benc
 /// it sends nothing.
 pub(super) async fn accept(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let scale = testbed.scale;
-    let inbox = Inbox::new(Keep::COUNTS);
+    let inbox = Inbox::new(InboxLimits::COUNTS);
     let mut service = TestService::new(testbed.schema(&inbox).await?, inbox);
     let few = service.settings.database.max_connections;
     let many = few.max(scale.callers.min(MAX_CONNECTIONS) as u32);
@@ -116,7 +116,7 @@ pub(super) async fn end_to_end(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, 
         ("smtp, without express", Protocol::Smtp, false),
         ("http", Protocol::Http, true),
     ] {
-        let mut service = testbed.service(protocol, Keep::COUNTS).await?;
+        let mut service = testbed.service(protocol, InboxLimits::COUNTS).await?;
         service.settings.dispatch.express = express;
         service.start(scale.callers).await?;
         let send = async |n| service.schema.with_cost(n, service.send(n)).await;
@@ -135,7 +135,7 @@ pub(super) async fn sends(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Bench
     let mut rows = Vec::new();
     for connections in [1, 8] {
         let case = counted(connections as u64, "connection", "connections");
-        let provider = TestProvider::start(Protocol::Smtp, "smtp", &Inbox::new(Keep::COUNTS)).await?;
+        let provider = TestProvider::start(Protocol::Smtp, "smtp", &Inbox::new(InboxLimits::COUNTS)).await?;
         let adapter = smtp::adapter(&provider)?;
         let send = async |n| {
             let floor = smtp::send_bytes(provider.address(), connections, n);
@@ -151,7 +151,7 @@ pub(super) async fn sends(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, Bench
 /// Messages per second from a backlog to an SMTP provider, compared with claim, settle and raw sends together.
 pub(super) async fn drain(testbed: &Testbed<'_>) -> Result<Vec<ReportRow>, BenchError> {
     let backlog = testbed.scale.messages;
-    let mut service = testbed.service(Protocol::Smtp, Keep::COUNTS).await?;
+    let mut service = testbed.service(Protocol::Smtp, InboxLimits::COUNTS).await?;
     sql::accept(&service.schema.outbox, service.callers.number(backlog)).await?;
     service.start(1).await?;
     // Start timing after the first tenth has arrived, to exclude the service's startup.

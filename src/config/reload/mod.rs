@@ -61,7 +61,7 @@ pub struct SettingsSource {
 }
 
 /// The result of reloading the settings.
-pub struct Reloaded {
+pub struct ReloadResult {
     /// The settings to run with. Those that need a restart have the values that are in use.
     pub settings: Settings,
     /// The names of the settings that differ from those in use, and need a restart.
@@ -111,7 +111,7 @@ impl SettingsSource {
     ///
     /// Fails if the settings are invalid, by themselves or combined with the current values of those that need a
     /// restart. Also fails if they would turn authentication off.
-    pub fn reload(&self, in_use: &Settings) -> Result<Reloaded, SettingsErrors> {
+    pub fn reload(&self, in_use: &Settings) -> Result<ReloadResult, SettingsErrors> {
         let (read, mut problems) = self.check()?;
         let mut settings = in_use.clone().with_reloaded(read.clone());
         // If the settings name another store, its keys must not be sent to the store in use.
@@ -132,7 +132,7 @@ impl SettingsSource {
             }
         }
         match problems.is_empty() {
-            true => Ok(Reloaded { settings, need_restart, files: problems.files().clone() }),
+            true => Ok(ReloadResult { settings, need_restart, files: problems.files().clone() }),
             false => Err(problems.into_errors(self.file.clone())),
         }
     }
@@ -144,7 +144,7 @@ impl SettingsSource {
     ///
     /// Also fails if the table that names the changed file has been edited in the settings file. The two changes belong
     /// together: a token meant for another URL must not be sent to the URL in use.
-    pub fn reload_files(&self, in_use: &Settings, applied: &Fingerprint) -> Result<Reloaded, SettingsErrors> {
+    pub fn reload_files(&self, in_use: &Settings, applied: &Fingerprint) -> Result<ReloadResult, SettingsErrors> {
         let reloaded = self.reload(in_use)?;
         let changed = Fingerprint::of(&reloaded.settings).changes_since(applied).all();
         if changed.is_empty() {

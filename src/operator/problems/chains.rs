@@ -20,7 +20,7 @@ const NEXT_STEP: &str = "Repair the providers, or turn them on. `postrider provi
 
 /// What a provider does with the emails of its chains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Ability {
+enum SendingState {
     Sends,
     /// The provider takes emails, but its last test email has failed.
     Doubtful,
@@ -29,7 +29,7 @@ enum Ability {
 
 struct Member<'a> {
     name: &'a str,
-    ability: Ability,
+    ability: SendingState,
     /// Since when it has not been fully available, if that is known.
     since: Option<OffsetDateTime>,
 }
@@ -69,7 +69,7 @@ fn members<'a>(chain: &'a ChainCondition, snapshot: &Snapshot) -> Vec<Member<'a>
         let view = snapshot.providers.iter().find(|view| view.provider.name == *name);
         members.push(Member {
             name,
-            ability: view.map_or(Ability::Sends, Ability::of),
+            ability: view.map_or(SendingState::Sends, SendingState::of),
             since: view.and_then(|view| view.since),
         });
     }
@@ -83,7 +83,8 @@ fn problems_of(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
     }
     let (mut problems, mut reported) = (Vec::new(), BTreeSet::new());
     for (chain, members) in chains {
-        let (sending, missing): (Vec<_>, Vec<_>) = members.iter().partition(|member| member.ability == Ability::Sends);
+        let (sending, missing): (Vec<_>, Vec<_>) =
+            members.iter().partition(|member| member.ability == SendingState::Sends);
         let lacks_second = members.len() >= 2 && sending.len() < 2;
         let problem = if is_stopped(members) {
             nothing_sent(format!("Chain {chain} sends no email: none of its providers works"), &missing)
@@ -100,7 +101,7 @@ fn problems_of(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
 }
 
 fn is_stopped(members: &[Member<'_>]) -> bool {
-    members.iter().all(|member| member.ability == Ability::Stopped)
+    members.iter().all(|member| member.ability == SendingState::Stopped)
 }
 
 fn nothing_sent(summary: String, missing: &[&Member<'_>]) -> Problem {
@@ -125,7 +126,7 @@ fn names(members: &[&Member<'_>]) -> String {
     Vec::from_iter(names).join(", ")
 }
 
-impl Ability {
+impl SendingState {
     fn of(view: &ProviderView) -> Self {
         Self::new(view.state, view.problem().map(|problem| problem.source))
     }
@@ -151,9 +152,9 @@ mod tests {
     fn problems(chains: &[&str]) -> Vec<Problem> {
         fn member(name: &str) -> Member<'_> {
             let ability = match name.trim_end_matches(char::is_numeric) {
-                "down" => Ability::Stopped,
-                "doubtful" => Ability::Doubtful,
-                _ => Ability::Sends,
+                "down" => SendingState::Stopped,
+                "doubtful" => SendingState::Doubtful,
+                _ => SendingState::Sends,
             };
             Member { name, ability, since: None }
         }
@@ -184,18 +185,18 @@ mod tests {
     #[test]
     fn only_a_failure_or_an_operator_stops_a_provider() {
         for (state, failure, expected) in [
-            (Availability::Untested, None, Ability::Sends),
-            (Availability::Unavailable, None, Ability::Sends),
-            (Availability::Probing, None, Ability::Sends),
-            (Availability::Demoted, None, Ability::Sends),
-            (Availability::Partly, Some(ProblemOrigin::Emails), Ability::Sends),
-            (Availability::Failing, Some(ProblemOrigin::TestEmail), Ability::Doubtful),
-            (Availability::Unavailable, Some(ProblemOrigin::TestEmail), Ability::Stopped),
-            (Availability::Failing, Some(ProblemOrigin::Check), Ability::Stopped),
-            (Availability::Probing, Some(ProblemOrigin::Emails), Ability::Stopped),
-            (Availability::Draining, None, Ability::Stopped),
+            (Availability::Untested, None, SendingState::Sends),
+            (Availability::Unavailable, None, SendingState::Sends),
+            (Availability::Probing, None, SendingState::Sends),
+            (Availability::Demoted, None, SendingState::Sends),
+            (Availability::Partly, Some(ProblemOrigin::Emails), SendingState::Sends),
+            (Availability::Failing, Some(ProblemOrigin::TestEmail), SendingState::Doubtful),
+            (Availability::Unavailable, Some(ProblemOrigin::TestEmail), SendingState::Stopped),
+            (Availability::Failing, Some(ProblemOrigin::Check), SendingState::Stopped),
+            (Availability::Probing, Some(ProblemOrigin::Emails), SendingState::Stopped),
+            (Availability::Draining, None, SendingState::Stopped),
         ] {
-            assert_eq!(Ability::new(state, failure), expected, "{state:?} {failure:?}");
+            assert_eq!(SendingState::new(state, failure), expected, "{state:?} {failure:?}");
         }
     }
 

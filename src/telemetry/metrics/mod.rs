@@ -46,7 +46,9 @@ pub use delivery::{
 };
 pub use events::{count_bounce, count_delivery_events, count_event_requests};
 pub use intake::{count_accepted, count_duplicate, count_refusal};
-pub use outbox::{Connections, OutboxGauges, Unreported, note_statement, observe_connections, observe_database};
+pub use outbox::{
+    Connections, OutboxGauges, UnreportedMessages, note_statement, observe_connections, observe_database,
+};
 pub use settings::{count_reload, note_provider_added, note_provider_removed, observe_reloads};
 pub use sources::{
     SourceGauges, count_intake_refusal, count_unsigned_requests, observe_intake_refusals, observe_sources,

@@ -31,12 +31,12 @@ struct Values {
     oldest: Option<u64>,
     cleaned_up_at: Option<u64>,
     /// The unreported messages of each provider, and when they were counted.
-    unreported: Option<(Vec<Unreported>, Instant)>,
+    unreported: Option<(Vec<UnreportedMessages>, Instant)>,
 }
 
 /// The sent messages that a provider has not reported on in time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Unreported {
+pub struct UnreportedMessages {
     /// The provider that accepted them.
     pub provider: String,
     /// How many there are.
@@ -105,13 +105,13 @@ impl OutboxGauges {
     }
 
     fn observe_unreported(&self) {
-        let each = |name, description, unit, value: fn(&Unreported) -> u64| {
+        let each = |name, description, unit, value: fn(&UnreportedMessages) -> u64| {
             let values = self.clone();
             gauge_by(name, description, unit, move || {
                 let values = values.read();
                 let fresh = values.unreported.iter().filter(|(_, counted_at)| counted_at.elapsed() < STALE_AFTER);
                 let by_provider =
-                    |count: &Unreported| (value(count), [KeyValue::new("provider", count.provider.clone())]);
+                    |count: &UnreportedMessages| (value(count), [KeyValue::new("provider", count.provider.clone())]);
                 fresh.flat_map(|(counts, _)| counts).map(by_provider).collect::<Vec<_>>()
             });
         };
@@ -122,7 +122,7 @@ impl OutboxGauges {
     }
 
     /// Sets the unreported messages of each provider that is expected to report.
-    pub fn set_unreported(&self, counts: Vec<Unreported>) {
+    pub fn set_unreported(&self, counts: Vec<UnreportedMessages>) {
         self.write(|values| values.unreported = Some((counts, Instant::now())));
     }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::EventLog;
 use crate::{
     store::{StoreError, database::BY_INDEX, error::interval},
-    telemetry::Unreported,
+    telemetry::UnreportedMessages,
 };
 
 /// How long a message is counted after its timeout.
@@ -33,7 +33,7 @@ pub struct ReportCheck {
 impl ReportCheck {
     /// Updates the counts and returns them, ordered by provider. Messages that were sent before the first run for their
     /// provider are not counted.
-    pub async fn run_once(&self) -> Result<Vec<Unreported>, StoreError> {
+    pub async fn run_once(&self) -> Result<Vec<UnreportedMessages>, StoreError> {
         let database = &self.events.database.slow;
         database.repeat("unreported", || self.forget_abandoned()).await?;
         for provider in &self.providers {
@@ -91,7 +91,7 @@ impl ReportCheck {
         Ok(more_to_remove || more_to_add)
     }
 
-    async fn counts(&self) -> sqlx::Result<Vec<Unreported>> {
+    async fn counts(&self) -> sqlx::Result<Vec<UnreportedMessages>> {
         let counts = sqlx::query!(
             r#"
             select
@@ -107,7 +107,7 @@ impl ReportCheck {
             "#,
             &self.providers
         );
-        let counts = counts.map(|row| Unreported {
+        let counts = counts.map(|row| UnreportedMessages {
             provider: row.provider,
             messages: row.messages.try_into().unwrap_or(0),
             oldest: Duration::from_secs(row.oldest_seconds.unwrap_or(0).try_into().unwrap_or(0)),
