@@ -61,7 +61,7 @@ impl ManagedProviders {
         let ConfiguredProvider { adapter, settings, mode } = provider;
         match before {
             Some(before) if Arc::ptr_eq(&before.adapter, &adapter) => before.clone(),
-            Some(before) => Arc::new(before.succeeded_by(adapter, settings)),
+            Some(before) => Arc::new(before.replace_with(adapter, settings)),
             None => {
                 telemetry::note_provider_added(adapter.name());
                 telemetry::start_circuit_changes(adapter.name(), CircuitState::ALL.map(CircuitState::label));

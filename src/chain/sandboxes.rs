@@ -19,8 +19,8 @@ pub(super) struct SandboxFinding {
 
 impl ManagedProviders {
     /// Whether this process knows that the provider accepts emails and discards them.
-    pub fn delivers_nothing(&self, provider: &ProviderName) -> bool {
-        self.get(provider).is_some_and(|provider| provider.delivers_nothing())
+    pub fn discards_emails(&self, provider: &ProviderName) -> bool {
+        self.get(provider).is_some_and(|provider| provider.discards_emails())
     }
 
     /// Notes whether a check of any process found the account to be a sandbox, unless a later finding is known.
@@ -34,7 +34,7 @@ impl ManagedProviders {
 }
 
 impl ManagedProvider {
-    fn delivers_nothing(&self) -> bool {
+    fn discards_emails(&self) -> bool {
         self.settings.sandbox_discards_emails() && self.sandbox.lock().is_some_and(|found| found.is_sandbox)
     }
 }
@@ -42,14 +42,14 @@ impl ManagedProvider {
 impl Chain {
     /// Whether the provider gets no emails of this chain, because they would be lost.
     pub(super) fn excludes(&self, provider: &ManagedProvider) -> bool {
-        provider.delivers_nothing() && !self.providers().all(|other| other.delivers_nothing())
+        provider.discards_emails() && !self.providers().all(|other| other.discards_emails())
     }
 
     /// Whether messages are claimed for this provider. An excluded one counts while no other is available, so that each
     /// message gets a round that records why it waits.
     pub(super) fn claims_for(&self, provider: &ManagedProvider) -> bool {
-        let has_alternative = || self.providers().any(|other| !other.delivers_nothing() && other.is_ready());
-        provider.is_ready() && !(provider.delivers_nothing() && has_alternative()) && !self.bypasses(provider)
+        let has_alternative = || self.providers().any(|other| !other.discards_emails() && other.is_ready());
+        provider.is_ready() && !(provider.discards_emails() && has_alternative()) && !self.bypasses(provider)
     }
 }
 

@@ -37,7 +37,11 @@ pub async fn ask_another_process(
 
 impl Checker {
     /// Runs a request from another process. Returns `None` if this process does not have the provider.
-    pub(super) async fn carry_out(&self, provider: &ProviderName, request: &ProviderRequest) -> Option<Vec<CheckStep>> {
+    pub(super) async fn run_request(
+        &self,
+        provider: &ProviderName,
+        request: &ProviderRequest,
+    ) -> Option<Vec<CheckStep>> {
         match request {
             ProviderRequest::Test(email) => self.test(provider.as_str(), email.as_ref()).await,
             ProviderRequest::Notice(email) => {

@@ -239,7 +239,7 @@ impl Schedule {
         for (id, request) in self.checker.store.checks.claim_requests(provider).await? {
             let (checker, provider) = (self.checker.clone(), provider.clone());
             self.running.spawn(async move {
-                if let Some(steps) = checker.carry_out(&provider, &request).await
+                if let Some(steps) = checker.run_request(&provider, &request).await
                     && let Err(error) = checker.store.checks.answer_request(id, steps).await
                 {
                     tracing::debug!(provider = provider.as_str(), %error, "the result of a test was not passed on");

@@ -47,7 +47,7 @@ impl BulkOptions {
         SelectedMessages::read(ids, &self.filter, all, concerned, &self.service)
     }
 
-    pub(super) fn asks_first(&self) -> bool {
+    pub(super) fn needs_confirmation(&self) -> bool {
         !self.dry_run && self.confirmation.is_needed()
     }
 }
@@ -148,7 +148,7 @@ impl Cancel {
 
     async fn cancel_all(&self, mut selected: SelectedMessages) -> Result<ExitStatus, CommandError> {
         let mut client = self.options.service.connect_as_operator().await?;
-        if self.options.asks_first() {
+        if self.options.needs_confirmation() {
             let count = async |client: &mut OperatorClient, selection| {
                 let request = CancelMessagesRequest { selection: Some(selection), dry_run: true };
                 Ok(client.cancel_messages(self.options.service.request(request)).await?.into_inner().count)

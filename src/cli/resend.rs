@@ -93,8 +93,9 @@ impl Resend {
             dry_run: self.dry_run,
             ..Default::default()
         };
-        let asks_first = !self.dry_run && self.confirmation.is_needed();
-        Box::pin(ResendMatching { request, asks_first, format: &self.format, service: &self.service }.run()).await
+        let needs_confirmation = !self.dry_run && self.confirmation.is_needed();
+        Box::pin(ResendMatching { request, needs_confirmation, format: &self.format, service: &self.service }.run())
+            .await
     }
 
     async fn resend_one(&self, id: &str) -> Result<ExitStatus, CommandError> {

@@ -19,7 +19,7 @@ use crate::{
 /// Resends all messages that match the filter of `request`.
 pub(super) struct ResendMatching<'a> {
     pub request: ResendMessagesRequest,
-    pub asks_first: bool,
+    pub needs_confirmation: bool,
     pub format: &'a Format,
     pub service: &'a ConnectionOptions,
 }
@@ -27,7 +27,7 @@ pub(super) struct ResendMatching<'a> {
 impl ResendMatching<'_> {
     pub(super) async fn run(mut self) -> Result<ExitStatus, CommandError> {
         let mut client = self.service.connect_as_operator().await?;
-        if self.asks_first {
+        if self.needs_confirmation {
             // Exclude messages that arrive while the prompt waits, since they were not counted.
             self.request.filter.get_or_insert_default().accepted_before.get_or_insert(SystemTime::now().into());
             let dry_run = ResendMessagesRequest { dry_run: true, ..self.request.clone() };

@@ -40,7 +40,7 @@ impl Retry {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let mut selected = self.options.select(&self.message_ids, self.all, &FAILED)?;
         let mut client = self.options.service.connect_as_operator().await?;
-        if self.options.asks_first() {
+        if self.options.needs_confirmation() {
             let count = async |client: &mut OperatorClient, selection| {
                 Ok(self.call(client, RetryMessagesRequest { dry_run: true, ..self.request(selection) }).await?.count)
             };

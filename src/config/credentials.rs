@@ -26,7 +26,7 @@ pub enum CertificateError {
     NoKey,
     /// The key does not belong to the certificate, or TLS does not support its type.
     #[error("expected the private key of the certificate")]
-    NotItsKey,
+    KeyMismatch,
 }
 
 /// Reads the certificates of a file, at least one.
@@ -62,7 +62,7 @@ pub fn read_pem(file: &Path) -> io::Result<Vec<u8>> {
 /// Reads a certificate chain and its private key.
 pub fn read_identity(certificate: &Path, key: &Path) -> Result<CertifiedKey, CertificateError> {
     let (chain, key) = (read_certificates(certificate)?, read_private_key(key)?);
-    CertifiedKey::from_der(chain, key, &ring::default_provider()).map_err(|_| CertificateError::NotItsKey)
+    CertifiedKey::from_der(chain, key, &ring::default_provider()).map_err(|_| CertificateError::KeyMismatch)
 }
 
 /// The CAs that are trusted for server certificates: the public ones and those of this machine. `SSL_CERT_FILE` and

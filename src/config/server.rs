@@ -119,12 +119,13 @@ pub(super) fn warnings(settings: &Settings) -> Vec<String> {
     let server = &settings.server;
     let is_unused = server.plain_text == PlainText::Anywhere && server.tls.certificate_file.is_some();
     let warning = "server.plain_text: has no effect, since there is a certificate in [server.tls]: only TLS is spoken";
-    let flaws = server.tls.certificate_file.as_deref().map(server_verifier::flaws).unwrap_or_default();
-    let of_certificate = (!flaws.is_empty()).then(|| {
+    let compatibility_problems =
+        server.tls.certificate_file.as_deref().map(server_verifier::compatibility_problems).unwrap_or_default();
+    let of_certificate = (!compatibility_problems.is_empty()).then(|| {
         format!(
             "server.tls.certificate_file: {}, so some gRPC clients refuse it; give openssl req -x509 the options \
              -addext basicConstraints=critical,CA:FALSE -addext subjectAltName=DNS:HOST",
-            flaws.join(" and ")
+            compatibility_problems.join(" and ")
         )
     });
     is_unused.then(|| warning.to_owned()).into_iter().chain(of_certificate).collect()

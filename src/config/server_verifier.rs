@@ -156,7 +156,7 @@ pub fn explain_certificate(error: &Error, setting: &str) -> Option<String> {
 }
 
 /// Lists the reasons why other TLS clients may refuse the certificate in this file even if they trust it.
-pub(super) fn flaws(file: &Path) -> Vec<&'static str> {
+pub(super) fn compatibility_problems(file: &Path) -> Vec<&'static str> {
     let Some(own) = credentials::read_certificates(file).ok().and_then(|chain| chain.into_iter().next()) else {
         return Vec::new();
     };
@@ -165,11 +165,11 @@ pub(super) fn flaws(file: &Path) -> Vec<&'static str> {
     let as_server =
         verifier.and_then(|it| it.standard.verify_server_cert(&own, &[], &any_name, &[], UnixTime::now()).err());
     let by_name = ParsedCertificate::try_from(&own).and_then(|parsed| verify_server_name(&parsed, &any_name)).err();
-    let flaws = [
+    let compatibility_problems = [
         as_server.filter(is_of_an_authority).map(|_| "is marked as an authority's (CA:TRUE)"),
         by_name.filter(has_no_names).map(|_| "has no subjectAltName"),
     ];
-    flaws.into_iter().flatten().collect()
+    compatibility_problems.into_iter().flatten().collect()
 }
 
 fn webpki_error(error: &Error) -> Option<&webpki::Error> {

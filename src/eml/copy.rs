@@ -4,7 +4,7 @@
 
 use super::{
     fields::{Field, Head, OtherLine},
-    submitted::written,
+    submitted::format_mailbox,
 };
 use crate::{message::Mailbox, policy::own_headers};
 
@@ -24,7 +24,7 @@ pub fn copy_of_original(mime: &[u8], to: Option<&Mailbox>) -> Option<Vec<u8>> {
     let is_removed = |field: &Field<'_>| changed.iter().any(|name| field.is(name)) || is_broken(field, &changed);
     let mut copy = Vec::with_capacity(mime.len());
     if let Some(to) = to {
-        copy.extend_from_slice(format!("To: {}\r\n", written(to)).as_bytes());
+        copy.extend_from_slice(format!("To: {}\r\n", format_mailbox(to)).as_bytes());
     }
     head.fields.iter().filter(|field| !is_removed(field)).for_each(|field| copy.extend_from_slice(field.bytes));
     copy.extend_from_slice(head.rest);

@@ -82,7 +82,7 @@ pub(super) fn name(line: &[u8]) -> Option<&str> {
 /// Whether the header section continues after a line of only blanks (RFC 5322, section 4.2). It does if all lines up to
 /// the next empty one are headers, at least one of them is registered or an extension (`X-…`), and none duplicates
 /// the From or Subject in `before`, as a quoted email would.
-pub(super) fn go_on<'a>(before: &[u8], lines: impl Iterator<Item = &'a [u8]>) -> bool {
+pub(super) fn header_section_continues<'a>(before: &[u8], lines: impl Iterator<Item = &'a [u8]>) -> bool {
     let is_blank = |line: &&[u8]| (line.starts_with(b" ") || line.starts_with(b"\t")) && line.trim_ascii().is_empty();
     let block = lines.take(MAX_LINES).skip_while(is_blank).take_while(|line| !line.trim_ascii().is_empty());
     let block: Vec<&[u8]> = block.filter(|line| !line.starts_with(b" ") && !line.starts_with(b"\t")).collect();

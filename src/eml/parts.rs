@@ -52,7 +52,7 @@ pub(super) fn repaired(email: &[u8]) -> Result<Vec<u8>, String> {
             repair.headers = (!is_last).then_some(repair.email.len());
         } else if repair.headers.is_some() && content.is_empty() {
             let before = &repair.email[repair.headers.unwrap_or_default()..];
-            if b" \t".contains(&line[0]) && headers::go_on(before, lines.clone()) {
+            if b" \t".contains(&line[0]) && headers::header_section_continues(before, lines.clone()) {
                 continue;
             }
             // Remove blanks from the empty line: the parser would read it as a continuation of the last header.

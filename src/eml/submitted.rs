@@ -320,7 +320,7 @@ fn repaired(head: &Head<'_>, from: &Mailbox, is_from_kept: bool, id: MessageId, 
         added += &format!("Message-ID: <{id}@{}>\r\n", from.address.domain());
     }
     if !is_from_kept {
-        added += &format!("From: {}\r\n", written(from));
+        added += &format!("From: {}\r\n", format_mailbox(from));
     }
     let is_replaced = |field: &Field<'_>| {
         (field.is("From") && !is_from_kept)
@@ -345,7 +345,7 @@ fn end_line(text: &mut Vec<u8>) {
 }
 
 /// A mailbox as the value of a header.
-pub(super) fn written(mailbox: &Mailbox) -> String {
+pub(super) fn format_mailbox(mailbox: &Mailbox) -> String {
     let address = mailbox.address.as_str();
     match mailbox.name.as_deref() {
         None => address.to_owned(),

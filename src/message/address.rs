@@ -29,7 +29,7 @@ pub enum AddressError {
     NoAt,
     /// There are angle brackets, and perhaps a display name before them.
     #[error("has a name or angle brackets around the address; the name belongs in its own field")]
-    NameBeside,
+    AngleBrackets,
     /// There are several addresses, separated by commas or semicolons.
     #[error("has more than one address")]
     Several,
@@ -162,7 +162,7 @@ impl fmt::Debug for Mailbox {
 fn cause(text: &str, error: AddressError) -> AddressError {
     match error {
         AddressError::LocalPart | AddressError::Domain if text.ends_with('>') && text.contains('<') => {
-            AddressError::NameBeside
+            AddressError::AngleBrackets
         }
         AddressError::LocalPart | AddressError::Domain
             if text.split([',', ';']).filter(|part| part.contains('@')).count() > 1 =>

@@ -47,7 +47,7 @@ impl HeaderKind {
 
     /// Normalizes a value on one line: one space between its parts, none inside angle brackets, URLs in ASCII. Text is
     /// not changed.
-    pub fn spell(self, value: &str) -> Result<Cow<'_, str>, NotAscii> {
+    pub fn normalize(self, value: &str) -> Result<Cow<'_, str>, NotAscii> {
         match self {
             Self::Text => Ok(Cow::Borrowed(value)),
             Self::Named => Ok(Cow::Owned(spaced(value, ""))),
@@ -172,7 +172,11 @@ mod tests {
             ("List-Id", "Käse  und Wein <wein.a.example>", Ok("Käse und Wein <wein.a.example>")),
             ("X-Note", "a  b ", Ok("a  b ")),
         ] {
-            assert_eq!(HeaderKind::of(name).spell(&unfold(given)).as_deref(), expected.as_deref(), "{name}: {given}");
+            assert_eq!(
+                HeaderKind::of(name).normalize(&unfold(given)).as_deref(),
+                expected.as_deref(),
+                "{name}: {given}"
+            );
         }
     }
 

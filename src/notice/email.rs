@@ -152,7 +152,7 @@ impl NoticeSender {
         let may_discard = settings.providers.get(name).is_none_or(config::Provider::sandbox_discards_emails);
         let is_sandbox = match record.evidence.sandbox_finding() {
             Some((is_sandbox, _)) => is_sandbox && may_discard,
-            None => self.providers.delivers_nothing(&provider),
+            None => self.providers.discards_emails(&provider),
         };
         Candidate {
             name: name.to_owned(),

@@ -5,8 +5,8 @@ use std::collections::HashSet;
 use super::{
     filled,
     media_type::{
-        AllowedTypes, DOMAIN_EXTENSIONS, MediaTypeCheck, OCTET_STREAM, ProgramExtension, carries_program, check,
-        check_exempt, parameters::parameters_of, refused_extension,
+        AllowedTypes, DOMAIN_EXTENSIONS, MediaTypeCheck, OCTET_STREAM, ProgramExtension, check, check_exempt,
+        is_executable, parameters::parameters_of, refused_extension,
     },
     request::{DraftAttachment, Violations, check_bytes},
     submitted::{DraftPart, PartRole},
@@ -139,7 +139,7 @@ fn report(
 ) {
     let MediaTypeCheck { found, declared, needed, .. } = checked;
     if !checked.content_allowed {
-        let danger = if carries_program(found) && *found != OCTET_STREAM { " (can run code)" } else { "" };
+        let danger = if is_executable(found) && *found != OCTET_STREAM { " (can run code)" } else { "" };
         let declared = declared.filter(|declared| declared != found);
         let declared = declared.map(|declared| format!(" and declared {declared}")).unwrap_or_default();
         let description = format!("is detected as {found}{danger}{declared}; {}", rules.advice(needed));

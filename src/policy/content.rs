@@ -128,7 +128,7 @@ fn parse_value(field: &str, name: &str, value: &str, violations: &mut Violations
         violations.add(field, "is empty");
     }
     check_line(field, value, max_chars, violations);
-    let spelled = kind.spell(value).unwrap_or_else(|error| {
+    let spelled = kind.normalize(value).unwrap_or_else(|error| {
         violations.add(field, error.to_string());
         Cow::Borrowed(value)
     });

@@ -162,7 +162,7 @@ impl ClientCertificate {
             (None, Some(_)) => return Err("OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE is not set".to_owned()),
         };
         let for_http = CertifiedKey::from_der(chain, key, &ring::default_provider())
-            .map_err(|_| format!("OTEL_EXPORTER_OTLP_CLIENT_KEY: {}", config::CertificateError::NotItsKey))?;
+            .map_err(|_| format!("OTEL_EXPORTER_OTLP_CLIENT_KEY: {}", config::CertificateError::KeyMismatch))?;
         Ok(Some(Self { for_grpc: Identity::from_pem(chain_pem, key_pem), for_http }))
     }
 }

@@ -257,7 +257,7 @@ impl HealthTracker {
         if reenabled_at_version > state.version {
             state.unshared = HealthChange::default();
             state.cooldowns.reenable();
-            state.unclear_refusals.start_again();
+            state.unclear_refusals.reset();
         }
         // Others do not know these changes yet.
         remote.apply(&state.unshared);

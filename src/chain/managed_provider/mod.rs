@@ -136,7 +136,7 @@ impl ManagedProvider {
     }
 
     /// Creates the successor of this provider for a reloaded adapter and settings, and retires this one.
-    pub(super) fn succeeded_by(&self, provider: Arc<dyn Provider>, settings: config::Provider) -> Self {
+    pub(super) fn replace_with(&self, provider: Arc<dyn Provider>, settings: config::Provider) -> Self {
         self.retire();
         let health = self.health.successor(settings.clone());
         let admission = self.admission.successor(health.clone(), &settings);

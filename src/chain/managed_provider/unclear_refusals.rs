@@ -67,7 +67,7 @@ impl UnclearRefusals {
     }
 
     /// Forgets the current streak of refusals, because an operator has re-enabled the provider.
-    pub(super) fn start_again(&mut self) {
+    pub(super) fn reset(&mut self) {
         self.undecided.clear();
         self.in_a_row.clear();
     }

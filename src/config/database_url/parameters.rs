@@ -107,7 +107,7 @@ impl Parameters {
     }
 
     /// The parameter of that name, if it has that value.
-    pub fn with_word(&self, name: &str, word: &str) -> Option<&Parameter> {
+    pub fn with_value(&self, name: &str, word: &str) -> Option<&Parameter> {
         self.get(name).filter(|parameter| parameter.value.eq_ignore_ascii_case(word))
     }
 

@@ -166,7 +166,7 @@ impl Sources<'_> {
             return Err(format!("sslrootcert=system needs sslmode=verify-full, not {word}"));
         }
         let roots = self.pem("sslrootcert", "root.crt").filter(|_| !is_system);
-        if let Some(binding) = self.given.with_word("channel_binding", "require") {
+        if let Some(binding) = self.given.with_value("channel_binding", "require") {
             let asked_by = format!("{}=require", binding.given_as);
             if word == "disable" {
                 return Err(format!("{asked_by} needs TLS: use sslmode=verify-full in its place"));
@@ -198,14 +198,14 @@ impl Sources<'_> {
     }
 
     fn verify(&self, roots: Option<PemSource>, checks_name: bool, asked_by: String) -> SslMode {
-        let needs_tls13 = self.given.with_word("ssl_min_protocol_version", "TLSv1.3").is_some();
+        let needs_tls13 = self.given.with_value("ssl_min_protocol_version", "TLSv1.3").is_some();
         let revoked = self.pem("sslcrl", "root.crl");
         SslMode::Verify(Verification { roots, revoked, checks_name, needs_tls13, asked_by })
     }
 
     fn identity(&self, mode: &SslMode, warnings: &mut Vec<String>) -> Result<Option<ClientIdentity>, String> {
         let named = self.given.get("sslcert");
-        if let Some(off) = self.given.with_word("sslcertmode", "disable") {
+        if let Some(off) = self.given.with_value("sslcertmode", "disable") {
             let both = |named: &Parameter| format!("{}=disable excludes {}: remove one", off.given_as, named.given_as);
             return named.map_or(Ok(None), |named| Err(both(named)));
         }
@@ -239,17 +239,17 @@ fn refuse_unsupported(given: &Parameters, mode: &SslMode) -> Result<(), String> 
     let (verifies, may_use_tls) = (matches!(mode, SslMode::Verify(_)), *mode != SslMode::Disable);
     let refusals = [
         (given.get("require_auth"), " is not supported: remove it, and use sslmode=verify-full to verify the server"),
-        (given.with_word("gssencmode", "require"), "=require is not supported: use sslmode=verify-full in its place"),
+        (given.with_value("gssencmode", "require"), "=require is not supported: use sslmode=verify-full in its place"),
         (
-            given.with_word("sslcertmode", "require"),
+            given.with_value("sslcertmode", "require"),
             "=require is not supported: remove it, and set clientcert in the server's pg_hba.conf",
         ),
         (given.get("sslcrldir").filter(|_| verifies), " is not supported: put the lists into one file, for sslcrl"),
         (
-            given.with_word("ssl_min_protocol_version", "TLSv1.3").filter(|_| may_use_tls && !verifies),
+            given.with_value("ssl_min_protocol_version", "TLSv1.3").filter(|_| may_use_tls && !verifies),
             "=TLSv1.3 is supported only with sslmode=verify-ca or verify-full",
         ),
-        (given.with_word("sslnegotiation", "direct").filter(|_| !mode.needs_tls()), "=direct needs sslmode=require"),
+        (given.with_value("sslnegotiation", "direct").filter(|_| !mode.needs_tls()), "=direct needs sslmode=require"),
         (
             given.get("service").filter(|_| may_use_tls),
             " is not supported, and a service may ask for TLS: remove it, and put its parameters into the URL",
@@ -265,7 +265,10 @@ pub(super) fn refuse_for_socket(given: &Parameters) -> Result<(), String> {
             given.get("requirepeer"),
             " is not supported: remove it, and let only the server write to its socket's folder",
         ),
-        (given.with_word("channel_binding", "require"), "=require needs TLS, which a Unix socket has not: name a host"),
+        (
+            given.with_value("channel_binding", "require"),
+            "=require needs TLS, which a Unix socket has not: name a host",
+        ),
     ])
 }
 

@@ -71,7 +71,7 @@ pub(super) fn write_custom(out: &mut String, name: &str, value: &str) -> Result<
 pub(super) fn unfolded(name: &str, value: &str) -> String {
     let kind = HeaderKind::of(name);
     if value.is_ascii() {
-        return kind.spell(value).map_or_else(|_| value.to_owned(), Cow::into_owned);
+        return kind.normalize(value).map_or_else(|_| value.to_owned(), Cow::into_owned);
     }
     let mut folded = String::new();
     let mut writer = EmailWriter::new(&mut folded, 0, 0, false);
@@ -82,7 +82,7 @@ pub(super) fn unfolded(name: &str, value: &str) -> String {
 
 fn write_value(w: &mut EmailWriter<'_>, name: &str, value: &str) -> fmt::Result {
     let kind = HeaderKind::of(name);
-    let spelled = kind.spell(value);
+    let spelled = kind.normalize(value);
     let value = spelled.as_deref().unwrap_or(value);
     let is_raw = |text: &str| text.bytes().all(|b| (b' '..=b'~').contains(&b));
     match (kind, split_name(value)) {

@@ -100,7 +100,7 @@ pub(super) fn is_generic(essence: &str) -> bool {
 
 /// Whether `declared` is acceptable for a file of the type `found` because the same program opens both: CSV declared as
 /// Excel, or a zip-based document declared as a zip file.
-pub(super) fn is_opened_alike(declared: &str, found: &str) -> bool {
+pub(super) fn opens_in_same_program(declared: &str, found: &str) -> bool {
     (declared == archive::ZIP && archive::recognizes(found))
         || OPENED_BY.iter().any(|(media, files)| *media == declared && files.contains(&found))
 }

@@ -2,7 +2,7 @@
 
 use mail_parser::{Message, MessageParser, MessagePart, MimeHeaders};
 
-use super::{AllowedTypes, OCTET_STREAM, carries_program, check};
+use super::{AllowedTypes, OCTET_STREAM, check, is_executable};
 use crate::message::{
     MediaType,
     parser::{self, Unreadable},
@@ -43,7 +43,7 @@ fn refused_file(part: &MessagePart<'_>, allowed: &AllowedTypes, around: usize) -
     let declared = part
         .content_type()
         .and_then(|declared| MediaType::parse(&format!("{}/{}", declared.ctype(), declared.subtype()?)).ok())
-        .filter(|declared| carries_program(declared.essence()));
+        .filter(|declared| is_executable(declared.essence()));
     let checked = check(part.contents(), name, declared.as_ref(), allowed, around + 1);
     let is_refused = !checked.content_allowed && checked.found != OCTET_STREAM;
     match (checked.refused_extension, checked.inside) {

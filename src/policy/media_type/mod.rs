@@ -18,7 +18,7 @@ use std::{collections::HashSet, io::Cursor};
 use memchr::memmem;
 
 use self::{
-    alias::{is_generic, is_opened_alike, registered},
+    alias::{is_generic, opens_in_same_program, registered},
     forwarded::refused_inside,
     office::{DOCX, PPTX, XLSX},
     text::read,
@@ -105,12 +105,12 @@ impl AllowedTypes {
             Some((_, "json")) => self.names("application/json"),
             _ => false,
         };
-        self.names(essence) || (!carries_program(essence) && (self.kinds.contains(kind) || has_named_syntax))
+        self.names(essence) || (!is_executable(essence) && (self.kinds.contains(kind) || has_named_syntax))
     }
 }
 
 /// Whether content of this type can be executed.
-pub(super) fn carries_program(essence: &str) -> bool {
+pub(super) fn is_executable(essence: &str) -> bool {
     let has_extension = PROGRAM_EXTENSIONS.iter().any(|(media, _)| *media == essence);
     has_extension || PROGRAM_TYPES.contains(&essence) || essence.contains("macroenabled")
 }
@@ -335,7 +335,7 @@ pub(super) fn check<'a>(
     let found = type_of(detected, filename, given, allowed);
     let needed = type_of(detected, filename, given, &AllowedTypes::all());
     let is_renamed = declared.is_some_and(|media| names_program(media, content, allowed));
-    let declared = given.map(|essence| if is_opened_alike(essence, found) { found } else { essence });
+    let declared = given.map(|essence| if opens_in_same_program(essence, found) { found } else { essence });
     MediaTypeCheck {
         found,
         content_allowed: allowed.covers(found),
@@ -357,7 +357,7 @@ pub(super) fn check_exempt<'a>(
     declared: Option<&'a MediaType>,
     allowed: &AllowedTypes,
 ) -> MediaTypeCheck<'a> {
-    let declared = declared.filter(|declared| carries_program(declared.essence()));
+    let declared = declared.filter(|declared| is_executable(declared.essence()));
     let mut checked = check(content, filename, declared, allowed, 0);
     checked.content_allowed |= [OCTET_STREAM, PLAIN_TEXT, EMAIL_TYPE].contains(&checked.found);
     checked
@@ -404,7 +404,7 @@ fn type_of<'a>(detected: Detected, filename: &str, declared: Option<&'a str>, al
         }
         Detected::Known(media) => registered(media),
         Detected::Text => {
-            let declared = declared.filter(|essence| allowed.covers(essence) || carries_program(essence));
+            let declared = declared.filter(|essence| allowed.covers(essence) || is_executable(essence));
             declared.or_else(|| of_extension(&TEXTS, filename)).unwrap_or(PLAIN_TEXT)
         }
         Detected::Unknown => vouched().unwrap_or(OCTET_STREAM),

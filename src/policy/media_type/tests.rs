@@ -5,7 +5,7 @@ use std::io::Write;
 use flate2::{Compression, write::DeflateEncoder};
 use rand::{RngExt, SeedableRng, rngs::StdRng};
 
-use super::{AllowedTypes, DOCX, Detected, OCTET_STREAM, XLSX, carries_program, check, detect, program_extensions};
+use super::{AllowedTypes, DOCX, Detected, OCTET_STREAM, XLSX, check, detect, is_executable, program_extensions};
 use crate::{config, message::MediaType};
 
 const DOCM: &str = "application/vnd.ms-word.document.macroenabled.12";
@@ -535,7 +535,7 @@ fn no_default_type_and_no_wildcard_covers_a_program() {
         ["a.exe", "a.bat", "a.PS1", "a.docm", "a.xls", "a.html", "a.svg", "a.jar", "a.lnk", "a.reg", "a.sh", "a.iso"];
     for name in names {
         let media = program_extensions(name).next().unwrap_or_else(|| panic!("{name} is a program")).media_type;
-        assert!(carries_program(media) && !defaults.covers(media) && !everything.covers(media), "{name}");
+        assert!(is_executable(media) && !defaults.covers(media) && !everything.covers(media), "{name}");
     }
     for media in [OCTET_STREAM, "application/zip"] {
         assert!(!defaults.covers(media), "{media}");

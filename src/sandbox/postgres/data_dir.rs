@@ -71,14 +71,14 @@ impl DataDir {
     }
 
     /// The major version that created the data, if there is data.
-    pub(super) fn made_by(&self) -> Option<String> {
+    pub(super) fn major_version(&self) -> Option<String> {
         fs::read_to_string(self.data().join("PG_VERSION")).ok().map(|version| version.trim().to_owned())
     }
 
     /// The stored password, or a new one if there is no data yet.
     pub(super) fn password(&self, account: Option<&Account>) -> Result<String, SandboxError> {
         let path = self.password_file();
-        if self.made_by().is_some() {
+        if self.major_version().is_some() {
             return fs::read_to_string(&path).map_err(failed(&path));
         }
         let password = random_hex(16);

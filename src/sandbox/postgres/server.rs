@@ -55,10 +55,10 @@ impl Server {
         let account = Account::choose()?;
         let newest = Binaries::find(None)?;
         let folder = DataDir::open(options.dir.as_deref(), account.as_ref())?;
-        let binaries = match folder.made_by() {
-            Some(made_by) if made_by != newest.major.to_string() => {
-                let wanted = made_by.parse().ok().and_then(|major| Binaries::find(Some(major)).ok());
-                wanted.ok_or_else(|| SandboxError::OtherVersion(folder.path.clone(), made_by))?
+        let binaries = match folder.major_version() {
+            Some(major_version) if major_version != newest.major.to_string() => {
+                let wanted = major_version.parse().ok().and_then(|major| Binaries::find(Some(major)).ok());
+                wanted.ok_or_else(|| SandboxError::OtherVersion(folder.path.clone(), major_version))?
             }
             _ => newest,
         };
@@ -66,7 +66,7 @@ impl Server {
         let running = Mutex::new(Running { port: 0, process: None });
         let settings = settings(options);
         let server = Self { binaries, account, password, settings, running, folder };
-        if server.folder.made_by().is_none() {
+        if server.folder.major_version().is_none() {
             server.make_cluster(options.fsync)?;
         }
         server.end_leftover()?;
