@@ -157,14 +157,14 @@ impl Message {
 }
 
 /// Why a request is not decoded.
-enum Refusal {
+enum WireError {
     /// The bytes are not a valid message.
     Unreadable,
     /// A list is much too long.
     TooMany { field: String, entries: Entries },
 }
 
-impl From<prost::DecodeError> for Refusal {
+impl From<prost::DecodeError> for WireError {
     fn from(_: prost::DecodeError) -> Self {
         Self::Unreadable
     }
@@ -175,8 +175,8 @@ pub(in crate::api) fn memory(request: &[u8], message: &Message, limits: &ListLim
     let mut check = Check { limits, bytes: request.len(), beyond: 0 };
     match check.read(request, message, &mut Counts::default()) {
         Ok(()) => Ok(check.bytes),
-        Err(Refusal::Unreadable) => Err(errors::unreadable_request()),
-        Err(Refusal::TooMany { field, entries }) => {
+        Err(WireError::Unreadable) => Err(errors::unreadable_request()),
+        Err(WireError::TooMany { field, entries }) => {
             let limit = entries.limit(limits);
             let together = if entries == Entries::Recipients { " in to, cc and bcc together" } else { "" };
             Err(errors::invalid_field(&field, format!("has many more entries{together} than the limit of {limit}")))
@@ -194,7 +194,7 @@ struct Check<'a> {
 impl Check<'_> {
     /// Counts the list entries of a message. `counts` carries over, because protobuf merges a singular field that
     /// occurs twice.
-    fn read(&mut self, mut bytes: &[u8], message: &Message, counts: &mut Counts) -> Result<(), Refusal> {
+    fn read(&mut self, mut bytes: &[u8], message: &Message, counts: &mut Counts) -> Result<(), WireError> {
         while !bytes.is_empty() {
             let (number, wire_type) = decode_key(&mut bytes)?;
             let Some(field) = message.0.get(&number) else {
@@ -206,8 +206,8 @@ impl Check<'_> {
                 self.count(field, 1, counts)?;
                 continue;
             }
-            let length = usize::try_from(decode_varint(&mut bytes)?).map_err(|_| Refusal::Unreadable)?;
-            let (content, rest) = bytes.split_at_checked(length).ok_or(Refusal::Unreadable)?;
+            let length = usize::try_from(decode_varint(&mut bytes)?).map_err(|_| WireError::Unreadable)?;
+            let (content, rest) = bytes.split_at_checked(length).ok_or(WireError::Unreadable)?;
             bytes = rest;
             // In a packed field, each varint ends with its only byte below 128.
             let entries = if field.is_packable { content.iter().filter(|byte| **byte < 0x80).count() } else { 1 };
@@ -222,7 +222,7 @@ impl Check<'_> {
         Ok(())
     }
 
-    fn count(&mut self, field: &Field, more: usize, counts: &mut Counts) -> Result<(), Refusal> {
+    fn count(&mut self, field: &Field, more: usize, counts: &mut Counts) -> Result<(), WireError> {
         let Some(&List { entries, entry_bytes, .. }) = field.list else { return Ok(()) };
         let count = &mut counts[entries as usize];
         let room = entries.limit(self.limits).saturating_sub(*count);
@@ -234,11 +234,11 @@ impl Check<'_> {
         }
         // The policy reports all recipients as `to`.
         let name = if entries == Entries::Recipients { "to" } else { &field.name };
-        Err(Refusal::TooMany { field: name.to_owned(), entries })
+        Err(WireError::TooMany { field: name.to_owned(), entries })
     }
 }
 
-impl Refusal {
+impl WireError {
     /// Prefixes the path of the refused field with the name of its parent field.
     fn below(self, outer: &Field, counts: &Counts) -> Self {
         let Self::TooMany { field, entries } = self else { return self };

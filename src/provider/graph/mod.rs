@@ -18,7 +18,7 @@ use secrecy::{ExposeSecret, SecretString};
 use serde_json::Value;
 use url::form_urlencoded;
 
-use self::refusal::{MailboxAccess, Refusal, TOKEN_ACCEPTED};
+use self::refusal::{GraphError, MailboxAccess, TOKEN_ACCEPTED};
 use super::{
     Capabilities, Encoding, SettingsError, Submission,
     check::CheckFinding,
@@ -125,7 +125,7 @@ impl Api for Graph {
         match response.status {
             // Only 202 is an acceptance. Users have reported 200 for emails that were too large and not sent.
             200 => Some(Classification::new(OutcomeClass::OutcomeUnknown)),
-            _ => Some(Refusal::read(response)?.classify(context, response, self.access())),
+            _ => Some(GraphError::read(response)?.classify(context, response, self.access())),
         }
     }
 
@@ -142,7 +142,7 @@ impl Api for Graph {
     }
 
     fn classify_check(&self, response: &ApiResponse, usual: CheckFinding) -> CheckFinding {
-        match Refusal::read(response) {
+        match GraphError::read(response) {
             Some(refusal) => refusal.of_check(response.status, self.access()).unwrap_or(usual),
             None if response.status == 200 && response.json().is_some() => CheckFinding::passed(TOKEN_ACCEPTED),
             None => usual,

@@ -27,7 +27,7 @@ pub(super) struct MailboxAccess {
 }
 
 /// An error in the body of a response.
-pub(super) struct Refusal {
+pub(super) struct GraphError {
     reason: Reason,
     code: Option<String>,
     text: String,
@@ -51,7 +51,7 @@ enum Reason {
     Other,
 }
 
-impl Refusal {
+impl GraphError {
     /// `None` if the response has no error of Graph.
     pub(super) fn read(response: &ApiResponse) -> Option<Self> {
         let json = response.json().filter(|_| response.status >= 400)?;

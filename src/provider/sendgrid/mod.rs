@@ -192,16 +192,16 @@ fn media_type(declared: &str) -> String {
     }
 }
 
-struct Refusal {
+struct SendGridError {
     message: String,
     field: String,
     code: Option<String>,
 }
 
-fn errors(response: &ApiResponse) -> Vec<Refusal> {
+fn errors(response: &ApiResponse) -> Vec<SendGridError> {
     let json = response.json().unwrap_or_default();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let error = |error: &Value| Refusal {
+    let error = |error: &Value| SendGridError {
         message: text(&error["message"]),
         field: text(&error["field"]),
         code: fields::plain_code(&error["field"]),
@@ -211,7 +211,7 @@ fn errors(response: &ApiResponse) -> Vec<Refusal> {
 
 /// Rejects the named recipients if all errors are about recipients. Other providers may accept the message if there are
 /// other errors.
-fn refused(context: &RequestContext<'_>, errors: &[Refusal]) -> Classification {
+fn refused(context: &RequestContext<'_>, errors: &[SendGridError]) -> Classification {
     let about: Vec<_> = errors.iter().map(|error| recipients(context, error)).collect();
     let named = about.iter().flatten().flatten().copied().collect();
     match about.iter().all(Option::is_some) {
@@ -222,7 +222,7 @@ fn refused(context: &RequestContext<'_>, errors: &[Refusal]) -> Classification {
 
 /// The recipients that an error is about, by its field (`personalizations.0.to.1.email`) or its text; `None` if it is
 /// about something else.
-fn recipients(context: &RequestContext<'_>, error: &Refusal) -> Option<Vec<RecipientIndex>> {
+fn recipients(context: &RequestContext<'_>, error: &SendGridError) -> Option<Vec<RecipientIndex>> {
     let mut steps = error.field.split('.');
     if steps.next() != Some("personalizations") || fields::mentions_a_limit(&error.message.to_lowercase()) {
         return None;
