@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::steps::LIMIT;
+use super::steps::TEST_TIMEOUT;
 use crate::{config, provider_health::Demotion, store::ProviderRecord};
 
 /// After a failure, the interval to the next check or test email is divided by this.
 pub(super) const SOONER: u32 = 5;
 
 /// A claimed check without a result is due again after this time, since its process must have stopped.
-const CLAIM_LASTS: Duration = LIMIT.saturating_add(Duration::from_secs(10));
+const CLAIM_LASTS: Duration = TEST_TIMEOUT.saturating_add(Duration::from_secs(10));
 
 /// Whether this process should check now. `own_failure` is the age of its last check, if that failed.
 ///

@@ -26,6 +26,7 @@ use crate::{
     store::{Store, StoreError, TestEmailAnswer},
 };
 pub use notices::{NOTICE_STEP, notice_message, send_notice};
+pub(crate) use requests::ANSWER_TIMEOUT;
 pub use requests::ask_another_process;
 use steps::TestEmailResult;
 pub use steps::{test_message, test_unrecorded};
@@ -54,7 +55,7 @@ impl Checker {
     /// have the provider.
     pub async fn test(&self, provider: &str, email: Option<&TestAddresses>) -> Option<Vec<CheckStep>> {
         let adapter = self.providers.adapters().into_iter().find(|adapter| adapter.name().as_str() == provider)?;
-        let deadline = Instant::now() + steps::LIMIT;
+        let deadline = Instant::now() + steps::TEST_TIMEOUT;
         let mut steps = self.check(&adapter, false).await.steps;
         let Some(addresses) = email else { return Some(steps) };
         if let Some(step) = steps::too_late_for_email(deadline) {

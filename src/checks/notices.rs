@@ -8,7 +8,7 @@ use futures_util::FutureExt as _;
 use time::OffsetDateTime;
 use tokio::time::Instant;
 
-use super::steps::{LIMIT, own_message};
+use super::steps::{TEST_TIMEOUT, own_message};
 use crate::{
     config::Settings,
     delivery::{CheckStep, NoticeEmail, OutcomeClass, StepResult},
@@ -58,7 +58,7 @@ pub async fn send_notice(
         conversion: ConversionCache::default(),
         mime: MimeCache::default(),
         recipients: recipients.clone(),
-        deadline: Instant::now() + LIMIT,
+        deadline: Instant::now() + TEST_TIMEOUT,
         traceparent: String::new(),
     };
     let Ok(outcome) = AssertUnwindSafe(async { adapter.send(submission).await }).catch_unwind().await else {

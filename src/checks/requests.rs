@@ -5,15 +5,14 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::{Checker, send_notice};
+use super::{Checker, send_notice, steps::TEST_TIMEOUT};
 use crate::{
     delivery::{CheckStep, ProviderName, ProviderRequest},
     store::{CheckStore, Notifier, StoreError},
 };
 
-/// How long to wait for another process: 4 s for it to see the request, plus 20 s for the work. This is shorter than
-/// the timeouts of a gRPC call and of a console page.
-const ANSWER_LIMIT: Duration = Duration::from_secs(24);
+/// How long to wait for another process: the time for the test, plus the time for it to see the request.
+pub(crate) const ANSWER_TIMEOUT: Duration = TEST_TIMEOUT.saturating_add(Duration::from_secs(4));
 
 const ANSWER_POLL: Duration = Duration::from_millis(200);
 
@@ -24,7 +23,7 @@ pub async fn ask_another_process(
     provider: &str,
     request: &ProviderRequest,
 ) -> Result<Option<Vec<CheckStep>>, StoreError> {
-    let (id, deadline) = (checks.add_request(provider, request).await?, Instant::now() + ANSWER_LIMIT);
+    let (id, deadline) = (checks.add_request(provider, request).await?, Instant::now() + ANSWER_TIMEOUT);
     notifier.provider_test_requested();
     let mut answer = Ok(None);
     while matches!(answer, Ok(None)) && Instant::now() < deadline {

@@ -23,7 +23,7 @@ use super::{
     has_stopped_logins,
     refused_logins::{is_retry_due, must_stop_logins},
     report::CheckReporter,
-    steps::LIMIT,
+    steps::TEST_TIMEOUT,
 };
 use crate::{
     chain::ProviderInUse,
@@ -226,7 +226,7 @@ impl Schedule {
         {
             let (checker, adapter) = (self.checker.clone(), adapter.clone());
             self.running.spawn(async move {
-                let (addresses, deadline) = (TestAddresses { from, to }, Instant::now() + LIMIT);
+                let (addresses, deadline) = (TestAddresses { from, to }, Instant::now() + TEST_TIMEOUT);
                 if let Err(error) = checker.send_test_email(&*adapter, &addresses, deadline).await {
                     tracing::warn!(provider = adapter.name().as_str(), %error, "a test email was not sent");
                 }

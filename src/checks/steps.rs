@@ -14,14 +14,14 @@ use crate::{
     delivery::{Check, CheckStep, HealthCause, Outcome, OutcomeClass, ProviderSignal, StepResult, TestAddresses},
     message::{ClientId, Message, RecipientIndex, mime::MimeCache},
     policy::{Draft, DraftMailbox, Policy, Violations},
-    provider::{ConversionCache, OtherRecipients, Provider, Submission},
+    provider::{CHECK_TIMEOUT, ConversionCache, OtherRecipients, Provider, Submission},
     provider_health::FailureKind,
     store::{StoreError, TestEmailAnswer},
 };
 
-/// The time limit of a test: a check, a test email, or both together. It is shorter than the timeouts of a gRPC call
-/// and of a console page.
-pub(super) const LIMIT: Duration = Duration::from_secs(20);
+/// The time limit of a test: a check, a test email, or both together. It leaves an adapter the time to report its own
+/// timeout.
+pub(super) const TEST_TIMEOUT: Duration = CHECK_TIMEOUT.saturating_add(Duration::from_secs(5));
 
 /// The minimum time that must be left to send a test email. With less, our own deadline could make it fail.
 const TIME_FOR_EMAIL: Duration = Duration::from_secs(10);
@@ -93,7 +93,7 @@ fn all_sender_domains(settings: &Settings) -> Vec<String> {
 
 /// Checks a provider, and sends it the test email if there is one. For a process that is not running as a service.
 pub async fn test_unrecorded(adapter: &dyn Provider, email: Option<Message>, is_suppressed: bool) -> Vec<CheckStep> {
-    let deadline = Instant::now() + LIMIT;
+    let deadline = Instant::now() + TEST_TIMEOUT;
     let mut steps = check(adapter).await.steps;
     if let Some(message) = email {
         steps.push(match too_late_for_email(deadline) {
@@ -107,7 +107,8 @@ pub async fn test_unrecorded(adapter: &dyn Provider, email: Option<Message>, is_
 /// Returns a failed step if the check took so long that no time is left for the test email. After any other failed
 /// check the email is still sent, since only an email can show that the check was wrong.
 pub(super) fn too_late_for_email(deadline: Instant) -> Option<CheckStep> {
-    let detail = format!("not sent: the check took more than {} s", LIMIT.saturating_sub(TIME_FOR_EMAIL).as_secs());
+    let detail =
+        format!("not sent: the check took more than {} s", TEST_TIMEOUT.saturating_sub(TIME_FOR_EMAIL).as_secs());
     (deadline < Instant::now() + TIME_FOR_EMAIL).then(|| CheckStep::new(EMAIL, StepResult::Failed, detail))
 }
 
@@ -123,11 +124,11 @@ pub(super) async fn check(adapter: &dyn Provider) -> Check {
         cause,
         backoff: None,
     };
-    match timeout(LIMIT, AssertUnwindSafe(async { adapter.check().await }).catch_unwind()).await {
+    match timeout(TEST_TIMEOUT, AssertUnwindSafe(async { adapter.check().await }).catch_unwind()).await {
         Ok(Ok(check)) => check,
         Ok(Err(_)) => unfinished(StepResult::Inconclusive, "the adapter panicked".to_owned(), None),
         Err(_) => {
-            let detail = format!("the provider did not complete the check within {} s", LIMIT.as_secs());
+            let detail = format!("the provider did not complete the check within {} s", TEST_TIMEOUT.as_secs());
             unfinished(StepResult::Failed, detail, Some(HealthCause::new("timeout")))
         }
     }

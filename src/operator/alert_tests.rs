@@ -7,12 +7,13 @@ use tokio::time::timeout;
 
 use super::{Error, Operator, audit::target};
 use crate::{
+    checks::ANSWER_TIMEOUT,
     notice::{Channel, ChannelTest, NoticeSender},
     store::{Actor, AuditAction},
 };
 
-/// The time limit for testing one channel. It is shorter than the timeout of a gRPC call.
-const TEST_LIMIT: Duration = Duration::from_secs(27);
+/// The time limit for testing one channel. A notice by email may have to wait for another process.
+const CHANNEL_TIMEOUT: Duration = ANSWER_TIMEOUT.saturating_add(Duration::from_secs(3));
 
 impl Operator {
     /// Sets the sender that is used for test notices.
@@ -42,11 +43,11 @@ impl Operator {
 
 /// Tests one channel. After the time limit, the send continues in the background and may try further providers.
 async fn test(sender: NoticeSender, channel: Channel) -> ChannelTest {
-    let test = timeout(TEST_LIMIT, tokio::spawn(async move { sender.test(channel).await })).await;
+    let test = timeout(CHANNEL_TIMEOUT, tokio::spawn(async move { sender.test(channel).await })).await;
     test.ok().and_then(Result::ok).unwrap_or_else(|| ChannelTest {
         channel,
         has_failed: true,
-        detail: format!("no result within {} s; the notice may still arrive", TEST_LIMIT.as_secs()),
+        detail: format!("no result within {} s; the notice may still arrive", CHANNEL_TIMEOUT.as_secs()),
     })
 }
 

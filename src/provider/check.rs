@@ -5,7 +5,10 @@ use std::time::Duration;
 use crate::delivery::{Check, CheckStep, HealthCause, ProviderSignal, StepResult, Verdict};
 
 /// The longest wait for the result of a check. Shorter timeouts in the settings apply too.
-pub(super) const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
+///
+/// The time limits of a test, of a request to another process and of a test notice are each derived from the one before.
+/// The last must stay shorter than the timeouts of a gRPC call and of a console page.
+pub(crate) const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A run of this many bytes of a secret is redacted too, since a reply may truncate the secret or escape parts of it.
 const RECOGNIZED_PART: usize = 12;

@@ -23,6 +23,7 @@ mod temporary_credentials;
 mod tls;
 
 pub use capabilities::{AttachmentNames, Capabilities, Encoding, MissingCapability, OtherRecipients, RepeatedHeaders};
+pub(crate) use check::CHECK_TIMEOUT;
 pub use form::{ConversionCache, missing_for_all_providers};
 pub use http_api::{HttpApiProvider, Removal};
 pub(crate) use http_api::{
