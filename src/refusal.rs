@@ -43,7 +43,7 @@ pub(crate) enum Refusal {
     #[error("the idempotency_key was used for another request, which is message {0}")]
     KeyReused(MessageId),
     #[error(
-        "this client may make {} a second; repeat the call later",
+        "this client may make {} a second; retry the call later",
         counted(u64::from(.0.calls_per_second), "call", "calls")
     )]
     RateLimited(RateLimited),
@@ -54,7 +54,7 @@ pub(crate) enum Refusal {
         counted(*.messages_per_day, "message", "messages")
     )]
     QuotaUsedUp { messages_per_day: u64, retry_after: Duration },
-    #[error("too many messages are waiting to be stored; repeat the call later")]
+    #[error("too many messages are waiting to be stored; retry the call later")]
     QueueFull { retry_after: Duration },
     #[error("{}", operator::Error::MemoryFull)]
     MemoryFull,

@@ -144,7 +144,7 @@ fn smallest() -> Scale {
     Scale {
         messages: 40,
         callers: 4,
-        repeats: 1,
+        runs: 1,
         failover_rate: 20.0,
         failover_phase: Duration::from_millis(400),
         silence: Duration::from_millis(300),

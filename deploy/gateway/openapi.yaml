@@ -10,12 +10,12 @@ info:
     Postrider is the client, and your gateway is the server. Postrider posts one email per request to the `url` in its
     settings, which can have any path. Your response decides what happens to the message. Delivery is **at least once**:
     if Postrider cannot know whether you accepted a message, it sends the request again with the same idempotency key.
-    Whether a recipient gets an email twice depends on how you handle repeated keys.
+    Whether a recipient gets an email twice depends on how you handle duplicate keys.
 
-    ## Repeated keys
+    ## Duplicate keys
 
     `Idempotency-Key` is the message ID. It is the same in every request for this message, also after a restart, and no
-    other message ever has it. A repeated request arrives seconds to days later. If your first response was lost or late,
+    other message ever has it. A duplicate request arrives seconds to days later. If your first response was lost or late,
     it can arrive while you are still handling the first request.
 
     1. Store for each key **and recipient** whether you accepted or rejected it. Keep this for at least as long as
@@ -24,12 +24,12 @@ info:
     2. Do not send again to a recipient that you accepted or rejected with this key. Give the same answer as the first
        time, with the same `id`.
     3. Handle every other recipient in `recipients` as if the key were new: you deferred it, failed, or were never asked
-       to deliver to it. So **never repeat a response that left a recipient open** (deferred, 429, 5xx), or the message
+       to deliver to it. So **never replay a response that left a recipient open** (deferred, 429, 5xx), or the message
        can never be finished.
     4. While you are still handling the first request, respond with 409 and `{"status": "in_progress"}`.
 
     If your gateway accepts an email either for all its recipients or for none, this is simpler: store the key with your
-    response when you accept the email, and give this response to each repeated request.
+    response when you accept the email, and give this response to each duplicate request.
 
     `recipients` can differ between requests with the same key, because it lists only the open ones. Everything else in
     the body is identical byte for byte. If you store no keys, set `idempotency = "0s"` in Postrider's settings. Messages
@@ -39,7 +39,7 @@ info:
 
     Deliver to `recipients` and to nobody else: this is the envelope. `to` and `cc` are for the headers, and stay
     complete when only some of the recipients are left. `bcc` is for your information and must not appear in any header.
-    Use `internet_message_id` as Message-ID and `date` as Date, so that the recipient's mailbox recognizes a repeated
+    Use `internet_message_id` as Message-ID and `date` as Date, so that the recipient's mailbox recognizes a duplicate
     email too.
 
     ## Checks
@@ -558,7 +558,7 @@ components:
       properties:
         id:
           type: string
-          description: The same each time you repeat this event.
+          description: The same each time you retry this event.
         kind:
           type: string
           enum: [DELIVERED, DELAYED, BOUNCED, COMPLAINED, UNSUBSCRIBED]

@@ -14,7 +14,7 @@
 groups:
   - name: postrider-service
     rules:
-      # A restart takes less than two minutes, and callers repeat their calls meanwhile.
+      # A restart takes less than two minutes, and callers retry their calls meanwhile.
       - alert: PostriderDown
         expr: absent(up{job="postrider"} == 1)
         for: 2m
@@ -72,7 +72,7 @@ groups:
           description: The process at {{ $labels.instance }} has not answered Prometheus for 10 minutes.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postriderprocessdown
 
-      # Callers repeat these calls, so a few failures do no harm. One in twenty for several minutes is a problem. With
+      # Callers retry these calls, so a few failures do no harm. One in twenty for several minutes is a problem. With
       # the short window, a single failure at a time of little traffic does not count for long.
       #
       # Calls with an `error_type` failed because of Postrider; calls of a client that exceeds its own limit have none.
@@ -108,7 +108,7 @@ groups:
         annotations:
           summary: Emails are not accepted
           description: >-
-            {{ $value | humanizePercentage }} of the calls that send emails fail, and callers have to repeat them.
+            {{ $value | humanizePercentage }} of the calls that send emails fail, and callers have to retry them.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercallsfail
 
       # Whoever has just made the mistake usually corrects it within minutes.
@@ -476,7 +476,7 @@ groups:
   - name: postrider-events
     rules:
       # Anyone can post to the event port, so a few refused requests are normal. A short outage of the database is too:
-      # providers repeat their requests.
+      # providers retry their requests.
       - alert: PostriderEventsRefused
         expr: |
           (sum by (job, provider) (increase(postrider_delivery_event_requests_total{result!~"accepted|ignored"}[15m])) > 3)
@@ -579,7 +579,7 @@ groups:
             data is removed, and other alerts cannot fire.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postridernotmaintained
 
-      # The cleanup runs every minute and repeats what failed. If it has not succeeded since the start, there is no time
+      # The cleanup runs every minute and retries what failed. If it has not succeeded since the start, there is no time
       # of the last success. Then the time counts since the start of a process that maintains, which is one that reports
       # the number of messages.
       - alert: PostriderCleanUpFails

@@ -274,7 +274,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: Emails are not accepted
-              description: 90% of the calls that send emails fail, and callers have to repeat them.
+              description: 90% of the calls that send emails fail, and callers have to retry them.
               runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercallsfail
 
   # The same by SMTP. Before that, a client exceeds its own limit, which triggers no alert.
@@ -298,7 +298,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: Emails are not accepted
-              description: 50% of the calls that send emails fail, and callers have to repeat them.
+              description: 50% of the calls that send emails fail, and callers have to retry them.
               runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercallsfail
 
   # The SMTP server has too many sessions. Before that, idle sessions time out, which triggers no alert.
@@ -322,7 +322,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: Emails are not accepted
-              description: 50% of the calls that send emails fail, and callers have to repeat them.
+              description: 50% of the calls that send emails fail, and callers have to retry them.
               runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercallsfail
 
   # The database fails, and each caller cancels its call at the deadline.
@@ -342,7 +342,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: Emails are not accepted
-              description: 100% of the calls that send emails fail, and callers have to repeat them.
+              description: 100% of the calls that send emails fail, and callers have to retry them.
               runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercallsfail
 
   # Callers are faster than the database. Before that, a client exceeds its own limit, which triggers no alert.
@@ -366,7 +366,7 @@ tests:
               severity: critical
             exp_annotations:
               summary: Emails are not accepted
-              description: 50% of the calls that send emails fail, and callers have to repeat them.
+              description: 50% of the calls that send emails fail, and callers have to retry them.
               runbook_url: https://runbooks.example.com/postrider/runbook.md#postridercallsfail
 
   # Messages of priority HIGH are not sent. Those of priority BULK do not count.

@@ -350,7 +350,7 @@ pub(super) fn is_overloaded(refusal: &Status) -> bool {
 
 pub(super) fn too_many_watchers(limit: usize) -> Status {
     let details = ErrorDetails::with_retry_info(Some(RETRY_DELAY));
-    let message = "the limit of open watches is reached, for this client or for all; repeat the call later";
+    let message = "the limit of open watches is reached, for this client or for all; retry the call later";
     TOO_MANY_WATCHERS.with_details(message, details, Some(("limit", limit.to_string())))
 }
 
@@ -361,7 +361,7 @@ pub(super) fn stopping() -> Status {
 
 /// A request that was incomplete when the process stopped.
 pub(super) fn request_cut_off() -> Status {
-    STOPPING.retryable("the server is stopping, and the request was incomplete; nothing was done, repeat the call")
+    STOPPING.retryable("the server is stopping, and the request was incomplete; nothing was done, retry the call")
 }
 
 /// A watch that ends because its connection has reached its maximum age.

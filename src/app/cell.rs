@@ -178,7 +178,7 @@ impl<'a> Cell<'a> {
         NoticeSender::new(settings, providers, self.registry.clone(), self.store.clone(), self.notifier.clone())
     }
 
-    /// Checks the content store, if there is one. Returns the part that repeats the check.
+    /// Checks the content store, if there is one. Returns the part that checks it periodically.
     pub(super) async fn watch_content_store(&self) -> BoxFuture<'static, ()> {
         let store = self.store.outbox.content_store().cloned();
         let observed = store.clone();

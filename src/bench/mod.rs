@@ -60,7 +60,7 @@ pub struct Scale {
     /// Concurrent callers.
     pub callers: usize,
     /// How many times each rate is measured. The median is reported.
-    pub repeats: u32,
+    pub runs: u32,
     /// Calls per second while a provider fails.
     pub failover_rate: f64,
     /// How long the load lasts before, and after, a provider fails.
@@ -103,7 +103,7 @@ impl Scale {
         Self {
             messages: 20_000,
             callers: 64,
-            repeats: 3,
+            runs: 3,
             failover_rate: 200.0,
             failover_phase: Duration::from_secs(10),
             silence: Duration::from_secs(2),
@@ -187,7 +187,7 @@ fn conditions(options: &Options) -> Vec<String> {
     vec![
         format!("{cores} cores"),
         build.to_owned(),
-        format!("{} messages per measurement, median of {}", scale.messages, scale.repeats),
+        format!("{} messages per measurement, median of {}", scale.messages, scale.runs),
         "load, service and providers in one process unless noted otherwise".to_owned(),
         postgres.to_owned(),
     ]

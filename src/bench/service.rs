@@ -148,12 +148,12 @@ impl TestService {
         self.stop().await?;
         let (sent, arrived) = (self.callers.sent(), self.inbox.counts());
         let settled = self.schema.count_sent().await?.saturating_sub(others);
-        if (arrived.mails, arrived.repeats, settled) == (sent, 0, sent) {
+        if (arrived.mails, arrived.duplicates, settled) == (sent, 0, sent) {
             return Ok(());
         }
         Err(BenchError::Other(format!(
             "{sent} messages were sent, {} arrived, {} arrived again, {settled} are SUCCESS_SENT",
-            arrived.mails, arrived.repeats
+            arrived.mails, arrived.duplicates
         )))
     }
 

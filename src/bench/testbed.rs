@@ -127,7 +127,7 @@ impl<'a> Testbed<'a> {
         Ok(service)
     }
 
-    /// Warms up, runs `measure` `Scale::repeats` times, and returns the median of each value. To compare several
+    /// Warms up, calls `measure` `Scale::runs` times, and returns the median of each value. To compare several
     /// things, measure all of them in one call of `measure`, so that other load on the machine affects them equally.
     pub(super) async fn medians<const N: usize>(
         &self,
@@ -137,8 +137,8 @@ impl<'a> Testbed<'a> {
     ) -> Result<[f64; N], BenchError> {
         measure(messages.div_ceil(10)).await?;
         let mut measured = Vec::new();
-        for index in 1..=self.scale.repeats {
-            self.say(&format!("{what}, {index} of {}", self.scale.repeats));
+        for index in 1..=self.scale.runs {
+            self.say(&format!("{what}, {index} of {}", self.scale.runs));
             measured.push(measure(messages).await?);
         }
         percentiles(&measured, 50.0)

@@ -105,7 +105,7 @@ impl FailoverRound {
             sender_domain: (is_about_domain || has_sandbox).then(|| domain.to_owned()),
         });
         if !declined.is_empty() {
-            self.repeat_skips(&fit);
+            self.record_skips_again(&fit);
             declined.iter().for_each(|provider| self.skip(provider, "declined it", SkipEnd::Never));
         }
     }
@@ -124,7 +124,7 @@ impl FailoverRound {
 
     /// Records again why these providers are unavailable. Skips from before the last attempt belong to that attempt,
     /// but the providers that the message waits for must be named after it.
-    fn repeat_skips(&mut self, waited_for: &[Arc<ManagedProvider>]) {
+    fn record_skips_again(&mut self, waited_for: &[Arc<ManagedProvider>]) {
         for provider in waited_for {
             if self.chain.excludes(provider) {
                 self.skip_sandbox(provider);

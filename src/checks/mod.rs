@@ -79,7 +79,7 @@ impl Checker {
             tracing::debug!(provider = adapter.name().as_str(), %error, "a refused login was not recorded; will retry");
         }
         if let Err(error) = self.store.checks.save_check(adapter.name(), &check, began_at, is_first).await {
-            tracing::debug!(provider = adapter.name().as_str(), %error, "a check was not recorded; it is repeated");
+            tracing::debug!(provider = adapter.name().as_str(), %error, "a check was not recorded; it is retried");
         }
         check
     }

@@ -55,7 +55,7 @@ pub(super) struct Resend {
     /// This needs the scope operate.
     #[arg(long)]
     remove_suppression: bool,
-    /// Repeated commands with the same key send one copy.
+    /// Commands with the same key send one copy.
     #[arg(long, value_name = "KEY", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     idempotency_key: Option<String>,
     /// Only show what would happen.
@@ -140,7 +140,7 @@ impl Resend {
                 CommandError::Unavailable(_) if tries < TRIES => tokio::time::sleep(RETRY_DELAY).await,
                 CommandError::Unavailable(text) => {
                     let key = &request.idempotency_key;
-                    let advice = format!("the copy may have been accepted: repeat it with --idempotency-key {key}");
+                    let advice = format!("the copy may have been accepted: retry with --idempotency-key {key}");
                     return Err(CommandError::Unavailable(format!("{text}\n  {advice}")));
                 }
                 failure => return Err(failure),

@@ -78,9 +78,9 @@ pub(super) struct Send {
     /// Document type, for example INVOICE.
     #[arg(long, value_name = "WORD")]
     document_type: Option<String>,
-    /// Repeated calls with the same key create one message.
+    /// Calls with the same key create one message.
     ///
-    /// So it is safe to repeat a call that got no answer.
+    /// So it is safe to retry a call that got no answer.
     #[arg(long, alias = "key", value_name = "KEY")]
     idempotency_key: Option<String>,
     /// Your own ID, shown in logs and traces.
@@ -150,11 +150,11 @@ impl From<PriorityArg> for v1::Priority {
 impl Send {
     pub(super) async fn run(&self) -> Result<ExitStatus, CommandError> {
         let request = self.request()?;
-        let may_repeat = request.validate_only || !request.idempotency_key.is_empty();
+        let may_retry = request.validate_only || !request.idempotency_key.is_empty();
         let mut client = self.service.connect().await?;
         let answer = client.send_email(self.service.request(request)).await;
         let answer = answer.map_err(|status| match CommandError::from_status(&status) {
-            CommandError::Unavailable(text) if !may_repeat && !stores_nothing(&status) => {
+            CommandError::Unavailable(text) if !may_retry && !stores_nothing(&status) => {
                 CommandError::Unavailable(format!("{text}\n  {MAY_BE_ACCEPTED}"))
             }
             failure => failure,

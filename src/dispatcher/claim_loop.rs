@@ -227,7 +227,7 @@ impl<'a> ClaimLoop<'a> {
         self.check_clock(sent_at, claims.at);
         self.lane_index.lock().apply_claim(&plan, &claims);
         self.has_backlog = claims.has_rest();
-        if claims.was_repeated {
+        if claims.was_retried {
             self.poll_schedule.scan_within(LOST_STATEMENT_ENDS);
         }
         let found = claims.lanes.iter().any(|lane| lane.found > 0);

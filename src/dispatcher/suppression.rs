@@ -95,7 +95,7 @@ impl Sender {
     /// deduplicate a request without that recipient.
     pub(super) async fn hold_for_operator(&self, claimed: &ClaimedMessage, recipients: CheckedRecipients) {
         let cause = if recipients.has_forbidden { "is not in policy.recipients" } else { "is on the suppression list" };
-        let reason = format!("the request cannot be repeated: a recipient {cause}");
+        let reason = format!("the request cannot be retried: a recipient {cause}");
         let skip = Skip { provider: claimed.provider.clone(), reason, until: SkipEnd::Never, cause: None };
         let round = Round { skipped: vec![skip], ..Round::default() };
         let next = Next::Failed { status: Status::FailedOutcomeUnknown, open: recipients.open };

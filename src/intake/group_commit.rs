@@ -210,7 +210,7 @@ impl Shared {
     /// Answers callers whose keys were used before; returns the members whose keys are free again.
     async fn answer_used_keys(&self, losers: Vec<GroupMember>, began: time::OffsetDateTime) -> Vec<GroupMember> {
         let news: Vec<&NewMessage> = losers.iter().map(|member| &member.entry.new).collect();
-        let answers = match self.outbox.resolve_repeats(&news).await {
+        let answers = match self.outbox.resolve_duplicates(&news).await {
             Ok(answers) => answers,
             Err(error) => {
                 self.fail_in_doubt(losers, &error, began);

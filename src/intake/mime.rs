@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_key_only_equal_bytes_with_an_id_and_a_date_are_a_repeat() {
+    fn without_a_key_only_equal_bytes_with_an_id_and_a_date_are_a_duplicate() {
         let first = key_of(RECIPIENTS, EMAIL).expect("a key");
         assert_eq!((&first.0[..5], first.0.len()), ("smtp:", 69));
         assert_eq!(key_of("bob@example.com ada@example.com bob@example.com", EMAIL).as_ref(), Some(&first));

@@ -227,9 +227,9 @@ impl Intake {
 
     async fn answer_all(&self, client: &ClientId, requests: Vec<ParsedRequest>, origin: IdOrigin) -> Vec<Answer> {
         let mut answers: Vec<Option<Answer>> = requests.iter().map(|_| None).collect();
-        let (first, rest) = split_repeats(requests);
+        let (first, rest) = split_duplicates(requests);
         self.accept_all(first, origin, &mut answers).await;
-        let again = self.answer_repeats(client, rest, &mut answers).await;
+        let again = self.answer_duplicates(client, rest, &mut answers).await;
         self.accept_all(again, origin, &mut answers).await;
         answers.into_iter().map(|answer| answer.unwrap_or(Err(Error::Panicked))).collect()
     }
@@ -299,7 +299,7 @@ impl Intake {
 
     /// Answers requests that are not to be stored, or that are duplicates of a stored one. Returns those whose
     /// idempotency key is still free, because the earlier request with it was not stored after all.
-    async fn answer_repeats(
+    async fn answer_duplicates(
         &self,
         client: &ClientId,
         requests: Numbered<ParsedRequest>,
@@ -445,7 +445,7 @@ async fn parse_requests<T: Send + 'static>(
 
 /// Separates messages to accept from the other requests. Of several requests with the same idempotency key, only the
 /// first valid one is accepted; the others are duplicates of it, or reuse the key by mistake.
-fn split_repeats(requests: Vec<ParsedRequest>) -> (Numbered<NewMessage>, Numbered<ParsedRequest>) {
+fn split_duplicates(requests: Vec<ParsedRequest>) -> (Numbered<NewMessage>, Numbered<ParsedRequest>) {
     let (mut first, mut rest) = (Vec::new(), Vec::new());
     let mut keys = HashSet::new();
     for (index, request) in requests.into_iter().enumerate() {

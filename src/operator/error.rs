@@ -20,11 +20,11 @@ pub(crate) enum Error {
     NotFound(#[from] NotFound),
     #[error(transparent)]
     Resend(#[from] ResendRefusal),
-    #[error("the database is not available; repeat the call")]
+    #[error("the database is not available; retry the call")]
     DatabaseUnavailable,
-    #[error("the content store is not available; repeat the call")]
+    #[error("the content store is not available; retry the call")]
     ContentStoreUnavailable,
-    #[error("other requests take all the memory that is allowed; repeat the call later")]
+    #[error("other requests take all the memory that is allowed; retry the call later")]
     MemoryFull,
     /// The cause has been logged.
     #[error("{0}")]

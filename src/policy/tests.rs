@@ -138,7 +138,7 @@ fn senders_and_recipients_are_refused_with_the_reason() {
 }
 
 #[test]
-fn a_repeated_recipient_gets_the_email_once() {
+fn a_duplicate_recipient_gets_the_email_once() {
     let given = Draft {
         to: vec![named("Ann"), mailbox("bob@example.com ")],
         cc: vec![mailbox("ANN@example.com"), mailbox("cc@example.com")],

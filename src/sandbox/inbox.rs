@@ -122,7 +122,7 @@ pub struct Mail {
     /// When it arrived, by this machine's clock.
     pub received_at: OffsetDateTime,
     /// How many duplicates of this email arrived.
-    pub repeats: u32,
+    pub duplicates: u32,
     /// The headers of the HTTP request, names in lower case, without credentials. Empty for SMTP.
     pub properties: Vec<(String, String)>,
     /// The email as it was received, unless it was dropped to stay within `InboxLimits::bytes`.
@@ -141,7 +141,7 @@ impl Mail {
             postrider_id: String::new(),
             subject: String::new(),
             received_at: OffsetDateTime::now_utc(),
-            repeats: 0,
+            duplicates: 0,
             properties: Vec::new(),
             content,
         }
@@ -169,7 +169,7 @@ impl fmt::Debug for Mail {
             .field("number", &self.number)
             .field("provider", &self.provider)
             .field("recipients", &self.recipients.len())
-            .field("repeats", &self.repeats)
+            .field("duplicates", &self.duplicates)
             .finish_non_exhaustive()
     }
 }
@@ -230,7 +230,7 @@ pub struct Counts {
     /// Recipients, each counted once per email.
     pub recipients: u64,
     /// Arrivals that were a duplicate for at least one recipient.
-    pub repeats: u64,
+    pub duplicates: u64,
 }
 
 #[derive(Default)]
@@ -269,7 +269,7 @@ impl InboxStore {
             });
         }
         if let Some(number) = earlier {
-            self.count_repeat(number);
+            self.count_duplicate(number);
             if mail.recipients.is_empty() {
                 return number;
             }
@@ -277,11 +277,11 @@ impl InboxStore {
         self.store(mail, keys, keep)
     }
 
-    fn count_repeat(&mut self, number: u64) {
-        self.counts.repeats += 1;
+    fn count_duplicate(&mut self, number: u64) {
+        self.counts.duplicates += 1;
         let index = self.index(number);
         if let Some(mail) = index.and_then(|index| self.stored[index].mail.as_mut()) {
-            Arc::make_mut(mail).repeats += 1;
+            Arc::make_mut(mail).duplicates += 1;
         }
     }
 
@@ -364,36 +364,36 @@ mod tests {
         assert_eq!(receive(&inbox, "1", &["a@example.org"], 1), 0);
         assert_eq!(receive(&inbox, "1", &["A@example.org"], 1), 0);
         assert_eq!(receive(&inbox, "2", &["a@example.org"], 1), 1);
-        assert_eq!(inbox.counts(), Counts { mails: 2, recipients: 2, repeats: 1 });
-        assert_eq!(inbox.get(0).expect("kept").repeats, 1);
+        assert_eq!(inbox.counts(), Counts { mails: 2, recipients: 2, duplicates: 1 });
+        assert_eq!(inbox.get(0).expect("kept").duplicates, 1);
         assert_eq!(inbox.by_recipient("a@EXAMPLE.org").len(), 2);
         assert_eq!(inbox.by_message_id("<2>").len(), 1);
     }
 
     #[test]
-    fn the_same_mail_for_other_recipients_is_no_repeat() {
+    fn the_same_mail_for_other_recipients_is_no_duplicate() {
         let inbox = Inbox::default();
         receive(&inbox, "1", &["a@example.org"], 1);
         receive(&inbox, "1", &["a@example.org", "b@example.org"], 1);
-        assert_eq!(inbox.counts(), Counts { mails: 2, recipients: 2, repeats: 1 });
+        assert_eq!(inbox.counts(), Counts { mails: 2, recipients: 2, duplicates: 1 });
         assert_eq!(inbox.get(1).expect("kept").recipients, ["b@example.org"]);
     }
 
     #[test]
-    fn the_same_identity_at_another_provider_is_no_repeat() {
+    fn the_same_identity_at_another_provider_is_no_duplicate() {
         let inbox = Inbox::default();
         receive(&inbox, "1", &["a@example.org"], 1);
         receive_at("gateway", &inbox, "1", &["a@example.org"], 1);
-        assert_eq!(inbox.counts().repeats, 0);
+        assert_eq!(inbox.counts().duplicates, 0);
         assert_eq!(inbox.by_message_id("1").len(), 2);
     }
 
     #[test]
-    fn without_an_identity_nothing_is_a_repeat() {
+    fn without_an_identity_nothing_is_a_duplicate() {
         let inbox = Inbox::default();
         receive(&inbox, "", &["a@example.org"], 1);
         receive(&inbox, "", &["a@example.org"], 1);
-        assert_eq!(inbox.counts(), Counts { mails: 2, recipients: 2, repeats: 0 });
+        assert_eq!(inbox.counts(), Counts { mails: 2, recipients: 2, duplicates: 0 });
     }
 
     #[test]
@@ -417,7 +417,7 @@ mod tests {
         let inbox = Inbox::new(InboxLimits::COUNTS);
         receive(&inbox, "1", &["a@example.org"], 10);
         receive(&inbox, "1", &["a@example.org"], 10);
-        assert_eq!(inbox.counts(), Counts { mails: 1, recipients: 1, repeats: 1 });
+        assert_eq!(inbox.counts(), Counts { mails: 1, recipients: 1, duplicates: 1 });
         assert!(inbox.all().is_empty());
     }
 

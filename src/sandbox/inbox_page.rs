@@ -55,7 +55,7 @@ fn emails(inbox: &Inbox, sign_in: &Url) -> Markup {
             p.muted {
                 "The test providers received " (counted(counts.mails, "email", "emails"))
                 " for " (counted(counts.recipients, "recipient", "recipients"))
-                @if counts.repeats > 0 { ", and recognized " (counted(counts.repeats, "repeat", "repeats")) }
+                @if counts.duplicates > 0 { ", and recognized " (counted(counts.duplicates, "duplicate", "repeats")) }
                 ". "
                 @if mails.len() > SHOWN { "The newest " (SHOWN) " are shown. " }
                 a href="/inbox" { "As JSON" }
@@ -65,7 +65,7 @@ fn emails(inbox: &Inbox, sign_in: &Url) -> Markup {
                     thead {
                         tr {
                             th { "Subject" } th { "To" } th { "Provider" } th { "Time (UTC)" }
-                            th.number { "Repeats" } th { "Content" }
+                            th.number { "Duplicates" } th { "Content" }
                         }
                     }
                     tbody {
@@ -88,7 +88,7 @@ fn row(mail: &Mail, sign_in: &Url) -> Markup {
             td data-label="To" { (mail.recipients.join(", ")) }
             td data-label="Provider" { (&*mail.provider) }
             td data-label="Time (UTC)" { (received.unwrap_or_default()) }
-            td.number data-label="Repeats" { (mail.repeats) }
+            td.number data-label="Duplicates" { (mail.duplicates) }
             td data-label="Content" { a href={ "/inbox/" (mail.number) } { "As received" } }
         }
     }

@@ -83,7 +83,7 @@ async fn list(State(shared): State<Arc<Shared>>) -> Json<Vec<Value>> {
             "message_id": mail.message_id,
             "subject": mail.subject,
             "received_at": received_at(mail),
-            "repeats": mail.repeats,
+            "repeats": mail.duplicates,
             "bytes": mail.content.bytes().map(bytes::Bytes::len),
         })
     };

@@ -35,7 +35,7 @@ impl IntakePositions {
             )
             .fetch_optional(&self.database.general)
         };
-        self.database.general.repeat("intake_position", statement).await
+        self.database.general.with_retries("intake_position", statement).await
     }
 
     /// Stores a position unless a later one is stored; a stored failure stays. Returns `false` if the source has a
@@ -58,7 +58,7 @@ impl IntakePositions {
             )
             .execute(&self.database.general)
         };
-        Ok(self.database.general.repeat("intake_position", statement).await?.rows_affected() == 1)
+        Ok(self.database.general.with_retries("intake_position", statement).await?.rows_affected() == 1)
     }
 
     /// Removes the position of a source, so that its slot is read from wherever it is. One statement.

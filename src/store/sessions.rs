@@ -36,7 +36,7 @@ impl SessionStore {
             )
             .execute(&self.database.general)
         };
-        self.database.general.repeat("begin_session", statement).await.map(drop)
+        self.database.general.with_retries("begin_session", statement).await.map(drop)
     }
 
     /// The time since a session began or was renewed; `None` if it has ended or expired.
@@ -51,7 +51,7 @@ impl SessionStore {
             )
             .fetch_optional(&self.database.general)
         };
-        let seconds = self.database.general.repeat("find_session", statement).await?;
+        let seconds = self.database.general.with_retries("find_session", statement).await?;
         Ok(seconds.map(|seconds| Duration::try_from_secs_f64(seconds).unwrap_or_default()))
     }
 
@@ -72,12 +72,12 @@ impl SessionStore {
             )
             .fetch_optional(&self.database.general)
         };
-        Ok(self.database.general.repeat("find_session", statement).await?.unwrap_or(false))
+        Ok(self.database.general.with_retries("find_session", statement).await?.unwrap_or(false))
     }
 
     /// Records a form as submitted. Returns `false` if it was submitted before, or if the session has ended.
     ///
-    /// This does not use `Runner::repeat`: if the connection broke after the commit, a retry would return `false`.
+    /// This does not use `Runner::with_retries`: if the connection broke after the commit, a retry would return `false`.
     pub(crate) async fn record_submission(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, StoreError> {
         let statement = sqlx::query!(
             "update console_session
@@ -105,6 +105,6 @@ impl SessionStore {
             sqlx::query!("delete from console_session where cookie_hash = $1", cookie_hash)
                 .execute(&self.database.general)
         };
-        self.database.general.repeat("end_session", statement).await.map(drop)
+        self.database.general.with_retries("end_session", statement).await.map(drop)
     }
 }

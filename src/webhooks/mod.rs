@@ -123,7 +123,7 @@ impl Webhooks {
     pub async fn run(self, stop: CancellationToken) {
         let gauges = WebhookGauges::exported();
         let until_overdue = async {
-            let polling = repeat(POLL_INTERVAL, || self.poll(self.workers.get()));
+            let polling = run_periodically(POLL_INTERVAL, || self.poll(self.workers.get()));
             stop.run_until_cancelled(async { tokio::join!(polling, self.maintain_regularly(&gauges)) }).await;
             sleep(self.drain_limit).await;
         };
@@ -180,7 +180,7 @@ impl Webhooks {
         loop {
             let workers = self.workers.get();
             tokio::select! {
-                () = repeat(self.maintenance_interval, || self.maintain(&workers, gauges)) => {}
+                () = run_periodically(self.maintenance_interval, || self.maintain(&workers, gauges)) => {}
                 _ = self.workers.replaced(&workers) => {}
             }
         }
@@ -203,7 +203,7 @@ impl Webhooks {
 }
 
 /// Runs a job forever, and sleeps for `interval` between runs.
-async fn repeat<Job: Future<Output = Result<(), StoreError>>>(interval: Duration, job: impl Fn() -> Job) {
+async fn run_periodically<Job: Future<Output = Result<(), StoreError>>>(interval: Duration, job: impl Fn() -> Job) {
     loop {
         if let Err(error) = job().await {
             log_failure(&error);

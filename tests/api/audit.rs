@@ -209,7 +209,7 @@ async fn reading_content_and_the_first_page_of_an_export_are_recorded() {
         let request = pb::ExportSuppressionsRequest { filter, page_token };
         operator(&service).await.export_suppressions(request).await.unwrap().into_inner().next_page_token
     };
-    // A reading call does not wait long for its entry, so on a busy machine it may have to be repeated.
+    // A reading call does not wait long for its entry, so on a busy machine it may have to be retried.
     until("both are recorded", || async {
         assert!(has_content(&service, &id).await);
         assert_eq!(export("", export("example.com", String::new()).await).await, "");

@@ -69,7 +69,7 @@ async fn only_the_invalid_requests_of_a_batch_are_refused() {
     }
     assert_eq!(service.database.count("message").await, 1_000 - 10 * mistakes.len() as i64);
 
-    // Repeats the batch, as a client does after a lost response.
+    // Retries the batch, as a client does after a lost response.
     let again = send(&mut client, (0..1_000).map(requests).collect()).await;
     for (first, second) in answers.iter().zip(again) {
         match (first, second) {
@@ -110,7 +110,7 @@ async fn an_item_has_the_same_error_as_a_single_call() {
 }
 
 #[tokio::test]
-async fn a_repeated_key_in_a_batch_belongs_to_its_first_valid_request() {
+async fn a_duplicate_key_in_a_batch_belongs_to_its_first_valid_request() {
     let service = service().await;
     let mut client = client(&service).await;
     let other = SendEmailRequest { idempotency_key: "k".into(), ..to("grace@example.com") };
@@ -122,8 +122,8 @@ async fn a_repeated_key_in_a_batch_belongs_to_its_first_valid_request() {
     let accepted = |index: usize| answers[index].as_ref().unwrap_or_else(|error| panic!("{index}: {error:?}"));
     let first = accepted(1);
     assert!(!first.deduplicated);
-    for repeat in [accepted(2), accepted(4)] {
-        assert_eq!((&repeat.message_id, repeat.deduplicated), (&first.message_id, true));
+    for duplicate in [accepted(2), accepted(4)] {
+        assert_eq!((&duplicate.message_id, duplicate.deduplicated), (&first.message_id, true));
     }
     assert_eq!(answers[0].as_ref().expect_err("refused").reason, "INVALID_REQUEST");
     let reused = answers[3].as_ref().expect_err("the key is taken");

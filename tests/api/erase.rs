@@ -252,7 +252,7 @@ async fn an_erased_message_is_shown_without_content_and_never_sent_again() {
 }
 
 #[tokio::test]
-async fn a_repeated_request_does_not_email_an_erased_person_again() {
+async fn a_retried_request_does_not_email_an_erased_person_again() {
     let service = service().await;
     let mut request = telling();
     request.idempotency_key = "signup-4711".into();

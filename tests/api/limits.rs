@@ -98,8 +98,8 @@ async fn the_daily_quota_is_shared_by_all_processes() {
     for n in 0..2 {
         one.send_email(billing(keyed(&format!("one-{n}")))).await.expect("there is some left");
         other.send_email(billing(keyed(&format!("other-{n}")))).await.expect("there is some left");
-        let repeat = one.send_email(billing(keyed(&format!("one-{n}")))).await.expect("a repeat is none");
-        assert!(repeat.into_inner().deduplicated);
+        let duplicate = one.send_email(billing(keyed(&format!("one-{n}")))).await.expect("a duplicate does not count");
+        assert!(duplicate.into_inner().deduplicated);
     }
     let batch = SendEmailBatchRequest { requests: vec![SendEmailRequest::default(), keyed("last"), keyed("beyond")] };
     let results = one.send_email_batch(billing(batch)).await.expect("answered").into_inner().results;
@@ -111,8 +111,8 @@ async fn the_daily_quota_is_shared_by_all_processes() {
         let details = refused(&status, Code::ResourceExhausted, "QUOTA_USED_UP");
         assert_eq!(details.error_info().expect("ErrorInfo").metadata["messages_per_day"], "5");
         assert!(details.retry_info().expect("RetryInfo").retry_delay.expect("a time").as_secs() <= 24 * 3600);
-        let repeat = client.send_email(billing(keyed("one-0"))).await.expect("a repeat is still answered");
-        assert!(repeat.into_inner().deduplicated);
+        let duplicate = client.send_email(billing(keyed("one-0"))).await.expect("a duplicate is still answered");
+        assert!(duplicate.into_inner().deduplicated);
     }
     one.send_email(orders(request())).await.expect("the other has no quota");
     let stored: i64 = first.database.scalar("select count(*) from message where client = 'billing'").await;

@@ -196,7 +196,7 @@ async fn words_match_subjects_addresses_and_names_and_the_last_page_says_how_far
 }
 
 #[tokio::test]
-async fn exact_matches_come_first_and_pages_have_no_gaps_or_repeats() {
+async fn exact_matches_come_first_and_pages_have_no_gaps_or_duplicates() {
     let service = service().await;
     let mut sent = Vec::new();
     for recipients in

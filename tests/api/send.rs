@@ -1,4 +1,4 @@
-//! `SendEmail`: acceptance and repeats.
+//! `SendEmail`: acceptance and deduplication.
 
 use std::time::{Duration, SystemTime};
 
@@ -42,8 +42,8 @@ async fn the_same_key_with_the_same_request_gives_the_same_message() {
     let service = service().await;
     let mut client = client(&service).await;
     let first = client.send_email(keyed("invoice-1")).await.expect("accepted").into_inner();
-    let repeat = SendEmailRequest { correlation_id: "another job".into(), ..keyed("invoice-1") };
-    let second = client.send_email(repeat).await.expect("accepted").into_inner();
+    let duplicate = SendEmailRequest { correlation_id: "another job".into(), ..keyed("invoice-1") };
+    let second = client.send_email(duplicate).await.expect("accepted").into_inner();
     assert_eq!(second.message_id, first.message_id);
     assert_eq!((first.deduplicated, second.deduplicated), (false, true));
 }
@@ -88,7 +88,7 @@ async fn keys_belong_to_their_client() {
 }
 
 #[tokio::test]
-async fn a_repeat_is_answered_after_its_expiry() {
+async fn a_duplicate_is_answered_after_its_expiry() {
     let service = service().await;
     let mut client = client(&service).await;
     let expire_at = SystemTime::now() + Duration::from_secs(3);
@@ -108,12 +108,12 @@ async fn a_repeat_is_answered_after_its_expiry() {
     let status = tokio::time::timeout(Duration::from_secs(30), passed).await.expect("the time passes");
     assert_eq!(wrong_fields(&status), ["expire_at"]);
 
-    let repeat = client.send_email(first).await.expect("accepted before").into_inner();
-    assert_eq!((repeat.message_id, repeat.deduplicated), (accepted.message_id, true));
+    let duplicate = client.send_email(first).await.expect("accepted before").into_inner();
+    assert_eq!((duplicate.message_id, duplicate.deduplicated), (accepted.message_id, true));
 }
 
 #[tokio::test]
-async fn a_repeat_is_answered_even_if_the_current_settings_would_refuse_it() {
+async fn a_duplicate_is_answered_even_if_the_current_settings_would_refuse_it() {
     let service = service().await;
     let mut two = keyed("invoice-1");
     two.email.as_mut().expect("an email").to.push(mailbox("bob@example.com", ""));
@@ -121,8 +121,8 @@ async fn a_repeat_is_answered_even_if_the_current_settings_would_refuse_it() {
 
     let stricter = service.beside(|settings| settings.policy.max_recipients = 1).await;
     let mut client = client(&stricter).await;
-    let repeat = client.send_email(two.clone()).await.expect("accepted before").into_inner();
-    assert_eq!((repeat.message_id, repeat.deduplicated), (first.message_id, true));
+    let duplicate = client.send_email(two.clone()).await.expect("accepted before").into_inner();
+    assert_eq!((duplicate.message_id, duplicate.deduplicated), (first.message_id, true));
 
     two.idempotency_key = "invoice-2".into();
     assert!(!wrong_fields(&client.send_email(two).await.expect_err("refused")).is_empty());
@@ -159,8 +159,8 @@ async fn a_commit_outlives_the_deadline_of_its_call() {
     tokio::time::timeout(Duration::from_secs(10), service.wake.next_event()).await.expect("committed");
     // With the usual time limit, which a busy machine keeps.
     let other = service.beside(|_| {}).await;
-    let repeat = super::client(&other).await.send_email(keyed("invoice-1")).await.expect("accepted").into_inner();
-    assert!(repeat.deduplicated);
+    let duplicate = super::client(&other).await.send_email(keyed("invoice-1")).await.expect("accepted").into_inner();
+    assert!(duplicate.deduplicated);
 }
 
 #[tokio::test]
@@ -178,6 +178,6 @@ async fn a_commit_outlives_its_caller() {
     drop(held);
 
     tokio::time::timeout(Duration::from_secs(10), service.wake.next_event()).await.expect("committed");
-    let repeat = client.send_email(keyed("invoice-1")).await.expect("accepted").into_inner();
-    assert!(repeat.deduplicated);
+    let duplicate = client.send_email(keyed("invoice-1")).await.expect("accepted").into_inner();
+    assert!(duplicate.deduplicated);
 }

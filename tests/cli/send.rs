@@ -148,7 +148,7 @@ async fn the_recipient_option_replaces_those_of_an_eml_file() {
 }
 
 #[tokio::test]
-async fn a_repeated_key_is_the_same_message_and_another_request_is_refused() {
+async fn a_duplicate_key_is_the_same_message_and_another_request_is_refused() {
     let (_gateway, program) = service().await;
     let keyed = |text: &'static str| [&EMAIL[..], &["--key", "invoice-4711", "--subject", text]].concat();
     let first = program.run(keyed("one")).await;

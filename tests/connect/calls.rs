@@ -54,7 +54,7 @@ async fn protobuf_is_answered_with_protobuf_and_its_errors_with_json() {
         assert!(JsonAnswer::to(post(Vec::new())).await.violation().starts_with("email: "));
         assert_eq!(JsonAnswer::to(post(vec![0xff; 4])).await.error(), (400, "invalid_argument", "INVALID_REQUEST"));
     }
-    assert_eq!(service.database.count("message").await, 1, "the second call repeats the first");
+    assert_eq!(service.database.count("message").await, 1, "the second call duplicates the first");
 }
 
 #[tokio::test]
@@ -130,7 +130,7 @@ async fn an_invalid_email_of_a_batch_fails_alone_and_an_unreadable_one_fails_all
     assert_eq!(results[1]["error"]["fieldViolations"][0]["field"], "email");
 }
 
-/// A repeat with the same key is recognized only if its request is the same.
+/// A duplicate with the same key is recognized only if its request is the same.
 #[tokio::test]
 async fn a_request_is_read_as_the_sql_function_reads_it() {
     let (database, setup) = (Arc::new(Database::new().await), reading_by("table"));

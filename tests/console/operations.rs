@@ -49,7 +49,7 @@ async fn a_provider_is_turned_off_and_on_while_emails_flow_and_each_arrives_once
         mode_takes_effect(&system, "drain", "backup").await;
         is_done.set(true);
     });
-    assert_eq!((system.inbox.count(), system.inbox.counts().repeats), (sent + 3, 0));
+    assert_eq!((system.inbox.count(), system.inbox.counts().duplicates), (sent + 3, 0));
     system.finish(browser).await;
 }
 

@@ -169,8 +169,8 @@ async fn while_the_store_is_away_calls_are_refused_if_so_configured_and_requests
     system.recover(4).await;
     let System { bed, service, .. } = &system;
     // The refusal has not used up the idempotency key.
-    let repeated = service.send(Invoice(0).request()).await;
-    for (number, id) in [(0, repeated), (2, by_sql), (3, stored)] {
+    let retried = service.send(Invoice(0).request()).await;
+    for (number, id) in [(0, retried), (2, by_sql), (3, stored)] {
         Invoice(number).assert_whole(&bed.received(service, &id).await);
         assert!(bed.database.content_row(&id).await.part.is_some());
     }

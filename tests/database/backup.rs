@@ -157,8 +157,8 @@ async fn after_the_steps_of_a_restore_only_what_was_not_canceled_is_sent_again()
     let process = site.serve(&site.second).await;
     process.wait_for(&waiting[1], Status::SuccessSent).await;
     process.wait_for(&waiting[0], Status::Canceled).await;
-    let repeated = process.send(email_to("later@example.org")).await;
-    assert_ne!(repeated, later, "its key is not in the backup");
+    let retried = process.send(email_to("later@example.org")).await;
+    assert_ne!(retried, later, "its key is not in the backup");
     let suppressed = process.send(email_to("bob@example.org")).await;
     process.wait(&suppressed, |status| status.status() != Status::NotYetSent && !status.events.is_empty()).await;
     let copies = ["canceled@example.org", "bob@example.org", "ada@example.net"].map(|address| site.copies(address));
@@ -168,7 +168,7 @@ async fn after_the_steps_of_a_restore_only_what_was_not_canceled_is_sent_again()
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn a_move_loses_nothing_and_repeats_nothing() {
+async fn a_move_loses_nothing_and_duplicates_nothing() {
     let site = Site::new().await;
     let process = site.serve(&site.first).await;
     let ids = process.send_all([email_to("sent@example.org"), scheduled("waits@example.org")]).await;

@@ -6,7 +6,7 @@ use super::gateway;
 use crate::support::{app::TestApp, caller::emails, setup::Setup};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_email_of_a_batch_arrives_once_though_the_batch_is_repeated() {
+async fn each_email_of_a_batch_arrives_once_though_the_batch_is_retried() {
     let gateway = gateway().await;
     let app = TestApp::start(&Setup::new().http("gateway", &gateway.url())).await;
     let mut requests = emails("ada", 300);
@@ -20,6 +20,6 @@ async fn each_email_of_a_batch_arrives_once_though_the_batch_is_repeated() {
     assert_eq!(ids.len(), 300);
     app.wait_for_all(&ids, Status::SuccessSent).await;
     let counts = gateway.inbox().counts();
-    assert_eq!((counts.mails, counts.repeats), (300, 0));
+    assert_eq!((counts.mails, counts.duplicates), (300, 0));
     app.finish().await;
 }

@@ -45,7 +45,7 @@ async fn messages_of_a_killed_process_are_reclaimed_and_only_they_may_arrive_twi
     assert_eq!(inbox.count(), 20);
     for mail in inbox.all() {
         let was_sending = mail.recipients[0].starts_with("sending-");
-        assert_eq!(mail.repeats, u32::from(was_sending), "a duplicate that the history does not account for");
+        assert_eq!(mail.duplicates, u32::from(was_sending), "a duplicate that the history does not account for");
     }
     other.finish().await;
 }
@@ -64,7 +64,7 @@ async fn messages_accepted_before_a_kill_are_sent_afterwards() {
     let other = Process::start(&database, &setup).await;
     let statuses = other.wait_for_all(&ids, Status::SuccessSent).await;
     assert_eq!(statuses.iter().filter(|status| has_unknown(status)).count(), 5);
-    assert_eq!((gateway.inbox().count(), gateway.inbox().counts().repeats), (15, 0));
+    assert_eq!((gateway.inbox().count(), gateway.inbox().counts().duplicates), (15, 0));
     other.finish().await;
 }
 
@@ -89,7 +89,7 @@ async fn after_a_kill_at_the_final_dot_a_message_under_hold_is_not_duplicated() 
     }
     for mail in relay.inbox().all() {
         // Recognized by its Message-ID, which stays the same.
-        assert_eq!(mail.repeats, u32::from(mail.recipients[0].starts_with("resend-")));
+        assert_eq!(mail.duplicates, u32::from(mail.recipients[0].starts_with("resend-")));
     }
     other.finish().await;
 }

@@ -210,7 +210,7 @@ async fn connections_that_the_server_closes_are_replaced_and_nothing_is_lost() {
     let unknown = statuses.iter().filter(|status| has_unknown(status)).count();
     let counts = gateway.inbox().counts();
     assert_eq!(counts.mails, ids.len() as u64);
-    assert!(counts.repeats <= unknown as u64, "{} duplicates, {unknown} of unknown outcome", counts.repeats);
+    assert!(counts.duplicates <= unknown as u64, "{} duplicates, {unknown} of unknown outcome", counts.duplicates);
     app.finish().await;
 }
 

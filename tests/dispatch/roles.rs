@@ -35,7 +35,7 @@ async fn one_process_accepts_another_sends_and_a_third_maintains() {
     for status in api.wait_for_all(&ids, Status::SuccessSent).await {
         assert_eq!(history(&status), ["1 ATTEMPT gateway ACCEPTED"]);
     }
-    assert_eq!((gateway.inbox().count(), gateway.inbox().counts().repeats), (20, 0));
+    assert_eq!((gateway.inbox().count(), gateway.inbox().counts().duplicates), (20, 0));
     for other in [&dispatch, &maintain] {
         let status = other.try_send(email_to("ada@example.net")).await.unwrap_err();
         assert_eq!(status.code(), Code::Unimplemented);

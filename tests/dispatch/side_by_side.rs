@@ -30,7 +30,7 @@ async fn two_processes_share_the_work_and_each_message_is_sent_once() {
         assert_eq!(history(status), ["1 ATTEMPT gateway ACCEPTED"]);
     }
     let counts = gateway.inbox().counts();
-    assert_eq!((counts.mails, counts.recipients, counts.repeats), (240, 240, 0));
+    assert_eq!((counts.mails, counts.recipients, counts.duplicates), (240, 240, 0));
     let settled = |process: &Process| process.log().matches("\"settled\"").count();
     let (by_one, by_other) = (settled(&one), settled(&other));
     assert!(by_one > 0 && by_other > 0, "one did nothing: {by_one} and {by_other}");

@@ -43,7 +43,7 @@ async fn the_statistics_have_the_counts_of_all_processes_and_outlast_them() {
 async fn a_process_writes_its_counts_when_it_stops() {
     let database = Arc::new(Database::new().await);
     let setup = Setup::new().set("process.roles", json!(["api"]));
-    // Repeated, since on a busy machine the last write may exceed its time limit.
+    // Retried, since on a busy machine the last write may exceed its time limit.
     until("the email of a stopped process is counted", || async {
         let app = TestApp::start_on(database.clone(), &setup).await;
         app.send(email_to("ada@example.net")).await;

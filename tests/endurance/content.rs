@@ -12,7 +12,7 @@ use postrider::{
 };
 use tokio::time::{Instant, sleep};
 
-use super::{Form, load::may_be_repeated};
+use super::{Form, load::may_be_retried};
 use crate::support::{
     bucket::Bucket,
     caller::{Caller, PATIENCE, until},
@@ -55,7 +55,7 @@ impl Callers {
             let caller = self.current.borrow().clone();
             match caller.try_send(request(number)).await {
                 Ok(id) => break id,
-                Err(status) => assert!(may_be_repeated(&status) && Instant::now() < deadline, "{status:?}"),
+                Err(status) => assert!(may_be_retried(&status) && Instant::now() < deadline, "{status:?}"),
             }
             sleep(Duration::from_millis(20)).await;
         };
@@ -107,8 +107,8 @@ async fn all_emails_arrive_whole_through_failures_of_the_store_and_only_needed_o
     assert!(all / 2 < in_store && in_store < all, "{in_store} of {all} went to the store");
 
     let swept = retain_and_sweep(&database, &bucket, &accepted).await;
-    let repeats = provider.inbox().counts().repeats;
-    let counts = format!("{all} accepted, {in_store} in the store, {to_send} arrived whole, {repeats} duplicates");
+    let duplicates = provider.inbox().counts().duplicates;
+    let counts = format!("{all} accepted, {in_store} in the store, {to_send} arrived whole, {duplicates} duplicates");
     form.report("content store", &format_args!("{counts}; {swept}"));
 }
 

@@ -177,7 +177,7 @@ impl fmt::Display for Entry {
 
 impl fmt::Display for Sums {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} accepted ({} calls failed and were repeated), ", self.accepted, self.failed_calls)?;
+        write!(f, "{} accepted ({} calls failed and were retried), ", self.accepted, self.failed_calls)?;
         write!(f, "{} arrived, {} duplicates, ", self.arrived, self.duplicates)?;
         write!(f, "{} takeovers (of one message at most {}), ", self.takeovers, self.max_takeovers)?;
         write!(f, "{} other unknown outcomes, {} late outcomes, ", self.other_unknown, self.late_outcomes)?;

@@ -1,4 +1,4 @@
-//! Callers that send all the time, and repeat each email until one of the processes accepts it.
+//! Callers that send all the time, and retry each email until one of the processes accepts it.
 
 use std::{sync::Arc, time::Duration};
 
@@ -19,7 +19,7 @@ const RESTS: std::ops::RangeInclusive<u64> = 1..=100;
 /// How long a caller waits for an answer before it calls another process.
 pub const ANSWER: Duration = Duration::from_secs(2);
 /// One in so many emails is sent again although it was accepted.
-const REPEATED: usize = 10;
+const DUPLICATED: usize = 10;
 /// One in so many is under HOLD, if the provider recognizes keys. Otherwise unknown outcomes would need manual action.
 const HELD: usize = 4;
 
@@ -80,7 +80,7 @@ async fn send_until(stop: CancellationToken, test_bed: Arc<TestBed>, caller: usi
         let request = email_to(&format!("reader-{caller}-{index}@example.net"));
         let request = if test_bed.knows_keys() && index % HELD == 1 { held(request) } else { request };
         let id = send(&test_bed, &request, &mut accepted.failed_calls).await;
-        if index % REPEATED == 0 {
+        if index % DUPLICATED == 0 {
             let again = send(&test_bed, &request, &mut accepted.failed_calls).await;
             assert_eq!(again, id, "one key, two messages");
         }
@@ -97,7 +97,7 @@ pub async fn send(test_bed: &TestBed, request: &SendEmailRequest, failed_calls: 
         let failure = match timeout(ANSWER, test_bed.any_caller().try_send(request.clone())).await {
             Ok(Ok(id)) => return id,
             Ok(Err(status)) => {
-                assert!(may_be_repeated(&status), "{status:?}");
+                assert!(may_be_retried(&status), "{status:?}");
                 status.to_string()
             }
             Err(_) => "no answer".to_owned(),
@@ -109,7 +109,7 @@ pub async fn send(test_bed: &TestBed, request: &SendEmailRequest, failed_calls: 
 }
 
 /// Whether the service says so, or the connection was lost before an answer.
-pub fn may_be_repeated(status: &tonic::Status) -> bool {
+pub fn may_be_retried(status: &tonic::Status) -> bool {
     let broke = std::error::Error::source(status).is_some();
     broke || matches!(status.code(), Code::Unavailable | Code::DeadlineExceeded | Code::ResourceExhausted)
 }

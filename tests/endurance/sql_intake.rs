@@ -118,7 +118,7 @@ async fn survives_kills(reader: &str) {
     if reader == "log" {
         shop.slot_catches_up().await;
     }
-    // There are more if a commit was repeated because its answer was lost.
+    // There are more if a commit was retried because its answer was lost.
     let messages = shop.orders_become_messages().await;
     assert!(messages >= rounds * SESSIONS * commits);
     shop.outbox.tally_is_exact().await;

@@ -65,7 +65,7 @@ async fn turn_off_primary(caller: &Caller) {
 }
 
 #[tokio::test]
-async fn a_failed_request_is_repeated_with_the_same_id_and_a_valid_signature() {
+async fn a_failed_request_is_retried_with_the_same_id_and_a_valid_signature() {
     let mut peer = HttpPeer::start(&[503, 200].map(|status| Behaviour::Answer(response(status, "", "")))).await;
     let address = ([127, 0, 0, 1], url::Url::parse(&peer.url()).unwrap().port().unwrap()).into();
     let (secret, body) = (random_secret(), r#"{"events":[]}"#);

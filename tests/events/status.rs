@@ -164,7 +164,7 @@ async fn a_stream_and_a_webhook_that_do_not_ask_get_none_and_keep_their_cursor()
 }
 
 #[tokio::test]
-async fn a_stream_that_stops_asking_and_asks_again_neither_repeats_nor_skips() {
+async fn a_stream_that_stops_asking_and_asks_again_neither_duplicates_nor_skips() {
     let endpoint = HttpPeer::start(&[answer(200, "")]).await;
     let app = TestApp::start(&posting_to(&endpoint)).await;
     let url = app.url();

@@ -118,7 +118,7 @@ async fn the_chosen_kinds_are_posted_over_tls_as_documented() {
 }
 
 #[tokio::test]
-async fn failures_are_repeated_with_the_same_id_and_retry_after_but_no_redirect_is_obeyed() {
+async fn failures_are_retried_with_the_same_id_and_retry_after_but_no_redirect_is_obeyed() {
     let mut elsewhere = HttpPeer::start(&[answer(200, "")]).await;
     let redirect = answer(307, &format!("location: {}\r\n", elsewhere.url()));
     let closes = Behaviour::AnswerAndClose(String::new());
@@ -215,7 +215,7 @@ async fn events_that_an_endpoint_refuses_do_not_delay_others() {
         let mut answers = vec![answer(status, ""); 20];
         answers.push(answer(204, ""));
         let endpoint = HttpPeer::start(&answers).await;
-        // Nothing is repeated, and a failing endpoint gets no trial for a minute.
+        // Nothing is retried, and a failing endpoint gets no trial for a minute.
         let app = TestApp::start(
             &posting_to(&endpoint).set("events.webhook.pause", "1h").set("events.webhook.concurrency", 1),
         )
@@ -234,7 +234,7 @@ async fn events_that_an_endpoint_refuses_do_not_delay_others() {
 }
 
 #[tokio::test]
-async fn refused_events_are_repeated_each_on_its_own_and_the_endpoint_does_not_count_as_failing() {
+async fn refused_events_are_retried_each_on_its_own_and_the_endpoint_does_not_count_as_failing() {
     let endpoint = HttpPeer::start(&[answer(422, "")]).await;
     let database = Database::new().await;
     let service = Process::start(&database, &posting_to(&endpoint)).await;

@@ -29,5 +29,5 @@ async fn relay(name: &str) -> SmtpServer {
 
 /// How often each email arrived, including the first time.
 fn arrivals(inbox: &Inbox) -> Vec<u32> {
-    inbox.all().iter().map(|mail| 1 + mail.repeats).collect()
+    inbox.all().iter().map(|mail| 1 + mail.duplicates).collect()
 }

@@ -134,6 +134,6 @@ async fn an_email_whose_answer_was_cut_off_arrives_once_if_keys_are_recognized()
     app.wait_for(&id, Status::SuccessSent).await;
     let mails = gateway.inbox().by_recipient("ada@example.net");
     assert_eq!(mails.len(), 1, "one mail");
-    assert!(mails[0].repeats >= 1, "though it came again");
+    assert!(mails[0].duplicates >= 1, "though it came again");
     app.finish().await;
 }

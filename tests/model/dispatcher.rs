@@ -57,7 +57,7 @@ pub enum Operation {
     Stop,
     /// Decides what happens after the round.
     Decide,
-    /// Writes the decision back, and repeats that if the response is lost.
+    /// Writes the decision back, and retries if the response is lost.
     Settle { is_answered: bool },
     /// Releases the message.
     Release,

@@ -1,6 +1,6 @@
 //! What the statements of the outbox do to one message, as pure functions: accept, claim, renew, release, cancel.
 //!
-//! They repeat the rules of the SQL, so that every state can be explored. [`super::interleavings`] checks that both
+//! They mirror the rules of the SQL, so that every state can be explored. [`super::interleavings`] checks that both
 //! agree.
 
 use postrider::{

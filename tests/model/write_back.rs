@@ -1,6 +1,6 @@
 //! What the start of an attempt, a settle and a late outcome do to one message, as pure functions.
 //!
-//! Like [`super::record`] they repeat the rules of the SQL, with its check of the lease.
+//! Like [`super::record`] they mirror the rules of the SQL, with its check of the lease.
 
 use postrider::{
     delivery::{OutcomeClass, Status},

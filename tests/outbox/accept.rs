@@ -56,7 +56,7 @@ async fn a_key_belongs_to_its_client() {
 }
 
 #[tokio::test]
-async fn a_batch_may_repeat_its_own_and_earlier_requests() {
+async fn a_batch_may_duplicate_its_own_and_earlier_requests() {
     let db = Database::new().await;
     let before = Draft::keyed("old", "one").accept(&db.outbox, 1).await[0];
     let drafts = [
@@ -126,7 +126,7 @@ async fn a_duplicate_returns_the_status_of_the_message() {
 }
 
 #[tokio::test]
-async fn a_repeated_accept_stores_nothing_twice() {
+async fn a_retried_accept_stores_nothing_twice() {
     let db = Database::new().await;
     let messages = [Draft::default().new_message(&db.outbox), Draft::keyed("k", "one").new_message(&db.outbox)];
     for _ in 0..2 {

@@ -1,4 +1,4 @@
-//! The audit log in the database: repeated views, filters and retention.
+//! The audit log in the database: duplicate views, filters and retention.
 
 use futures_util::future::try_join_all;
 use postrider::{

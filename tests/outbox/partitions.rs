@@ -115,7 +115,7 @@ async fn a_partition_has_its_storage_settings() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn concurrent_and_repeated_migrations_work_in_a_schema_of_any_name() {
+async fn concurrent_and_rerun_migrations_work_in_a_schema_of_any_name() {
     let db = Database::new().await;
     let settings = config::Database { schema: "Post \"rider\"".into(), ..db.settings.clone() };
     let mut processes = JoinSet::new();

@@ -202,7 +202,7 @@ async fn a_message_canceled_while_it_is_settled_is_not_retried() {
 }
 
 #[tokio::test]
-async fn a_repeated_settle_writes_nothing_twice() {
+async fn a_retried_settle_writes_nothing_twice() {
     let db = Database::new().await;
     Draft::default().accept(&db.outbox, 2).await;
     let claimed = claim(&db.outbox, 2).await;

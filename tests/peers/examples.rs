@@ -86,15 +86,15 @@ async fn run_with(mut command: Command, arguments: &[&str], [address, ca_file, k
 ///
 /// Returns the ID of the one message that the service has afterwards.
 async fn check(service: &Service, send: impl Fn() -> Command) -> String {
-    let id = repeats_a_call_whose_reply_is_lost(service, send()).await;
-    does_not_repeat_a_refused_call(service, &send).await;
+    let id = retries_a_call_whose_reply_is_lost(service, send()).await;
+    does_not_retry_a_refused_call(service, &send).await;
     calls_no_server_that_it_does_not_trust(service, send()).await;
     calls_this_machine_without_tls(send()).await;
     calls_no_other_host_without_tls(send()).await;
     id
 }
 
-async fn repeats_a_call_whose_reply_is_lost(service: &Service, send: Command) -> String {
+async fn retries_a_call_whose_reply_is_lost(service: &Service, send: Command) -> String {
     let (address, relay) = service.lose_first_reply().await;
     let sent = run_with(send, &["4711", "anna@example.com"], [&address, &service.ca_file, KEY]).await;
     let id = sent.well().trim().to_owned();
@@ -103,7 +103,7 @@ async fn repeats_a_call_whose_reply_is_lost(service: &Service, send: Command) ->
     id
 }
 
-async fn does_not_repeat_a_refused_call(service: &Service, send: impl Fn() -> Command) {
+async fn does_not_retry_a_refused_call(service: &Service, send: impl Fn() -> Command) {
     for (recipient, key, message) in [
         ("anna@example.com", "a wrong key", "unknown API key"),
         ("anna@example.com", "", "the call needs an API key"),

@@ -35,7 +35,7 @@ async fn the_callers_trace_and_correlation_id_reach_the_gateway() {
     assert_eq!(json["attachments"][0]["filename"], "Счёт-фактура № 4711.pdf");
     assert_eq!(json["attachments"][1]["content_id"], "logo@shop");
     assert_eq!(json["metadata"]["заказ"], "4711");
-    assert_eq!(sink.inbox().counts().repeats, 0);
+    assert_eq!(sink.inbox().counts().duplicates, 0);
     program.stop().await;
 }
 

@@ -213,7 +213,7 @@ impl Task {
     }
 }
 
-/// A repeat of the same request.
+/// A duplicate of the same request.
 fn again(new: &NewMessage, outbox: &Outbox) -> NewMessage {
     let mut new = new.clone();
     Arc::make_mut(&mut new.message).id = MessageId::new_at(outbox.clock().now());

@@ -91,7 +91,7 @@ async fn under_disruptions(pooling: Pooling) {
     let unknown = statuses.iter().filter(|status| has_unknown(status)).count();
     let counts = gateway.inbox().counts();
     assert_eq!(counts.mails, ids.len() as u64);
-    assert!(counts.repeats <= unknown as u64, "{} duplicates, {unknown} of unknown outcome", counts.repeats);
+    assert!(counts.duplicates <= unknown as u64, "{} duplicates, {unknown} of unknown outcome", counts.duplicates);
     app.finish().await;
 }
 
@@ -153,7 +153,7 @@ async fn nothing_is_lost_behind_a_transaction_pooler_that_loses_its_connections(
 
 #[tokio::test]
 #[ignore = "needs pgbouncer"]
-async fn a_statement_on_a_connection_that_the_pooler_closed_is_repeated() {
+async fn a_statement_on_a_connection_that_the_pooler_closed_is_retried() {
     for pooling in BOTH {
         let mut pooled = Pooled::new(pooling).await;
         let (outbox, name) = (pooled.another_process().await.outbox, pooled.name().await);

@@ -81,7 +81,7 @@ async fn concurrent_migrations_through_a_transaction_pooler_leave_no_session_sta
 
 #[tokio::test]
 #[ignore = "needs pgbouncer"]
-async fn a_failed_migration_leaves_nothing_and_can_be_repeated() {
+async fn a_failed_migration_leaves_nothing_and_can_be_retried() {
     let pooled = Pooled::new(Pooling::Transaction).await;
     // Conflicts with the second migration, after the first is recorded.
     pooled.execute("create schema mail; create table mail.dispatcher (id integer)").await;

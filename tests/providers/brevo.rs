@@ -132,7 +132,7 @@ async fn each_response_has_its_outcome() {
     let sender = "Sending has been rejected because the sender you used billing@shop.example is not valid.";
     let invalid = |message| refusal("invalid_parameter", message);
     let unfit = "UNFIT_HERE MESSAGE_AT_PROVIDER 400 invalid_parameter / healthy";
-    let repeat = refusal("duplicate_parameter", "no");
+    let duplicate = refusal("duplicate_parameter", "no");
     assert_verdicts(
         &SUBJECT,
         &[
@@ -224,8 +224,8 @@ async fn each_response_has_its_outcome() {
                 &refusal("account_suspended", "no"),
                 "MISCONFIGURED ACCOUNT 400 account_suspended / misconfigured",
             ),
-            // A repeated key. The response does not say what became of the first request.
-            (400, JSON, &repeat, "OUTCOME_UNKNOWN WIRE 400 duplicate_parameter / healthy"),
+            // A duplicate key. The response does not say what became of the first request.
+            (400, JSON, &duplicate, "OUTCOME_UNKNOWN WIRE 400 duplicate_parameter / healthy"),
             (500, JSON, &refusal("internal_error", "no"), "UNAVAILABLE PROVIDER 500 internal_error / failing"),
         ],
     )
@@ -234,7 +234,7 @@ async fn each_response_has_its_outcome() {
         &SUBJECT,
         &[
             (500, "", "", "OUTCOME_UNKNOWN WIRE 500 / failing"),
-            (400, JSON, &repeat, "OUTCOME_UNKNOWN WIRE 400 duplicate_parameter / healthy"),
+            (400, JSON, &duplicate, "OUTCOME_UNKNOWN WIRE 400 duplicate_parameter / healthy"),
         ],
     )
     .await;

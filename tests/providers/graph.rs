@@ -44,7 +44,7 @@ static SHARED_TOKEN_URL: LazyLock<String> = LazyLock::new(|| {
     std::thread::spawn(move || {
         tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
             let server = TokenServer::start(Duration::from_secs(3600)).await;
-            // Short enough to fit into the text of a reply that repeats it.
+            // Short enough to fit into the text of a reply that echoes it.
             server.tokens.set_length(40);
             started.send(server.url()).unwrap();
             std::future::pending::<()>().await;

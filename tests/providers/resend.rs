@@ -115,7 +115,7 @@ async fn no_text_is_generated_and_empty_fields_are_left_out() {
 }
 
 #[tokio::test]
-async fn a_repeat_is_the_same_request_with_the_same_key() {
+async fn a_retry_is_the_same_request_with_the_same_key() {
     let mut peer = HttpPeer::start(&[Behaviour::Answer((SUBJECT.accept)())]).await;
     let account = build(&(SUBJECT.settings)(&Way::to(&peer.base())));
     let message = carried_by_all();

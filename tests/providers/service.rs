@@ -89,7 +89,7 @@ async fn recipients_left_after_a_bad_address_can_wait_for_the_next_round() {
     let _whole = resend.request().await;
     let (first, second) = (resend.request().await, resend.request().await);
     assert_eq!(first.header("idempotency-key"), second.header("idempotency-key"));
-    assert!(first.body == second.body, "a repeat is the same request");
+    assert!(first.body == second.body, "a retry is the same request");
     app.finish().await;
 }
 

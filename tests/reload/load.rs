@@ -86,7 +86,7 @@ async fn a_hundred_reloads_fail_no_call_lose_and_repeat_no_email_and_leak_nothin
     let addresses = addresses.into_inner();
     let sent = || server.database.count("outbox where status = 'SUCCESS_SENT'");
     until("all are sent", || async { sent().await == addresses.len() as i64 }).await;
-    assert_eq!((inbox.count(), inbox.counts().repeats), (addresses.len() as u64, 0));
+    assert_eq!((inbox.count(), inbox.counts().duplicates), (addresses.len() as u64, 0));
     assert!(addresses.iter().all(|address| inbox.by_recipient(address).len() == 1));
     assert_eq!(server.database.count("event where class <> 'ACCEPTED'").await, 0, "no send was cut short");
 

@@ -84,7 +84,7 @@ async fn the_sends_of_a_changed_provider_finish_and_count_against_its_limit() {
     gateway.set_fault(Fault::None).unwrap();
     let sent = server.wait_for_all(&ids, Status::SuccessSent).await;
     assert!(sent.iter().all(|status| status.events.iter().filter(|event| !event.provider.is_empty()).count() == 1));
-    assert_eq!((inbox.count(), inbox.counts().repeats), (8, 0));
+    assert_eq!((inbox.count(), inbox.counts().duplicates), (8, 0));
     server.finish().await;
 }
 

@@ -113,7 +113,7 @@ async fn calls_with_one_key_send_one_copy_also_at_once_and_at_two_processes() {
     system.received(&copy).await;
     assert_eq!((system.count("message").await, system.count("audit_log").await), (2, 1));
 
-    // A repeat gets its answer even if the request would be refused by now.
+    // A duplicate gets its answer even if the request would be refused by now.
     system.suppress(ADA, "").await;
     assert_eq!(resend(&app, "support", request.clone()).await.unwrap().message_id, copy);
     let changed = ResendMessageRequest { to: OTHER.into(), ..request };

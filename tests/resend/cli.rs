@@ -27,9 +27,8 @@ async fn an_operator_sends_a_corrected_copy_and_support_follows_it() {
     let sent = run_as(&app, "operate", &line).await;
     let copy = sent.well().split(' ').next().unwrap();
     assert_eq!(sent.out, format!("{copy}  copy of {first}\n  to            {OTHER}\n  first message canceled\n"));
-    let repeated: Value =
-        serde_json::from_str(run_as(&app, "operate", &format!("{line} --json")).await.well()).unwrap();
-    assert_eq!((&repeated["message_id"], &repeated["deduplicated"]), (&json!(copy), &json!(true)));
+    let retried: Value = serde_json::from_str(run_as(&app, "operate", &format!("{line} --json")).await.well()).unwrap();
+    assert_eq!((&retried["message_id"], &retried["deduplicated"]), (&json!(copy), &json!(true)));
 
     assert!(run_as(&app, "support", &format!("watch {copy}")).await.well().contains("SUCCESS_SENT"));
     let status: Value =

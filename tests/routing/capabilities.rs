@@ -64,7 +64,7 @@ async fn a_message_that_no_provider_supports_is_refused_with_the_field_and_the_r
 }
 
 #[tokio::test]
-async fn a_repeat_of_an_accepted_message_is_answered_though_it_would_be_refused_today() {
+async fn a_duplicate_of_an_accepted_message_is_answered_though_it_would_be_refused_today() {
     let gateway = gateway("gateway").await;
     let database = Arc::new(Database::new().await);
     let setup = Setup::new().http("gateway", &gateway.url());

@@ -104,7 +104,7 @@ async fn after_a_kill_only_the_provider_that_may_have_the_message_is_asked_again
         let sent = other.wait_for(&id, Status::SuccessSent).await;
         assert_eq!(history(&sent), ["1 TAKEOVER first OUTCOME_UNKNOWN", "2 ATTEMPT first ACCEPTED"], "{address}");
         let mails = first.inbox().by_recipient(address);
-        assert_eq!((mails.len(), mails[0].repeats), (1, 1), "recognized by its key");
+        assert_eq!((mails.len(), mails[0].duplicates), (1, 1), "recognized by its key");
         other.finish().await;
     }
     assert_eq!(second.inbox().count(), 0);
@@ -155,7 +155,7 @@ async fn under_hold_no_other_provider_is_asked_though_that_provider_left_the_cha
 }
 
 #[tokio::test]
-async fn a_send_that_a_shutdown_interrupted_is_repeated_with_the_same_provider() {
+async fn a_send_that_a_shutdown_interrupted_is_retried_with_the_same_provider() {
     let (first, second) = (relay("first").await, gateway("second").await);
     let database = Arc::new(Database::new().await);
     let setup = Setup::new().smtp("first", first.address()).http("second", &second.url());

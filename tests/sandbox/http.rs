@@ -68,7 +68,7 @@ async fn a_stalled_email_arrives_once_after_the_stall_and_never_at_a_blocked_rec
 }
 
 #[tokio::test]
-async fn an_email_is_stored_unchanged_and_a_repeat_gets_the_first_response() {
+async fn an_email_is_stored_unchanged_and_a_duplicate_gets_the_first_response() {
     let (sink, client) = (sink().await, client());
     let mail = mail("m1", &["a@example.org", "b@example.org"]);
     let (status, first) = answer(post(&client, &sink, "k1", &mail).await).await;
@@ -79,7 +79,7 @@ async fn an_email_is_stored_unchanged_and_a_repeat_gets_the_first_response() {
     let inbox = sink.inbox();
     let [kept] = &inbox.by_message_id("<m1@shop.example>")[..] else { panic!("one mail") };
     assert_eq!(kept.recipients, ["a@example.org", "b@example.org"]);
-    assert_eq!((kept.subject.as_str(), kept.sender.as_str(), kept.repeats), ("Счёт", "shop@shop.example", 1));
+    assert_eq!((kept.subject.as_str(), kept.sender.as_str(), kept.duplicates), ("Счёт", "shop@shop.example", 1));
     assert_eq!(kept.property("idempotency-key"), Some("k1"));
     assert_eq!(kept.property("authorization"), None, "credentials are not kept");
     let content: Value = serde_json::from_slice(kept.content.bytes().expect("kept")).expect("JSON");
@@ -87,7 +87,7 @@ async fn an_email_is_stored_unchanged_and_a_repeat_gets_the_first_response() {
 
     let (_, other) = answer(post(&client, &sink, "k2", &mail).await).await;
     assert_ne!(other["id"], first["id"]);
-    assert_eq!((inbox.count(), inbox.counts().repeats), (2, 1));
+    assert_eq!((inbox.count(), inbox.counts().duplicates), (2, 1));
 }
 
 #[tokio::test]
@@ -170,7 +170,7 @@ async fn a_delayed_response_comes_late_though_the_email_is_stored_at_once() {
 }
 
 #[tokio::test]
-async fn a_dropped_connection_leaves_the_email_stored_and_a_repeat_recognized() {
+async fn a_dropped_connection_leaves_the_email_stored_and_a_duplicate_recognized() {
     let (sink, client) = (sink().await, client());
     let mail = mail("m1", &["a@example.org"]);
     sink.set_fault(Fault::DropAfterAccept).expect("the fault is set");
@@ -179,7 +179,7 @@ async fn a_dropped_connection_leaves_the_email_stored_and_a_repeat_recognized() 
     assert_eq!(sink.inbox().count(), 1);
     sink.set_fault(Fault::None).expect("the fault is set");
     assert_eq!(answer(post(&client, &sink, "k1", &mail).await).await.0, StatusCode::OK);
-    assert_eq!((sink.inbox().count(), sink.inbox().counts().repeats), (1, 1));
+    assert_eq!((sink.inbox().count(), sink.inbox().counts().duplicates), (1, 1));
 }
 
 #[tokio::test]
@@ -233,7 +233,7 @@ async fn a_deferred_recipient_stays_unfinished_for_the_key() {
     let inbox = sink.inbox();
     assert_eq!(inbox.by_recipient("b@slow.example").len(), 1);
     assert_eq!(inbox.by_recipient("a@example.org").len(), 1);
-    assert_eq!(inbox.counts().repeats, 0);
+    assert_eq!(inbox.counts().duplicates, 0);
 }
 
 #[tokio::test]
@@ -243,7 +243,7 @@ async fn the_same_key_many_times_at_once_is_one_email() {
     let posts = (0..32).map(|_| async { answer(post(&client, &sink, "k1", &mail).await).await.1 });
     let answers = futures_util::future::join_all(posts).await;
     assert!(answers.iter().all(|answer| *answer == answers[0]));
-    assert_eq!((sink.inbox().count(), sink.inbox().counts().repeats), (1, 31));
+    assert_eq!((sink.inbox().count(), sink.inbox().counts().duplicates), (1, 31));
 }
 
 #[tokio::test]

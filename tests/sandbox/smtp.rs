@@ -103,7 +103,7 @@ async fn an_email_is_stored_with_its_envelope_byte_for_byte() {
     client.envelope(&["a@example.org"]).await;
     client.say(&format!("{MAIL}.\r\n"), "250").await;
     let counts = sink.inbox().counts();
-    assert_eq!((counts.mails, counts.repeats), (1, 1), "recognized by its Message-ID");
+    assert_eq!((counts.mails, counts.duplicates), (1, 1), "recognized by its Message-ID");
     client.say("QUIT\r\n", "221").await;
     assert!(client.is_closed().await);
 }

@@ -65,7 +65,7 @@ async fn a_refusal_is_shown_with_its_step_and_text() {
 }
 
 #[tokio::test]
-async fn a_password_that_the_relay_repeats_is_not_shown() {
+async fn a_password_that_the_relay_echoes_is_not_shown() {
     let reply = format!("535 wrong: secret in {}", BASE64_STANDARD.encode("\0shop\0secret"));
     let check = check_with(Script::default().on("AUTH", say(&reply))).await;
     assert_eq!(detail(&check), "535 wrong: [secret] in [secret]");

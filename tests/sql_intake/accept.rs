@@ -1,4 +1,4 @@
-//! What becomes of valid requests that were read from a source: also replayed, repeated and late ones.
+//! What becomes of valid requests that were read from a source: also replayed, duplicate and late ones.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -153,7 +153,7 @@ async fn a_request_that_expired_while_it_waited_is_not_sent() {
 }
 
 #[tokio::test]
-async fn the_id_of_a_repeated_request_works_in_every_call_of_its_client() {
+async fn the_id_of_a_duplicate_request_works_in_every_call_of_its_client() {
     let service = service().await;
     let mut ids = accept(&service.database, &[called_now(email("invoice")), called_now(email("invoice"))]).await;
     ids.extend(accept(&service.database, &[called_now(email("invoice"))]).await);
@@ -177,8 +177,8 @@ async fn the_id_of_a_repeated_request_works_in_every_call_of_its_client() {
 async fn retention_removes_an_alias_with_its_message() {
     let database = Database::new().await;
     let old = ["gone", "kept"].map(|key| called_ago(Duration::days(30), email(key)));
-    let repeats = ["gone", "kept"].map(|key| called_now(email(key)));
-    accept(&database, &[old.clone(), repeats.clone()].concat()).await;
+    let duplicates = ["gone", "kept"].map(|key| called_now(email(key)));
+    accept(&database, &[old.clone(), duplicates.clone()].concat()).await;
     database.outbox.cancel(&[old[0].id], None).await.unwrap();
     database.execute("update event set finished_at = now() - interval '29 days' where status is not null").await;
     let is_removed = || async {
@@ -186,8 +186,8 @@ async fn retention_removes_an_alias_with_its_message() {
         database.count("message").await == 1
     };
     until("the canceled message is removed", is_removed).await;
-    let left = database.outbox.originals_of(&[repeats[0].id, repeats[1].id]).await.unwrap();
-    assert_eq!(left, [(repeats[1].id, old[1].id)].into());
+    let left = database.outbox.originals_of(&[duplicates[0].id, duplicates[1].id]).await.unwrap();
+    assert_eq!(left, [(duplicates[1].id, old[1].id)].into());
 }
 
 #[tokio::test]

@@ -118,7 +118,7 @@ async fn a_renamed_publication_is_reported_even_if_postgres_fails_before_the_rea
 }
 
 #[tokio::test]
-async fn the_statement_that_creates_the_slot_can_be_repeated() {
+async fn the_statement_that_creates_the_slot_can_be_retried() {
     let shop = Shop::new("log").await;
     let script = sql_intake::script(IntakeReader::Log);
     let statement = script.lines().last().unwrap().strip_prefix("-- ").unwrap();

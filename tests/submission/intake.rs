@@ -1,4 +1,4 @@
-//! What happens to a submitted email up to its commit: headers, repeats, repairs and policy.
+//! What happens to a submitted email up to its commit: headers, duplicates, repairs and policy.
 
 use postrider::proto::v1::{GetMessageRequest, Priority, Status, operator_service_client::OperatorServiceClient};
 use serde_json::{Value, json};
@@ -46,7 +46,7 @@ async fn own_headers_become_fields_and_leave_the_original() {
 }
 
 #[tokio::test]
-async fn only_a_certain_repeat_gets_the_first_id() {
+async fn only_a_certain_duplicate_gets_the_first_id() {
     let app = TestApp::start(&accepting()).await;
     let mut client = SmtpClient::connect(app.submission_address()).await;
     let email = |boundary: &str| with_file(boundary, "Content-Type: text/csv", "a;b");

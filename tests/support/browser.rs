@@ -67,7 +67,7 @@ impl Browser {
         }
     }
 
-    /// Repeats a script until it returns true. It may fail meanwhile, as it does while a page is replaced.
+    /// Retries a script until it returns true. It may fail meanwhile, as it does while a page is replaced.
     pub async fn wait(&self, script: &str, arguments: &[&str]) {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -114,7 +114,7 @@ impl Browser {
 
     async fn press_element(&self, expression: &str, arguments: &[&str]) {
         self.mark_page().await;
-        // The driver repeats a script that a navigation has interrupted, so the script must not click twice.
+        // The driver retries a script that a navigation has interrupted, so the script must not click twice.
         let script = format!(
             "if (!document.isMarked) return document.readyState === 'complete';
             if (!document.isClicked) click({expression});

@@ -71,7 +71,7 @@ impl Caller {
         answer.into_inner().status() == ServingStatus::Serving
     }
 
-    /// Sends until the email is accepted, and returns the message's id. Its key makes repeats safe.
+    /// Sends until the email is accepted, and returns the message's id. Its key makes retries safe.
     pub async fn send(&self, request: SendEmailRequest) -> String {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -222,7 +222,7 @@ impl Caller {
     }
 }
 
-/// Whether a call that failed in this way may succeed when it is repeated.
+/// Whether a call that failed in this way may succeed when it is retried.
 fn may_pass(status: &tonic::Status) -> bool {
     matches!(status.code(), Code::Unavailable | Code::DeadlineExceeded)
 }

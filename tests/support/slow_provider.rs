@@ -1,6 +1,6 @@
 //! A provider that takes every email at once, and answers after a random time.
 //!
-//! It does not recognize idempotency keys: every repeat counts as another arrival.
+//! It does not recognize idempotency keys: every duplicate counts as another arrival.
 
 use std::{collections::BTreeSet, future::pending, net::SocketAddr, ops::RangeInclusive, time::Duration};
 

@@ -67,7 +67,7 @@ async fn a_real_collector_gets_compressed_spans_and_metrics_over_http() {
 }
 
 #[tokio::test]
-async fn requests_over_http_have_the_standard_paths_and_headers_and_are_repeated() {
+async fn requests_over_http_have_the_standard_paths_and_headers_and_are_retried() {
     let mut peer = HttpPeer::start(&[Behaviour::Answer(response(503, "", "")), accepting()[0].clone()]).await;
     let (common, of_metrics) = (format!("{}/otlp/", peer.base()), format!("{}/numbers", peer.base()));
     let headers = ("OTEL_EXPORTER_OTLP_HEADERS", "x-api-key=k%203y");

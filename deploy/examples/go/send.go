@@ -60,15 +60,15 @@ func connect() (*grpc.ClientConn, error) {
 	return grpc.Dial(target.Host, options...)
 }
 
-// send repeats the call under its key: it may have been accepted, and is never accepted twice.
+// send retries the call under its key: it may have been accepted, and is never accepted twice.
 func send(emails postriderv1.EmailServiceClient, request *postriderv1.SendEmailRequest) (*postriderv1.SendEmailResponse, error) {
 	for delay := 200 * time.Millisecond; ; delay *= 2 {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		response, err := emails.SendEmail(ctx, request)
 		cancel()
 		code := status.Code(err)
-		repeat := code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.ResourceExhausted
-		if !repeat || delay > 5*time.Second {
+		retryable := code == codes.Unavailable || code == codes.DeadlineExceeded || code == codes.ResourceExhausted
+		if !retryable || delay > 5*time.Second {
 			return response, err
 		}
 		time.Sleep(delay)

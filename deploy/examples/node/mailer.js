@@ -10,7 +10,7 @@ const includeDirs = [fileURLToPath(new URL("proto", import.meta.url))];
 const contract = loadSync("postrider/v1/email_service.proto", { includeDirs, enums: String, defaults: true });
 const { EmailService } = /** @type {any} */ (grpc.loadPackageDefinition(contract)).postrider.v1;
 
-const REPEAT = [grpc.status.UNAVAILABLE, grpc.status.DEADLINE_EXCEEDED, grpc.status.RESOURCE_EXHAUSTED];
+const RETRYABLE = [grpc.status.UNAVAILABLE, grpc.status.DEADLINE_EXCEEDED, grpc.status.RESOURCE_EXHAUSTED];
 
 /** One mailer serves the whole application. It reconnects by itself. */
 export class Mailer {
@@ -52,7 +52,7 @@ export class Mailer {
   }
 
   /**
-   * Repeats the call under its key: it may have been accepted, and is never accepted twice.
+   * Retries the call under its key: it may have been accepted, and is never accepted twice.
    * @param {object} request
    * @returns {Promise<{ messageId: string }>}
    */
@@ -63,7 +63,7 @@ export class Mailer {
         return await sendEmail(request, this.#metadata, { deadline: Date.now() + 5000 });
       } catch (error) {
         const { code } = /** @type {grpc.ServiceError} */ (error);
-        if (!REPEAT.includes(code) || delay > 5000) throw error;
+        if (!RETRYABLE.includes(code) || delay > 5000) throw error;
       }
       await sleep(delay);
     }

@@ -17,7 +17,7 @@ from postrider.v1 import email_pb2
 from postrider.v1.email_service_pb2 import SendEmailRequest, SendEmailResponse
 from postrider.v1.email_service_pb2_grpc import EmailServiceStub
 
-REPEAT = (
+RETRYABLE = (
     grpc.StatusCode.UNAVAILABLE,
     grpc.StatusCode.DEADLINE_EXCEEDED,
     grpc.StatusCode.RESOURCE_EXHAUSTED,
@@ -37,7 +37,7 @@ def connect() -> grpc.Channel:
 
 
 def send(emails: EmailServiceStub, request: SendEmailRequest, tries: int = 6) -> SendEmailResponse:
-    """Repeats the call under its key: it may have been accepted, and is never accepted twice."""
+    """Retries the call under its key: it may have been accepted, and is never accepted twice."""
     key = os.getenv("POSTRIDER_API_KEY")
     metadata = [("authorization", f"Bearer {key}")] if key else []
     delay = 0.2
@@ -46,7 +46,7 @@ def send(emails: EmailServiceStub, request: SendEmailRequest, tries: int = 6) ->
             return emails.SendEmail(request, timeout=5, metadata=metadata)
         except grpc.RpcError as error:
             tries -= 1
-            if error.code() not in REPEAT or tries == 0:
+            if error.code() not in RETRYABLE or tries == 0:
                 raise
         time.sleep(delay)
         delay *= 2

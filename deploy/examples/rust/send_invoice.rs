@@ -48,7 +48,7 @@ fn connect() -> Result<Emails, Box<dyn Error>> {
     Ok(EmailServiceClient::with_interceptor(endpoint.connect_lazy(), Authorization(key)))
 }
 
-/// Repeats the call under its key: it may have been accepted, and is never accepted twice.
+/// Retries the call under its key: it may have been accepted, and is never accepted twice.
 async fn send(emails: &mut Emails, email: &SendEmailRequest) -> Result<SendEmailResponse, Status> {
     let mut delay = Duration::from_millis(200);
     loop {
@@ -56,7 +56,7 @@ async fn send(emails: &mut Emails, email: &SendEmailRequest) -> Result<SendEmail
         request.set_timeout(Duration::from_secs(5));
         match emails.send_email(request).await {
             Ok(response) => return Ok(response.into_inner()),
-            Err(status) if is_worth_repeating(&status) && delay < Duration::from_secs(6) => {
+            Err(status) if is_retryable(&status) && delay < Duration::from_secs(6) => {
                 tokio::time::sleep(delay).await;
                 delay *= 2;
             }
@@ -66,7 +66,7 @@ async fn send(emails: &mut Emails, email: &SendEmailRequest) -> Result<SendEmail
 }
 
 /// tonic's own words for a connection that was lost and a deadline that passed are Unknown and Cancelled.
-fn is_worth_repeating(status: &Status) -> bool {
+fn is_retryable(status: &Status) -> bool {
     let code = status.code();
     matches!(
         code,

@@ -25,7 +25,7 @@ spec:
       #
       # A preStop hook that sleeps is not needed. A stopping process answers the calls in progress and tells its clients
       # to reconnect. A client that connects before the address is removed everywhere is refused. It loses nothing and
-      # repeats its call, as every caller of SendEmail has to.
+      # retries its call, as every caller of SendEmail has to.
       terminationGracePeriodSeconds: 70
       securityContext:
         runAsNonRoot: true

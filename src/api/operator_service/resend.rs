@@ -57,11 +57,11 @@ fn read_provider(name: &str) -> Option<ProviderName> {
     (!name.is_empty()).then(|| ProviderName::new(name))
 }
 
-pub(super) fn response(Resent { copy, is_repeat, plan, suppressions, .. }: Resent) -> pb::ResendMessageResponse {
+pub(super) fn response(Resent { copy, is_duplicate, plan, suppressions, .. }: Resent) -> pb::ResendMessageResponse {
     let texts = |addresses: &[EmailAddress]| addresses.iter().map(|address| address.as_str().to_owned()).collect();
     pb::ResendMessageResponse {
         message_id: copy.map(|id| id.to_string()).unwrap_or_default(),
-        deduplicated: is_repeat,
+        deduplicated: is_duplicate,
         recipients: texts(&plan.recipients),
         not_reached: texts(&plan.not_reached),
         suppressions: suppressions.into_iter().map(suppressions::entry).collect(),

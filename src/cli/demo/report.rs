@@ -53,7 +53,7 @@ impl DemoReport {
                 recipient: mail.recipients.join(", "),
                 provider: mail.provider.to_string(),
                 at: (mail.received_at - started_at).try_into().unwrap_or_default(),
-                times: mail.repeats + 1,
+                times: mail.duplicates + 1,
             })
             .collect();
         if let Some(at) = self.through(BACKUP).map(|arrival| arrival.at).min() {

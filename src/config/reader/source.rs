@@ -154,7 +154,7 @@ fn insert(table: &mut Table, path: &[String], above: &str, variable: &str, value
 
 /// Parses the file. Syntax errors become problems that do not quote the file, since it may hold secrets.
 pub fn read_file(path: &Path, problems: &mut Problems) -> Table {
-    let text = match read_repeatedly(path) {
+    let text = match read_caching_pipes(path) {
         Ok(text) => text,
         Err(error) => {
             problems.add_line("", format!("{}: cannot be read: {error}", path.display()));
@@ -172,12 +172,12 @@ pub fn read_file(path: &Path, problems: &mut Problems) -> Table {
 
 /// Reads a secret from a file, without the final line break; `None` if the file is empty.
 pub fn read_secret(file: &Path) -> io::Result<Option<SecretString>> {
-    let text = read_repeatedly(file)?;
+    let text = read_caching_pipes(file)?;
     Ok(Some(text.trim_end_matches(['\r', '\n'])).filter(|secret| !secret.is_empty()).map(SecretString::from))
 }
 
 /// Reads a text file. A pipe can be read only once, so its text is kept for reloads.
-fn read_repeatedly(file: &Path) -> io::Result<String> {
+fn read_caching_pipes(file: &Path) -> io::Result<String> {
     static PIPES: Mutex<BTreeMap<PathBuf, String>> = Mutex::new(BTreeMap::new());
     if !file.metadata()?.file_type().is_fifo() {
         return read_text(file);

@@ -55,7 +55,7 @@ impl TestLanes {
         }
         taken.retain(|_, found| *found > 0);
         self.lane_index
-            .apply_claim(&plan, &ClaimResult { messages: Vec::new(), lanes, at: self.now, was_repeated: false });
+            .apply_claim(&plan, &ClaimResult { messages: Vec::new(), lanes, at: self.now, was_retried: false });
         taken
     }
 
@@ -258,7 +258,7 @@ fn a_future_due_time_triggers_a_claim_and_is_then_forgotten() {
     test.now = at(5);
     let plan = test.lane_index.plan(1, usize::MAX, &capacities, test.now);
     let lanes = vec![LaneResult { lane: first, found: 0, rest: Remaining::Nothing }];
-    test.lane_index.apply_claim(&plan, &ClaimResult { messages: Vec::new(), lanes, at: at(4), was_repeated: false });
+    test.lane_index.apply_claim(&plan, &ClaimResult { messages: Vec::new(), lanes, at: at(4), was_retried: false });
     assert!(test.lane_index.is_waiting(&capacities, test.now), "it is claimed from again");
     test.claim(1);
     assert_eq!(test.lane_index.next_due(test.now), Some(at(7)));
@@ -339,7 +339,7 @@ fn a_message_committed_long_after_it_was_due_is_found_if_reported() {
     let plan = lane_index.plan(9, usize::MAX, &chains(9, 0), at(10));
     let found = LaneResult { lane: LaneId::new(1), found: 0, rest: Remaining::Nothing };
     lane_index
-        .apply_claim(&plan, &ClaimResult { messages: Vec::new(), lanes: vec![found], at: at(10), was_repeated: false });
+        .apply_claim(&plan, &ClaimResult { messages: Vec::new(), lanes: vec![found], at: at(10), was_retried: false });
     // The message is committed late: it waited in a queue, or was stored again after a lost connection.
     assert!(lane_index.add_due(LaneId::new(1), at(6), at(11)));
     assert!(since_of(&mut lane_index, at(11)) <= at(6));

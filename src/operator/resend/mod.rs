@@ -48,7 +48,7 @@ pub(crate) struct Resent {
     /// The ID of the copy. `None` in a dry run, unless an earlier request with the same key has sent one.
     pub copy: Option<MessageId>,
     /// Whether an earlier request with the same key has sent the copy.
-    pub is_repeat: bool,
+    pub is_duplicate: bool,
     pub plan: ResendPlan,
     /// Empty for a duplicate request.
     pub subject: String,
@@ -98,10 +98,10 @@ impl Operator {
             let plan = ResendPlan { warnings: Vec::new(), ..plan };
             let plan = if request.dry_run { plan } else { self.cancel_replaced(first.id, plan).await };
             let (subject, suppressions) = Default::default();
-            return Ok(Resent { copy: Some(copy), is_repeat: true, plan, subject, suppressions });
+            return Ok(Resent { copy: Some(copy), is_duplicate: true, plan, subject, suppressions });
         }
         let PreparedCopy { copy, subject, suppressions } = prepared?;
-        let mut resent = Resent { copy: None, is_repeat: false, plan, subject, suppressions };
+        let mut resent = Resent { copy: None, is_duplicate: false, plan, subject, suppressions };
         if request.dry_run {
             return Ok(resent);
         }
@@ -218,13 +218,13 @@ impl Operator {
             Some(Err(error)) => Err(refusal::of_intake(error, &first.client)),
             None => Err(Error::panicked()),
         };
-        let (copy, is_repeat) = match stored {
+        let (copy, is_duplicate) = match stored {
             Ok(stored) => stored,
             Err(error) => return entry.close(Err(error), describe).await,
         };
         let plan = self.cancel_replaced(first.id, resent.plan).await;
-        let resent = Resent { copy: Some(copy), is_repeat, plan, ..resent };
-        if is_repeat {
+        let resent = Resent { copy: Some(copy), is_duplicate, plan, ..resent };
+        if is_duplicate {
             // The request that has stored the copy has its own entry.
             entry.discard().await;
             return Ok(resent);

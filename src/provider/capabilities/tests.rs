@@ -172,7 +172,7 @@ fn the_size_of_json_counts_escapes_and_base64() {
 }
 
 #[test]
-fn some_headers_may_be_repeated_and_others_not() {
+fn some_headers_may_be_retried_and_others_not() {
     let twice = |name: &str| {
         let header = EmailHeader { name: name.to_owned(), value: "1".to_owned() };
         email(|e| e.headers = vec![header.clone(), header])

@@ -162,8 +162,8 @@ impl AuditLog {
         let target = AuditTarget { messages: message.into_iter().collect(), ..AuditTarget::default() };
         let entry = NewEntry { key: Uuid::now_v7(), actor, action, target: &target, result: Some("") };
         match message.filter(|_| action == AuditAction::ViewContent) {
-            Some(id) => self.database.general.repeat("audit", || self.insert_view(&entry, id)).await,
-            None => self.database.general.repeat("audit", || entry.insert(&self.database.general)).await,
+            Some(id) => self.database.general.with_retries("audit", || self.insert_view(&entry, id)).await,
+            None => self.database.general.with_retries("audit", || entry.insert(&self.database.general)).await,
         }
     }
 
@@ -176,7 +176,7 @@ impl AuditLog {
         result: Option<&str>,
     ) -> Result<AuditKey, StoreError> {
         let entry = NewEntry { key: Uuid::now_v7(), actor, action, target, result };
-        self.database.general.repeat("audit", || entry.insert(&self.database.general)).await?;
+        self.database.general.with_retries("audit", || entry.insert(&self.database.general)).await?;
         Ok(AuditKey(entry.key))
     }
 
@@ -186,7 +186,7 @@ impl AuditLog {
             sqlx::query!("update audit_log set result = $2 where key = $1", key.0, result)
                 .execute(&self.database.general)
         };
-        self.database.general.repeat("audit", statement).await.map(drop)
+        self.database.general.with_retries("audit", statement).await.map(drop)
     }
 
     /// Adds a message that the action has created to its entry. One idempotent statement.
@@ -199,7 +199,7 @@ impl AuditLog {
             )
             .execute(&self.database.general)
         };
-        self.database.general.repeat("audit", statement).await.map(drop)
+        self.database.general.with_retries("audit", statement).await.map(drop)
     }
 
     /// Up to `limit` entries with ids below `before`, newest first. One transaction.
@@ -225,7 +225,7 @@ impl AuditLog {
             tx.commit().await?;
             Ok(rows)
         };
-        let entries = self.database.general.repeat("audit", statement).await?.into_iter().map(|row| AuditEntry {
+        let entries = self.database.general.with_retries("audit", statement).await?.into_iter().map(|row| AuditEntry {
             id: row.id,
             at: row.at,
             client: row.client,

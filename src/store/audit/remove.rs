@@ -46,7 +46,7 @@ impl AuditRetention {
             )
             .execute(database)
         };
-        while database.repeat("remove", statement).await?.rows_affected() == u64::from(batch) {}
+        while database.with_retries("remove", statement).await?.rows_affected() == u64::from(batch) {}
         self.done_until = Some(until);
         Ok(())
     }
@@ -73,7 +73,7 @@ impl AuditLog {
             )
             .execute(&self.database.slow)
         };
-        self.database.slow.repeat("erase", statement).await.map(drop)
+        self.database.slow.with_retries("erase", statement).await.map(drop)
     }
 
     /// Removes an entry that has no result yet. One statement.
@@ -82,6 +82,6 @@ impl AuditLog {
             sqlx::query!("delete from audit_log where key = $1 and result is null", key.0)
                 .execute(&self.database.general)
         };
-        self.database.general.repeat("audit", statement).await.map(drop)
+        self.database.general.with_retries("audit", statement).await.map(drop)
     }
 }

@@ -76,7 +76,7 @@ impl CheckStore {
             sqlx::query_file_as!(RecordRow, "src/store/checks/read.sql", providers as _)
                 .fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("provider_checks", statement).await?;
+        let rows = self.database.general.with_retries("provider_checks", statement).await?;
         Ok(rows.into_iter().map(|row| (row.provider.clone(), row.into_record())).collect())
     }
 
@@ -141,7 +141,7 @@ impl CheckStore {
             )
             .execute(&self.database.general)
         };
-        self.database.general.repeat("provider_checks", statement).await?;
+        self.database.general.with_retries("provider_checks", statement).await?;
         Ok(())
     }
 
@@ -235,7 +235,7 @@ impl CheckStore {
             )
             .execute(&self.database.general)
         };
-        self.database.general.repeat("provider_checks", statement).await?;
+        self.database.general.with_retries("provider_checks", statement).await?;
         Ok(())
     }
 
@@ -247,7 +247,7 @@ impl CheckStore {
             sqlx::query_scalar!("select failed_messages from provider_traffic where provider = $1", provider)
                 .fetch_optional(general)
         };
-        let ids = general.repeat("provider_checks", statement).await?.unwrap_or_default();
+        let ids = general.with_retries("provider_checks", statement).await?.unwrap_or_default();
         if ids.is_empty() {
             return Ok(Vec::new());
         }
@@ -270,7 +270,7 @@ impl CheckStore {
             )
             .fetch_all(general)
         };
-        general.repeat("provider_checks", statement).await
+        general.with_retries("provider_checks", statement).await
     }
 }
 

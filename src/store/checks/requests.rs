@@ -99,7 +99,7 @@ impl CheckStore {
             sqlx::query_scalar!("select steps from provider_test_request where id = $1", id)
                 .fetch_optional(&self.database.general)
         };
-        let Some(steps) = self.database.general.repeat("provider_checks", statement).await?.flatten() else {
+        let Some(steps) = self.database.general.with_retries("provider_checks", statement).await?.flatten() else {
             return Ok(None);
         };
         let steps: Vec<StoredStep> =

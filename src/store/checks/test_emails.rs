@@ -65,7 +65,7 @@ impl CheckStore {
             )
             .execute(&self.database.general)
         };
-        self.database.general.repeat("provider_checks", statement).await?;
+        self.database.general.with_retries("provider_checks", statement).await?;
         Ok(())
     }
 
@@ -109,7 +109,7 @@ impl CheckStore {
             )
             .execute(&self.database.general)
         };
-        self.database.general.repeat("provider_checks", statement).await?;
+        self.database.general.with_retries("provider_checks", statement).await?;
         Ok(())
     }
 
@@ -131,7 +131,7 @@ impl CheckStore {
             )
             .execute(&self.database.general)
         };
-        self.database.general.repeat("provider_checks", statement).await?;
+        self.database.general.with_retries("provider_checks", statement).await?;
         Ok(())
     }
 }

@@ -45,7 +45,7 @@ impl Cluster {
             )
             .fetch_one(&self.database.general)
         };
-        let row = self.database.general.repeat("alerts", statement).await?;
+        let row = self.database.general.with_retries("alerts", statement).await?;
         Ok(match row.ledger {
             Some(ledger) => AlertLease::Held { ledger },
             None => AlertLease::Taken { processes: u32::try_from(row.processes).unwrap_or(u32::MAX) },
@@ -72,6 +72,6 @@ impl Cluster {
             )
             .execute(&self.database.general)
         };
-        Ok(self.database.general.repeat("alerts", statement).await?.rows_affected() == 1)
+        Ok(self.database.general.with_retries("alerts", statement).await?.rows_affected() == 1)
     }
 }

@@ -49,7 +49,7 @@ impl Cluster {
             tx.commit().await?;
             Ok(result)
         };
-        self.database.general.repeat("provider_state", transaction).await
+        self.database.general.with_retries("provider_state", transaction).await
     }
 }
 

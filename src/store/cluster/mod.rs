@@ -148,7 +148,7 @@ impl Cluster {
             )
             .fetch_one(&self.database.general)
         };
-        let row = self.database.general.repeat("presence", statement).await?;
+        let row = self.database.general.with_retries("presence", statement).await?;
         let count = |n: &i64| usize::try_from(*n).unwrap_or(0);
         let shares = zip(&row.before, &row.senders).map(|(rank, others)| LimitShare::new(count(rank), count(others)));
         let shares = member.providers.iter().map(|provider| ProviderName::new(provider)).zip(shares).collect();
@@ -167,7 +167,7 @@ impl Cluster {
                 .fetch_one(&self.database.general)
         };
         let running_until =
-            self.database.general.repeat("dispatchers", statement).await?.map(|seen_at| seen_at + LIVES_FOR);
+            self.database.general.with_retries("dispatchers", statement).await?.map(|seen_at| seen_at + LIVES_FOR);
         Ok(if running_until > Some(self.database.clock.now()) {
             Dispatchers::Running
         } else {
@@ -189,7 +189,7 @@ impl Cluster {
             )
             .fetch_all(&self.database.general)
         };
-        self.database.general.repeat("dispatchers", statement).await
+        self.database.general.with_retries("dispatchers", statement).await
     }
 
     /// Why running processes could not reload their settings, each error with the number of processes. One statement.
@@ -208,7 +208,7 @@ impl Cluster {
             )
             .fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("dispatchers", statement).await?.into_iter();
+        let rows = self.database.general.with_retries("dispatchers", statement).await?.into_iter();
         Ok(rows.map(|row| (row.processes.unsigned_abs(), ReloadFailure { error: row.error, at: row.at })).collect())
     }
 

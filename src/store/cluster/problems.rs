@@ -37,7 +37,7 @@ impl Cluster {
             )
             .fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("dispatchers", statement).await?;
+        let rows = self.database.general.with_retries("dispatchers", statement).await?;
         Ok(ProcessReports {
             problems: rows.iter().filter_map(|row| row.problems.as_ref()).flat_map(from_json).collect(),
             lack_maintainer: !rows.is_empty() && !rows.iter().any(|row| row.maintains),

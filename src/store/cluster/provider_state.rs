@@ -71,13 +71,13 @@ impl Cluster {
             )
             .fetch_all(&self.database.general)
         };
-        self.database.general.repeat("provider_state", statement).await?.into_iter().map(read).collect()
+        self.database.general.with_retries("provider_state", statement).await?.into_iter().map(read).collect()
     }
 
     /// Returns the modes of all providers by name, including those that no running process uses. One statement.
     pub async fn provider_modes(&self) -> Result<BTreeMap<String, ProviderMode>, StoreError> {
         let statement = || sqlx::query!("select provider, mode from provider_state").fetch_all(&self.database.general);
-        let rows = self.database.general.repeat("provider_state", statement).await?;
+        let rows = self.database.general.with_retries("provider_state", statement).await?;
         Ok(rows.into_iter().filter_map(|row| Some((row.provider, ProviderMode::parse(&row.mode)?))).collect())
     }
 
@@ -94,7 +94,7 @@ impl Cluster {
             )
             .fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("provider_state", statement).await?;
+        let rows = self.database.general.with_retries("provider_state", statement).await?;
         let times = rows.into_iter().map(|row| {
             (row.provider, ProviderTimes { mode_since: row.mode_since, unavailable_since: row.unavailable_since })
         });
@@ -180,7 +180,7 @@ impl Cluster {
             )
             .fetch_optional(&self.database.general)
         };
-        self.database.general.repeat("provider_state", statement).await?.map(read).transpose()
+        self.database.general.with_retries("provider_state", statement).await?.map(read).transpose()
     }
 }
 

@@ -232,7 +232,7 @@ impl Database {
     /// a jump of the local clock until the next measurement. One statement.
     pub(in crate::store) async fn read_time(&self) -> Result<OffsetDateTime, StoreError> {
         let statement = || sqlx::query_scalar!(r#"select now() as "now!""#).fetch_one(&self.general);
-        self.general.repeat("remove", statement).await
+        self.general.with_retries("remove", statement).await
     }
 
     /// Whether the database answers. One statement.

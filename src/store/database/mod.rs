@@ -159,7 +159,7 @@ impl Runner {
     /// safe to retry after a lost reply.
     ///
     /// Each try is measured under `operation`, which is a label of metrics: `claim`, `settle`.
-    pub(super) async fn repeat<T, Run>(
+    pub(super) async fn with_retries<T, Run>(
         &self,
         operation: &'static str,
         mut run: impl FnMut() -> Run,

@@ -67,7 +67,7 @@ impl EventLog {
             )
             .fetch_all(&self.database.slow)
         };
-        let groups = self.database.slow.repeat("recent_bounces", statement).await?.into_iter().map(|row| {
+        let groups = self.database.slow.with_retries("recent_bounces", statement).await?.into_iter().map(|row| {
             Ok(RecentBounces {
                 client: row.client,
                 provider: row.provider,

@@ -79,7 +79,7 @@ impl EventLog {
             )
             .fetch_optional(&self.database.general)
         };
-        Ok(self.database.general.repeat("query", statement).await?.unwrap_or_default())
+        Ok(self.database.general.with_retries("query", statement).await?.unwrap_or_default())
     }
 
     /// The delivery events of these messages up to a position, in the order of their arrival. One statement.
@@ -105,7 +105,7 @@ impl EventLog {
             )
             .fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("query", statement).await?;
+        let rows = self.database.general.with_retries("query", statement).await?;
         let events = rows.into_iter().map(|row| {
             let stored = EventRow {
                 kind: row.kind,

@@ -55,7 +55,7 @@ impl EventLog {
             .await?;
             tx.commit().await.map(|()| rows)
         };
-        let rows = self.database.general.repeat("record_events", statement).await?;
+        let rows = self.database.general.with_retries("record_events", statement).await?;
         let found: HashMap<(&str, &str), _> =
             rows.iter().map(|row| ((&*row.provider, &*row.provider_message_id), row.message_id)).collect();
         for incoming in events {

@@ -75,7 +75,7 @@ async fn commit_in_groups(log: EventLog, complaints: ComplaintScope, mut calls: 
         let events: Vec<&IncomingEvent> = group.iter().flat_map(|call| &call.events).collect();
         let mut result = Ok(());
         for batch in events.chunks(BATCH) {
-            result = log.database.general.repeat("record_events", || log.store_events(batch, complaints)).await;
+            result = log.database.general.with_retries("record_events", || log.store_events(batch, complaints)).await;
             if result.is_err() {
                 break;
             }

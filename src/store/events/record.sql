@@ -1,7 +1,7 @@
 -- Stores delivery events, and suppresses the addresses that they call for. Returns how many of each sort were stored,
 -- how many of these are about a stored message, and the message of each bounce.
 --
--- A repeated event changes nothing: an operator may have removed its address from the list meanwhile.
+-- A duplicate event changes nothing: an operator may have removed its address from the list meanwhile.
 --
 --  $1 … $13   the columns of the events
 --  $14 … $17  the suppressions: the fingerprint of the event, address, client and reason

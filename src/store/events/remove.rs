@@ -45,7 +45,7 @@ impl EventRetention {
                 sqlx::query_file!("src/store/events/remove.sql", id, fingerprint, until.first_id(), batch, kept_for)
                     .fetch_optional(database)
             };
-            after = database.repeat("remove", statement).await?.map(|last| (last.message_id, last.fingerprint));
+            after = database.with_retries("remove", statement).await?.map(|last| (last.message_id, last.fingerprint));
         }
         self.log.remove_status_events(self.kept_for, self.messages.batch).await?;
         self.done_until = Some(until);
@@ -70,7 +70,7 @@ impl EventLog {
             )
             .fetch_optional(&self.database.slow)
         };
-        Ok(self.database.slow.repeat("erase", statement).await?.map(Day::of_id))
+        Ok(self.database.slow.with_retries("erase", statement).await?.map(Day::of_id))
     }
 
     /// Erases an address from the events of removed messages with ids in that range.
@@ -108,6 +108,6 @@ impl EventLog {
             )
             .execute(&self.database.slow)
         };
-        self.database.slow.repeat("erase", statement).await.map(drop)
+        self.database.slow.with_retries("erase", statement).await.map(drop)
     }
 }

@@ -117,7 +117,7 @@ impl EventLog {
             )
             .fetch_all(&self.database.general)
         };
-        self.database.general.repeat("stream_bounds", statement).await
+        self.database.general.with_retries("stream_bounds", statement).await
     }
 
     /// Up to `limit` events that follow a position, and fewer if they have many recipients; `None` if some may be
@@ -139,7 +139,7 @@ impl EventLog {
             )
             .fetch_all(&self.database.general)
         };
-        let mut rows = self.database.general.repeat("stream_events", statement).await?;
+        let mut rows = self.database.general.with_retries("stream_events", statement).await?;
         // Checked after the read, so that a removal between the two statements cannot go unnoticed.
         if self.read_bounds(slice::from_ref(stream)).await?.iter().any(|row| row.bounds().has_gap_after(after)) {
             return Ok(None);

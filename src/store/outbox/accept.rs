@@ -85,7 +85,7 @@ impl Outbox {
         for _ in 0..TRIES {
             let open: Vec<usize> = (0..messages.len()).filter(|&i| answers[i].is_none()).collect();
             let rows: Vec<NewRow<'_>> = open.iter().map(|&i| row(i)).collect();
-            let fresh = self.database.frequent.repeat("accept", || self.insert(&rows, ANY_TIME)).await?;
+            let fresh = self.database.frequent.with_retries("accept", || self.insert(&rows, ANY_TIME)).await?;
             let (won, lost): (Vec<_>, Vec<_>) =
                 open.into_iter().partition(|&i| fresh.contains_key(&messages[i].message.id.as_uuid()));
             for i in won {
@@ -95,7 +95,7 @@ impl Outbox {
                 break;
             }
             let keyed: Vec<&NewMessage> = lost.iter().map(|&i| &messages[i]).collect();
-            for (i, answer) in lost.into_iter().zip(self.resolve_repeats(&keyed).await?) {
+            for (i, answer) in lost.into_iter().zip(self.resolve_duplicates(&keyed).await?) {
                 answers[i] = answer;
             }
         }

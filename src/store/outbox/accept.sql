@@ -2,7 +2,7 @@
 -- recipients are suppressed.
 --
 -- The keys are inserted first, and sorted: two calls at once wait for each other's keys in the same order. A row that
--- exists already comes from the same call, repeated after its answer was lost, or from a request by SQL that was read
+-- exists already comes from the same call, retried after its answer was lost, or from a request by SQL that was read
 -- again: nothing is stored twice.
 --
 -- A message with a token is stored already claimed, by the process that accepts it. A message whose `accepted_at` is too far

@@ -62,7 +62,8 @@ impl Outbox {
         let rows: Vec<NewRow<'_>> = (0..copies.len())
             .map(|index| NewRow { new: messages[index], content: &contents[index], lane: lanes[index], claim: None })
             .collect();
-        let (stored, conflicts) = self.database.general.repeat("accept", || self.commit_copies(copies, &rows)).await?;
+        let (stored, conflicts) =
+            self.database.general.with_retries("accept", || self.commit_copies(copies, &rows)).await?;
         self.count_accepted(&rows, &stored);
 
         let mut results = Vec::new();
@@ -110,7 +111,7 @@ impl Outbox {
 
     /// Finds out why a copy was not inserted although it conflicts with no link.
     async fn resolve_copy(&self, row: &NewRow<'_>) -> Result<CopyResult, StoreError> {
-        match self.resolve_repeats(&[row.new]).await?.pop().flatten() {
+        match self.resolve_duplicates(&[row.new]).await?.pop().flatten() {
             Some(Accepted::New) => Ok(CopyResult::Stored { id: row.new.message.id, lane: row.lane }),
             Some(Accepted::Duplicate { id, .. }) => Ok(CopyResult::Duplicate(id)),
             Some(Accepted::KeyReused { id }) => Ok(CopyResult::KeyReused(id)),

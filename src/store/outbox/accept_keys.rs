@@ -17,7 +17,7 @@ use crate::{
 impl Outbox {
     /// The results for messages whose keys were used before, in their order; `None` if the key is free again, because
     /// it has expired or its message has been removed. One statement, and a second one to delete expired keys.
-    pub(crate) async fn resolve_repeats(&self, lost: &[&NewMessage]) -> Result<Vec<Option<Accepted>>, StoreError> {
+    pub(crate) async fn resolve_duplicates(&self, lost: &[&NewMessage]) -> Result<Vec<Option<Accepted>>, StoreError> {
         let owners = self.key_owners(lost.iter().filter_map(|new| client_and_key(new))).await?;
         let (mut answers, mut expired) = (Vec::new(), Vec::new());
         for new in lost {
@@ -62,7 +62,7 @@ impl Outbox {
                 .fetch_all(&self.database.general)
                 .await
         };
-        let rows = self.database.general.repeat("accept", statement).await?;
+        let rows = self.database.general.with_retries("accept", statement).await?;
         let mut owners = HashMap::new();
         for row in rows {
             let id = MessageId::from_uuid(row.message_id).map_err(unreadable)?;
@@ -81,7 +81,7 @@ impl Outbox {
         let database = &self.database.general;
         let statement =
             || sqlx::query!("delete from idempotency where message_id = any ($1::uuid[])", ids).execute(database);
-        database.repeat("accept", statement).await?;
+        database.with_retries("accept", statement).await?;
         Ok(())
     }
 }

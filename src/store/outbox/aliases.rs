@@ -43,7 +43,7 @@ impl Outbox {
             )
             .fetch_all(&self.database.general)
         };
-        self.database.general.repeat("query", statement).await?.into_iter().map(read_id).collect()
+        self.database.general.with_retries("query", statement).await?.into_iter().map(read_id).collect()
     }
 
     /// Stores pairs of an alias and the id of its message. At most one statement, which is idempotent.
@@ -67,7 +67,7 @@ impl Outbox {
             )
             .execute(&self.database.general)
         };
-        self.database.general.repeat("accept", statement).await?;
+        self.database.general.with_retries("accept", statement).await?;
         Ok(())
     }
 
@@ -81,7 +81,7 @@ impl Outbox {
             sqlx::query!("select id, message_id from message_alias where id = any ($1)", &uuids)
                 .fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("query", statement).await?;
+        let rows = self.database.general.with_retries("query", statement).await?;
         rows.into_iter().map(|row| Ok((read_id(row.id)?, read_id(row.message_id)?))).collect()
     }
 
@@ -120,7 +120,7 @@ impl Outbox {
             )
             .execute(&self.database.slow)
         };
-        while self.database.slow.repeat("remove", statement).await?.rows_affected() > 0 {}
+        while self.database.slow.with_retries("remove", statement).await?.rows_affected() > 0 {}
         Ok(())
     }
 }

@@ -141,7 +141,7 @@ fn joined(recipients: &[RecipientIndex]) -> String {
 impl Outbox {
     /// Reads the links to the copies of these messages, leaving out the same canceled copies as `read`. One statement.
     pub(crate) async fn copy_links(&self, firsts: &[MessageId]) -> Result<CopyLinks, StoreError> {
-        self.database.general.repeat("query", || read(&self.database.general, firsts)).await
+        self.database.general.with_retries("query", || read(&self.database.general, firsts)).await
     }
 
     /// Deletes, in batches, the links of that day's removed messages. If the day is `oldest`, the first one with
@@ -174,7 +174,7 @@ impl Outbox {
             )
             .execute(&self.database.slow)
         };
-        while self.database.slow.repeat("remove", statement).await?.rows_affected() > 0 {}
+        while self.database.slow.with_retries("remove", statement).await?.rows_affected() > 0 {}
         Ok(())
     }
 }

@@ -117,7 +117,7 @@ impl Outbox {
             )
             .fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("list", statement).await?;
+        let rows = self.database.general.with_retries("list", statement).await?;
         let missing = rows.into_iter().filter_map(|row| {
             let index = INDEXES.iter().find(|index| index.name == row.name)?;
             let day = Day::parse(index.parent, &row.table)?;

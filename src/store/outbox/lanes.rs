@@ -73,7 +73,7 @@ impl Outbox {
             )
             .fetch_one(&self.database.general)
         };
-        self.database.general.repeat("lanes", statement).await
+        self.database.general.with_retries("lanes", statement).await
     }
 
     /// Pauses or resumes a lane, and creates it if it does not exist. No later claim takes anything from a paused lane,
@@ -103,7 +103,7 @@ impl Outbox {
             )
             .execute(&self.database.general)
         };
-        Ok(self.database.general.repeat("lanes", statement).await?.rows_affected() > 0)
+        Ok(self.database.general.with_retries("lanes", statement).await?.rows_affected() > 0)
     }
 }
 
@@ -140,7 +140,7 @@ pub(super) async fn find_or_create(
         )
         .execute(database)
     };
-    database.repeat("lanes", statement).await?;
+    database.with_retries("lanes", statement).await?;
     let rows = sqlx::query!(
         r#"
         select lane.id, lane.chain, lane.priority::text as "priority!", lane.client
@@ -198,7 +198,7 @@ impl Outbox {
             )
             .fetch_all(&self.database.frequent)
         };
-        let rows = self.database.frequent.repeat("look", statement).await?;
+        let rows = self.database.frequent.with_retries("look", statement).await?;
         let seen = rows.into_iter().map(|row| {
             let priority = read_priority(&row.priority)?;
             let (id, client) = (LaneId::new(row.id), ClientId::new(&row.client));
@@ -235,7 +235,7 @@ impl Outbox {
             )
             .fetch_all(&self.database.frequent)
         };
-        let rows = self.database.frequent.repeat("look", statement).await?;
+        let rows = self.database.frequent.with_retries("look", statement).await?;
         Ok(rows.into_iter().map(|row| (LaneId::new(row.lane), row.due_at)).collect())
     }
 }

@@ -75,7 +75,7 @@ impl Outbox {
             )
             .execute(&database)
         };
-        let is_stored = database.repeat("accept", statement).await?.rows_affected() > 0;
+        let is_stored = database.with_retries("accept", statement).await?.rows_affected() > 0;
         self.statistics.note_status_changes(is_stored.into());
         Ok(is_stored)
     }

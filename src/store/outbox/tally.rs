@@ -196,7 +196,7 @@ impl Outbox {
             )
             .fetch_one(&self.database.general)
         };
-        let row = self.database.general.repeat("quota", statement).await?;
+        let row = self.database.general.with_retries("quota", statement).await?;
         Ok(QuotaReservation { day: row.day, messages: u64::try_from(row.last_taken).unwrap_or(0) })
     }
 

@@ -41,7 +41,9 @@ impl Outbox {
     pub async fn try_accept(&self) -> Result<(), StoreError> {
         within(
             TRIAL_LIMIT,
-            self.database.frequent.repeat("trial", || self.database.frequent.transact(include_str!("write_probe.sql"))),
+            self.database
+                .frequent
+                .with_retries("trial", || self.database.frequent.transact(include_str!("write_probe.sql"))),
         )
         .await
     }

@@ -127,7 +127,7 @@ impl StatisticsStore {
             .fetch_all(&self.database.general)
         };
         let mut clients: BTreeMap<String, ClientActivity> = BTreeMap::new();
-        for row in self.database.general.repeat("statistics", statement).await? {
+        for row in self.database.general.with_retries("statistics", statement).await? {
             let activity = clients.entry(row.client.clone()).or_insert_with(|| ClientActivity {
                 client: row.client,
                 total: ClientCounts::default(),

@@ -92,7 +92,7 @@ impl StatisticsStore {
             )
             .fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("statistics", statement).await?;
+        let rows = self.database.general.with_retries("statistics", statement).await?;
         let start = first_day_of_week(now).start();
         let (first, last) = (minute_of(start), minute_of(now) / STEP * STEP);
         let counted_from = rows.first().map_or(last, |row| row.minute).clamp(first, last);

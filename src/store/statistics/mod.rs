@@ -104,7 +104,7 @@ impl StatisticsStore {
         let statement = || {
             sqlx::query_file!("src/store/statistics/intervals.sql", first, last, step).fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("statistics", statement).await?;
+        let rows = self.database.general.with_retries("statistics", statement).await?;
         let unfinished = rows.iter().map(|row| {
             let [waiting, retrying, failed] = [row.waiting?, row.retrying?, row.failed?].map(unsigned);
             Some(UnfinishedCounts { waiting, retrying, failed })
@@ -146,7 +146,7 @@ impl StatisticsStore {
             .fetch_all(&self.database.general)
         };
         let mut providers = BTreeMap::new();
-        for row in self.database.general.repeat("statistics", statement).await? {
+        for row in self.database.general.with_retries("statistics", statement).await? {
             let all = providers.entry(row.provider).or_insert_with(|| vec![AttemptCounts::default(); intervals]);
             if let Some(counts) = usize::try_from(row.nth).ok().and_then(|index| all.get_mut(index)) {
                 let latency = row.latency.into_iter().map(unsigned).collect();

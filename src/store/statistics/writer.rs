@@ -67,7 +67,7 @@ impl StatisticsWriter {
             )
             .execute(&self.statistics.database.general)
         };
-        self.statistics.database.general.repeat("statistics", statement).await?;
+        self.statistics.database.general.with_retries("statistics", statement).await?;
         self.unconfirmed.clear();
         self.batch += 1;
         Ok(())

@@ -95,7 +95,7 @@ impl SuppressionList {
             sqlx::query_scalar!(r#"select reason as "reason!" from suppression_reasons($1, $2)"#, client, &keys)
                 .fetch_all(&self.database.frequent)
         };
-        Ok(recipients(message, &self.database.frequent.repeat("suppression", statement).await?))
+        Ok(recipients(message, &self.database.frequent.with_retries("suppression", statement).await?))
     }
 
     /// Adds entries, and returns how many were added. An existing entry of the same address and client stays as it is,
@@ -128,7 +128,7 @@ impl SuppressionList {
             )
             .fetch_one(&self.database.general)
         };
-        Ok(self.database.general.repeat("suppression", statement).await?.unsigned_abs())
+        Ok(self.database.general.with_retries("suppression", statement).await?.unsigned_abs())
     }
 
     /// Removes the entry of an address for one client, or without a client all its entries. Returns how many were
@@ -147,7 +147,7 @@ impl SuppressionList {
             )
             .execute(&self.database.general)
         };
-        Ok(self.database.general.repeat("suppression", statement).await?.rows_affected())
+        Ok(self.database.general.with_retries("suppression", statement).await?.rows_affected())
     }
 
     /// Removes the entries that `filter` has found, unless their reason has changed since. If an address was suppressed
@@ -174,7 +174,7 @@ impl SuppressionList {
             )
             .fetch_one(&self.database.general)
         };
-        Ok(self.database.general.repeat("suppression", statement).await?.unsigned_abs())
+        Ok(self.database.general.with_retries("suppression", statement).await?.unsigned_abs())
     }
 
     /// Clears the text and the message ID in the entries of an address, and in those that quote it. The entries stay, so
@@ -195,7 +195,7 @@ impl SuppressionList {
             )
             .execute(&self.database.slow)
         };
-        self.database.slow.repeat("erase", statement).await.map(drop)
+        self.database.slow.with_retries("erase", statement).await.map(drop)
     }
 
     /// Up to `limit` entries, sorted by address and client. One statement.
@@ -243,7 +243,14 @@ impl SuppressionList {
             )
             .fetch_all(&self.database.slow)
         };
-        Ok(self.database.slow.repeat("suppression", statement).await?.into_iter().map(EntryRow::into_entry).collect())
+        Ok(self
+            .database
+            .slow
+            .with_retries("suppression", statement)
+            .await?
+            .into_iter()
+            .map(EntryRow::into_entry)
+            .collect())
     }
 }
 

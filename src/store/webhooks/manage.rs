@@ -66,7 +66,7 @@ impl WebhookQueue {
             )
             .fetch_one(&self.database.general)
         };
-        let row = self.database.general.repeat("webhook_list", statement).await?;
+        let row = self.database.general.with_retries("webhook_list", statement).await?;
         Ok(row.since.map(|since| FailedWebhookCount {
             count: row.count.unsigned_abs(),
             has_more: row.count == COUNT_LIMIT,
@@ -94,7 +94,7 @@ impl WebhookQueue {
             .fetch_all(&self.database.general)
         };
         let failed =
-            self.database.general.repeat("webhook_list", statement).await?.into_iter().map(|row| FailedWebhook {
+            self.database.general.with_retries("webhook_list", statement).await?.into_iter().map(|row| FailedWebhook {
                 client: row.client,
                 position: row.position,
                 event_id: EventId { message_id: row.message_id, fingerprint: row.fingerprint },
@@ -126,7 +126,7 @@ impl WebhookQueue {
                 )
                 .fetch_all(&self.database.general)
             };
-            let positions = self.database.general.repeat("webhook_retry", statement).await?;
+            let positions = self.database.general.with_retries("webhook_retry", statement).await?;
             count += positions.len();
             let Some(last) = positions.into_iter().max() else { return Ok(count) };
             after = last;
@@ -153,7 +153,7 @@ impl WebhookQueue {
             .fetch_all(&self.database.slow)
         };
         let backlogs =
-            self.database.slow.repeat("webhook_count", statement).await?.into_iter().map(|row| WebhookBacklog {
+            self.database.slow.with_retries("webhook_count", statement).await?.into_iter().map(|row| WebhookBacklog {
                 client: row.client,
                 waiting: row.waiting.unsigned_abs(),
                 given_up: row.given_up.unsigned_abs(),
@@ -176,6 +176,6 @@ impl WebhookQueue {
             )
             .execute(&self.database.slow)
         };
-        Ok(self.database.slow.repeat("webhook_remove", statement).await?.rows_affected())
+        Ok(self.database.slow.with_retries("webhook_remove", statement).await?.rows_affected())
     }
 }

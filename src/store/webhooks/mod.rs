@@ -117,7 +117,7 @@ impl WebhookQueue {
             sqlx::query_file_as!(WorkRow, "src/store/webhooks/work.sql", &clients as _, &kinds, length)
                 .fetch_all(&self.database.general)
         };
-        self.database.general.repeat("webhook_poll", statement).await
+        self.database.general.with_retries("webhook_poll", statement).await
     }
 
     /// Adds the client's next events of these kinds to the queue. The first call for a client adds none, and sets its
@@ -136,7 +136,7 @@ impl WebhookQueue {
             sqlx::query_file!("src/store/webhooks/enqueue.sql", client.as_str(), kinds, ENQUEUE_BATCH, is_status)
                 .execute(&self.database.general)
         };
-        self.database.general.repeat("webhook_enqueue", statement).await.map(drop)
+        self.database.general.with_retries("webhook_enqueue", statement).await.map(drop)
     }
 
     /// Claims up to `limit` webhooks. One statement, and a second one for status events.
@@ -160,7 +160,7 @@ impl WebhookQueue {
             )
             .fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("webhook_claim", statement).await?;
+        let rows = self.database.general.with_retries("webhook_claim", statement).await?;
         let attempts: Vec<u32> = rows.iter().map(|row| row.attempts.unsigned_abs()).collect();
         let claimed = |(event, attempt): (ClientEvent, u32)| ClaimedWebhook {
             lease: WebhookLease { position: event.position, token },
@@ -195,7 +195,7 @@ impl WebhookQueue {
             )
             .execute(&self.database.general)
         };
-        self.database.general.repeat("webhook_settle", statement).await.map(drop)
+        self.database.general.with_retries("webhook_settle", statement).await.map(drop)
     }
 
     /// Gives up the due webhooks that were queued more than `retry_for` ago, without another attempt. One statement.
@@ -212,7 +212,7 @@ impl WebhookQueue {
             )
             .execute(&self.database.slow)
         };
-        self.database.slow.repeat("webhook_give_up", statement).await.map(drop)
+        self.database.slow.with_retries("webhook_give_up", statement).await.map(drop)
     }
 }
 

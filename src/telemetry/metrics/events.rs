@@ -7,7 +7,7 @@ use opentelemetry::{KeyValue, metrics::Counter};
 use super::counter;
 
 static EVENTS: LazyLock<Counter<u64>> =
-    LazyLock::new(|| counter("postrider.delivery.events", "Delivery events, without repetitions.", "{event}"));
+    LazyLock::new(|| counter("postrider.delivery.events", "Delivery events, without duplicates.", "{event}"));
 
 /// Counts delivery events that were stored.
 pub fn count_delivery_events(provider: String, kind: String, bounce_reason: Option<String>, count: u64) {

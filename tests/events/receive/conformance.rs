@@ -30,7 +30,7 @@ async fn check(kind: Kind) {
     an_event_without_our_custom_field_finds_its_message(&mut account).await;
     only_unknown_addresses_and_complaints_suppress(&mut account).await;
     forged_requests_are_refused(&mut account).await;
-    a_repeated_event_is_stored_once_with_all_its_fields(&mut account).await;
+    a_duplicate_event_is_stored_once_with_all_its_fields(&mut account).await;
     a_delay_that_arrives_a_day_late_does_not_replace_the_delivery(&mut account).await;
     an_event_changes_only_the_recipient_that_it_names(&mut account).await;
     all_events_of_a_batch_are_stored(&mut account).await;
@@ -84,7 +84,7 @@ async fn forged_requests_are_refused(account: &mut Account) {
     assert!(!account.is_suppressed("victim@example.net").await);
 }
 
-async fn a_repeated_event_is_stored_once_with_all_its_fields(account: &mut Account) {
+async fn a_duplicate_event_is_stored_once_with_all_its_fields(account: &mut Account) {
     let (sent, at) = (account.send(&["Repeated@example.net"]).await, now() - 100);
     let post = account.signed(&[account.event_at(&sent, "repeated@EXAMPLE.net", UNKNOWN_USER, at)]);
     let (first, second) = tokio::join!(account.post(&post), account.post(&post));

@@ -39,7 +39,7 @@ pub struct EventFormat {
     pub settings: fn(Setup, &str) -> Setup,
     /// The response that accepts an email, with this ID in the provider's own form.
     pub acceptance: fn(&str) -> Behaviour,
-    /// What the provider repeats in events, from the body of our request or from our SMTP commands.
+    /// What the provider echoes in events, from the body of our request or from our SMTP commands.
     pub custom_fields: fn(&str) -> Value,
     /// One event.
     pub event: fn(&Report<'_>) -> Value,
@@ -96,7 +96,7 @@ pub struct Account {
 pub struct Sent {
     pub id: String,
     pub to: Vec<String>,
-    /// The part of our request that the provider repeats in events.
+    /// The part of our request that the provider echoes in events.
     pub custom: Value,
 }
 

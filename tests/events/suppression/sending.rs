@@ -101,7 +101,7 @@ async fn the_other_recipients_get_the_email_through_a_provider_without_an_envelo
 }
 
 #[tokio::test]
-async fn a_request_without_the_suppressed_recipient_is_repeated_with_the_same_key() {
+async fn a_request_without_the_suppressed_recipient_is_retried_with_the_same_key() {
     let lost = Behaviour::AnswerAndClose(String::new());
     let mut resend = HttpPeer::start(&[lost, answer(200, r#"{"id":"re-1"}"#)]).await;
     let app = TestApp::start(&Setup::new().api("mail", "resend", &resend.base())).await;

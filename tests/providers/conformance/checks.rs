@@ -118,7 +118,7 @@ async fn a_check_has_no_recipient_and_shares_no_connection_with_emails() {
 }
 
 #[tokio::test]
-async fn credentials_that_a_provider_repeats_are_not_shown() {
+async fn credentials_that_a_provider_echoes_are_not_shown() {
     let echo = async |headers: axum::http::HeaderMap| {
         let names = ["authorization", "x-postmark-server-token", "api-key"];
         let value = names.iter().find_map(|name| headers.get(*name)).unwrap().to_str().unwrap();

@@ -90,7 +90,7 @@ async fn the_test_providers_tell_emails_with_one_message_id_apart_and_report_on_
             ids.push(id);
         }
         assert_eq!(inbox.all().iter().map(|mail| mail.id()).collect::<Vec<_>>(), ids);
-        assert_eq!(inbox.counts().repeats, 0);
+        assert_eq!(inbox.counts().duplicates, 0);
         system.relay.set_fault("status:mail:451 4.3.0 mail system full".parse().unwrap()).unwrap();
     }
     system.app.finish().await;

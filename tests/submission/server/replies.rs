@@ -12,7 +12,7 @@ use crate::support::{
 };
 
 #[tokio::test]
-async fn an_email_is_committed_before_its_250_and_a_repeat_gets_the_first_id() {
+async fn an_email_is_committed_before_its_250_and_a_duplicate_gets_the_first_id() {
     let app = TestApp::start(&accepting().set("submission.hostname", "mail.example.com")).await;
     let mut client = SmtpClient::open(app.submission_address()).await.unwrap();
     assert_eq!(client.reply().await, "220 mail.example.com ESMTP Postrider");

@@ -82,7 +82,7 @@ impl EventLog {
             )
             .execute(&self.database.slow)
         };
-        Ok(self.database.slow.repeat("resend_blocked", statement).await?.rows_affected() > 0)
+        Ok(self.database.slow.with_retries("resend_blocked", statement).await?.rows_affected() > 0)
     }
 
     /// Adds the recipients of the bounces that have arrived since the last call. One statement for each batch of events.
@@ -97,7 +97,7 @@ impl EventLog {
             )
             .fetch_optional(&self.database.slow)
         };
-        while self.database.slow.repeat("resend_blocked", statement).await? == Some(true) {}
+        while self.database.slow.with_retries("resend_blocked", statement).await? == Some(true) {}
         Ok(())
     }
 
@@ -106,7 +106,7 @@ impl EventLog {
         let statement =
             || sqlx::query_file!("src/store/events/blocked/waiting.sql", MAX_WAITING).fetch_all(&self.database.slow);
         let mut blocked = BlockedRecipients::default();
-        for row in self.database.slow.repeat("resend_blocked", statement).await? {
+        for row in self.database.slow.with_retries("resend_blocked", statement).await? {
             let id = MessageId::from_uuid(row.message_id).map_err(unreadable)?;
             blocked.unrefused_copies.insert(row.domain.clone(), row.unrefused_copies.unsigned_abs());
             let message = blocked.messages.entry(id).or_default();
@@ -146,7 +146,7 @@ impl EventLog {
             )
             .execute(&self.database.general)
         };
-        self.database.general.repeat("resend_blocked", statement).await.map(drop)
+        self.database.general.with_retries("resend_blocked", statement).await.map(drop)
     }
 
     /// Removes the cursor and the queue if no process runs the job, so that turning the setting on later sends no
@@ -166,6 +166,6 @@ impl EventLog {
             )
             .execute(&self.database.slow)
         };
-        self.database.slow.repeat("resend_blocked", statement).await.map(drop)
+        self.database.slow.with_retries("resend_blocked", statement).await.map(drop)
     }
 }

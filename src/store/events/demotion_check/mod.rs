@@ -50,7 +50,7 @@ impl EventLog {
             sqlx::query_scalar!("select provider from provider_state where demotions <> '[]'")
                 .fetch_all(&self.database.general)
         };
-        self.database.general.repeat("demotion", statement).await
+        self.database.general.with_retries("demotion", statement).await
     }
 
     /// Removes demotions that ended over a day ago, and the memory of providers without a decision for a week, after
@@ -69,7 +69,7 @@ impl EventLog {
             )
             .execute(&self.database.slow)
         };
-        self.database.slow.repeat("remove", statement).await.map(drop)
+        self.database.slow.with_retries("remove", statement).await.map(drop)
     }
 }
 
@@ -78,7 +78,7 @@ impl DemotionCheck {
     /// changed, so that processes should read it again. One transaction.
     pub async fn run_once(&self) -> Result<bool, StoreError> {
         let database = &self.events.database.general;
-        let Some((decision, has_changed)) = database.repeat("demotion", || self.decide_and_save()).await? else {
+        let Some((decision, has_changed)) = database.with_retries("demotion", || self.decide_and_save()).await? else {
             return Ok(false);
         };
         self.log(&decision);

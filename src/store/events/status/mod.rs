@@ -44,7 +44,7 @@ impl EventLog {
             )
             .execute(&self.database.general)
         };
-        self.database.general.repeat("subscribe", statement).await.map(drop)
+        self.database.general.with_retries("subscribe", statement).await.map(drop)
     }
 
     /// Gives the staged events of all clients their positions. One statement for every 2,000.
@@ -53,7 +53,7 @@ impl EventLog {
             sqlx::query_file_scalar!("src/store/events/status/publish.sql", BATCH, transaction::EVENT_POSITIONS)
                 .fetch_one(&self.database.general)
         };
-        while self.database.general.repeat("publish_events", statement).await? == BATCH {}
+        while self.database.general.with_retries("publish_events", statement).await? == BATCH {}
         Ok(())
     }
 
@@ -63,7 +63,7 @@ impl EventLog {
             sqlx::query_file!("src/store/events/status/remove.sql", interval(kept_for), i64::from(batch))
                 .execute(&self.database.slow)
         };
-        while self.database.slow.repeat("remove", statement).await?.rows_affected() > 0 {}
+        while self.database.slow.with_retries("remove", statement).await?.rows_affected() > 0 {}
         Ok(())
     }
 }

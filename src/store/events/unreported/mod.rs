@@ -35,11 +35,11 @@ impl ReportCheck {
     /// provider are not counted.
     pub async fn run_once(&self) -> Result<Vec<UnreportedMessages>, StoreError> {
         let database = &self.events.database.slow;
-        database.repeat("unreported", || self.forget_abandoned()).await?;
+        database.with_retries("unreported", || self.forget_abandoned()).await?;
         for provider in &self.providers {
-            while database.repeat("unreported", || self.advance(provider)).await? {}
+            while database.with_retries("unreported", || self.advance(provider)).await? {}
         }
-        database.repeat("unreported", || self.counts()).await
+        database.with_retries("unreported", || self.counts()).await
     }
 
     async fn forget_abandoned(&self) -> sqlx::Result<()> {

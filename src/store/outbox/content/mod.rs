@@ -189,7 +189,7 @@ impl Outbox {
             .fetch_all(&self.database.general)
             .await
         };
-        self.database.general.repeat("content", statement).await
+        self.database.general.with_retries("content", statement).await
     }
 }
 

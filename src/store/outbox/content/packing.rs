@@ -110,7 +110,7 @@ impl Outbox {
                 sqlx::query!("insert into outbox_identity (id) values (gen_random_uuid()) on conflict do nothing")
                     .execute(&self.database.general)
             };
-            self.database.general.repeat("query", statement).await?;
+            self.database.general.with_retries("query", statement).await?;
         };
         self.packing.store = Some(Arc::new(store.of_outbox(identity, self.clock().clone())));
         Ok(self)
@@ -119,7 +119,7 @@ impl Outbox {
     /// The name of the outbox's folder in a content store; `None` if no process has had a store. One statement.
     pub(crate) async fn identity(&self) -> Result<Option<Uuid>, StoreError> {
         let statement = || sqlx::query_scalar!("select id from outbox_identity").fetch_optional(&self.database.general);
-        self.database.general.repeat("query", statement).await
+        self.database.general.with_retries("query", statement).await
     }
 
     /// The content store, if there is one.

@@ -99,7 +99,7 @@ impl Outbox {
             tries += 1;
             self.try_claim(request)
         };
-        let mut rows = self.database.frequent.repeat("claim", run).await?;
+        let mut rows = self.database.frequent.with_retries("claim", run).await?;
         let at = rows.first().map(|row| row.now).ok_or_else(|| unreadable("a claim returned no rows"))?;
         rows.retain(|row| row.lane() < request.lanes.len());
         let lanes = lane_results(request, &rows);
@@ -122,7 +122,7 @@ impl Outbox {
                 Err(error) => tracing::warn!(target: LOG_TARGET, %error, "reclaiming messages failed; will retry"),
             }
         }
-        Ok(ClaimResult { messages, lanes, at, was_repeated: tries > 1 })
+        Ok(ClaimResult { messages, lanes, at, was_retried: tries > 1 })
     }
 
     async fn try_claim(&self, request: &ClaimRequest) -> sqlx::Result<Vec<ClaimRow>> {
@@ -198,7 +198,7 @@ impl Outbox {
             )
             .fetch_all(&self.database.general)
         };
-        self.database.general.repeat("recover", statement).await
+        self.database.general.with_retries("recover", statement).await
     }
 
     /// Decides what happens to each message, and stores the decision unless the message has changed since it was read.
@@ -243,7 +243,7 @@ impl Outbox {
             .await;
             rows.inspect_err(|error| self.unconfirmed.note_lost(error, lanes.id.clone(), tokens, sent_at, lease))
         };
-        let rows = self.database.general.repeat("recover", statement).await?;
+        let rows = self.database.general.with_retries("recover", statement).await?;
         self.statistics.note_status_changes(rows.len());
         let count = |has: fn(&ClaimRow) -> bool| rows.iter().filter(|row| has(row)).count();
         self.overdue.note(count(|row| row.waits_again), count(|row| row.is_given_up));
@@ -317,7 +317,7 @@ impl Outbox {
             )
             .execute(&self.database.general)
         };
-        self.database.general.repeat("claim", statement).await?;
+        self.database.general.with_retries("claim", statement).await?;
         self.statistics.note_status_changes(ids.len());
         Ok(())
     }

@@ -80,7 +80,7 @@ impl Outbox {
             tx.commit().await?;
             Ok(held)
         };
-        match self.database.general.repeat("hand_over", statement).await? {
+        match self.database.general.with_retries("hand_over", statement).await? {
             // One of the recipients was accepted meanwhile, and nothing was written.
             Some(held) if held.is_narrowed => {
                 let so_far = Round { attempts: finished.to_vec(), ..Round::default() };
@@ -102,7 +102,7 @@ impl Outbox {
             sqlx::query_scalar!("select account from pending where id = $1", id.as_uuid())
                 .fetch_optional(&self.database.general)
         };
-        Ok(self.database.general.repeat("hand_over", statement).await?.flatten())
+        Ok(self.database.general.with_retries("hand_over", statement).await?.flatten())
     }
 
     /// Extends leases to `length` from the current time, and returns the status of each, in input order. One statement.
@@ -139,7 +139,7 @@ impl Outbox {
             )
             .fetch_all(&self.database.frequent)
         };
-        let rows = self.database.frequent.repeat("lease", statement).await?;
+        let rows = self.database.frequent.with_retries("lease", statement).await?;
         let held: HashMap<(Uuid, i64), bool> =
             rows.into_iter().map(|row| ((row.id, row.token), row.cancel_requested)).collect();
         let holding = |lease: &Lease| match held.get(&(lease.id.as_uuid(), lease.token)) {
@@ -173,7 +173,7 @@ impl Outbox {
             sqlx::query_file_scalar!("src/store/outbox/dispatch/release.sql", &ids, &tokens, interval(delay), fault)
                 .fetch_one(&self.database.general)
         };
-        let released = self.database.general.repeat("lease", statement).await?;
+        let released = self.database.general.with_retries("lease", statement).await?;
         self.statistics.note_status_changes(leases.len());
         Ok(u64::try_from(released).unwrap_or(0))
     }

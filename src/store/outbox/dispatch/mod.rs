@@ -65,7 +65,7 @@ pub struct ClaimResult {
     pub at: OffsetDateTime,
     /// Whether the statement was retried because its connection was lost. The retry skipped any messages that the first
     /// try still held.
-    pub was_repeated: bool,
+    pub was_retried: bool,
 }
 
 impl ClaimResult {

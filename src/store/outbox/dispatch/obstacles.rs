@@ -82,7 +82,14 @@ impl Outbox {
         };
         // Another version may use a different format. It unblocks those messages itself, or they wait until they are
         // due.
-        Ok(self.database.frequent.repeat("obstacles", statement).await?.iter().filter_map(|word| read(word)).collect())
+        Ok(self
+            .database
+            .frequent
+            .with_retries("obstacles", statement)
+            .await?
+            .iter()
+            .filter_map(|word| read(word))
+            .collect())
     }
 
     /// Unblocks up to `limit` messages that are blocked for this reason, oldest first. Each becomes due as of its time
@@ -128,7 +135,7 @@ r#"
                 group by lane
                 "#, word, limit).fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("obstacles", statement).await?;
+        let rows = self.database.general.with_retries("obstacles", statement).await?;
         let unblocked = rows.into_iter().map(|row| Unblocked {
             lane: LaneId::new(row.lane),
             count: usize::try_from(row.count).unwrap_or(0),

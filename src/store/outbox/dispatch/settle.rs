@@ -60,7 +60,7 @@ impl Outbox {
             query_with_attempts!("src/store/outbox/dispatch/settle_sent.sql", columns)
                 .fetch_all(&self.database.frequent)
         };
-        let sent = self.database.frequent.repeat("settle", statement).await?;
+        let sent = self.database.frequent.with_retries("settle", statement).await?;
         Ok(sent.into_iter().map(|row| (row.id, row.token)).collect())
     }
 
@@ -111,7 +111,7 @@ impl Outbox {
             tx.commit().await?;
             Ok(held)
         };
-        let held = self.database.general.repeat("settle", statement).await?;
+        let held = self.database.general.with_retries("settle", statement).await?;
         Ok(held.into_iter().map(|row| (row.id, row.token)).collect())
     }
 
@@ -148,7 +148,7 @@ impl Outbox {
             tx.commit().await?;
             Ok(rows)
         };
-        let rows = self.database.general.repeat("settle", statement).await?;
+        let rows = self.database.general.with_retries("settle", statement).await?;
         let added: HashMap<Uuid, bool> = rows.into_iter().map(|row| (row.id, row.is_new)).collect();
         let result = |settlement: &Settlement| match added.get(&settlement.lease.id.as_uuid()) {
             None => SettleResult::Gone,

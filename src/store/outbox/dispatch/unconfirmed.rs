@@ -112,7 +112,7 @@ impl Outbox {
             )
             .fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("lease", statement).await?;
+        let rows = self.database.general.with_retries("lease", statement).await?;
         let lease = |id, token| Some(Lease { id: MessageId::from_uuid(id).ok()?, token });
         let leases: Vec<Lease> = rows.into_iter().filter_map(|row| lease(row.id, row.token)).collect();
         if leases.is_empty() {

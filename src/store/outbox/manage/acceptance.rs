@@ -40,7 +40,7 @@ impl Outbox {
             )
             .fetch_all(&self.database.general)
         };
-        let sizes = self.database.general.repeat("query", statement).await?;
+        let sizes = self.database.general.with_retries("query", statement).await?;
         Ok(sizes.into_iter().map(|size| size.and_then(|bytes| usize::try_from(bytes).ok()).unwrap_or(0)).collect())
     }
 
@@ -57,7 +57,7 @@ impl Outbox {
             )
             .fetch_optional(&self.database.general)
         };
-        let Some(row) = self.database.general.repeat("query", statement).await? else { return Ok(None) };
+        let Some(row) = self.database.general.with_retries("query", statement).await? else { return Ok(None) };
         Ok(Some(Acceptance {
             idempotency_key: row.idempotency_key,
             priority: read_priority(&row.priority)?,

@@ -264,7 +264,7 @@ impl BacklogCache {
         let [yesterday, week] = [Day::of(clock.now()).plus(-1), first_day_of_week(clock.now())].map(Day::first_id);
         let statement =
             || sqlx::query_file_as!(BacklogRow, "src/store/outbox/manage/backlog.sql", yesterday, week).fetch_all(slow);
-        let rows: Vec<BacklogRow> = slow.repeat("backlog", statement).await?;
+        let rows: Vec<BacklogRow> = slow.with_retries("backlog", statement).await?;
         let mut backlog = Backlog {
             counted_at: clock.now(),
             lanes: HashMap::new(),

@@ -95,7 +95,7 @@ impl Outbox {
             sqlx::query_file!("src/store/outbox/manage/cancel.sql", &uuids, client, min_id, max_id, is_dry_run)
                 .fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("cancel", statement).await?;
+        let rows = self.database.general.with_retries("cancel", statement).await?;
         self.statistics.note_status_changes(if is_dry_run { 0 } else { rows.len() });
         let read = |id: Uuid, status: &str, is_canceled: bool| {
             let status = Status::parse(status).ok_or_else(|| unreadable(format_args!("unknown status {status}")))?;

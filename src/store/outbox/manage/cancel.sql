@@ -4,7 +4,7 @@
 -- The rules are those of the transition function in `delivery/transition.rs` for a canceled message.
 -- `count_matching.sql` depends on them too.
 --
--- Rows are locked in the order of their ids, so that there are no deadlocks. Repeating the statement changes nothing.
+-- Rows are locked in the order of their ids, so that there are no deadlocks. The statement is idempotent.
 --
 --  $1      the messages
 --  $2      the client that sent them; null: any

@@ -108,7 +108,7 @@ impl Outbox {
         let Some(day) = self.day_below(below).await? else { return Ok(Erased::default()) };
         let (min_id, next) = day.ids();
         let candidates =
-            self.database.slow.repeat("erase", || self.find_candidates(address, min_id, below.min(next))).await?;
+            self.database.slow.with_retries("erase", || self.find_candidates(address, min_id, below.min(next))).await?;
         let is_more = candidates.examined == WINDOW;
         let end = candidates.last.filter(|_| is_more).unwrap_or(min_id);
         let mut erased = Erased {
@@ -125,7 +125,7 @@ impl Outbox {
             let (count, to_be_sent) = match erasure {
                 ErasureMode::DryRun => (ids.len() as u64, 0),
                 ErasureMode::Erase => {
-                    self.database.slow.repeat("erase", || self.erase_messages(address, day, ids)).await?
+                    self.database.slow.with_retries("erase", || self.erase_messages(address, day, ids)).await?
                 }
             };
             erased.count += count;

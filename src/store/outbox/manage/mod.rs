@@ -125,7 +125,7 @@ impl Outbox {
             )
             .fetch_all(&self.database.general)
         };
-        let rows = self.database.general.repeat("query", statement).await?;
+        let rows = self.database.general.with_retries("query", statement).await?;
         let last_position = rows.iter().filter_map(|row| row.last_position).max();
         let mut all: Vec<StatusSnapshot> = Vec::new();
         for row in rows {

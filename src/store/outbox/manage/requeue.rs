@@ -66,7 +66,7 @@ impl Outbox {
             )
             .fetch_all(&self.database.slow)
         };
-        let rows = self.database.slow.repeat("adopt", statement).await?;
+        let rows = self.database.slow.with_retries("adopt", statement).await?;
         rows.into_iter()
             .map(|row| Ok((LaneId::new(row.id), read_priority(&row.priority)?, ClientId::new(&row.client))))
             .collect()
@@ -102,7 +102,7 @@ impl Outbox {
                 )
                 .execute(&self.database.slow)
             };
-            let moved = self.database.slow.repeat("adopt", statement).await?.rows_affected();
+            let moved = self.database.slow.with_retries("adopt", statement).await?.rows_affected();
             all += moved;
             if moved < BATCH.unsigned_abs() {
                 return Ok(all);
@@ -145,7 +145,7 @@ impl Outbox {
             .fetch_all(&self.database.general)
             .await
         };
-        let rows = self.database.general.repeat("retry", statement).await?;
+        let rows = self.database.general.with_retries("retry", statement).await?;
         self.statistics.note_status_changes(if dry_run { 0 } else { rows.len() });
         Ok(rows.into_iter().map(|row| (LaneId::new(row.lane), u64::try_from(row.count).unwrap_or(0))).collect())
     }

@@ -31,7 +31,7 @@ impl RetentionJob {
         let (database, wait) = (&self.outbox.database.general, WAIT_ON_NEW_SERVER + self.settings.interval);
         let statement =
             || sqlx::query_file!("src/store/outbox/retention/owns_folder.sql", interval(wait)).fetch_one(database);
-        let folder = database.repeat("remove", statement).await?;
+        let folder = database.with_retries("remove", statement).await?;
         if !folder.is_owner {
             self.warn_of_copy(
                 "this database is a copy, so nothing is deleted from the content store; if it replaces the original, \
@@ -74,7 +74,7 @@ impl Outbox {
         // Record the mark before writing it, so that no other process of this database mistakes it for a copy's.
         let record =
             || sqlx::query!("insert into content_mark (id) values ($1) on conflict do nothing", id).execute(database);
-        database.repeat("remove", record).await?;
+        database.with_retries("remove", record).await?;
         store.write_mark(id).await?;
 
         let marks = store.marks().await?;
@@ -106,6 +106,6 @@ impl Outbox {
             )
             .fetch_all(&self.database.general)
         };
-        self.database.general.repeat("remove", statement).await
+        self.database.general.with_retries("remove", statement).await
     }
 }

@@ -50,7 +50,7 @@ impl Outbox {
                 sqlx::query_file_scalar!("src/store/outbox/retention/remove.sql", from, to, interval(longest), batch)
                     .fetch_one(&self.database.slow)
             };
-            let count = self.database.slow.repeat("remove", statement).await?;
+            let count = self.database.slow.with_retries("remove", statement).await?;
             removed += u64::try_from(count).unwrap_or(0);
             if count < batch {
                 return Ok(removed);
@@ -98,7 +98,7 @@ impl Outbox {
                 )
                 .fetch_optional(&self.database.slow)
             };
-            let last = self.database.slow.repeat("remove", statement).await?;
+            let last = self.database.slow.with_retries("remove", statement).await?;
             match last {
                 Some(last) => from = Uuid::from_u128(last.as_u128() + 1),
                 None => return Ok(()),
@@ -180,7 +180,7 @@ impl ContentPurge {
             tx.commit().await?;
             Ok(rows)
         };
-        database.repeat("spent", statement).await
+        database.with_retries("spent", statement).await
     }
 }
 
@@ -227,6 +227,6 @@ impl Outbox {
             tx.commit().await?;
             Ok(dropped)
         };
-        self.database.slow.repeat("spent", drop).await
+        self.database.slow.with_retries("spent", drop).await
     }
 }

@@ -25,11 +25,11 @@ impl Outbox {
                 sqlx::query_file_scalar!("src/store/outbox/retention/sensitive_finished.sql", BATCH, BATCH_BYTES)
                     .fetch_all(database)
             };
-            let ids = database.repeat("spent", finished).await?;
+            let ids = database.with_retries("spent", finished).await?;
             if ids.is_empty() {
                 return Ok(removed);
             }
-            removed += database.repeat("spent", || self.remove_bodies(&ids)).await?;
+            removed += database.with_retries("spent", || self.remove_bodies(&ids)).await?;
         }
     }
 

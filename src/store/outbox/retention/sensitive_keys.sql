@@ -1,5 +1,5 @@
 -- Removes the hashes of the bodies of sensitive emails from their idempotency keys. With such a hash one can test
--- guesses of a short code. Repeating the statement changes nothing.
+-- guesses of a short code. The statement is idempotent.
 --
 -- A client's key stays, with the fingerprint that leaves the body out; an older version has stored none. A key that was
 -- derived from a submitted email is itself such a hash, so it is removed.

@@ -65,7 +65,7 @@ impl Outbox {
                 let rows = rows.fetch_all(&mut tx).await?;
                 tx.commit().await.map(|()| rows)
             };
-            let rows = self.database.slow.repeat("remove", statement).await?;
+            let rows = self.database.slow.with_retries("remove", statement).await?;
             let Some(last) = rows.last() else { return Ok(objects) };
             from = Uuid::from_u128(last.id.as_u128() + 1);
             for row in rows {

@@ -178,7 +178,7 @@ impl Outbox {
             )
             .fetch_one(&self.database.slow)
         };
-        let row = self.database.slow.repeat("count_matching", statement).await?;
+        let row = self.database.slow.with_retries("count_matching", statement).await?;
         Ok(MatchCounts {
             retryable: row.retryable.unsigned_abs(),
             retryable_with_unknown: row.retryable_with_unknown.unsigned_abs(),

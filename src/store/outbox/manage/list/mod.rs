@@ -205,7 +205,7 @@ impl Outbox {
             )
             .fetch_all(&self.database.slow)
         };
-        let days: Vec<Date> = self.database.slow.repeat("list", statement).await?;
+        let days: Vec<Date> = self.database.slow.with_retries("list", statement).await?;
         Ok(days.into_iter().map(Day::from).collect())
     }
 }

@@ -139,7 +139,7 @@ impl Outbox {
             }
             tx.commit().await.map(|()| (rows, read, window))
         };
-        let (rows, read, examined) = self.database.slow.repeat("examine", statement).await?;
+        let (rows, read, examined) = self.database.slow.with_retries("examine", statement).await?;
         let mut subjects: HashMap<Uuid, String> =
             read.into_iter().filter_map(|message| Some((message.id, message.subject?))).collect();
         let summaries = rows.into_iter().map(|row| row.into_summary(&mut subjects)).collect::<Result<_, _>>()?;

@@ -128,7 +128,7 @@ impl Outbox {
             tx.commit().await?;
             Ok(is_complete.then(|| Window::new(ids, sizes, bounds)))
         };
-        self.database.slow.repeat("examine", statement).await
+        self.database.slow.with_retries("examine", statement).await
     }
 
     /// The next messages of the day. If the filter selects only unfinished ones, finished ones are not read, however
@@ -150,7 +150,7 @@ impl Outbox {
             tx.commit().await?;
             Ok(Window::new(found.ids, found.sizes, bounds))
         };
-        self.database.slow.repeat("examine", statement).await
+        self.database.slow.with_retries("examine", statement).await
     }
 }
 
