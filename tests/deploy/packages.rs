@@ -62,9 +62,9 @@ async fn both_packages_are_complete_and_match_their_checksums() {
 
 #[tokio::test]
 #[ignore = "needs actionlint"]
-async fn the_release_workflow_passes_actionlint() {
+async fn every_workflow_passes_actionlint() {
     let actionlint = installed("target/peers/conda/bin/actionlint");
-    shell(&repository("."), &format!("{actionlint:?} .github/workflows/release.yml")).await;
+    shell(&repository("."), &format!("{actionlint:?} .github/workflows/*")).await;
 }
 
 #[test]

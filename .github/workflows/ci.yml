@@ -1,0 +1,55 @@
+# For each push and pull request: .ci/run, and a check of the dependencies for security advisories.
+name: CI
+
+on:
+  push:
+    branches: ["**"]
+  pull_request:
+
+permissions:
+  contents: read
+
+# A push to a branch cancels the run for its previous commit.
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  run:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    # The tests with peers need Debian 12 and root, and one mounts a file system. An init process reaps the children of
+    # the processes that tests kill.
+    container:
+      image: docker.io/library/rust:1.95-bookworm
+      options: --init --cap-add SYS_ADMIN --security-opt apparmor=unconfined --shm-size 4g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Let git read a checkout that belongs to another user
+        run: git config --global --add safe.directory "$PWD"
+      - run: rustup component add clippy rustfmt
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: .ci/run
+
+  # Not part of .ci/run, because its result depends on the day: it fetches the RustSec advisory database.
+  advisories:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: cargo install cargo-audit --locked
+      - run: cargo audit
