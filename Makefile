@@ -72,7 +72,7 @@ sqlx:
 endurance: postgres
 	POSTRIDER_TEST_ENDURANCE=long cargo test --locked --test it endurance:: -- --include-ignored --nocapture --test-threads=1
 
-# The unit tests run for that many minutes, all at once, and then the others.
+# The unit tests run for that many minutes, all concurrently, and then the others.
 FUZZ_MINUTES ?= 15
 fuzz: postgres
 	POSTRIDER_TEST_FUZZ=$(FUZZ_MINUTES) cargo test --locked --no-fail-fast by_machine -- --include-ignored --nocapture --test-threads=32

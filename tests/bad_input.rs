@@ -233,7 +233,7 @@ async fn values_beyond_their_limits_and_unknown_ones_are_refused() {
 }
 
 #[tokio::test]
-async fn all_wrong_fields_are_named_at_once() {
+async fn all_wrong_fields_are_named_together() {
     let fields = [
         "correlation_id",
         "email.attachments[0].content",

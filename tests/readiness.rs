@@ -161,7 +161,7 @@ async fn a_database_without_free_connections_is_not_reported_as_unreachable() {
 }
 
 #[tokio::test]
-async fn a_missing_partition_is_created_at_once_for_an_email() {
+async fn a_missing_partition_is_created_immediately_for_an_email() {
     let database = Database::new().await;
     // Otherwise the process would look for it every minute.
     let setup = Setup::new().http("nobody", "http://127.0.0.1:1/");

@@ -69,16 +69,16 @@ info:
     | 2xx with an incomplete body | OUTCOME_UNKNOWN | as 504 |
     | 3xx | MISCONFIGURED | redirects are not followed |
     | 400, 422 with an `error` as below | MESSAGE_REJECTED, or as its `error.class` | finished; no other provider is tried. Needs manual action |
-    | 400, 422 with any other body | UNFIT_HERE | the next provider is tried at once |
-    | 401, 403, 407, 511 | MISCONFIGURED | the next provider is tried at once; you get no traffic for some time, and the log has an error |
+    | 400, 422 with any other body | UNFIT_HERE | the next provider is tried immediately |
+    | 401, 403, 407, 511 | MISCONFIGURED | the next provider is tried immediately; you get no traffic for some time, and the log has an error |
     | 404, 405, 406, 410, 411, 415, 421, 426, 501, 505 | MISCONFIGURED | the same: the URL is wrong |
-    | 402 | QUOTA_USED_UP | the next provider is tried at once; you get no traffic for as long as Retry-After says, or a default |
+    | 402 | QUOTA_USED_UP | the next provider is tried immediately; you get no traffic for as long as Retry-After says, or a default |
     | 429 | THROTTLED | the same |
-    | 408, 500 | UNAVAILABLE; OUTCOME_UNKNOWN if the sender wants no duplicates | the next provider is tried at once; counts as a failure for your circuit breaker |
+    | 408, 500 | UNAVAILABLE; OUTCOME_UNKNOWN if the sender wants no duplicates | the next provider is tried immediately; counts as a failure for your circuit breaker |
     | 409 | OUTCOME_UNKNOWN | you get the request again after a delay |
-    | 413; other 4xx without Retry-After | UNFIT_HERE | the next provider is tried at once |
+    | 413; other 4xx without Retry-After | UNFIT_HERE | the next provider is tried immediately |
     | other 4xx with Retry-After | THROTTLED | as 429 |
-    | 425, 503 | UNAVAILABLE | certainly not sent: the next provider is tried at once; you get no traffic for as long as Retry-After says; counts as a failure for your circuit breaker |
+    | 425, 503 | UNAVAILABLE | certainly not sent: the next provider is tried immediately; you get no traffic for as long as Retry-After says; counts as a failure for your circuit breaker |
     | 502, 504, other 5xx | OUTCOME_UNKNOWN | you get the request again after a delay; counts as a failure for your circuit breaker |
     | none: timeout, connection lost, unreadable | OUTCOME_UNKNOWN | as 504 |
     | no connection | UNAVAILABLE | as 503 |
@@ -212,7 +212,7 @@ paths:
         '400':
           description: >-
             Refused: no provider would send this email. Nothing was sent, except to recipients that the body names as
-            accepted. If the body names rejected recipients, those are finished, and the email is sent again at once for
+            accepted. If the body names rejected recipients, those are finished, and the email is sent again immediately for
             the others.
           content:
             application/json:

@@ -1,4 +1,4 @@
-# Alerting rules. `critical`: somebody has to act at once, also at night. `warning`: somebody has to look within a day.
+# Alerting rules. `critical`: somebody has to act immediately, also at night. `warning`: somebody has to look within a day.
 #
 # Each alert has a section of the same name in ../runbook.md: what it means for your users, and what to do. Publish the
 # runbook where your team can read it, and put its address here:
@@ -284,7 +284,7 @@ groups:
           description: Requests failed with {{ $labels.reason }} in the last hour. Their callers got no error.
           runbook_url: https://runbooks.example.com/postrider/runbook.md#postridersqlrequestsrefused
 
-      # If a process stalls for longer than its lease, all messages that it is sending can be late at once. That can
+      # If a process stalls for longer than its lease, all messages that it is sending can be late together. That can
       # happen. If it continues for half an hour, it has a cause.
       - alert: PostriderLateOutcomes
         expr: sum by (job) (increase(postrider_outbox_late_outcomes_total[10m])) > 0

@@ -21,7 +21,7 @@ use crate::sandbox::{
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(3);
 
 /// How many messages one statement generates.
-const GENERATED_AT_ONCE: u64 = 20_000;
+const GENERATE_BATCH_SIZE: u64 = 20_000;
 
 /// A running scenario.
 pub(super) type Measurement<'a> = LocalBoxFuture<'a, Result<Vec<ReportRow>, BenchError>>;
@@ -153,7 +153,7 @@ impl<'a> Testbed<'a> {
         self.say(&format!("generating {messages} messages"));
         let mut generated = 0;
         while generated < messages {
-            let count = GENERATED_AT_ONCE.min(messages - generated);
+            let count = GENERATE_BATCH_SIZE.min(messages - generated);
             add(count).await?;
             generated += count;
             self.step.lock().what = format!("{generated} of {messages} messages generated");

@@ -72,7 +72,7 @@ impl TestEmailOptions {
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
 enum ModeArg {
-    /// In use. The provider is tried at once, even if it was unavailable or demoted.
+    /// In use. The provider is tried immediately, even if it was unavailable or demoted.
     On,
     /// Not called. Calls in progress are completed.
     Off,

@@ -115,7 +115,7 @@ pub(super) struct Send {
     validate_only: bool,
     /// Wait until it is sent or has failed, 60 s at most.
     ///
-    /// A value sets another maximum, in seconds. Each failed attempt is shown at once, on standard error.
+    /// A value sets another maximum, in seconds. Each failed attempt is shown immediately, on standard error.
     #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = "60", value_parser = connection::seconds(0))]
     wait: Option<u64>,
     /// Output format.

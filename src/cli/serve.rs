@@ -61,10 +61,10 @@ impl Serve {
             () = Box::pin(reloader.run(hangups)) => true,
         };
         exit_within(app::stop_limit(&settings), i32::from(failed));
-        tracing::info!("stopping; another signal stops it at once");
+        tracing::info!("stopping; another signal stops it immediately");
         tokio::select! {
             () = app.stop() => tracing::info!("stopped"),
-            () = signals.received() => tracing::warn!("stopped at once"),
+            () = signals.received() => tracing::warn!("stopped immediately"),
         }
         telemetry.shutdown().await;
         if failed { Err(CommandError::other("a part of Postrider stopped unexpectedly")) } else { Ok(ExitStatus::Done) }

@@ -56,7 +56,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How many pages are built concurrently under each of the two page semaphores. Pages share database connections and
 /// memory with the sending of email.
-const PAGES_AT_ONCE: usize = 2;
+const MAX_CONCURRENT_PAGES: usize = 2;
 
 /// The console of one process.
 pub struct Console {
@@ -77,8 +77,8 @@ impl Console {
             sessions: Sessions::new(settings, operator.store.sessions.clone(), operator.store.audit.clone()),
             operator,
             settings: settings.clone(),
-            message_permits: Semaphore::new(PAGES_AT_ONCE),
-            page_permits: Semaphore::new(PAGES_AT_ONCE),
+            message_permits: Semaphore::new(MAX_CONCURRENT_PAGES),
+            page_permits: Semaphore::new(MAX_CONCURRENT_PAGES),
             count_permit: Arc::new(Semaphore::new(1)),
         }
     }

@@ -36,7 +36,7 @@ impl BodyBudget {
         let mut length = 0;
         while incoming.size_hint().lower().saturating_add(length) <= MAX_BODY_BYTES as u64 {
             let Some(frame) = poll_fn(|context| Pin::new(&mut incoming).poll_frame(context)).await else {
-                return body.ok_or(EventRefusal::Unavailable("too many large requests at once"));
+                return body.ok_or(EventRefusal::Unavailable("too many concurrent large requests"));
             };
             let frame = frame.map_err(|_| EventRefusal::Malformed("body: incomplete".to_owned()))?;
             let data = frame.into_data().unwrap_or_default();

@@ -176,7 +176,7 @@ fn resource() -> Resource {
 
 /// Keeps the export running, so hold it as long as the service runs. Dropping it exports the last spans, for at most
 /// `flush_limit` of the settings.
-#[must_use = "without it the export ends at once"]
+#[must_use = "without it the export ends immediately"]
 pub struct TelemetryGuard {
     pipeline: Option<Pipeline>,
     limit: Duration,

@@ -9,7 +9,7 @@ use super::{client, mailbox, refused, request, with_metadata, wrong_fields};
 use crate::support::service::{service, service_with, service_without_database};
 
 #[tokio::test]
-async fn all_wrong_fields_are_named_at_once() {
+async fn all_wrong_fields_are_named_together() {
     let service = service().await;
     let mut request = request();
     let email = request.email.as_mut().expect("an email");

@@ -152,7 +152,7 @@ async fn one_text_finds_addresses_subjects_keys_and_ids_with_and_without_indexes
     assert_eq!(ids(&page(&service, ListMessagesRequest { filter, ..Default::default() }).await.messages), [third]);
     drop_indexes(&service).await;
     assert_finds(&service, cases).await;
-    // Two processes at once. One that gives way leaves the rest to the next run.
+    // Two concurrent processes. One that gives way leaves the rest to the next run.
     let other = service.database.another_process().await.outbox;
     tokio::try_join!(service.database.outbox.create_indexes(), other.create_indexes()).unwrap();
     other.create_indexes().await.unwrap();
@@ -262,7 +262,7 @@ async fn pages_continue_across_days_with_and_without_indexes() {
 }
 
 #[tokio::test]
-async fn an_old_address_is_found_at_once_and_other_searches_go_on_page_by_page() {
+async fn an_old_address_is_found_immediately_and_other_searches_go_on_page_by_page() {
     let service = service().await;
     let id = send(&service, email(&["new@x.example"], "Hello")).await;
     add_older(&service, &id, 21_000, "array['c' || nth || '@x.example', 'copy' || least(nth, 3) || '@x.example']")

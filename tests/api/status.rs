@@ -39,7 +39,7 @@ async fn a_new_message_has_a_complete_status() {
 
     assert_eq!(told.status(), Status::NotYetSent);
     assert!(told.accepted_at.is_some());
-    assert_eq!(told.next_attempt_at, told.accepted_at, "due at once");
+    assert_eq!(told.next_attempt_at, told.accepted_at, "due immediately");
     assert_eq!((told.finished_at, told.rounds, told.events.len()), (None, 0, 0));
     assert_eq!((told.correlation_id.as_str(), told.document_type.as_str()), ("order 4711", "INVOICE"));
     assert_eq!(told.waiting_for, "a dispatcher for chain default: no running process that sends has this chain");

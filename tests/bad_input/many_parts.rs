@@ -33,7 +33,7 @@ const MEGABYTE: usize = 1024 * 1024;
 const REQUEST_BYTES: usize = 4 * MEGABYTE;
 
 /// How much more memory the service may use than after its first call: for requests as frames, uncompressed and
-/// decoded, some of each at once.
+/// decoded, some of each at the same time.
 const MEMORY: usize = 64 * MEGABYTE;
 
 async fn serve() -> Program {
@@ -215,7 +215,7 @@ async fn generated_requests_stay_within_the_memory_limit() {
 /// A thousand emails with the maximum number of empty attachments: 100 KB that become 12 MB.
 #[tokio::test]
 #[ignore = "slow"]
-async fn many_such_requests_at_once_stay_within_the_memory_limit() {
+async fn many_such_concurrent_requests_stay_within_the_memory_limit() {
     let (http, program) = (http(), serve().await);
     let idle = program.peak_memory();
     let mut email = case("", &[], |_, _| {}).request;

@@ -78,7 +78,7 @@ async fn an_operator_cancels_a_message_of_any_client() {
 }
 
 #[tokio::test]
-async fn all_matching_messages_are_canceled_at_once() {
+async fn all_matching_messages_are_canceled_in_one_call() {
     let (_gateway, program) = service().await;
     let later = "2099-01-01T00:00:00Z";
     let soon = (time::OffsetDateTime::now_utc() + time::Duration::days(1))

@@ -210,7 +210,7 @@ async fn the_setting_that_a_refusal_names_adds_attachment_types() {
 }
 
 #[tokio::test]
-async fn waiting_shows_an_attempt_and_the_reason_to_wait_at_once() {
+async fn waiting_shows_an_attempt_and_the_reason_to_wait_immediately() {
     let (gateway, program) = service().await;
     gateway.set_fault(Fault::Status { code: 401, retry_after: None }).expect("a fault");
     // The second email gets no attempt, since the first has shown that the provider is misconfigured.

@@ -25,7 +25,7 @@ const WRONG: [&str; 6] = [
 ];
 
 #[tokio::test]
-async fn all_wrong_settings_are_reported_at_once_also_by_serve() {
+async fn all_wrong_settings_are_reported_together_also_by_serve() {
     let workspace = Workspace::new(BROKEN).await;
     let mut messages = Vec::new();
     for command in ["check-config", "serve"] {

@@ -55,7 +55,7 @@ async fn a_provider_is_turned_off_and_on_while_emails_flow_and_each_arrives_once
 
 #[tokio::test]
 #[ignore = "needs chromium"]
-async fn a_broken_provider_is_shown_with_its_cause_and_can_be_tried_at_once() {
+async fn a_broken_provider_is_shown_with_its_cause_and_can_be_tried_immediately() {
     let system = System::start_on(Database::new().await, |setup| {
         setup
             .set("providers.primary.breaker.consecutive_failures", 1)

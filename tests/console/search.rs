@@ -141,7 +141,7 @@ async fn an_update_of_the_page_keeps_what_is_being_typed_into_the_search_box() {
 
 #[tokio::test]
 #[ignore = "needs chromium"]
-async fn a_phone_shows_the_first_message_at_once_and_bulk_buttons_only_with_a_selection() {
+async fn a_phone_shows_the_first_message_immediately_and_bulk_buttons_only_with_a_selection() {
     let system = System::start().await;
     let ids = system.failed("shop", emails("ada", 10)).await;
     let browser = system.browser(Scripts::Off, "messages?status=FAILED&client=shop").await;

@@ -79,7 +79,7 @@ async fn nothing_is_compressed_while_an_older_release_runs() {
 
 /// Sends invoices until one is stored in that version.
 async fn comes_to_write(bed: &TestBed, app: &TestApp, number: &Cell<usize>, version: i16) {
-    // A process that joins makes the others send a heartbeat at once.
+    // A process that joins makes the others send a heartbeat immediately.
     let joined = bed.start(&bed.only_accepting()).await;
     until("the process has learned what the others read", || async {
         let id = app.send(Invoice(number.replace(number.get() + 1)).request()).await;

@@ -95,7 +95,7 @@ impl Machine {
         Self { home, postgres, replacements }
     }
 
-    /// Replaces each word at once, so that no replacement is replaced again.
+    /// Replaces all words in one pass, so that no replacement is replaced again.
     fn localized(&self, text: &str) -> String {
         let found = self.replacements.iter().filter_map(|(from, to)| Some((text.find(from)?, from.len(), to))).min();
         found.map_or(text.to_owned(), |(at, length, to)| {

@@ -46,14 +46,14 @@ impl Counting {
     async fn start(takes: Duration) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = format!("http://{}", listener.local_addr().unwrap());
-        let (calls, max_concurrent, at_once) =
+        let (calls, max_concurrent, in_flight) =
             (Arc::default(), Arc::<AtomicUsize>::default(), Arc::<AtomicUsize>::default());
         let (noted, peak): (Arc<Mutex<Vec<_>>>, _) = (Arc::clone(&calls), max_concurrent.clone());
         let answer = async move |uri: Uri| {
             noted.lock().unwrap().push((Instant::now(), uri.path().to_owned()));
-            peak.fetch_max(at_once.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
+            peak.fetch_max(in_flight.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
             sleep(takes).await;
-            at_once.fetch_sub(1, Ordering::SeqCst);
+            in_flight.fetch_sub(1, Ordering::SeqCst);
             Json(json!({ "id": "mail" }))
         };
         let router = passing_checks(Router::new().fallback(answer));

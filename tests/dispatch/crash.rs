@@ -27,7 +27,7 @@ async fn messages_of_a_killed_process_are_reclaimed_and_only_they_may_arrive_twi
     let killed = Process::start(&database, &setup).await;
     let sent = killed.send_all(emails("sent", 10)).await;
     killed.wait_for_all(&sent, Status::SuccessSent).await;
-    // Received at once, answered when the process is dead.
+    // Received immediately, answered when the process is dead.
     gateway.set_fault(http::Fault::Delay(Duration::from_secs(60))).unwrap();
     let sending = killed.send_all(emails("sending", 10)).await;
     arrived(&gateway.inbox(), 20).await;

@@ -17,7 +17,7 @@ fn setup(url: &str) -> Setup {
 }
 
 #[tokio::test]
-async fn sends_in_progress_finish_and_other_messages_are_released_at_once() {
+async fn sends_in_progress_finish_and_other_messages_are_released_immediately() {
     let (database, gateway) = (Database::new().await, gateway().await);
     gateway.set_fault(Fault::Hold).unwrap();
     let stopping = Process::start(&database, &setup(&gateway.url())).await;

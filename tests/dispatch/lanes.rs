@@ -38,7 +38,7 @@ async fn a_client_that_floods_delays_others_only_by_messages_already_claimed() {
     gateway.set_fault(Fault::Delay(Duration::from_millis(5))).unwrap();
     arrived_at(&gateway.inbox(), "single@example.net").await;
     let mail = gateway.inbox().by_recipient("single@example.net").remove(0);
-    // Twice as many messages are claimed as are sent at once. The others come while it is claimed.
+    // Twice as many messages are claimed as are sent at a time. The others come while it is claimed.
     assert!(mail.number < before + 60, "{} came before it, {before} before it was accepted", mail.number);
     app.wait_for_all(&flood, Status::SuccessSent).await;
     app.finish().await;

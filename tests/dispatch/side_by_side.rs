@@ -42,7 +42,7 @@ async fn two_processes_share_the_work_and_each_message_is_sent_once() {
 async fn a_process_at_its_limit_continues_with_waiting_messages() {
     let (database, gateway) = (Database::new().await, gateway().await);
     gateway.set_fault(Fault::Delay(Duration::from_millis(20))).unwrap();
-    // The provider takes more at once than the process does, and the process polls too rarely for a test.
+    // The provider takes more at a time than the process does, and the process polls too rarely for a test.
     let setup = Setup::new().http("gateway", &gateway.url()).set("dispatch.concurrency", 2);
     let setup = setup.set("dispatch.express", false).set("dispatch.poll_longest", "10m");
     let process = Process::start(&database, &setup).await;

@@ -72,7 +72,7 @@ impl Fleet {
         // Short leases, so that messages of a killed process are soon reclaimed.
         let setup = setup
             // On a busy machine, a process that is alone with all the work would finish nothing in time if it started
-            // everything at once.
+            // everything at the same time.
             .set("dispatch.concurrency", 16)
             .set("dispatch.lease", "2s")
             .set("dispatch.lease_renewal", "500ms")

@@ -1,4 +1,4 @@
-//! Processes that are killed and restarted, several at once.
+//! Processes that are killed and restarted, several at a time.
 
 use std::time::Duration;
 

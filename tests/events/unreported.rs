@@ -154,7 +154,7 @@ async fn the_gauges_cover_the_providers_that_report_deliveries() {
 }
 
 #[tokio::test]
-async fn the_gap_in_positions_that_a_restore_leaves_is_passed_at_once() {
+async fn the_gap_in_positions_that_a_restore_leaves_is_passed_immediately() {
     let database = Database::new().await;
     counts(&database).await;
     let ids = sent(&database, "east", 4).await;

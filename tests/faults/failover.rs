@@ -1,4 +1,4 @@
-//! A provider that definitely did not take an email: the next one sends it at once.
+//! A provider that definitely did not take an email: the next one sends it immediately.
 
 use std::time::Duration;
 

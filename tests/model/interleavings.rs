@@ -48,15 +48,15 @@ const KINDS: [HistoryKind; 6] = [
 #[derive(Default)]
 struct Reached {
     steps: usize,
-    at_once: usize,
+    concurrent_steps: usize,
     statuses: BTreeSet<Status>,
     kinds: BTreeSet<&'static str>,
 }
 
 impl Reached {
-    fn note(&mut self, world: &World, at_once: bool) {
+    fn note(&mut self, world: &World, is_concurrent: bool) {
         self.steps += 1;
-        self.at_once += usize::from(at_once);
+        self.concurrent_steps += usize::from(is_concurrent);
         self.statuses.extend(world.record.status());
         self.kinds.extend(world.record.history.iter().map(|line| line.kind.as_str()));
     }
@@ -71,7 +71,7 @@ fn model_and_postgres_agree_on_random_walks() {
     let config = Config { cases, max_shrink_time: 60_000, ..Config::default() };
     match go(&mut Environment::new(), config, seed, None) {
         Ok(reached) => {
-            eprintln!("seed {seed}: {} steps, {} of them two at once", reached.steps, reached.at_once);
+            eprintln!("seed {seed}: {} steps, {} of them concurrent pairs", reached.steps, reached.concurrent_steps);
             if cases >= CASES {
                 assert_eq!(reached.statuses, Status::ALL.into(), "the walks reach everything");
                 assert_eq!(reached.kinds, KINDS.map(HistoryKind::as_str).into(), "the walks reach everything");
@@ -157,7 +157,7 @@ impl<'a> Walk<'a> {
                 self.path.push((first, second));
                 world = match second {
                     None => step(&mut driver, &self.setup, &world, first).await?,
-                    Some(second) => step_at_once(&mut driver, &self.setup, &world, [first, second]).await?,
+                    Some(second) => step_concurrently(&mut driver, &self.setup, &world, [first, second]).await?,
                 };
                 reached.note(&world, second.is_some());
                 // A known violation of the model occurs on Postgres too.
@@ -183,7 +183,7 @@ async fn step(driver: &mut OutboxDriver<'_>, setup: &Setup, world: &World, actio
 }
 
 /// Runs two actions at the same time. The result must be that of one after the other.
-async fn step_at_once(
+async fn step_concurrently(
     driver: &mut OutboxDriver<'_>,
     setup: &Setup,
     world: &World,
@@ -203,7 +203,9 @@ async fn step_at_once(
     }
     let worlds: Vec<_> =
         orders(setup, world, actions).into_iter().map(|(after, response)| (response, after.record)).collect();
-    Err(format!("done at once the outbox answered {response:?} and is {seen:#?}, which no order explains: {worlds:#?}"))
+    Err(format!(
+        "done concurrently, the outbox answered {response:?} and is {seen:#?}, which no order explains: {worlds:#?}"
+    ))
 }
 
 /// The possible results of two concurrent actions. A claim skips rows that another statement has locked.

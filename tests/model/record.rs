@@ -108,7 +108,7 @@ impl Record {
         Self { row: Some(row), ..Self::default() }
     }
 
-    /// Accepts a message that its own process sends at once: an insert under a lease is a claim.
+    /// Accepts a message that its own process sends immediately: an insert under a lease is a claim.
     pub fn accept_leased(setup: &Setup, now: Tick, token: Token, first: Provider) -> (Self, Claimed) {
         let mut record = Self::accept(setup, now);
         let row = record.row.as_mut().expect("it was accepted");

@@ -70,7 +70,7 @@ impl World {
         }
     }
 
-    /// A message that was accepted by a process that sends it at once.
+    /// A message that was accepted by a process that sends it immediately.
     pub fn accepted_leased(setup: &Setup) -> Self {
         let (record, claimed) = Record::accept_leased(setup, 0, Token::Of(0), Provider::First);
         let mut world = Self { record, ..Self::accepted(setup) };

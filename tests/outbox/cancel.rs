@@ -252,7 +252,7 @@ async fn a_cancellation_respects_concurrent_changes() {
 }
 
 #[tokio::test]
-async fn many_messages_are_canceled_at_once_and_each_has_its_result() {
+async fn many_messages_are_canceled_in_one_call_and_each_has_its_result() {
     let db = Database::new().await;
     let ours = Draft::default().accept(&db.outbox, 3).await;
     let theirs = Draft { client: "another", ..Draft::default() }.accept(&db.outbox, 1).await[0];

@@ -148,7 +148,7 @@ async fn a_lane_with_a_reclaimed_message_is_scanned_again_from_there() {
 }
 
 #[tokio::test]
-async fn a_thousand_lanes_are_claimed_from_at_once() {
+async fn a_thousand_lanes_are_claimed_from_in_one_call() {
     let db = Database::new().await;
     db.execute(
         "insert into lane (chain, priority, client)
@@ -579,7 +579,7 @@ async fn claim_without_answer(db: &Database, relay: &DatabaseRelay, outbox: &Out
 }
 
 #[tokio::test]
-async fn messages_whose_claim_was_never_answered_are_released_at_once() {
+async fn messages_whose_claim_was_never_answered_are_released_immediately() {
     let db = Database::new().await;
     let relay = DatabaseRelay::before(&db).await;
     let outbox = relay.store(&db).await.outbox;

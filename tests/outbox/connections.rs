@@ -142,7 +142,7 @@ async fn set_read_only(db: &Database, value: &str) {
 }
 
 #[tokio::test]
-async fn a_read_only_connection_is_dropped_at_once() {
+async fn a_read_only_connection_is_dropped_immediately() {
     let (_postgres, db) = own_server().await;
     Draft::default().accept(&db.outbox, 1).await;
     let backends = "select array_agg(pid order by pid) from pg_stat_activity where application_name = 'postrider'";

@@ -299,7 +299,7 @@ impl Express {
 }
 
 #[tokio::test]
-async fn a_message_that_can_be_sent_at_once_is_stored_under_a_lease_and_sent_from_memory() {
+async fn a_message_that_can_be_sent_immediately_is_stored_under_a_lease_and_sent_from_memory() {
     let db = Database::new().await;
     let mut express = Express::new(&db, 1).await;
     let id = express.accept(&db, &Draft::default()).await;
@@ -325,7 +325,7 @@ async fn a_message_that_can_be_sent_at_once_is_stored_under_a_lease_and_sent_fro
 }
 
 #[tokio::test]
-async fn messages_that_cannot_be_sent_at_once_do_not_use_the_express_path() {
+async fn messages_that_cannot_be_sent_immediately_do_not_use_the_express_path() {
     let db = Database::new().await;
     let mut express = Express::new(&db, 2).await;
     express.accept(&db, &Draft { wait: HOUR, ..Draft::default() }).await;

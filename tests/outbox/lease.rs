@@ -56,7 +56,7 @@ async fn a_renewal_reports_a_cancellation() {
 }
 
 #[tokio::test]
-async fn a_released_message_is_due_at_once_and_unchanged() {
+async fn a_released_message_is_due_immediately_and_unchanged() {
     let db = Database::new().await;
     let untried = claimed_one(&db, &Draft::default()).await;
     assert_eq!(db.outbox.release(&[untried.lease]).await.unwrap(), 1);

@@ -179,7 +179,7 @@ async fn a_claimed_message_is_moved_when_its_lease_has_expired() {
 }
 
 #[tokio::test]
-async fn a_lane_is_paused_at_once_for_all_processes() {
+async fn a_lane_is_paused_immediately_for_all_processes() {
     let db = Database::new().await;
     let other = db.another_process().await.outbox;
     let ids = Draft::default().accept(&db.outbox, 2).await;

@@ -48,7 +48,7 @@ async fn partitions_ahead_are_counted_up_to_the_first_missing_one() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn several_processes_create_partitions_at_once() {
+async fn several_processes_create_partitions_concurrently() {
     let db = Database::new().await;
     let mut processes = JoinSet::new();
     for _ in 0..6 {

@@ -126,7 +126,7 @@ async fn queries_of_operators_read_neither_the_backlog_nor_the_history() {
         select day_of(id), 'NOT_YET_SENT', 100000
         from pending
         where failed_at is not null;
-        -- What this read itself is told at once, and not in the middle of what follows.
+        -- The reads of this statement are reported immediately, and not in the middle of what follows.
         select pg_stat_force_next_flush()",
     )
     .await;

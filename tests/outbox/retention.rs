@@ -18,7 +18,7 @@ pub(super) async fn make_day(db: &Database, days_ago: u64) {
     db.store.database.measure_clock().await.unwrap();
 }
 
-/// Accepts a message that many days ago, and brings it to a status at once. Returns its id.
+/// Accepts a message that many days ago, and brings it to a status immediately. Returns its id.
 async fn aged(db: &Database, draft: &Draft, days_ago: u32, class: Option<OutcomeClass>) -> MessageId {
     slowly_aged(db, draft, days_ago, days_ago, class).await
 }

@@ -1,4 +1,4 @@
-//! A partition is cleaned up at once, while other processes use it.
+//! A partition is cleaned up in one step, while other processes use it.
 
 use std::{
     collections::BTreeSet,

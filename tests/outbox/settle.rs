@@ -197,7 +197,7 @@ async fn a_message_canceled_while_it_is_settled_is_not_retried() {
     let claimed = claimed_one(&db, &Draft::default()).await;
     db.execute("update pending set cancel_requested = true").await;
     db.outbox.settle(&[settlement(&claimed, 1, vec![attempt("primary", &[OutcomeClass::Unavailable])])]).await.unwrap();
-    assert!(claim(&db.outbox, 10).await.is_empty(), "it is due at once, and not to be sent");
+    assert!(claim(&db.outbox, 10).await.is_empty(), "it is due immediately, and not to be sent");
     assert_eq!(status(&db, claimed.lease.id).await.status, Status::Canceled);
 }
 
@@ -326,7 +326,7 @@ async fn a_late_acceptance_finishes_a_message_that_another_dispatcher_holds() {
     let sent = row(&db, first.lease.id).await;
     assert_eq!(sent, "SUCCESS_SENT 2 2 primary ACCEPTED code Accepted their-id tried finished");
     assert_eq!(db.outbox.renew(&[second.lease], 30 * SECOND).await.unwrap(), [(second.lease, LeaseStatus::Lost)]);
-    // The holder may never report its started attempt, so that is in the history at once. If it does report, the
+    // The holder may never report its started attempt, so that is in the history immediately. If it does report, the
     // outcome is late.
     let kinds = |status: &MessageStatus| status.events.iter().map(|event| event.kind).collect::<Vec<_>>();
     let told = [HistoryKind::Takeover, HistoryKind::Takeover, HistoryKind::LateOutcome];
@@ -389,7 +389,7 @@ async fn no_other_provider_is_asked_for_recipients_accepted_late() {
         assert_eq!(after.status, if left.is_some() { Status::RequiredResend } else { Status::SuccessSent });
         assert_eq!(after.events.len(), 3, "the attempt is on record");
 
-        // The other recipients are due at once, and continue where they were.
+        // The other recipients are due immediately, and continue where they were.
         let again = claim(&db.outbox, 10).await;
         let asked: Vec<_> = again.iter().map(|one| (one.provider.as_str(), one.ask_first, one.open.clone())).collect();
         assert_eq!(asked, left.into_iter().map(|left| ("secondary", true, Some(left))).collect::<Vec<_>>());

@@ -161,7 +161,7 @@ async fn counts_stay_right_when_transaction_ids_reach_those_of_a_restored_databa
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn several_processes_fold_at_once_and_counts_stay_exact() {
+async fn several_processes_fold_concurrently_and_counts_stay_exact() {
     let db = Database::new().await;
     db.execute("insert into tally (day, status, n) values (current_date, 'IN_PROCESS', 3000)").await;
     let mut tasks = tokio::task::JoinSet::new();

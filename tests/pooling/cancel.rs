@@ -42,7 +42,7 @@ async fn no_transaction_stays_open_when_its_call_is_canceled() {
             db.count(last).await == 1
         };
         // The number of moments at which a call can be canceled depends on how quickly the responses come: on a busy
-        // machine each may be there at once.
+        // machine each may be there immediately.
         let mut went_away = 0;
         for round in 0..1000 {
             if round >= 10 && went_away > 0 {

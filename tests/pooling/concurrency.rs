@@ -1,4 +1,4 @@
-//! Many different statements at once over few connections: each gets its own result.
+//! Many different concurrent statements over few connections: each gets its own result.
 
 use std::{
     collections::{HashMap, HashSet},

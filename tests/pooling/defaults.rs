@@ -92,9 +92,9 @@ async fn write(outbox: &Outbox) {
     assert_eq!(outbox.settle(&[late]).await.unwrap(), [SettleResult::Late]);
     let lanes: Vec<LaneId> = outbox.list_lanes().await.unwrap().into_iter().map(|seen| seen.lane.id).collect();
     outbox.end_overdue(&lanes).await.unwrap();
-    let at_once = Retention { finished: Duration::ZERO, ..Retention::default() };
+    let no_retention = Retention { finished: Duration::ZERO, ..Retention::default() };
     let later = outbox.clock().now() + 2 * time::Duration::DAY;
-    let removed = RetentionJob::new(outbox.clone(), at_once).run_at(later).await.unwrap();
+    let removed = RetentionJob::new(outbox.clone(), no_retention).run_at(later).await.unwrap();
     assert_eq!(removed, RetentionResult { finished: 1, ..RetentionResult::default() });
     outbox.database().measure_clock().await.unwrap();
 }

@@ -68,7 +68,7 @@ impl Deref for Pooled {
     }
 }
 
-/// Another application on the same pooler, which borrows all of its connections at once.
+/// Another application on the same pooler, which borrows all of its connections at the same time.
 struct Neighbour {
     connections: Vec<PgConnection>,
 }

@@ -70,9 +70,9 @@ async fn of_any_name(seen: &Database) {
     }
     by_turns(&outboxes).await;
     // Retention in one schema does not affect the others.
-    let at_once = Retention { finished: std::time::Duration::ZERO, ..Retention::default() };
+    let no_retention = Retention { finished: std::time::Duration::ZERO, ..Retention::default() };
     let later = outboxes[1].clock().now() + 2 * time::Duration::DAY;
-    RetentionJob::new(outboxes[1].clone(), at_once).run_at(later).await.unwrap();
+    RetentionJob::new(outboxes[1].clone(), no_retention).run_at(later).await.unwrap();
     for (index, outbox) in outboxes.iter().enumerate() {
         assert_eq!(sent_and_others(outbox).await.0, if index == 1 { 0 } else { 4 });
         outbox.database().close().await;

@@ -98,7 +98,7 @@ async fn a_stream_ends_when_it_would_be_refused_or_would_belong_to_another_clien
 }
 
 #[tokio::test]
-async fn a_quota_keeps_its_reservation_and_a_changed_one_applies_at_once() {
+async fn a_quota_keeps_its_reservation_and_a_changed_one_applies_immediately() {
     let quota = |messages: u64| {
         with_client(without_sending(), "shop", &["key"], USUAL).set("clients.shop.messages_per_day", messages)
     };

@@ -37,12 +37,12 @@ async fn an_unchanged_provider_keeps_its_connection_and_its_circuit() {
     assert!(!connections.is_disjoint(&server.connections_to(relay.address())), "the connection is still open");
 
     server.reload(&setup.set("providers.down.token", "repaired")).await;
-    assert_eq!(server.provider_for("eve@example.net").await, "down", "a changed provider is tried at once");
+    assert_eq!(server.provider_for("eve@example.net").await, "down", "a changed provider is tried immediately");
     server.finish().await;
 }
 
 #[tokio::test]
-async fn changed_credentials_are_tried_at_once() {
+async fn changed_credentials_are_tried_immediately() {
     let relay = relay("relay", &Inbox::default(), Some("right")).await;
     let setup = Setup::new().smtp("relay", relay.address()).set("providers.relay.username", "shop");
     let setup = setup.set("providers.relay.password", "wrong").set("providers.relay.account_rest", "1day");
@@ -106,7 +106,7 @@ async fn a_removed_provider_finishes_its_send_closes_its_connections_and_leaves_
     assert_eq!(line["removed"], "providers.relay, providers.slow");
     assert_eq!(server.provider_for("eve@example.net").await, "stays");
     let is_closed = async |address| server.connections_to(address).is_empty();
-    until("the idle connection is closed at once", || is_closed(relay.address())).await;
+    until("the idle connection is closed immediately", || is_closed(relay.address())).await;
     listed(&server, &["stays"]).await;
 
     slow.set_fault(Fault::None).unwrap();

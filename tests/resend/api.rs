@@ -101,7 +101,7 @@ async fn a_copy_for_one_address_names_nobody_else_and_only_operate_may_choose_an
 }
 
 #[tokio::test]
-async fn calls_with_one_key_send_one_copy_also_at_once_and_at_two_processes() {
+async fn calls_with_one_key_send_one_copy_also_concurrently_and_at_two_processes() {
     let system = System::start().await;
     let (first, app) = (system.failed(email_to(ADA)).await, system.with_clients(|setup| setup).await);
     let request = ResendMessageRequest { idempotency_key: "ticket 7".into(), ..again(&first, "") };

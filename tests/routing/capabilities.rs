@@ -1,4 +1,4 @@
-//! Messages that no provider of a chain supports: refused at once, or failed if they were accepted before.
+//! Messages that no provider of a chain supports: refused immediately, or failed if they were accepted before.
 
 use std::sync::Arc;
 

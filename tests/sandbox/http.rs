@@ -154,14 +154,14 @@ async fn a_silent_provider_reads_and_never_answers() {
 }
 
 #[tokio::test]
-async fn a_delayed_response_comes_late_though_the_email_is_stored_at_once() {
+async fn a_delayed_response_comes_late_though_the_email_is_stored_immediately() {
     let sink = sink().await;
     sink.set_fault(Fault::Delay(Duration::from_secs(60))).expect("the fault is set");
     let waiting = tokio::spawn({
         let (client, url) = (client(), sink.url());
         async move { client.post(url).json(&mail("m1", &["a@example.org"])).send().await }
     });
-    sink.inbox().wait_until(|inbox| inbox.count() == 1, SOON).await.expect("kept at once");
+    sink.inbox().wait_until(|inbox| inbox.count() == 1, SOON).await.expect("kept immediately");
     assert!(!waiting.is_finished());
     waiting.abort();
 
@@ -237,7 +237,7 @@ async fn a_deferred_recipient_stays_unfinished_for_the_key() {
 }
 
 #[tokio::test]
-async fn the_same_key_many_times_at_once_is_one_email() {
+async fn the_same_key_many_times_concurrently_is_one_email() {
     let (sink, client) = (sink().await, client());
     let mail = mail("m1", &["a@example.org"]);
     let posts = (0..32).map(|_| async { answer(post(&client, &sink, "k1", &mail).await).await.1 });

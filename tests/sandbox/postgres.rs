@@ -142,7 +142,7 @@ async fn postgres_ends_with_a_killed_program_and_the_next_program_uses_its_data(
     program.kill().expect("killed");
     program.wait().expect("gone");
 
-    // At once, so that the old server may still be stopping: the next one waits for it.
+    // Immediately, so that the old server may still be stopping: the next one waits for it.
     let postgres = Postgres::start(quick(Some(&dir))).await.expect("Postgres starts again");
     assert_eq!(ask(&postgres.url("kept"), "select current_database()::text").await, "kept");
     assert!(!is_running(pid));

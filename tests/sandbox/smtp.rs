@@ -268,7 +268,7 @@ async fn it_can_reply_late_at_every_stage_and_after_the_dot_the_email_is_stored_
     assert_eq!(sink.inbox().count(), 1);
     sink.set_fault(Fault::Delay { stage: Stage::Dot, by: Duration::from_secs(60) }).expect("the fault is set");
     let mut client = up_to(&sink, Stage::Dot).await;
-    sink.inbox().wait_until(|inbox| inbox.count() == 2, SOON).await.expect("kept at once");
+    sink.inbox().wait_until(|inbox| inbox.count() == 2, SOON).await.expect("kept immediately");
     assert!(client.is_silent().await);
 }
 

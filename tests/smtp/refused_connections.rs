@@ -31,7 +31,7 @@ async fn a_connection_refused_while_another_works_is_above_a_limit_whatever_the_
 }
 
 #[tokio::test]
-async fn a_relay_that_fails_while_it_takes_emails_is_down_at_once() {
+async fn a_relay_that_fails_while_it_takes_emails_is_down_immediately() {
     let relay = SmallRelay::start(3, LONG).await;
     let adapter = provider(&Settings { connect_timeout: LONG, data_timeout: LONG, ..settings(relay.address) });
     let under_way = async { tokio::join!(adapter.send(message()), adapter.send(message()), adapter.send(message())) };

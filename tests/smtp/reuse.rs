@@ -1,4 +1,4 @@
-//! Reuse of connections: kept, replaced and closed, and never shared by two messages at once.
+//! Reuse of connections: kept, replaced and closed, and never shared by two messages at a time.
 
 use std::time::Duration;
 

@@ -83,7 +83,7 @@ async fn open_express_path(database: &Database) -> (ExpressPath, ExpressReceiver
 }
 
 #[tokio::test]
-async fn of_two_processes_that_store_a_request_at_once_only_one_sends_it() {
+async fn of_two_processes_that_store_a_request_concurrently_only_one_sends_it() {
     let service = service().await;
     let database = &*service.database;
     // The express path is open only for lanes that exist.

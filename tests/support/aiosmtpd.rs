@@ -67,7 +67,7 @@ impl Aiosmtpd {
             .expect("Python runs");
         let mut output = BufReader::new(process.stdout.take().expect("its output")).lines();
         let (say, lines) = mpsc::unbounded_channel();
-        // Read at once: a server whose output nobody reads stops answering its clients.
+        // Read immediately: a server whose output nobody reads stops answering its clients.
         tokio::spawn(async move {
             while let Ok(Some(line)) = output.next_line().await {
                 drop(say.send(line));

@@ -46,7 +46,7 @@ impl Aws {
         Self { address, issued, serving }
     }
 
-    /// The environment variables of an instance, a container and a pod, all at once.
+    /// The environment variables of an instance, a container and a pod, all at the same time.
     pub fn environment(&self, token_file: &str) -> Vec<(&'static str, String)> {
         let at = |path: &str| format!("http://{}{path}", self.address);
         vec![

@@ -162,7 +162,7 @@ impl Caller {
             .expect("the response has the provider"))
     }
 
-    /// Sends them at once, and returns their ids in order.
+    /// Sends them concurrently, and returns their ids in order.
     pub async fn send_all(&self, requests: impl IntoIterator<Item = SendEmailRequest>) -> Vec<String> {
         futures_util::future::join_all(requests.into_iter().map(|request| self.send(request))).await
     }
@@ -212,7 +212,7 @@ impl Caller {
         self.wait(id, |told| told.status() == status).await
     }
 
-    /// Waits until each has that status, one after the other: many polls at once would delay the service.
+    /// Waits until each has that status, one after the other: many concurrent polls would delay the service.
     pub async fn wait_for_all(&self, ids: &[String], status: Status) -> Vec<GetStatusResponse> {
         let mut all = Vec::new();
         for id in ids {

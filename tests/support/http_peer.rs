@@ -294,6 +294,6 @@ async fn read_request(wire: &mut Box<dyn Wire>, connection: usize) -> io::Result
             return Ok(None);
         }
     }
-    assert_eq!(received.body.len(), length, "more than one request at once");
+    assert_eq!(received.body.len(), length, "more than one request at a time");
     Ok(Some(received))
 }

@@ -1,4 +1,4 @@
-//! A provider that takes every email at once, and answers after a random time.
+//! A provider that takes every email immediately, and answers after a random time.
 //!
 //! It does not recognize idempotency keys: every duplicate counts as another arrival.
 

@@ -27,14 +27,14 @@ pub(in crate::bench) fn adapter(provider: &TestProvider) -> Result<Arc<dyn Provi
     registry::build("baseline", &provider.settings()).map_err(failed("no adapter"))
 }
 
-/// Sends emails through the adapter, `at_once` of them concurrently. Returns emails per second.
+/// Sends emails through the adapter, `concurrency` of them at a time. Returns emails per second.
 pub(in crate::bench) async fn send(
     adapter: &Arc<dyn Provider>,
-    at_once: usize,
+    concurrency: usize,
     messages: u64,
 ) -> Result<f64, BenchError> {
     let adapter = adapter.clone();
-    divide(at_once, 0..messages, 1, move |numbers| send_one(adapter.clone(), numbers.start)).await
+    divide(concurrency, 0..messages, 1, move |numbers| send_one(adapter.clone(), numbers.start)).await
 }
 
 async fn send_one(adapter: Arc<dyn Provider>, number: u64) -> Result<(), BenchError> {

@@ -255,7 +255,7 @@ mod tests {
         assert_eq!((meet(&mut limit, 3, start), limit.now()), (29, 3));
         let mut now = start;
         for _ in 0..10 {
-            assert!(!limit.grow(now), "not at once");
+            assert!(!limit.grow(now), "not immediately");
             now += GROW_EVERY;
             assert!(limit.grow(now));
             assert_eq!((meet(&mut limit, 3, now), limit.now()), (1, 3), "one is tried, and refused");
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn added_slots_are_available_at_once() {
+    fn added_slots_are_available_immediately() {
         let slots = slots(5);
         let calls: Vec<ConcurrencyPermit> = (0..4).filter_map(|_| take(&slots)).collect();
         slots.set_share(LimitShare::new(0, 4));
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn free_slots_are_removed_at_once_and_one_always_remains() {
+    fn free_slots_are_removed_immediately_and_one_always_remains() {
         let slots = slots(3);
         slots.set_share(LimitShare::new(3, 3));
         let one = take(&slots);

@@ -138,7 +138,7 @@ fn demotion_notice(context: &PageContext, demotion: &Demotion) -> Markup {
 fn limits(settings: &config::Provider) -> Markup {
     let rate = settings.rate_per_second.map_or("no rate limit".to_owned(), |rate| format!("{rate} per second"));
     html! {
-        (dl_item("Limits", &format!("{} at once, {rate}", settings.concurrency)))
+        (dl_item("Limits", &format!("{} at a time, {rate}", settings.concurrency)))
         (dl_item("At a limit", match settings.when_busy {
             WhenBusy::Wait => "Messages wait",
             WhenBusy::Next => "Messages go to the next provider",

@@ -16,7 +16,7 @@ const BASE64_LINE: usize = 76;
 const BASE64_LINE_BYTES: usize = BASE64_LINE / 4 * 3;
 
 /// How many lines of base64 are encoded in one batch: enough for SIMD, few enough to fit into the CPU cache.
-const BASE64_LINES_AT_ONCE: usize = 128;
+const BASE64_LINES_PER_BLOCK: usize = 128;
 
 /// The longest line of a message, without the line end (RFC 5322, section 2.1.1).
 const LONGEST_LINE: usize = 998;
@@ -36,7 +36,7 @@ pub(super) fn write_text(text: &str, out: &mut String) {
 /// Appends the bytes as lines of base64, without a final line end.
 pub(super) fn write_base64(bytes: &[u8], out: &mut String) {
     let (mut encoded, mut separator) = (String::new(), "");
-    for block in bytes.chunks(BASE64_LINES_AT_ONCE * BASE64_LINE_BYTES) {
+    for block in bytes.chunks(BASE64_LINES_PER_BLOCK * BASE64_LINE_BYTES) {
         encoded.clear();
         base64_simd::STANDARD.encode_append(block, &mut encoded);
         for start in (0..encoded.len()).step_by(BASE64_LINE) {

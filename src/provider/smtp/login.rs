@@ -107,9 +107,9 @@ impl Session {
         limits: &StageTimeouts,
     ) -> Result<Reply, SmtpFailure> {
         let response = encoded_line(response);
-        let at_once = format!("AUTH {mechanism} {response}");
-        let mut reply = if at_once.len() <= COMMAND_LINE {
-            self.send(Stage::Auth, at_once, limits).await?
+        let with_initial_response = format!("AUTH {mechanism} {response}");
+        let mut reply = if with_initial_response.len() <= COMMAND_LINE {
+            self.send(Stage::Auth, with_initial_response, limits).await?
         } else {
             self.prompted(format!("AUTH {mechanism}\r\n"), limits).await?;
             self.send(Stage::Auth, response, limits).await?

@@ -1,7 +1,7 @@
 -- Stores messages, each only if its idempotency key is new; returns the ids of those, and for claimed ones which
 -- recipients are suppressed.
 --
--- The keys are inserted first, and sorted: two calls at once wait for each other's keys in the same order. A row that
+-- The keys are inserted first, and sorted: two concurrent calls wait for each other's keys in the same order. A row that
 -- exists already comes from the same call, retried after its answer was lost, or from a request by SQL that was read
 -- again: nothing is stored twice.
 --
@@ -91,7 +91,7 @@ queued as (
         input.expire_at, input.give_up_at,
         input.unknown_outcome = 'HOLD',
         stored.size_bytes, input.token, input.provider,
-        -- With RESEND the first attempt may begin at once. With HOLD its start is recorded separately.
+        -- With RESEND the first attempt may begin immediately. With HOLD its start is recorded separately.
         case when input.token is not null and input.unknown_outcome <> 'HOLD' then now() end
     from input
     join stored on stored.id = input.id

@@ -42,7 +42,7 @@ queued as (
         $17::timestamptz, $23::timestamptz,
         $6::text = 'HOLD',
         size_bytes, $19::bigint, $20::text,
-        -- With RESEND the first attempt may begin at once. With HOLD its start is recorded separately.
+        -- With RESEND the first attempt may begin immediately. With HOLD its start is recorded separately.
         case when $19::bigint is not null and $6::text <> 'HOLD' then now() end
     from stored
     returning id, status

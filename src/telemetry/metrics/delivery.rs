@@ -120,7 +120,7 @@ pub fn observe_send_slots(all: usize, in_use: impl Fn() -> usize + Send + Sync +
     // Start the counters at zero, so that the first event shows as an increase.
     [&LEASES_LOST, &LATE_OUTCOMES].into_iter().for_each(|counter| counter.add(0, &[]));
     gauge("postrider.dispatch.sends", "Messages that are being sent.", "{message}", move || Some(in_use() as u64));
-    let description = "How many messages may be sent at once.";
+    let description = "How many messages may be sent at a time.";
     gauge("postrider.dispatch.concurrency", description, "{message}", move || Some(all as u64));
 }
 

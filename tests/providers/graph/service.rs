@@ -27,7 +27,7 @@ fn setup(graph: &HttpPeer, entra: &HttpPeer) -> Setup {
 }
 
 #[test]
-fn settings_need_tokens_and_no_key_and_allow_four_requests_at_once() {
+fn settings_need_tokens_and_no_key_and_allow_four_concurrent_requests() {
     let load = |more: &str| {
         let file = tempfile::NamedTempFile::new().unwrap();
         let start =

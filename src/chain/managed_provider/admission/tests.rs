@@ -25,7 +25,7 @@ fn test_chain(change: impl FnOnce(&mut config::Provider)) -> TestChain {
     TestChain::with_settings([(MockProvider::new("a"), first), (MockProvider::new("b"), settings())])
 }
 
-async fn send_at_once(test: &TestChain, messages: usize) -> Vec<Round> {
+async fn send_concurrently(test: &TestChain, messages: usize) -> Vec<Round> {
     join_all((0..messages).map(|_| test.send(offer(1)))).await
 }
 
@@ -33,7 +33,7 @@ async fn send_at_once(test: &TestChain, messages: usize) -> Vec<Round> {
 async fn a_call_waiting_for_a_slot_is_failed_over_when_the_circuit_opens() {
     let test = test_chain(|a| a.concurrency = 5);
     test.mock("a").will(vec![takes(1000); 5]);
-    let mut sends = Box::pin(send_at_once(&test, 9));
+    let mut sends = Box::pin(send_concurrently(&test, 9));
     assert!(poll!(&mut sends).is_pending());
     advance(Duration::from_secs(19)).await;
     assert!(poll!(&mut sends).is_pending());
@@ -120,7 +120,7 @@ async fn the_longer_of_open_circuit_and_cooldown_is_waited_for_and_named() {
 async fn a_neutral_outcome_does_not_affect_health() {
     let test = test_chain(|_| ());
     test.mock("a").will(vec![answer(OutcomeClass::OutcomeUnknown, ProviderSignal::Neutral); 20]);
-    send_at_once(&test, 20).await;
+    send_concurrently(&test, 20).await;
     assert_eq!(test.circuit("a"), CircuitState::Closed);
     assert_eq!(first_ready(&test.chain), Some(ProviderName::new("a")));
 }
@@ -174,7 +174,7 @@ async fn a_skip_names_a_time_only_if_its_reason_ends_by_itself() {
 async fn a_call_waiting_for_a_slot_is_failed_over_when_the_provider_is_turned_off() {
     let test = test_chain(|a| a.concurrency = 1);
     test.mock("a").will([takes(100)]);
-    let mut sends = Box::pin(send_at_once(&test, 2));
+    let mut sends = Box::pin(send_concurrently(&test, 2));
     assert!(poll!(&mut sends).is_pending());
     test.set_mode("a", ProviderMode::Off, 1);
     assert!(poll!(&mut sends).is_pending());
@@ -236,7 +236,7 @@ async fn a_provider_that_takes_two_connections_gets_two_messages_and_the_next_th
     let test = test_chain(|a| a.concurrency = 5);
     test.mock("a").will([takes(5), takes(5), crowded()]);
     for refused in [1, 0] {
-        let rounds = send_at_once(&test, 5).await;
+        let rounds = send_concurrently(&test, 5).await;
         let by = |words: &str| rounds.iter().filter(|round| summary(round) == words).count();
         let failed_over = (by("a:THROTTLED b:ACCEPTED"), by("b:ACCEPTED a(concurrency limit)"));
         assert_eq!((by("a:ACCEPTED"), failed_over), (2, (refused, 3 - refused)), "a limit of ours would be waited for");
@@ -250,7 +250,7 @@ async fn a_message_without_an_alternative_waits_for_a_free_connection() {
     let test = TestChain::of(["a"]);
     test.mock("a").will([takes(5), crowded()]);
     let began = Instant::now();
-    let rounds = send_at_once(&test, 2).await;
+    let rounds = send_concurrently(&test, 2).await;
     assert_eq!([summary(&rounds[0]), summary(&rounds[1])], ["a:ACCEPTED", "a:THROTTLED a:ACCEPTED"]);
     assert_eq!(began.elapsed(), Duration::from_secs(5));
 }
@@ -293,7 +293,7 @@ async fn a_full_provider_is_waited_for_and_not_failed_over() {
     let test = test_chain(|a| a.concurrency = 2);
     test.mock("a").will(vec![takes(5); 6]);
     let began = Instant::now();
-    let rounds = send_at_once(&test, 6).await;
+    let rounds = send_concurrently(&test, 6).await;
     assert!(rounds.iter().all(|round| summary(round) == "a:ACCEPTED"));
     assert_eq!(began.elapsed(), Duration::from_secs(15), "two at a time");
 }
@@ -302,7 +302,7 @@ async fn a_full_provider_is_waited_for_and_not_failed_over() {
 async fn a_rate_that_is_used_up_is_waited_for_and_not_failed_over() {
     let test = test_chain(|a| a.rate_per_second = Some(2));
     let began = Instant::now();
-    let rounds = send_at_once(&test, 7).await;
+    let rounds = send_concurrently(&test, 7).await;
     assert!(rounds.iter().all(|round| summary(round) == "a:ACCEPTED"));
     let elapsed = began.elapsed();
     assert!(elapsed >= Duration::from_secs(3) && elapsed < Duration::from_millis(3_100), "{elapsed:?}");
@@ -313,13 +313,13 @@ async fn with_when_busy_next_messages_are_failed_over_at_a_limit() {
     let test = test_chain(|a| (a.concurrency, a.when_busy) = (2, WhenBusy::Next));
     test.mock("a").will(vec![takes(5); 2]);
     let began = Instant::now();
-    let rounds = send_at_once(&test, 6).await;
+    let rounds = send_concurrently(&test, 6).await;
     let by = |words: &str| rounds.iter().filter(|round| summary(round) == words).count();
     assert_eq!((by("a:ACCEPTED"), by("b:ACCEPTED a(concurrency limit)")), (2, 4));
     assert_eq!(began.elapsed(), Duration::from_secs(5));
 
     let test = test_chain(|a| (a.rate_per_second, a.when_busy) = (Some(1), WhenBusy::Next));
-    let rounds = send_at_once(&test, 3).await;
+    let rounds = send_concurrently(&test, 3).await;
     let by = |words: &str| rounds.iter().filter(|round| summary(round) == words).count();
     assert_eq!((by("a:ACCEPTED"), by("b:ACCEPTED a(rate limit)")), (1, 2));
 }
@@ -331,7 +331,7 @@ async fn if_all_providers_are_busy_the_first_with_a_free_slot_is_asked() {
     test.mock("a").will([takes(50)]);
     test.mock("b").will([takes(5)]);
     let began = Instant::now();
-    let rounds = send_at_once(&test, 3).await;
+    let rounds = send_concurrently(&test, 3).await;
     assert_eq!(summary(&rounds[2]), "b:ACCEPTED a(concurrency limit) b(concurrency limit)");
     assert_eq!(began.elapsed(), Duration::from_secs(50), "only the first takes so long");
 
@@ -387,16 +387,16 @@ async fn each_process_gets_its_share_of_the_account_limits() {
     test.providers.set_shares(&shares(0, 1));
     test.mock("a").will(vec![takes(5); 4]);
     let began = Instant::now();
-    send_at_once(&test, 4).await;
+    send_concurrently(&test, 4).await;
     assert!(began.elapsed() >= Duration::from_secs(10), "two at a time: {:?}", began.elapsed());
 
     let began = Instant::now();
-    send_at_once(&test, 20).await;
+    send_concurrently(&test, 20).await;
     assert!(began.elapsed() >= Duration::from_millis(3_500), "five a second: {:?}", began.elapsed());
 
     test.providers.set_shares(&BTreeMap::new());
     let began = Instant::now();
-    send_at_once(&test, 20).await;
+    send_concurrently(&test, 20).await;
     assert!(began.elapsed() < Duration::from_millis(2_200), "all of it: {:?}", began.elapsed());
 }
 
@@ -426,7 +426,7 @@ async fn a_half_open_circuit_gets_only_probes_and_the_rest_is_failed_over() {
     test.open_circuit("a").await;
     advance(Duration::from_secs(10)).await;
     test.mock("a").will(vec![takes(1); 2]);
-    let rounds = send_at_once(&test, 10).await;
+    let rounds = send_concurrently(&test, 10).await;
     let by_a = rounds.iter().filter(|round| summary(round) == "a:ACCEPTED").count();
     let by_b = rounds.iter().filter(|round| summary(round) == "b:ACCEPTED a(being probed)").count();
     assert_eq!((by_a, by_b), (2, 8));
@@ -437,7 +437,7 @@ async fn a_half_open_circuit_gets_only_probes_and_the_rest_is_failed_over() {
 async fn slow_calls_open_the_circuit_before_they_end_even_if_they_succeed() {
     let test = test_chain(|_| ());
     test.mock("a").will(vec![takes(60); 4]);
-    let mut slow = Box::pin(send_at_once(&test, 4));
+    let mut slow = Box::pin(send_concurrently(&test, 4));
     assert!(poll!(&mut slow).is_pending());
     advance(Duration::from_secs(20)).await;
     assert!(poll!(&mut slow).is_pending());
@@ -462,7 +462,7 @@ async fn a_slow_probe_is_a_failed_probe() {
 async fn calls_just_fast_enough_keep_the_circuit_closed() {
     let test = test_chain(|_| ());
     test.mock("a").will(vec![takes(19); 8]);
-    send_at_once(&test, 8).await;
+    send_concurrently(&test, 8).await;
     assert_eq!(test.circuit("a"), CircuitState::Closed);
 }
 
@@ -515,7 +515,7 @@ async fn lanes_take_turns_for_slots() {
     test.mock("a").will(vec![takes(1); 11]);
     let mut single = message(2);
     single.client = ClientId::new("another");
-    tokio::join!(send_at_once(&test, 10), test.send(offer_of(single)));
+    tokio::join!(send_concurrently(&test, 10), test.send(offer_of(single)));
     // The single message is third: it follows the call in progress and the first call that waited.
     assert_eq!(test.mock("a").offered().iter().position(|recipients| recipients.len() == 2), Some(2));
 }

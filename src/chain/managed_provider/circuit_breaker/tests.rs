@@ -300,7 +300,7 @@ fn a_circuit_opened_by_others_is_probed_before_it_closes() {
 }
 
 #[test]
-fn a_circuit_closed_by_others_becomes_half_open_at_once() {
+fn a_circuit_closed_by_others_becomes_half_open_immediately() {
     let mut test = BreakerTest::open();
     test.breaker.merge(None, test.now);
     assert_eq!((test.circuit(), test.breaker.probes_left()), (CircuitState::HalfOpen, Some(2)));

@@ -245,7 +245,7 @@ fn credentials_that_work_here_are_probed_whatever_others_found() {
 }
 
 #[test]
-fn a_misconfiguration_ended_by_others_is_probed_at_once() {
+fn a_misconfiguration_ended_by_others_is_probed_immediately() {
     let mut test = CooldownTest::new();
     test.call("a.example", CallReport::DomainMisconfigured);
     test.call("b.example", CallReport::AccountMisconfigured);

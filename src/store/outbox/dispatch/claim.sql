@@ -53,7 +53,7 @@ claimed as (
         status = 'IN_PROCESS',
         due_at = now() + $6::interval,
         token = ($7::bigint[])[found.nth],
-        -- With RESEND the first attempt may begin at once. With HOLD its start is recorded separately.
+        -- With RESEND the first attempt may begin immediately. With HOLD its start is recorded separately.
         begun_at = case when not found.hold then now() end,
         provider = found.provider
     from found

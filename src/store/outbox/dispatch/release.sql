@@ -16,7 +16,7 @@ released as (
     update pending
     set
         status = case when pending.attempts = 0 then 'NOT_YET_SENT' else 'REQUIRED_RESEND' end::status,
-        -- If it was canceled meanwhile, the next claim ends it at once.
+        -- If it was canceled meanwhile, the next claim ends it immediately.
         due_at = case
             when pending.cancel_requested then now()
             else least(now() + $3::interval, pending.expire_at, pending.give_up_at)

@@ -152,7 +152,7 @@ updated as (
             when next_state.attempts = 0 then 'NOT_YET_SENT'
             else 'REQUIRED_RESEND'
         end,
-        -- If it was canceled meanwhile, the next claim ends it at once.
+        -- If it was canceled meanwhile, the next claim ends it immediately.
         due_at = case
             when next_state.cancel_requested and next_state.next_due_at is not null
                 then least(next_state.next_due_at, now())

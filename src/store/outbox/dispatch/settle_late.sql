@@ -3,7 +3,7 @@
 --
 -- Nothing newer is overwritten. But recipients that were accepted are no longer open, and a message without open recipients
 -- is sent. If another process is sending it, that process loses its lease, and its outcome will be late as well. Since that
--- may never arrive, its attempt is recorded at once, as a takeover.
+-- may never arrive, its attempt is recorded immediately, as a takeover.
 --
 --  $1 … $15   the attempts
 --  $16, $17   messages, and for each the accepted recipients

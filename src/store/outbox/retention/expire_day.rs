@@ -32,7 +32,7 @@ impl Outbox {
                 close_connection(connection).await;
                 dropped
             }
-            false => self.drop_at_once(day, tables).await,
+            false => self.drop_immediately(day, tables).await,
         };
         match dropped {
             // Lock not available, deadlock, no such table, not attached (any more), already being detached.
@@ -53,7 +53,7 @@ impl Outbox {
 
     /// Drops the partitions in one transaction, because behind a pooler there is no session to set a lock timeout on.
     /// Other sessions queue behind it for at most the lock timeout.
-    async fn drop_at_once(&self, day: Day, tables: &[Partition]) -> sqlx::Result<()> {
+    async fn drop_immediately(&self, day: Day, tables: &[Partition]) -> sqlx::Result<()> {
         let mut tx = self.database.general.begin(&format!("set local {LOCK_TIMEOUT}")).await?;
         within(LONG, detach_and_drop(tx.connection()?, day, tables, "")).await?;
         tx.commit().await
