@@ -105,7 +105,7 @@ impl Maintenance {
             days = made;
         } else {
             // If this job failed here earlier, another process has since created the partitions, so the fault is over.
-            self.note_done(CREATE_PARTITIONS);
+            self.record_done(CREATE_PARTITIONS);
         }
         let before = self.partitions.send_replace(days);
         self.gauges.set_days_ahead(days.ahead);
@@ -223,7 +223,7 @@ impl Maintenance {
             self.log_failure("remove old entries of the audit log", audit_log.run_once()).await;
             self.log_failure("remove old requests to test a provider", self.checks.remove_abandoned_requests()).await;
             self.log_failure("remove old demotions", self.event_log.remove_old_demotions()).await;
-            let remove = retention.run_once().inspect_err(|error| self.sweeps.note_failed(error));
+            let remove = retention.run_once().inspect_err(|error| self.sweeps.record_failed(error));
             let Some(removed) = self.log_failure("remove old messages", remove).await else {
                 continue;
             };
@@ -244,11 +244,11 @@ impl Maintenance {
     }
 
     async fn sweep(&self, retention: &mut RetentionJob) {
-        let sweep = retention.sweep().inspect_err(|error| self.sweeps.note_failed(error));
+        let sweep = retention.sweep().inspect_err(|error| self.sweeps.record_failed(error));
         let Some(objects) = self.log_failure("sweep the content store", sweep).await else { return };
         match retention.copy_warning() {
-            Some(warning) => self.sweeps.note_missed(warning.to_owned()),
-            None => self.sweeps.note_swept(),
+            Some(warning) => self.sweeps.record_missed(warning.to_owned()),
+            None => self.sweeps.record_swept(),
         }
         if objects > 0 {
             tracing::info!(objects, "objects that no message needs were deleted from the content store");
@@ -290,7 +290,7 @@ impl Maintenance {
     async fn log_failure<T>(&self, job: &'static str, work: impl Future<Output = Result<T, StoreError>>) -> Option<T> {
         let result = work.await;
         match &result {
-            Ok(_) => self.note_done(job),
+            Ok(_) => self.record_done(job),
             Err(error) if self.faults.failed(job, error) => {
                 tracing::warn!(what = job, %error, "maintenance failed; it is tried again")
             }
@@ -299,7 +299,7 @@ impl Maintenance {
         result.ok()
     }
 
-    fn note_done(&self, job: &'static str) {
+    fn record_done(&self, job: &'static str) {
         if self.faults.done(job) {
             tracing::info!(what = job, "maintenance works again");
         }

@@ -80,18 +80,18 @@ impl SweepFailures {
         Self { outbox, missed: Mutex::default() }
     }
 
-    pub(super) fn note_swept(&self) {
+    pub(super) fn record_swept(&self) {
         *self.missed.lock() = None;
     }
 
     /// Counts a failed sweep, unless the database or the store is down: that is reported as a problem of its own.
-    pub(super) fn note_failed(&self, error: &StoreError) {
+    pub(super) fn record_failed(&self, error: &StoreError) {
         if !concerns_all_statements(error) && self.is_store_up() {
-            self.note_missed(error.to_string());
+            self.record_missed(error.to_string());
         }
     }
 
-    pub(super) fn note_missed(&self, last_cause: String) {
+    pub(super) fn record_missed(&self, last_cause: String) {
         let mut missed = self.missed.lock();
         let (count, since) = missed.take().map_or((0, self.outbox.clock().now()), |old| (old.count, old.since));
         *missed = Some(MissedSweeps { count: count.saturating_add(1), since, last_cause });

@@ -77,7 +77,7 @@ impl FailoverRound {
             if !suits || !self.claim_trial(&provider, &demotion).await {
                 continue;
             }
-            provider.health.note_trial(&demotion.scope);
+            provider.health.record_trial(&demotion.scope);
             if let Some(displaced) = displaced {
                 let reason = format!("this email is a trial of {}, which is {}", provider.name(), describe(&demotion));
                 self.skip(&displaced, reason, SkipEnd::Never);
@@ -106,7 +106,7 @@ impl FailoverRound {
     ///
     /// These entries only explain the order, so they use `SkipEnd::Never`. Any other end would make the message wait
     /// for a provider that may yet decline it in this round.
-    pub(super) fn note_demotions_before(&mut self, next: &ProviderName) {
+    pub(super) fn record_demotions_before(&mut self, next: &ProviderName) {
         if self.demoted.is_empty() {
             return;
         }

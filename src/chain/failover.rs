@@ -181,7 +181,7 @@ impl FailoverRound {
     }
 
     async fn ask(&mut self, provider: &Arc<ManagedProvider>, permits: Permits) -> NextStep {
-        self.note_demotions_before(provider.name());
+        self.record_demotions_before(provider.name());
         let open = self.round.still_open(&self.offer.open);
         let skipped = self.round.skipped_since_last_attempt().to_vec();
         let finished = &self.round.attempts;
@@ -339,7 +339,7 @@ impl FailoverRound {
             return;
         }
         telemetry::count_failover(&self.chain.name, first.name(), by);
-        if first.health.note_failover() {
+        if first.health.record_failover() {
             tracing::warn!(
                 chain = &*self.chain.name,
                 provider = first.name().as_str(),

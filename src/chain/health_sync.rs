@@ -76,11 +76,11 @@ impl ManagedProviders {
 
     /// Applies the result of a check that was made elsewhere, which shows whether the account is a sandbox. The check
     /// can also end any other misconfiguration or correct its cause, but it never starts or extends one.
-    pub fn note_check(&self, adapter: &Arc<dyn Provider>, check: &Check) {
+    pub fn record_check(&self, adapter: &Arc<dyn Provider>, check: &Check) {
         let Some(provider) = self.with_adapter(adapter) else { return };
         let is_sandbox = check.cause == Some(HealthCause::SANDBOX);
         if is_sandbox || check.signal == ProviderSignal::Healthy {
-            self.note_sandbox(adapter, is_sandbox, self.context.clock.now());
+            self.record_sandbox(adapter, is_sandbox, self.context.clock.now());
         }
         match check.signal {
             ProviderSignal::Healthy => provider.health.finish_account_check(check.signal, None),

@@ -48,7 +48,7 @@ impl ManagedProviders {
         for (name, removed) in before.iter().filter(|(name, _)| !after.contains_key(*name)) {
             removed.retire();
             self.context.registry.remove(name);
-            telemetry::note_provider_removed(name);
+            telemetry::record_provider_removed(name);
         }
         self.providers.set(after);
         let chain = |(name, chain): (&String, &config::Chain)| Ok((name.clone(), Chain::new(name, chain, self)?));
@@ -63,7 +63,7 @@ impl ManagedProviders {
             Some(before) if Arc::ptr_eq(&before.adapter, &adapter) => before.clone(),
             Some(before) => Arc::new(before.replace_with(adapter, settings)),
             None => {
-                telemetry::note_provider_added(adapter.name());
+                telemetry::record_provider_added(adapter.name());
                 telemetry::start_circuit_changes(adapter.name(), CircuitState::ALL.map(CircuitState::label));
                 let added = ManagedProvider::new(adapter, settings, self.context.clone());
                 added.health.start_in(mode);

@@ -23,8 +23,8 @@ impl ManagedProviders {
         self.get(provider).is_some_and(|provider| provider.discards_emails())
     }
 
-    /// Notes whether a check of any process found the account to be a sandbox, unless a later finding is known.
-    pub fn note_sandbox(&self, adapter: &Arc<dyn Provider>, is_sandbox: bool, at: OffsetDateTime) {
+    /// Records whether a check of any process found the account to be a sandbox, unless a later finding is known.
+    pub fn record_sandbox(&self, adapter: &Arc<dyn Provider>, is_sandbox: bool, at: OffsetDateTime) {
         let Some(provider) = self.with_adapter(adapter) else { return };
         let mut known = provider.sandbox.lock();
         if known.is_none_or(|known| known.at <= at) {
@@ -80,7 +80,7 @@ mod tests {
 
     fn note(test: &TestChain, is_sandbox: bool, second: i64) {
         let at = OffsetDateTime::UNIX_EPOCH + Duration::seconds(second);
-        test.providers.note_sandbox(&test.providers.adapters()[0], is_sandbox, at);
+        test.providers.record_sandbox(&test.providers.adapters()[0], is_sandbox, at);
     }
 
     #[tokio::test(start_paused = true)]

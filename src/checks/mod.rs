@@ -73,7 +73,7 @@ impl Checker {
         // A check that retries a refused login validates the settings just as a first check does.
         let is_first = is_first || has_stopped_logins(&**adapter);
         let check = steps::check(&**adapter).await;
-        self.providers.note_check(adapter, &check);
+        self.providers.record_check(adapter, &check);
         // Share refusals before saving the result, because the result lets other processes claim the next check.
         if let Err(error) = self.share_refused_logins(&**adapter).await {
             tracing::debug!(provider = adapter.name().as_str(), %error, "a refused login was not recorded; will retry");

@@ -76,7 +76,7 @@ impl Checker {
         loop {
             let (settings, providers) = (schedule.checker.settings(), schedule.checker.providers.in_use());
             let has_refusals = providers.iter().any(has_unshared_refusals);
-            if schedule.note_adapters(&providers) || has_refusals || read_at <= Instant::now() {
+            if schedule.record_adapters(&providers) || has_refusals || read_at <= Instant::now() {
                 if let Err(error) = schedule.start_what_is_due(&settings, &providers).await {
                     tracing::debug!(%error, "the checks of providers could not be read; it is tried again");
                 }
@@ -99,7 +99,7 @@ impl Checker {
 
 impl Schedule {
     /// Updates `progress` to match the current adapters. Returns whether any adapter was added.
-    fn note_adapters(&mut self, providers: &[ProviderInUse]) -> bool {
+    fn record_adapters(&mut self, providers: &[ProviderInUse]) -> bool {
         let adapters = || providers.iter().map(|provider| &provider.adapter);
         self.progress
             .retain(|_, known| adapters().any(|adapter| Weak::ptr_eq(&known.adapter, &Arc::downgrade(adapter))));
@@ -132,7 +132,7 @@ impl Schedule {
             let chains = chains_with(settings, name.as_str());
             self.stop_logins_if_needed(provider, record);
             if let Some((is_sandbox, at)) = record.evidence.sandbox_finding() {
-                self.checker.providers.note_sandbox(&provider.adapter, is_sandbox, at);
+                self.checker.providers.record_sandbox(&provider.adapter, is_sandbox, at);
             }
             // Do not check a provider that is in no chain: the operator expects no calls to it.
             if !chains.is_empty() && mode != ProviderMode::Off {

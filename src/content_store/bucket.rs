@@ -181,7 +181,7 @@ impl Bucket {
             Err(_) => Err(RequestError::no_answer(limit)),
         };
         let outcome = result.as_ref().map(|_| bytes).map_err(|error| error.kind.as_str());
-        telemetry::note_content_request(operation, began.elapsed(), outcome);
+        telemetry::record_content_request(operation, began.elapsed(), outcome);
         result
     }
 }

@@ -60,10 +60,10 @@ impl Health {
         let mut reads = self.reads.lock();
         match result {
             Ok(value) => {
-                reads.note_success(path);
+                reads.record_success(path);
                 Ok(value)
             }
-            Err(error) => Err(reads.note_failure(path, error)),
+            Err(error) => Err(reads.record_failure(path, error)),
         }
     }
 
@@ -98,7 +98,7 @@ impl Health {
 
     /// Records that the store answered a check. If reads were suspended by timeouts, they stay suspended for
     /// `timeout_cooldown`. They may hang again, each holding a send slot, so other emails get their turn first.
-    pub(super) fn note_answered(&self, timeout_cooldown: Duration) {
+    pub(super) fn record_answered(&self, timeout_cooldown: Duration) {
         let mut reads = self.reads.lock();
         reads.needs_check = false;
         match &reads.suspension {
@@ -111,7 +111,7 @@ impl Health {
     }
 
     /// Records that the store did not answer a check. Reads are suspended only if they have been failing too.
-    pub(super) fn note_unanswered(&self, error: RequestError) {
+    pub(super) fn record_unanswered(&self, error: RequestError) {
         let mut reads = self.reads.lock();
         reads.needs_check = false;
         if reads.failures > 0 || reads.suspension.is_some() {
@@ -147,7 +147,7 @@ impl Reads {
         }
     }
 
-    fn note_success(&mut self, path: &Path) {
+    fn record_success(&mut self, path: &Path) {
         self.failures = 0;
         if self.failing.len() >= MAX_FAILING_OBJECTS {
             self.failing.clear();
@@ -157,7 +157,7 @@ impl Reads {
 
     /// Records a failed read, and returns the error for the messages in that object. The error names the object, so
     /// that an operator can repair it.
-    fn note_failure(&mut self, path: &Path, error: RequestError) -> RequestError {
+    fn record_failure(&mut self, path: &Path, error: RequestError) -> RequestError {
         let named = RequestError::new(error.kind, format!("{path}: {error}"));
         // A missing object says nothing about the others.
         if error.kind == RequestErrorKind::NotFound {
@@ -232,7 +232,7 @@ mod tests {
             for round in 0..10 {
                 assert_eq!(fail(&health, "bad", kind).await, Some(round * SECOND));
                 assert!(health.is_readable() && health.needs_check());
-                health.note_answered(SECOND);
+                health.record_answered(SECOND);
                 tokio::time::advance(SECOND).await;
             }
             assert!(can_read(&health, "good").await);
@@ -252,12 +252,12 @@ mod tests {
     #[tokio::test]
     async fn a_failed_read_and_an_unanswered_check_suspend_reads_until_a_check_is_answered() {
         let health = Health::default();
-        health.note_unanswered(error(Timeout));
+        health.record_unanswered(error(Timeout));
         assert!(can_read(&health, "a").await);
         fail(&health, "a", Timeout).await;
-        health.note_unanswered(error(Timeout));
+        health.record_unanswered(error(Timeout));
         assert_eq!(fail(&health, "a", Timeout).await, None);
-        health.note_answered(Duration::MAX);
+        health.record_answered(Duration::MAX);
         assert!(health.is_readable());
         assert_eq!(fail(&health, "a", Other).await, Some(Duration::ZERO), "the outage was not its fault");
     }
@@ -268,10 +268,10 @@ mod tests {
         for object in ["a", "b", "c"] {
             assert!(fail(&health, object, Timeout).await.is_some());
         }
-        health.note_answered(SECOND);
+        health.record_answered(SECOND);
         assert!(!can_read(&health, "d").await);
         tokio::time::advance(SECOND).await;
-        health.note_answered(SECOND);
+        health.record_answered(SECOND);
         assert!(!health.is_suspended() && !health.is_readable());
         assert!(can_read(&health, "d").await && health.is_readable());
     }

@@ -25,7 +25,7 @@ pub(super) struct Failures {
 }
 
 impl Failures {
-    pub(super) fn note_upload(&self, error: &RequestError, now: OffsetDateTime) {
+    pub(super) fn record_failed_upload(&self, error: &RequestError, now: OffsetDateTime) {
         *self.upload.lock() = Some((now, error.clone()));
     }
 

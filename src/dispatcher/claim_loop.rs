@@ -119,7 +119,7 @@ impl<'a> ClaimLoop<'a> {
         }
         self.unblock_messages().await?;
         let unblocked = self.content_wait.unblock().await?;
-        self.note_unblocked(unblocked);
+        self.record_unblocked(unblocked);
         if !self.dispatcher.notifier.is_listening() && self.poll_schedule.poll_at <= Instant::now() {
             self.lane_index.lock().mark_all();
             self.poll_schedule.polled();
@@ -287,7 +287,7 @@ impl ClaimLoop<'_> {
         // Blocked messages have a due time too, so if no lane has one, no message is blocked.
         if seen.iter().any(|lane| lane.earliest.is_some()) {
             self.obstacles.learn(self.dispatcher.outbox.obstacles().await?);
-            self.content_wait.note_scan();
+            self.content_wait.record_scan();
         }
         self.poll_schedule.scanned(began.elapsed(), self.processes());
         self.lane_index.lock().refresh(seen, now);
@@ -306,12 +306,12 @@ impl ClaimLoop<'_> {
             if lanes.iter().map(|lane| lane.count).sum::<usize>() < unblocked.count {
                 self.obstacles.forget(&unblocked);
             }
-            self.note_unblocked(lanes);
+            self.record_unblocked(lanes);
         }
         Ok(())
     }
 
-    fn note_unblocked(&mut self, lanes: Vec<Unblocked>) {
+    fn record_unblocked(&mut self, lanes: Vec<Unblocked>) {
         for Unblocked { lane, due_at, .. } in lanes {
             if !self.lane_index.lock().add_due(lane, due_at, self.now()) {
                 self.poll_schedule.scan_soon();
@@ -338,7 +338,7 @@ impl ClaimLoop<'_> {
         let unknown = self.lane_index.lock().unknown(&capacities.open, self.now());
         if !unknown.is_empty() {
             let answer = self.dispatcher.outbox.next_due(&unknown).await?;
-            self.lane_index.lock().note_next_due(&unknown, answer);
+            self.lane_index.lock().record_next_due(&unknown, answer);
         }
         Ok(())
     }

@@ -56,8 +56,8 @@ impl Postponement {
 pub(super) struct BlockedByStore(Arc<AtomicBool>);
 
 impl BlockedByStore {
-    /// Notes that messages may be blocked. Call it only after they were written to the outbox.
-    pub(super) fn note(&self) {
+    /// Records that messages may be blocked. Call it only after they were written to the outbox.
+    pub(super) fn record(&self) {
         self.0.store(true, SeqCst);
     }
 }
@@ -76,8 +76,8 @@ impl ContentWait {
 
     /// Call this after a scan of the lanes. The next `unblock` then looks for messages that another process has
     /// blocked.
-    pub(super) fn note_scan(&self) {
-        self.blocked.note();
+    pub(super) fn record_scan(&self) {
+        self.blocked.record();
     }
 
     /// Unblocks a batch of messages if the store can be read, and otherwise one if a probe is due.
@@ -90,9 +90,9 @@ impl ContentWait {
         self.probe_at = Instant::now() + PROBE_INTERVAL;
         // Cleared first, so that messages that are blocked during the statement are not forgotten.
         self.blocked.0.store(false, SeqCst);
-        let lanes = self.outbox.unblock_for_store(limit).await.inspect_err(|_| self.blocked.note())?;
+        let lanes = self.outbox.unblock_for_store(limit).await.inspect_err(|_| self.blocked.record())?;
         if lanes.iter().map(|lane| lane.count).sum::<usize>() == limit {
-            self.blocked.note();
+            self.blocked.record();
         }
         Ok(lanes)
     }

@@ -54,7 +54,7 @@ impl LaneIndex {
         }
     }
 
-    /// Notes that a message in a lane is due at that time. Returns false if the lane is unknown.
+    /// Records that a message in a lane is due at that time. Returns false if the lane is unknown.
     pub(super) fn add_due(&mut self, lane: LaneId, due_at: OffsetDateTime, now: OffsetDateTime) -> bool {
         let Some(entry) = self.lanes.get_mut(&lane) else { return false };
         if due_at <= now {
@@ -122,7 +122,7 @@ impl LaneIndex {
     }
 
     /// Stores the result of the query for the lanes from [`LaneIndex::unknown`].
-    pub(super) fn note_next_due(
+    pub(super) fn record_next_due(
         &mut self,
         queried: &[(LaneId, OffsetDateTime)],
         answer: Vec<(LaneId, OffsetDateTime)>,
@@ -170,7 +170,7 @@ impl LaneIndex {
                     entry.has_more = true;
                     entry.position = Some(position);
                 }
-                Remaining::Nothing => entry.note_nothing_left(claims.at, terms.look_back),
+                Remaining::Nothing => entry.record_nothing_left(claims.at, terms.look_back),
             }
         }
     }
@@ -274,7 +274,7 @@ impl LaneState {
 
     /// Records that the lane has no more messages due up to `at`, except messages committed late. After a short
     /// look-back, another claim is scheduled to find those.
-    fn note_nothing_left(&mut self, at: OffsetDateTime, looked_back: LookBack) {
+    fn record_nothing_left(&mut self, at: OffsetDateTime, looked_back: LookBack) {
         self.marked = false;
         self.due_since = None;
         self.has_more = false;

@@ -164,7 +164,7 @@ pub(super) struct DatabaseOutage {
 }
 
 impl DatabaseOutage {
-    /// Notes the outage if the error means that the database is unavailable.
+    /// Records the outage if the error means that the database is unavailable.
     pub(super) fn report(&self, error: &StoreError) {
         if matches!(error, StoreError::Unavailable(_) | StoreError::NotSetUp(_)) {
             self.was_unavailable.store(true, Ordering::SeqCst);

@@ -38,7 +38,7 @@ pub(super) struct UnblockedMessages {
 }
 
 impl ObstacleTracker {
-    pub(super) fn note(&self, obstacle: Obstacle) {
+    pub(super) fn record(&self, obstacle: Obstacle) {
         self.0.lock().entry(obstacle).or_default().reported += 1;
     }
 

@@ -317,7 +317,7 @@ impl Sender {
             }
         };
         if matches!(error, StoreError::ContentMissing(_) | StoreError::ContentStoreUnavailable(_)) {
-            self.unread.note(message_id, postponement, error.to_string(), self.outbox.clock().now());
+            self.unread.record(message_id, postponement, error.to_string(), self.outbox.clock().now());
         }
         self.settler.postpone(claimed.lease, claimed.lane, postponement).await;
     }

@@ -173,7 +173,7 @@ impl Worker {
             self.postpone(postponed).await;
             self.unwritten.fetch_sub(count, Ordering::SeqCst);
             // Only after the write: before it, the outbox has no message with this block reason.
-            obstacles.into_iter().for_each(|obstacle| self.obstacles.note(obstacle));
+            obstacles.into_iter().for_each(|obstacle| self.obstacles.record(obstacle));
             for (lane, due_at) in again {
                 self.notifier.add_due(lane, due_at);
             }
@@ -243,7 +243,7 @@ impl Worker {
                 }
             }
             if fault == ContentFault::StoreUnavailable {
-                self.blocked_by_store.note();
+                self.blocked_by_store.record();
             }
             let due_at = self.outbox.clock().now() + delay;
             lanes.into_iter().for_each(|lane| self.notifier.add_due(lane, due_at));

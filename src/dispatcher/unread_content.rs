@@ -36,7 +36,7 @@ struct Waiting {
 }
 
 impl UnreadContent {
-    pub(super) fn note(&self, id: MessageId, postponement: Postponement, error: String, now: OffsetDateTime) {
+    pub(super) fn record(&self, id: MessageId, postponement: Postponement, error: String, now: OffsetDateTime) {
         let is_suspended = postponement.fault == ContentFault::StoreUnavailable;
         // While reads are suspended, a probe tries one of the messages every second.
         let next_try = if is_suspended { now } else { now + postponement.delay };
@@ -100,7 +100,7 @@ mod tests {
     fn one_missing_body_is_a_warning_for_as_long_as_it_is_tried() {
         let (unread, id) = (UnreadContent::default(), MessageId::new_at(at(0)));
         for minute in 0..20 {
-            unread.note(id, MISSING, "missing".to_owned(), at(minute * 60));
+            unread.record(id, MISSING, "missing".to_owned(), at(minute * 60));
             let problems = unread.problems(at(minute * 60 + 61));
             assert_eq!((problems[0].severity, problems[0].since), (Severity::Warning, Some(at(0))));
         }
@@ -111,7 +111,7 @@ mod tests {
     fn many_missing_bodies_are_critical_and_take_bounded_memory() {
         let unread = UnreadContent::default();
         for second in 0..50 {
-            unread.note(MessageId::new_at(at(second)), MISSING, "missing".to_owned(), at(second));
+            unread.record(MessageId::new_at(at(second)), MISSING, "missing".to_owned(), at(second));
         }
         assert_eq!(unread.0.lock().as_ref().unwrap().messages.len(), MANY_MESSAGES);
         assert_eq!(severity(&unread, 120), Some(Severity::Critical));
@@ -120,7 +120,7 @@ mod tests {
     #[test]
     fn suspended_reads_are_critical_until_the_probes_stop_failing() {
         let unread = UnreadContent::default();
-        unread.note(MessageId::new_at(at(0)), Postponement::after_read(None, MINUTE), "down".to_owned(), at(0));
+        unread.record(MessageId::new_at(at(0)), Postponement::after_read(None, MINUTE), "down".to_owned(), at(0));
         assert_eq!([29, 30].map(|second| severity(&unread, second)), [Some(Severity::Critical), None]);
     }
 }

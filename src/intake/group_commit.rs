@@ -106,7 +106,7 @@ impl Shared {
         let claimed = members.iter().filter_map(|member| Some((member.lane.as_i32(), member.claim.as_ref()?.token)));
         let (lanes, tokens): (Vec<i32>, Vec<i64>) = claimed.unzip();
         if !tokens.is_empty() {
-            self.outbox.note_unconfirmed(lanes, tokens, began, self.lease());
+            self.outbox.record_unconfirmed(lanes, tokens, began, self.lease());
         }
         self.notifier.rescan();
     }

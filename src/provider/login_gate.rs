@@ -101,14 +101,14 @@ impl LoginAttempt<'_> {
         }
     }
 
-    pub(super) fn note_accepted(self) {
+    pub(super) fn record_accepted(self) {
         let mut state = self.gate.state.lock();
         state.closed_for = None;
         state.accepted_at = Some(Instant::now());
     }
 
     /// Closes the gate. `reply` must contain no secret.
-    pub(super) fn note_refused(self, reply: &str) {
+    pub(super) fn record_refused(self, reply: &str) {
         let mut state = self.gate.state.lock();
         state.closed_for = Some(format!("the last login was refused with {reply}"));
         state.unshared = state.unshared.saturating_add(1);

@@ -293,7 +293,7 @@ impl ConnectError {
     }
 
     pub(super) fn with_note(self, note: &str) -> Self {
-        Self { message: format!("{}; {note}", self.message), ..self }
+        Self { message: format!("{}; {record}", self.message), ..self }
     }
 
     pub(super) fn takes_no_writes(server: &str, takes: &str) -> Self {

@@ -52,8 +52,8 @@ pub use export::{TelemetryGuard, has_readers};
 pub use metrics::{
     CallTimer, Connections, OutboxGauges, ProviderGauges, TEXT_FORMAT, UnreportedMessages, count_circuit_change,
     count_claim, count_delivery_events, count_event_requests, count_failover, count_flush, count_late_outcome,
-    count_lease_lost, count_sent, count_settle, metrics_text, note_attempt, note_statement, observe_connections,
-    observe_database, observe_providers, observe_send_slots,
+    count_lease_lost, count_sent, count_settle, metrics_text, observe_connections, observe_database, observe_providers,
+    observe_send_slots, record_attempt, record_statement,
 };
 pub use metrics::{CheckGauges, observe_checks};
 pub use metrics::{
@@ -61,13 +61,15 @@ pub use metrics::{
 };
 pub use metrics::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
 pub use metrics::{count_accepted, count_bounce, count_duplicate, count_refusal};
-pub use metrics::{count_content_missed, note_content_request, observe_content_store};
-pub use metrics::{count_reload, note_provider_added, note_provider_removed, observe_reloads, start_circuit_changes};
+pub use metrics::{count_content_missed, observe_content_store, record_content_request};
+pub use metrics::{
+    count_reload, observe_reloads, record_provider_added, record_provider_removed, start_circuit_changes,
+};
 pub use metrics::{count_submission_reply, observe_submission_sessions};
 pub use metrics::{count_suppressed_message, count_suppressed_recipient, observe_suppression};
 pub use printable::printable;
 pub use traces::{
-    accept_context, attempt_span, dispatch_span, end_attempt, end_dispatch, note_skipped, note_stage, server_span,
+    accept_context, attempt_span, dispatch_span, end_attempt, end_dispatch, record_skips, record_stage, server_span,
     submission_span, trace_id, traceparent,
 };
 

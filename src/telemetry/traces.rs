@@ -220,7 +220,7 @@ pub fn attempt_span(message: &Message, provider: &ProviderName) -> Span {
 }
 
 /// Adds an event for each provider that was skipped, with the reason.
-pub fn note_skipped(span: &Span, skipped: &[Skip]) {
+pub fn record_skips(span: &Span, skipped: &[Skip]) {
     for Skip { provider, reason, until, cause } in skipped {
         let mut attributes = vec![
             KeyValue::new("postrider.provider", provider.as_str().to_owned()),
@@ -235,7 +235,7 @@ pub fn note_skipped(span: &Span, skipped: &[Skip]) {
 }
 
 /// Adds an event to the current attempt: the provider answered at this stage with this code.
-pub fn note_stage(stage: &'static str, code: u16) {
+pub fn record_stage(stage: &'static str, code: u16) {
     if is_exported() {
         Span::current().add_event(stage, vec![KeyValue::new("code", i64::from(code))]);
     }
@@ -256,7 +256,7 @@ pub fn end_dispatch(round: &Round) {
     let span = Span::current();
     match round.attempts.last().map(|attempt| attempt.outcome.overall_verdict()) {
         Some(verdict) => verdict.into_iter().for_each(|verdict| fail(&span, verdict.class)),
-        None => note_skipped(&span, &round.skipped),
+        None => record_skips(&span, &round.skipped),
     }
 }
 

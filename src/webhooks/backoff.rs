@@ -79,11 +79,11 @@ impl Throttle {
         self.refusals >= FAILURES_IN_A_ROW
     }
 
-    pub(super) fn note_success(&mut self) {
+    pub(super) fn record_success(&mut self) {
         (self.failures, self.outages, self.refusals, self.probes) = (0, 0, 0, 0);
     }
 
-    pub(super) fn note_failure(&mut self, kind: FailureKind, retry_after: Duration, now: Instant) {
+    pub(super) fn record_failure(&mut self, kind: FailureKind, retry_after: Duration, now: Instant) {
         self.paused_until = self.paused_until.max(now + retry_after);
         self.outages = match kind {
             FailureKind::Refused => {
@@ -121,7 +121,7 @@ mod tests {
         let mut now = Instant::now();
         let mut throttle = Throttle::new(&config::Webhook::default(), now);
         for failures in 1..=16 {
-            throttle.note_failure(FailureKind::Unavailable, Duration::ZERO, now);
+            throttle.record_failure(FailureKind::Unavailable, Duration::ZERO, now);
             assert_eq!(
                 [throttle.limit(now), throttle.limit_of_first_attempts(now)],
                 [if failures < 5 { 16 } else { 0 }; 2]
@@ -130,9 +130,9 @@ mod tests {
         for seconds in [5, 10, 20, 40, 60, 60] {
             now += seconds * SECOND;
             assert_eq!([throttle.limit(now - SECOND), throttle.limit(now)], [0, 1], "{seconds}");
-            throttle.note_failure(FailureKind::Unavailable, Duration::ZERO, now);
+            throttle.record_failure(FailureKind::Unavailable, Duration::ZERO, now);
         }
-        throttle.note_success();
+        throttle.record_success();
         assert_eq!(throttle.limit(now), 16);
     }
 
@@ -140,8 +140,8 @@ mod tests {
     fn a_late_success_does_not_end_the_wait_that_the_endpoint_asked_for() {
         let now = Instant::now();
         let mut throttle = Throttle::new(&config::Webhook::default(), now);
-        throttle.note_failure(FailureKind::Refused, 90 * SECOND, now);
-        throttle.note_success();
+        throttle.record_failure(FailureKind::Refused, 90 * SECOND, now);
+        throttle.record_success();
         assert_eq!([89, 90].map(|seconds| throttle.limit(now + seconds * SECOND)), [0, 16]);
         assert_eq!([89, 90].map(|seconds| throttle.limit_of_first_attempts(now + seconds * SECOND)), [0, 16]);
     }
@@ -153,7 +153,7 @@ mod tests {
             [(FailureKind::Refused, [16, 16]), (FailureKind::Unclear, [0, 16]), (FailureKind::Gone, [0, 0])]
         {
             let mut throttle = Throttle::new(&config::Webhook::default(), now);
-            (0..20).for_each(|_| throttle.note_failure(kind, Duration::ZERO, now));
+            (0..20).for_each(|_| throttle.record_failure(kind, Duration::ZERO, now));
             assert_eq!([throttle.limit(now), throttle.limit_of_first_attempts(now)], limits, "{kind:?}");
             assert_eq!(throttle.is_refusing(), kind == FailureKind::Refused);
         }

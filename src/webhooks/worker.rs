@@ -95,8 +95,8 @@ impl Worker {
         let (client, was_failing, was_refusing) = (self.client.as_str(), throttle.is_failing(), throttle.is_refusing());
         telemetry::count_webhook_attempts(client, result.is_ok().into(), result.is_err().into());
         match &result {
-            Ok(()) => throttle.note_success(),
-            Err(failure) => throttle.note_failure(failure.kind, failure.retry_after, Instant::now()),
+            Ok(()) => throttle.record_success(),
+            Err(failure) => throttle.record_failure(failure.kind, failure.retry_after, Instant::now()),
         }
         if was_failing && !throttle.is_failing() {
             tracing::info!(client, "webhook endpoint works again");

@@ -54,7 +54,7 @@ struct Reached {
 }
 
 impl Reached {
-    fn note(&mut self, world: &World, is_concurrent: bool) {
+    fn record(&mut self, world: &World, is_concurrent: bool) {
         self.steps += 1;
         self.concurrent_steps += usize::from(is_concurrent);
         self.statuses.extend(world.record.status());
@@ -159,7 +159,7 @@ impl<'a> Walk<'a> {
                     None => step(&mut driver, &self.setup, &world, first).await?,
                     Some(second) => step_concurrently(&mut driver, &self.setup, &world, [first, second]).await?,
                 };
-                reached.note(&world, second.is_some());
+                reached.record(&world, second.is_some());
                 // A known violation of the model occurs on Postgres too.
                 if let Some(violation) = violation(&self.setup, &world) {
                     return Err(violation);
@@ -174,7 +174,7 @@ impl<'a> Walk<'a> {
 async fn step(driver: &mut OutboxDriver<'_>, setup: &Setup, world: &World, action: Action) -> Result<World, String> {
     let (after, expected) = world.after(setup, action);
     let reply = driver.call(world, action).await.map_err(|error| error.to_string())?;
-    driver.note(action, &reply);
+    driver.record(action, &reply);
     if plain(reply.response) != plain(expected) {
         return Err(format!("the outbox answered {:?} and not {expected:?}", reply.response));
     }
@@ -192,8 +192,8 @@ async fn step_concurrently(
     let [first, second] = actions;
     let (one, other) =
         tokio::try_join!(driver.call(world, first), driver.call(world, second)).map_err(|error| error.to_string())?;
-    driver.note(first, &one);
-    driver.note(second, &other);
+    driver.record(first, &one);
+    driver.record(second, &other);
     let seen = driver.look(world.now).await;
     let response = [plain(one.response), plain(other.response)];
     for (after, expected) in orders(setup, world, actions) {

@@ -128,7 +128,7 @@ impl OutboxDriver<'_> {
     }
 
     /// Records the result of an action.
-    pub fn note(&mut self, action: Action, reply: &Reply) {
+    pub fn record(&mut self, action: Action, reply: &Reply) {
         match action {
             Action::Claim { by, .. } => {
                 if let Some(lease) = reply.lease {

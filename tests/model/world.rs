@@ -146,7 +146,7 @@ impl World {
             }
             Action::Do { by, operation } => world.run_operation(setup, by, operation),
         };
-        world.note_late_end(self, action);
+        world.record_late_end(self, action);
         if world.is_orphaned && world.record.row.is_none_or(|row| row.token != Some(Token::Dead)) {
             world.is_orphaned = false;
             world.is_unaccounted = true;
@@ -177,7 +177,7 @@ impl World {
     }
 
     /// Whether an acceptance that came late has ended the message while another dispatcher had it.
-    fn note_late_end(&mut self, before: &World, action: Action) {
+    fn record_late_end(&mut self, before: &World, action: Action) {
         let Action::Do { by, operation: Operation::Settle { .. } } = action else { return };
         let holder = before.record.row.and_then(|row| row.token).filter(|token| *token != Token::Of(by));
         if self.record.row.is_some() || holder.is_none() {

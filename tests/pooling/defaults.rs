@@ -43,7 +43,7 @@ async fn hostile() -> Database {
 }
 
 /// Records the settings in force whenever a statement writes.
-async fn note_settings(db: &Database, schema: &str) {
+async fn record_settings(db: &Database, schema: &str) {
     let mut sql = format!(
         "create table {schema}.noted (setting text, value text, by text);
         create function {schema}.note() returns trigger language plpgsql as $$
@@ -115,7 +115,7 @@ async fn hold(seen: &Database, pooling: Pooling) {
     assert_eq!(outbox.database().missing_migrations().await.unwrap(), 0);
     outbox.create_partitions(1).await.unwrap();
     tables_are_as_they_should_be(seen).await;
-    note_settings(seen, "mail").await;
+    record_settings(seen, "mail").await;
     write(&outbox).await;
     outbox.database().close().await;
 

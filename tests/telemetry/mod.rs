@@ -180,7 +180,7 @@ async fn skipped_providers_are_in_the_trace_of_the_attempt_and_of_a_round_withou
             skip("first", "circuit is open", SkipEnd::At(datetime!(2026-12-01 12:00 UTC))),
             skip("second", "does not show images inside the HTML", SkipEnd::Never),
         ];
-        telemetry::note_skipped(&telemetry::attempt_span(&accepted, &ProviderName::new("relay")), &skipped);
+        telemetry::record_skips(&telemetry::attempt_span(&accepted, &ProviderName::new("relay")), &skipped);
         let round = Round { skipped: skipped[..1].to_vec(), ..Round::default() };
         telemetry::dispatch_span(&accepted, "default").in_scope(|| telemetry::end_dispatch(&round));
         return guard.shutdown().await;

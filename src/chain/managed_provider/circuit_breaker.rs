@@ -245,7 +245,7 @@ impl CircuitBreaker {
             (State::HalfOpen { .. }, Some(remote)) if remote.until <= now => {}
             (State::Closed { .. } | State::HalfOpen { .. }, Some(remote)) => {
                 self.reopened = remote.reopened;
-                self.note_opening(now);
+                self.record_opening(now);
                 self.enter(State::Open { until: remote.until });
             }
             (State::Open { until }, Some(remote)) => {
@@ -262,7 +262,7 @@ impl CircuitBreaker {
     /// turn minutes into hours.
     fn open(&mut self, retry_after: Option<Duration>, now: Instant) {
         let delay = retry_after.unwrap_or_else(|| self.back_off());
-        self.note_opening(now);
+        self.record_opening(now);
         self.enter(State::Open { until: now + delay });
     }
 
@@ -271,7 +271,7 @@ impl CircuitBreaker {
         self.open(retry_after, now);
     }
 
-    fn note_opening(&mut self, now: Instant) {
+    fn record_opening(&mut self, now: Instant) {
         let was_closed = matches!(self.state, State::Closed { .. });
         self.fails_for_all = was_closed || self.succeeded_at.is_none_or(|last| last <= self.opened_at);
         self.opened_at = now;

@@ -184,7 +184,7 @@ impl HealthTracker {
 
     /// Records that a message was sent through another provider. Returns whether it is the first such message since
     /// this provider was last healthy.
-    pub(in crate::chain) fn note_failover(&self) -> bool {
+    pub(in crate::chain) fn record_failover(&self) -> bool {
         self.shared.state.lock().failed_over.replace(Instant::now()).is_none()
     }
 

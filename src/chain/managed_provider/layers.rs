@@ -75,7 +75,7 @@ where
 
     fn call(&mut self, mut call: Call) -> OutcomeFuture {
         let span = telemetry::attempt_span(&call.submission.message, &self.provider);
-        telemetry::note_skipped(&span, &call.skipped);
+        telemetry::record_skips(&span, &call.skipped);
         call.submission.traceparent = telemetry::traceparent(&span, &call.submission.message);
         let outcome = span.in_scope(|| self.inner.call(call));
         let attempt = span.clone();

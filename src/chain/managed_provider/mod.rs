@@ -199,8 +199,8 @@ impl ManagedProvider {
         let message = submission.message.clone();
         let call = Call { permits, submission, skipped: skipped.clone() };
         let Ok(outcome): Result<Outcome, _> = self.stack.clone().oneshot(call).await;
-        telemetry::note_attempt(self.name(), &outcome, start.elapsed());
-        self.refusals.note(self.name(), &message, &outcome);
+        telemetry::record_attempt(self.name(), &outcome, start.elapsed());
+        self.refusals.record(self.name(), &message, &outcome);
         Attempt {
             provider: Some(self.name().clone()),
             started_at,

@@ -33,7 +33,7 @@ impl RefusalLog {
     }
 
     /// Logs a refusal, unless its code was logged lately.
-    pub(super) fn note(&self, provider: &ProviderName, message: &Message, outcome: &Outcome) {
+    pub(super) fn record(&self, provider: &ProviderName, message: &Message, outcome: &Outcome) {
         let is_unclear = outcome.signal == ProviderSignal::Refusing;
         let mut verdicts = outcome.verdicts.iter().map(|(_, verdict)| verdict);
         let Some(verdict) = verdicts.find(|verdict| is_unclear || refuses_message(verdict)) else { return };

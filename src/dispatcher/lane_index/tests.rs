@@ -276,12 +276,12 @@ fn the_next_due_time_is_queried_when_the_known_one_has_passed() {
     test.claim(1);
     let claimed = test.lane_index.unknown(&capacities, test.now);
     assert_eq!(claimed, [(LaneId::new(1), at(5))]);
-    test.lane_index.note_next_due(&claimed, vec![(LaneId::new(1), at(8))]);
+    test.lane_index.record_next_due(&claimed, vec![(LaneId::new(1), at(8))]);
     assert_eq!(test.lane_index.next_due(test.now), Some(at(8)));
     test.now = at(8);
     test.claim(1);
     let claimed = test.lane_index.unknown(&capacities, test.now);
-    test.lane_index.note_next_due(&claimed, Vec::new());
+    test.lane_index.record_next_due(&claimed, Vec::new());
     assert_eq!(
         (test.lane_index.next_due(test.now), test.lane_index.unknown(&capacities, test.now)),
         (None, Vec::new())

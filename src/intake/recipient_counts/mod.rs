@@ -130,7 +130,7 @@ impl RecipientCounts {
         let Some(entry) = state.table.find(key) else { return };
         if entry.add_refused() >= MANY_REFUSALS {
             let example = entry.last_message;
-            if let Some(found) = state.note_loop(client, example) {
+            if let Some(found) = state.record_loop(client, example) {
                 found.is_limited = true;
             }
         }
@@ -210,7 +210,7 @@ impl Reservation {
             is_unusual |= state.table.find_or_add(key, now_ms).add_accepted(id, self.limit, now_ms);
         }
         if is_unusual {
-            state.note_loop(&self.client, Some(id));
+            state.record_loop(&self.client, Some(id));
         }
         self.release(&mut state.table);
     }
@@ -238,7 +238,7 @@ impl Drop for Reservation {
 }
 
 impl State {
-    fn note_loop(&mut self, client: &ClientId, example: Option<MessageId>) -> Option<&mut Loop> {
+    fn record_loop(&mut self, client: &ClientId, example: Option<MessageId>) -> Option<&mut Loop> {
         if self.loops.len() >= MAX_LOOPS && !self.loops.contains_key(client) {
             return None;
         }

@@ -90,7 +90,7 @@ impl Client {
         let sent = self.http.request(method, url).headers(headers).body(Body::wrap(body)).send();
         match timeout_at(end, sent).await {
             Ok(Ok(response)) => {
-                telemetry::note_stage("http.response", response.status().as_u16());
+                telemetry::record_stage("http.response", response.status().as_u16());
                 Ok(ApiResponse::read(response, end).await)
             }
             Ok(Err(error)) => Err(RequestFailure::read(&error)),

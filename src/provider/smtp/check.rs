@@ -29,7 +29,7 @@ impl SmtpProvider {
         }
         let (step, finding) = match opened {
             Ok(mut session) => {
-                running.note_accepted();
+                running.record_accepted();
                 let finding = match self.server.username() {
                     Some(username) => CheckFinding::passed(format!("logged in as {username}")),
                     None => without_login(&mut session, &limits).await,

@@ -130,9 +130,9 @@ impl SmtpServer {
         require_allowed(&attempt)?;
         let opened = self.open_with(account, &mut attempt, limits).await;
         match &opened {
-            Ok(_) => attempt.note_accepted(),
+            Ok(_) => attempt.record_accepted(),
             Err(SmtpFailure { stage: Stage::Auth, cause: Cause::Reply(reply) }) if !reply.is_temporary() => {
-                attempt.note_refused(&format!("{} {}", reply.code_text(), reply.text()));
+                attempt.record_refused(&format!("{} {}", reply.code_text(), reply.text()));
             }
             Err(_) => {}
         }

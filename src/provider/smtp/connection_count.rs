@@ -26,7 +26,7 @@ pub(super) struct ConnectionGuard {
 }
 
 impl ConnectionGuard {
-    pub(super) fn note_done(&self) {
+    pub(super) fn record_done(&self) {
         // This runs for every reply, and notifying is costly even if nobody waits.
         self.connections.send_if_modified(|connections| {
             connections.done += 1;
@@ -55,7 +55,7 @@ pub(super) struct RunningCheck(pub(super) watch::Sender<ConnectionCounts>);
 
 impl RunningCheck {
     /// Call this when the server has accepted the session.
-    pub(super) fn note_accepted(&self) {
+    pub(super) fn record_accepted(&self) {
         self.0.send_modify(|connections| connections.done += 1);
     }
 }

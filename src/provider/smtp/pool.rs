@@ -208,14 +208,14 @@ mod tests {
         let pool = Pool::new(SECOND, SECOND, 1);
         let began = Instant::now();
         let other = pool.count();
-        other.note_done();
+        other.record_done();
         let done = pool.done();
         assert!(!pool.other_connections_work(done, began + SECOND).await, "an earlier command proves nothing");
         assert_eq!(began.elapsed(), SECOND);
 
         let later = async {
             sleep_until(began + 3 * SECOND).await;
-            other.note_done();
+            other.record_done();
         };
         let (works, ()) = tokio::join!(pool.other_connections_work(done, began + 60 * SECOND), later);
         assert!(works);

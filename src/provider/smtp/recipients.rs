@@ -68,8 +68,8 @@ impl Envelope {
         self.commands().next().map(str::to_owned)
     }
 
-    /// Notes the reply to the next RCPT command. An error means that the server refused the recipient.
-    pub(super) fn note_reply(&mut self, reply: Result<Reply, SmtpFailure>) {
+    /// Records the reply to the next RCPT command. An error means that the server refused the recipient.
+    pub(super) fn record_reply(&mut self, reply: Result<Reply, SmtpFailure>) {
         let next = self.0.iter_mut().map(|(_, state)| state).find(|state| matches!(state, State::Offered(_)));
         let Some(state) = next else { return };
         let is_full = |failure: &SmtpFailure| matches!(&failure.cause, Cause::Reply(reply) if is_envelope_full(reply));

@@ -151,11 +151,11 @@ impl Session {
     pub(super) async fn read_reply(&mut self, stage: Stage, limits: &StageTimeouts) -> Result<Reply, SmtpFailure> {
         match timeout_at(limits.until(stage), self.stream.reply()).await {
             Ok(Ok(reply)) => {
-                telemetry::note_stage(stage.names().0, reply.code);
+                telemetry::record_stage(stage.names().0, reply.code);
                 self.pending_replies = self.pending_replies.saturating_sub(1);
                 self.is_unusable |= reply.code == 421;
                 if !reply.is_refusal() {
-                    self.counted.iter().for_each(ConnectionGuard::note_done);
+                    self.counted.iter().for_each(ConnectionGuard::record_done);
                 }
                 Ok(reply)
             }

@@ -128,7 +128,7 @@ impl Session {
             if self.is_unusable && reply.is_err() {
                 return reply.map(drop);
             }
-            envelope.note_reply(reply);
+            envelope.record_reply(reply);
             // The other recipients would get the same reply.
             if envelope.is_full() && !self.extensions.pipelining {
                 return Ok(());

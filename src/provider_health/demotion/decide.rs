@@ -94,8 +94,8 @@ pub fn decide(demotions: Vec<Demotion>, memory: DecisionState, input: &DecisionI
     }
     let mut decision = Decision { memory, ..Decision::default() };
     decision.memory.forget_old(input.now);
-    decision.memory.note_events(input);
-    decision.memory.note_on_time_domains(input);
+    decision.memory.record_events(input);
+    decision.memory.record_on_time_domains(input);
     for demotion in demotions {
         decision.keep_or_end(demotion, input);
     }
@@ -231,22 +231,22 @@ impl DecisionState {
         self.ended.drain(..self.ended.len().saturating_sub(MAX_DEMOTIONS));
     }
 
-    fn note_events(&mut self, input: &DecisionInput) {
+    fn record_events(&mut self, input: &DecisionInput) {
         for report in input.reports.iter().rev() {
-            self.note_event(&report.email, report.kind == DeliveryEventKind::Delivered);
-            self.note_sender(&report.email.sender_domain, input.now);
+            self.record_event(&report.email, report.kind == DeliveryEventKind::Delivered);
+            self.record_sender(&report.email.sender_domain, input.now);
         }
         // Reports are not enough: only `emails` has test emails, and the emails that a bounce-only provider delivered.
         for sent in &input.emails {
             if sent.has_event {
-                self.note_event(&sent.email, sent.delivered_at.is_some());
+                self.record_event(&sent.email, sent.delivered_at.is_some());
             } else if self.is_newly_sampled(&sent.email) {
-                self.note_sender(&sent.email.sender_domain, input.now);
+                self.record_sender(&sent.email.sender_domain, input.now);
             }
         }
     }
 
-    fn note_event(&mut self, email: &EmailFacts, is_delivery: bool) {
+    fn record_event(&mut self, email: &EmailFacts, is_delivery: bool) {
         let sent_at = email.sent_at;
         self.reported_until = Some(self.reported_until.map_or(sent_at, |until| until.max(sent_at)));
         if is_delivery {
@@ -255,7 +255,7 @@ impl DecisionState {
         }
     }
 
-    fn note_sender(&mut self, domain: &str, now: OffsetDateTime) {
+    fn record_sender(&mut self, domain: &str, now: OffsetDateTime) {
         if self.last_sender_domain.as_deref() == Some(domain) {
             return;
         }

@@ -61,7 +61,7 @@ pub(super) fn find(memory: &DecisionState, input: &DecisionInput, cutoffs: &Cuto
 }
 
 impl DecisionState {
-    pub(super) fn note_on_time_domains(&mut self, input: &DecisionInput) {
+    pub(super) fn record_on_time_domains(&mut self, input: &DecisionInput) {
         for sent in input.emails.iter().rev() {
             let is_on_time = |at| at <= sent.email.sent_at + input.settings.slow_after;
             if self.is_newly_sampled(&sent.email) && sent.delivered_at.is_some_and(is_on_time) {

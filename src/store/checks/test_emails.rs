@@ -138,7 +138,7 @@ impl CheckStore {
 
 /// Applies to test emails the events that are about them. A bounce overrides an earlier delivery. One statement, or
 /// none if there are no events other than delays.
-pub(in crate::store) async fn note_test_events(
+pub(in crate::store) async fn record_test_events(
     tx: &mut Tx,
     events: impl Iterator<Item = &IncomingEvent>,
 ) -> sqlx::Result<()> {

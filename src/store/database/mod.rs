@@ -248,7 +248,7 @@ pub(super) async fn within<T, E: From<sqlx::Error>>(
 pub(super) async fn measured<T>(name: &'static str, run: impl Future<Output = sqlx::Result<T>>) -> sqlx::Result<T> {
     let began = Instant::now();
     let answer = run.await;
-    telemetry::note_statement(name, began.elapsed(), answer.as_ref().err().map(kind_of));
+    telemetry::record_statement(name, began.elapsed(), answer.as_ref().err().map(kind_of));
     answer
 }
 

@@ -109,7 +109,7 @@ impl Manager for Connector {
         match answer {
             Ok(Ok(())) => return Ok(()),
             Ok(Err(_)) => {}
-            Err(_) => self.servers.doubts.note_silence(),
+            Err(_) => self.servers.doubts.record_silence(),
         }
         open.discard();
         Err(RecycleError::message("the connection does not answer"))

@@ -155,7 +155,7 @@ impl Servers {
 
     /// Records that a server is read-only, so that the next one is tried first.
     pub(crate) fn leave(&self, server: usize) {
-        self.servers[server].note_read_only();
+        self.servers[server].record_read_only();
         let next = (server + 1) % self.servers.len();
         // Do not override a primary that was found meanwhile.
         _ = self.first.compare_exchange(server, next, Ordering::Relaxed, Ordering::Relaxed);
@@ -195,7 +195,7 @@ impl Servers {
         let takes = run_setup(&mut connection, &format!("{setup_sql} {check}")).await;
         let takes = takes.map_err(|error| ConnectError::new(name, &error))?;
         if !accepts(self.target, takes.as_deref()) {
-            server.note_read_only();
+            server.record_read_only();
             return Err(ConnectError::takes_no_writes(name, takes.as_deref().unwrap_or_default()));
         }
         Ok(Connected { connection, server: index })
@@ -227,7 +227,7 @@ fn accepts(target: Target, takes: Option<&str>) -> bool {
 }
 
 impl Server {
-    fn note_read_only(&self) {
+    fn record_read_only(&self) {
         *self.read_only_at.lock() = Some(Instant::now());
     }
 }
@@ -259,7 +259,7 @@ impl ConnectionDoubts {
         self.silent.subscribe()
     }
 
-    pub(super) fn note_silence(&self) {
+    pub(super) fn record_silence(&self) {
         self.silent.send_replace(Some(Instant::now()));
         self.doubt();
     }

@@ -20,7 +20,7 @@ use crate::{
     message::{ClientId, EmailAddress, MessageId, address_key},
     store::{
         ERASED_ADDRESS, StoreError,
-        checks::test_emails::note_test_events,
+        checks::test_emails::record_test_events,
         database::{BY_INDEX, Tx, transaction},
         day::{Day, id_range},
     },
@@ -101,7 +101,7 @@ impl EventLog {
                 incoming.message_id.is_some_and(MessageId::has_notice_mark) && !has_message(incoming)
             });
         let events = events.as_slice();
-        note_test_events(&mut tx, events.iter().copied().filter(|incoming| !has_message(incoming))).await?;
+        record_test_events(&mut tx, events.iter().copied().filter(|incoming| !has_message(incoming))).await?;
         let (mut columns, mut suppressions) = (EventColumns::default(), SuppressionColumns::default());
         let now = self.database.clock.now();
         for incoming in events {
@@ -112,7 +112,7 @@ impl EventLog {
         let lock = format!("select pg_advisory_xact_lock({})", transaction::EVENT_POSITIONS);
         sqlx::raw_sql(AssertSqlSafe(lock)).execute(&mut tx).await?;
         let stored = columns.insert(&mut tx, &suppressions).await?;
-        note_suspensions(&mut tx, events).await?;
+        record_suspensions(&mut tx, events).await?;
         tx.commit().await?;
         for incoming in of_notices {
             if let Some(bounce) = incoming.event.bounce {
@@ -137,7 +137,7 @@ impl EventLog {
 
 /// Records the time of any of these stored events that report a suspended account. Runs no statement if there is none.
 /// A duplicate changes nothing, since the time comes from the stored event.
-async fn note_suspensions(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<()> {
+async fn record_suspensions(tx: &mut Tx, events: &[&IncomingEvent]) -> sqlx::Result<()> {
     let suspensions = events.iter().copied().filter(|incoming| incoming.suspends_account());
     let fingerprints: Vec<i64> = suspensions.map(fingerprint).collect();
     if fingerprints.is_empty() {

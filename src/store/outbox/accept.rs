@@ -110,14 +110,14 @@ impl Outbox {
         &self,
         messages: impl IntoIterator<Item = &NewMessage>,
     ) -> Result<Vec<LaneId>, StoreError> {
-        self.lanes.ids(&self.database.general, messages).await.inspect_err(|_| self.write_health.note(false))
+        self.lanes.ids(&self.database.general, messages).await.inspect_err(|_| self.write_health.record(false))
     }
 
     /// Stores the messages whose idempotency keys are unused, and returns their ids. Skips messages whose id has a time
     /// far from the database's clock. One statement; a retry stores nothing twice.
     pub(crate) async fn store(&self, rows: &[NewRow<'_>], lease: Duration) -> Result<StoredMessages, CommitError> {
         let stored = measured("accept", self.insert(rows, InsertOptions { lease, slack: SLACK })).await;
-        self.write_health.note(stored.is_ok());
+        self.write_health.record(stored.is_ok());
         stored.map_err(|error| CommitError {
             may_be_stored: is_lost_connection(&error),
             may_succeed_soon: may_succeed_soon(&error),
@@ -127,8 +127,14 @@ impl Outbox {
 
     /// Remembers messages that may have been stored under leases that no dispatcher knows of, so that they can be
     /// released. `sent_at` is when the statement was sent.
-    pub(crate) fn note_unconfirmed(&self, lanes: Vec<i32>, tokens: Vec<i64>, sent_at: OffsetDateTime, lease: Duration) {
-        self.unconfirmed.note(lanes, tokens, sent_at, lease);
+    pub(crate) fn record_unconfirmed(
+        &self,
+        lanes: Vec<i32>,
+        tokens: Vec<i64>,
+        sent_at: OffsetDateTime,
+        lease: Duration,
+    ) {
+        self.unconfirmed.record(lanes, tokens, sent_at, lease);
     }
 
     /// Inserts the messages whose keys are unused, and returns their ids. One statement; a retry stores nothing twice.

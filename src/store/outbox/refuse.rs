@@ -76,7 +76,7 @@ impl Outbox {
             .execute(&database)
         };
         let is_stored = database.with_retries("accept", statement).await?.rows_affected() > 0;
-        self.statistics.note_status_changes(is_stored.into());
+        self.statistics.record_status_changes(is_stored.into());
         Ok(is_stored)
     }
 }

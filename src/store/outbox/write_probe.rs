@@ -24,7 +24,7 @@ struct WriteSigns {
 }
 
 impl WriteHealth {
-    pub(super) fn note(&self, stored: bool) {
+    pub(super) fn record(&self, stored: bool) {
         match stored {
             true => *self.0.stored_at.lock() = Some(Instant::now()),
             false => self.0.failed.notify_one(),

@@ -61,7 +61,7 @@ impl StatisticsStore {
             attempt.outcome.verdicts.iter().filter(|(_, verdict)| verdict.class == OutcomeClass::Accepted).count();
         self.counters.update(minute_of(attempt.started_at + attempt.duration), |minute| {
             let counts = minute.providers.entry(provider.clone()).or_default();
-            counts.traffic.note(message, attempt);
+            counts.traffic.record(message, attempt);
             counts.deliveries.sent += accepted as u64;
             match accepted {
                 0 => counts.attempts.count_failure(attempt.duration),
@@ -70,12 +70,12 @@ impl StatisticsStore {
         });
     }
 
-    /// Notes that a provider has reported events of this kind, and counts those of them that are about stored messages.
+    /// Records that a provider has reported events of this kind, and counts those of them that are about stored messages.
     pub(in crate::store) fn count_events(&self, provider: ProviderName, kind: DeliveryEventKind, of_messages: u64) {
         let now = self.database.clock.now();
         self.counters.update(minute_of(now), |minute| {
             let counts = minute.providers.entry(provider).or_default();
-            counts.traffic.note_event(now);
+            counts.traffic.record_event(now);
             counts.deliveries.count_events(kind, of_messages);
         });
     }
@@ -87,7 +87,7 @@ impl StatisticsStore {
 
     /// Makes the writer recount the unfinished messages, if any have changed their status. Call it after the commit. An
     /// ordinary claim does not call it, because the settle that follows does.
-    pub(in crate::store) fn note_status_changes(&self, messages: usize) {
+    pub(in crate::store) fn record_status_changes(&self, messages: usize) {
         if messages > 0 {
             // Any entry, even an empty one, makes the writer run.
             self.counters.update(minute_of(self.database.clock.now()), |_| {});

@@ -23,7 +23,7 @@ pub(super) struct Traffic {
 }
 
 impl Traffic {
-    pub(super) fn note(&mut self, message: MessageId, attempt: &Attempt) {
+    pub(super) fn record(&mut self, message: MessageId, attempt: &Attempt) {
         let ended_at = attempt.started_at + attempt.duration;
         if attempt.left_any(OutcomeClass::Accepted) {
             self.accepted_at = Some(ended_at);
@@ -40,7 +40,7 @@ impl Traffic {
         }
     }
 
-    pub(super) fn note_event(&mut self, at: OffsetDateTime) {
+    pub(super) fn record_event(&mut self, at: OffsetDateTime) {
         self.last_event_at = Some(at);
     }
 

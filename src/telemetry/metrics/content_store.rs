@@ -32,7 +32,7 @@ pub fn observe_content_store(is_up: impl Fn() -> Option<bool> + Send + Sync + 's
 }
 
 /// Records a request, with its bytes or the kind of its error.
-pub fn note_content_request(operation: &'static str, duration: Duration, outcome: Result<u64, &'static str>) {
+pub fn record_content_request(operation: &'static str, duration: Duration, outcome: Result<u64, &'static str>) {
     let mut attributes = vec![KeyValue::new("operation", operation)];
     match outcome {
         Ok(0) => {}

@@ -153,7 +153,7 @@ pub struct ProviderGauges {
 }
 
 /// Records the outcome and the duration of an attempt.
-pub fn note_attempt(provider: &ProviderName, outcome: &Outcome, took: Duration) {
+pub fn record_attempt(provider: &ProviderName, outcome: &Outcome, took: Duration) {
     if let Some(verdict) = outcome.overall_verdict() {
         let attributes = [named(provider), KeyValue::new("outcome", verdict.class.as_str())];
         ATTEMPTS.record(took.as_secs_f64(), &attributes);

@@ -38,18 +38,18 @@ use prometheus::{Registry, TextEncoder};
 use rustix::param::{clock_ticks_per_second, page_size};
 
 pub use checks::{CheckGauges, observe_checks};
-pub use content_store::{count_content_missed, note_content_request, observe_content_store};
+pub use content_store::{count_content_missed, observe_content_store, record_content_request};
 pub use delivery::{
     CallTimer, ProviderGauges, count_circuit_change, count_claim, count_failover, count_flush, count_late_outcome,
-    count_lease_lost, count_sent, count_settle, note_attempt, observe_providers, observe_send_slots,
+    count_lease_lost, count_sent, count_settle, observe_providers, observe_send_slots, record_attempt,
     start_circuit_changes,
 };
 pub use events::{count_bounce, count_delivery_events, count_event_requests};
 pub use intake::{count_accepted, count_duplicate, count_refusal};
 pub use outbox::{
-    Connections, OutboxGauges, UnreportedMessages, note_statement, observe_connections, observe_database,
+    Connections, OutboxGauges, UnreportedMessages, observe_connections, observe_database, record_statement,
 };
-pub use settings::{count_reload, note_provider_added, note_provider_removed, observe_reloads};
+pub use settings::{count_reload, observe_reloads, record_provider_added, record_provider_removed};
 pub use sources::{
     SourceGauges, count_intake_refusal, count_unsigned_requests, observe_intake_refusals, observe_sources,
 };

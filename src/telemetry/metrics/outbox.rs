@@ -173,7 +173,7 @@ static STATEMENTS: LazyLock<Histogram<f64>> = LazyLock::new(|| {
 });
 
 /// Records the duration of a statement by its name, with the kind of error if it failed. There are few kinds.
-pub fn note_statement(operation: &'static str, took: Duration, error: Option<Cow<'static, str>>) {
+pub fn record_statement(operation: &'static str, took: Duration, error: Option<Cow<'static, str>>) {
     let known = [KeyValue::new("db.system.name", "postgresql"), KeyValue::new("db.operation.name", operation)];
     match error {
         None => STATEMENTS.record(took.as_secs_f64(), &known),

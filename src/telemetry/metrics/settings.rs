@@ -32,12 +32,12 @@ pub fn count_reload<T, E>(result: &Result<T, E>) {
 }
 
 /// Leaves the series of a provider out of [`metrics_text`](super::metrics_text), until it is added again.
-pub fn note_provider_removed(provider: &ProviderName) {
+pub fn record_provider_removed(provider: &ProviderName) {
     REMOVED_PROVIDERS.lock().insert(provider.shared());
 }
 
 /// Exports the series of a provider again, if it was removed before.
-pub fn note_provider_added(provider: &ProviderName) {
+pub fn record_provider_added(provider: &ProviderName) {
     REMOVED_PROVIDERS.lock().remove(provider.as_str());
 }
 

@@ -57,7 +57,7 @@ impl HealthTracker {
     }
 
     /// Records that an email of this process has become the trial.
-    pub(in crate::chain) fn note_trial(&self, scope: &DemotionScope) {
+    pub(in crate::chain) fn record_trial(&self, scope: &DemotionScope) {
         if let Some(pacing) = self.shared.state.lock().trial_pacing.get_mut(scope) {
             pacing.emails = 0;
         }

@@ -49,7 +49,7 @@ impl HealthPermit {
         let TrackerInner { settings, context, .. } = &*self.health.shared;
         let report = CallReport::of(outcome, settings, context.random);
         let enough = settings.breaker.consecutive_failures;
-        let defers_all = self.health.shared.state.lock().deferrals.note(message, outcome.signal, enough);
+        let defers_all = self.health.shared.state.lock().deferrals.record(message, outcome.signal, enough);
         let result = if defers_all { CallResult::Outage } else { CallResult::of(outcome.signal) };
         self.report(result, Some(report), outcome.why());
         defers_all

@@ -182,7 +182,7 @@ pub(super) struct Deferrals(Vec<MessageId>);
 impl Deferrals {
     /// Records how a call ended. Returns whether this message was deferred and at least `enough` different messages
     /// have been deferred in a row.
-    pub(super) fn note(&mut self, message: MessageId, signal: ProviderSignal, enough: u32) -> bool {
+    pub(super) fn record(&mut self, message: MessageId, signal: ProviderSignal, enough: u32) -> bool {
         let enough = usize::try_from(enough).unwrap_or(usize::MAX);
         match signal {
             ProviderSignal::Healthy => self.0.clear(),

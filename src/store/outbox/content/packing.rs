@@ -158,7 +158,7 @@ impl Outbox {
                     let body = stored::Content { location: Some(from_location(&location)), ..Default::default() };
                     return Ok(RowContent { uploaded_for: Some(day), ..plain.with_body(&body) });
                 }
-                Err(error) => store.note_not_uploaded(error)?,
+                Err(error) => store.record_not_uploaded(error)?,
             }
         }
         match size_bytes {

@@ -144,7 +144,7 @@ impl Outbox {
         )
         .fetch_all(&self.database.frequent)
         .await;
-        rows.inspect_err(|error| self.unconfirmed.note_lost(error, lanes.id, tokens, sent_at, request.lease))
+        rows.inspect_err(|error| self.unconfirmed.record_if_reply_lost(error, lanes.id, tokens, sent_at, request.lease))
     }
 
     /// Ends overdue messages in lanes that nothing is claimed from, because they are paused or no provider of their
@@ -241,12 +241,14 @@ impl Outbox {
             )
             .fetch_all(&self.database.general)
             .await;
-            rows.inspect_err(|error| self.unconfirmed.note_lost(error, lanes.id.clone(), tokens, sent_at, lease))
+            rows.inspect_err(|error| {
+                self.unconfirmed.record_if_reply_lost(error, lanes.id.clone(), tokens, sent_at, lease)
+            })
         };
         let rows = self.database.general.with_retries("recover", statement).await?;
-        self.statistics.note_status_changes(rows.len());
+        self.statistics.record_status_changes(rows.len());
         let count = |has: fn(&ClaimRow) -> bool| rows.iter().filter(|row| has(row)).count();
-        self.overdue.note(count(|row| row.waits_again), count(|row| row.is_given_up));
+        self.overdue.record(count(|row| row.waits_again), count(|row| row.is_given_up));
         Ok(rows)
     }
 
@@ -318,7 +320,7 @@ impl Outbox {
             .execute(&self.database.general)
         };
         self.database.general.with_retries("claim", statement).await?;
-        self.statistics.note_status_changes(ids.len());
+        self.statistics.record_status_changes(ids.len());
         Ok(())
     }
 }

@@ -174,7 +174,7 @@ impl Outbox {
                 .fetch_one(&self.database.general)
         };
         let released = self.database.general.with_retries("lease", statement).await?;
-        self.statistics.note_status_changes(leases.len());
+        self.statistics.record_status_changes(leases.len());
         Ok(u64::try_from(released).unwrap_or(0))
     }
 }

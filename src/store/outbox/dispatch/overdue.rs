@@ -23,7 +23,7 @@ struct Counts {
 
 impl Overdue {
     /// Counts messages that still get their first try, and messages that were given up.
-    pub(in crate::store) fn note(&self, tried: usize, given_up: usize) {
+    pub(in crate::store) fn record(&self, tried: usize, given_up: usize) {
         if tried + given_up == 0 {
             return;
         }

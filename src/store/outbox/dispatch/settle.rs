@@ -38,7 +38,7 @@ impl Outbox {
         let is_held = |settlement: &&Settlement| held.contains(&lease_key(settlement.lease));
         let late: Vec<&Settlement> = settlements.iter().filter(|s| !is_held(s)).collect();
         let late = self.settle_late(&late).await?;
-        self.statistics.note_status_changes(settlements.len());
+        self.statistics.record_status_changes(settlements.len());
         let settled = |settlement: &Settlement| match is_held(&settlement) {
             true => SettleResult::Done,
             false => late.get(&settlement.lease).copied().unwrap_or(SettleResult::Gone),

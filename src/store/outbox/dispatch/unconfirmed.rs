@@ -38,7 +38,7 @@ struct UnconfirmedClaim {
 
 impl UnconfirmedClaims {
     /// Remembers a claim if the error means that its reply was lost.
-    pub(super) fn note_lost(
+    pub(super) fn record_if_reply_lost(
         &self,
         error: &sqlx::Error,
         lanes: Vec<i32>,
@@ -47,12 +47,12 @@ impl UnconfirmedClaims {
         lease: Duration,
     ) {
         if is_lost_connection(error) {
-            self.note(lanes, tokens, sent_at, lease);
+            self.record(lanes, tokens, sent_at, lease);
         }
     }
 
     /// Remembers a claim by its tokens, which no other claim may use.
-    pub(in crate::store) fn note(&self, lanes: Vec<i32>, tokens: Vec<i64>, sent_at: OffsetDateTime, lease: Duration) {
+    pub(in crate::store) fn record(&self, lanes: Vec<i32>, tokens: Vec<i64>, sent_at: OffsetDateTime, lease: Duration) {
         let (check_at, delay) = (Instant::now(), FIRST_DELAY);
         self.0.lock().push(UnconfirmedClaim { lanes, tokens, sent_at, lease, check_at, delay });
     }

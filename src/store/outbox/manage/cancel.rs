@@ -96,7 +96,7 @@ impl Outbox {
                 .fetch_all(&self.database.general)
         };
         let rows = self.database.general.with_retries("cancel", statement).await?;
-        self.statistics.note_status_changes(if is_dry_run { 0 } else { rows.len() });
+        self.statistics.record_status_changes(if is_dry_run { 0 } else { rows.len() });
         let read = |id: Uuid, status: &str, is_canceled: bool| {
             let status = Status::parse(status).ok_or_else(|| unreadable(format_args!("unknown status {status}")))?;
             Ok(CanceledMessage { id: MessageId::from_uuid(id).map_err(unreadable)?, status, is_canceled })

@@ -146,7 +146,7 @@ impl Outbox {
             .await
         };
         let rows = self.database.general.with_retries("retry", statement).await?;
-        self.statistics.note_status_changes(if dry_run { 0 } else { rows.len() });
+        self.statistics.record_status_changes(if dry_run { 0 } else { rows.len() });
         Ok(rows.into_iter().map(|row| (LaneId::new(row.lane), u64::try_from(row.count).unwrap_or(0))).collect())
     }
 }

@@ -126,7 +126,7 @@ impl RetentionJob {
 
     async fn remove_unresolved(&self) -> Result<u64, StoreError> {
         let removed = self.outbox.purge_failed(self.settings.unresolved, self.settings.batch).await?;
-        self.outbox.statistics.note_status_changes(removed as usize);
+        self.outbox.statistics.record_status_changes(removed as usize);
         if removed > 0 {
             tracing::warn!(
                 target: LOG_TARGET, messages = removed,
