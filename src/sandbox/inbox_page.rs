@@ -55,7 +55,7 @@ fn emails(inbox: &Inbox, sign_in: &Url) -> Markup {
             p.muted {
                 "The test providers received " (counted(counts.mails, "email", "emails"))
                 " for " (counted(counts.recipients, "recipient", "recipients"))
-                @if counts.duplicates > 0 { ", and recognized " (counted(counts.duplicates, "duplicate", "repeats")) }
+                @if counts.duplicates > 0 { ", and recognized " (counted(counts.duplicates, "duplicate", "duplicates")) }
                 ". "
                 @if mails.len() > SHOWN { "The newest " (SHOWN) " are shown. " }
                 a href="/inbox" { "As JSON" }
