@@ -15,8 +15,8 @@ info:
     ## Duplicate keys
 
     `Idempotency-Key` is the message ID. It is the same in every request for this message, also after a restart, and no
-    other message ever has it. A duplicate request arrives seconds to days later. If your first response was lost or late,
-    it can arrive while you are still handling the first request.
+    other message ever has it. A duplicate request arrives seconds to days later. If your first response was lost or
+    late, it can arrive while you are still handling the first request.
 
     1. Store for each key **and recipient** whether you accepted or rejected it. Keep this for at least as long as
        Postrider's setting `idempotency` says (24 hours by default). Store it before you respond or, better, in the
@@ -212,8 +212,8 @@ paths:
         '400':
           description: >-
             Refused: no provider would send this email. Nothing was sent, except to recipients that the body names as
-            accepted. If the body names rejected recipients, those are finished, and the email is sent again immediately for
-            the others.
+            accepted. If the body names rejected recipients, those are finished, and the email is sent again immediately
+            for the others.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Answer'}

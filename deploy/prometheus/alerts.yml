@@ -1,4 +1,5 @@
-# Alerting rules. `critical`: somebody has to act immediately, also at night. `warning`: somebody has to look within a day.
+# Alerting rules. `critical`: somebody has to act immediately, also at night. `warning`: somebody has to look within a
+# day.
 #
 # Each alert has a section of the same name in ../runbook.md: what it means for your users, and what to do. Publish the
 # runbook where your team can read it, and put its address here:

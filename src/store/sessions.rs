@@ -77,7 +77,8 @@ impl SessionStore {
 
     /// Records a form as submitted. Returns `false` if it was submitted before, or if the session has ended.
     ///
-    /// This does not use `Runner::with_retries`: if the connection broke after the commit, a retry would return `false`.
+    /// This does not use `Runner::with_retries`: if the connection broke after the commit, a retry would return
+    /// `false`.
     pub(crate) async fn record_submission(&self, cookie_hash: &[u8], form_hash: &[u8]) -> Result<bool, StoreError> {
         let statement = sqlx::query!(
             "update console_session

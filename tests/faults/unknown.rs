@@ -1,4 +1,5 @@
-//! Unknown outcomes: another provider is not asked immediately, and a duplicate is risked only if the request allows it.
+//! Unknown outcomes: another provider is not asked immediately, and a duplicate is risked only if the request allows
+//! it.
 
 use postrider::{
     proto::v1::Status,

@@ -95,8 +95,8 @@ impl Record {
         Held::Held { cancel_requested: row.cancel_requested }
     }
 
-    /// A recipient was accepted late, so the round ends here. The other recipients are due immediately, with the provider
-    /// that was about to be asked.
+    /// A recipient was accepted late, so the round ends here. The other recipients are due immediately, with the
+    /// provider that was about to be asked.
     fn cut_short(&mut self, setup: &Setup, now: Tick, token: Token, step: Step<'_>) {
         let decision = Decision::Again {
             due_at: now,

@@ -1,9 +1,9 @@
 -- Stores messages, each only if its idempotency key is new; returns the ids of those, and for claimed ones which
 -- recipients are suppressed.
 --
--- The keys are inserted first, and sorted: two concurrent calls wait for each other's keys in the same order. A row that
--- exists already comes from the same call, retried after its answer was lost, or from a request by SQL that was read
--- again: nothing is stored twice.
+-- The keys are inserted first, and sorted: two concurrent calls wait for each other's keys in the same order. A row
+-- that exists already comes from the same call, retried after its answer was lost, or from a request by SQL that was
+-- read again: nothing is stored twice.
 --
 -- A message with a token is stored already claimed, by the process that accepts it. A message whose `accepted_at` is too far
 -- from now is not stored: a wrong clock made it, and it would belong to a wrong day.

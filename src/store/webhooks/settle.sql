@@ -1,5 +1,6 @@
 -- Stores the outcomes of attempts for client $1. An accepted webhook is deleted, whoever has its lease by now. A failure
--- counts only under its lease, and is the last one if it has no retry delay, or if the webhook was queued more than $6 ago.
+-- counts only under its lease, and is the last one if it has no retry delay, or if the webhook was queued more than $6
+-- ago.
 with outcome as (
     select position, lease, error, retry_delay
     from unnest($2::bigint[], $3::uuid[], $4::text[], $5::interval[]) as given (position, lease, error, retry_delay)
