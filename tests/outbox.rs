@@ -41,8 +41,8 @@ use postrider::{
         UnknownOutcome,
     },
     store::{
-        Accepted, ClaimRequest, ClaimedMessage, IdempotencyKey, LaneClaim, LaneDue, LeaseStatus, NewMessage, Outbox,
-        Settlement,
+        AcceptResult, ClaimRequest, ClaimedMessage, IdempotencyKey, LaneClaim, LaneDue, LeaseStatus, NewMessage,
+        Outbox, Settlement,
     },
 };
 use time::OffsetDateTime;
@@ -140,7 +140,7 @@ impl Draft {
     pub async fn accept(&self, outbox: &Outbox, count: usize) -> Vec<MessageId> {
         let messages: Vec<NewMessage> = (0..count).map(|_| self.new_message(outbox)).collect();
         let accepted = outbox.accept(&messages).await.unwrap();
-        assert!(accepted.iter().all(|answer| *answer == Accepted::New), "{accepted:?}");
+        assert!(accepted.iter().all(|answer| *answer == AcceptResult::New), "{accepted:?}");
         messages.iter().map(|new| new.message.id).collect()
     }
 }

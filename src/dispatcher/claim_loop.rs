@@ -20,7 +20,7 @@ use super::{
 use crate::{
     chain::{Chain, Chains},
     message::Priority,
-    store::{ClaimRequest, ClaimResult, DueWork, StoreError, Unblocked},
+    store::{ClaimRequest, ClaimResult, DueWork, StoreError, UnblockedLane},
     telemetry,
 };
 
@@ -311,8 +311,8 @@ impl ClaimLoop<'_> {
         Ok(())
     }
 
-    fn record_unblocked(&mut self, lanes: Vec<Unblocked>) {
-        for Unblocked { lane, due_at, .. } in lanes {
+    fn record_unblocked(&mut self, lanes: Vec<UnblockedLane>) {
+        for UnblockedLane { lane, due_at, .. } in lanes {
             if !self.lane_index.lock().add_due(lane, due_at, self.now()) {
                 self.poll_schedule.scan_soon();
             }

@@ -13,7 +13,7 @@ use std::{
 
 use tokio::time::Instant;
 
-use crate::store::{ContentFault, Outbox, StoreError, Unblocked};
+use crate::store::{ContentFault, Outbox, StoreError, UnblockedLane};
 
 /// After this long, a blocked message is due even if no process unblocks it.
 const BLOCKED_FOR: Duration = Duration::from_secs(60 * 60);
@@ -81,7 +81,7 @@ impl ContentWait {
     }
 
     /// Unblocks a batch of messages if the store can be read, and otherwise one if a probe is due.
-    pub(super) async fn unblock(&mut self) -> Result<Vec<Unblocked>, StoreError> {
+    pub(super) async fn unblock(&mut self) -> Result<Vec<UnblockedLane>, StoreError> {
         let limit = match self.is_store_readable() {
             Some(true) => UNBLOCK_SIZE,
             Some(false) if self.probe_at <= Instant::now() => 1,

@@ -9,7 +9,7 @@ use super::{Caller, Error, IdOrigin, Intake, ParsedRequest, Protocol, RequestPar
 use crate::{
     message::{ClientId, EmailAddress, MessageId, TraceContext},
     policy::{DraftMailbox, EmailRequest, ListLimits, Violations, request::is_correlation_id},
-    store::{Accepted, NewMessage, RefusedRequest, SearchFields, StoreError},
+    store::{AcceptResult, NewMessage, RefusedRequest, SearchFields, StoreError},
 };
 
 /// The most bytes of a tag or a document type that is kept of an invalid request.
@@ -137,9 +137,11 @@ impl Intake {
             }
             let Some(key) = retryable.and_then(|new| new.idempotency.as_ref()) else { return Ok(None) };
             error = match self.outbox.find_by_key(client, &[key]).await?.pop().flatten() {
-                Some(Accepted::Duplicate { id, .. }) => return Ok(Some(id)),
-                Some(Accepted::KeyReused { id }) => Error::KeyReused(id),
-                Some(Accepted::New) | None => StoreError::Unavailable("an idempotency key has changed".into()).into(),
+                Some(AcceptResult::Duplicate { id, .. }) => return Ok(Some(id)),
+                Some(AcceptResult::KeyReused { id }) => Error::KeyReused(id),
+                Some(AcceptResult::New) | None => {
+                    StoreError::Unavailable("an idempotency key has changed".into()).into()
+                }
             };
         }
     }

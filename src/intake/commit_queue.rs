@@ -21,7 +21,7 @@ use super::{Error, recipient_counts::Reservation};
 use crate::{
     dispatcher::ExpressPath,
     message::MessageId,
-    store::{Accepted, NewMessage, Notifier, Outbox, RowContent, StoreError, encode_content},
+    store::{AcceptResult, NewMessage, Notifier, Outbox, RowContent, StoreError, encode_content},
 };
 
 /// The maximum number of concurrent flushes: while one commits, the next is sent to the database. More flushes help on
@@ -58,7 +58,7 @@ pub struct Receipt {
     /// The id under which the message was stored, if it was. It differs from the original id if the clock was wrong.
     pub id: MessageId,
     /// Whether the message was stored, is a duplicate, or reuses the idempotency key of a different request.
-    pub accepted: Accepted,
+    pub accepted: AcceptResult,
 }
 
 /// Accepts single messages and stores them in groups. Clones share the queue.

@@ -13,7 +13,7 @@ use crate::{
     dispatcher::{ExpressPath, ExpressSlot},
     message::{MessageId, UnknownOutcome},
     store::{
-        Accepted, ClaimedMessage, CommitError, LaneId, Lease, NewMessage, NewRow, StoreError, StoredMessages,
+        AcceptResult, ClaimedMessage, CommitError, LaneId, Lease, NewMessage, NewRow, StoreError, StoredMessages,
         encode_content, read_suppressed,
     },
     telemetry,
@@ -178,7 +178,7 @@ impl Shared {
         self.release_unconfirmed(&members, began);
         for GroupMember { entry, .. } in members {
             let id = entry.new.message.id;
-            drop(entry.answer.send(Ok(Receipt { id, accepted: Accepted::Duplicate { id, status: None } })));
+            drop(entry.answer.send(Ok(Receipt { id, accepted: AcceptResult::Duplicate { id, status: None } })));
         }
     }
 
@@ -192,7 +192,7 @@ impl Shared {
         if let Some(recipients) = recipients {
             recipients.confirm(new.message.id);
         }
-        let receipt = Receipt { id: new.message.id, accepted: Accepted::New };
+        let receipt = Receipt { id: new.message.id, accepted: AcceptResult::New };
         // The caller may have gone.
         drop(answer.send(Ok(receipt)));
         let Some(ExpressClaim { slot, token }) = claim else {
@@ -221,7 +221,7 @@ impl Shared {
         for (member, answer) in losers.into_iter().zip(answers) {
             match answer {
                 // The key belongs to this very message: it was stored, but the database's reply was lost.
-                Some(Accepted::New) => stored.push(member),
+                Some(AcceptResult::New) => stored.push(member),
                 Some(accepted) => {
                     let receipt = Receipt { id: member.entry.new.message.id, accepted };
                     drop(member.entry.answer.send(Ok(receipt)));

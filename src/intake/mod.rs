@@ -35,7 +35,7 @@ use crate::{
     plural::counted,
     policy::{EmailRequest, Policy, Violations, request::is_idempotency_key},
     problem::{Problem, ProblemSource},
-    store::{Accepted, IdempotencyKey, NewMessage, Notifier, Outbox, StoreError},
+    store::{AcceptResult, IdempotencyKey, NewMessage, Notifier, Outbox, StoreError},
     telemetry,
 };
 pub use assigned::RefusalCode;
@@ -251,18 +251,18 @@ impl Intake {
         let client = message.message.client.clone();
         let receipt = self.commit_within_limits(message, origin).await?;
         let (id, answer) = match receipt.accepted {
-            Accepted::New => {
+            AcceptResult::New => {
                 self.refusals.record_accepted(&client);
                 (receipt.id, Ok(Submitted::New(receipt.id)))
             }
-            Accepted::Duplicate { id, status } => {
+            AcceptResult::Duplicate { id, status } => {
                 // An SQL request that is read a second time finds its own message. That does not count as a duplicate.
                 if id != receipt.id {
                     telemetry::count_duplicate(client.as_str());
                 }
                 (id, Ok(Submitted::Duplicate { id, status }))
             }
-            Accepted::KeyReused { id } => (id, Err(Error::KeyReused(id))),
+            AcceptResult::KeyReused { id } => (id, Err(Error::KeyReused(id))),
         };
         span.record("messaging.message.id", tracing::field::display(id));
         answer
@@ -291,7 +291,7 @@ impl Intake {
             return self.queue.find_earlier(&new).await?.ok_or(refusal);
         }
         let receipt = self.queue.commit(new, origin, Some(recipients)).await;
-        if !matches!(receipt, Ok(Receipt { accepted: Accepted::New, .. })) {
+        if !matches!(receipt, Ok(Receipt { accepted: AcceptResult::New, .. })) {
             quotas.refund(&client, &self.outbox).await;
         }
         receipt
@@ -322,16 +322,16 @@ impl Intake {
                 }
             };
             answers[index] = Some(match (earlier, message) {
-                (Some(Accepted::Duplicate { id, status }), _) => {
+                (Some(AcceptResult::Duplicate { id, status }), _) => {
                     if !validate_only {
                         telemetry::count_duplicate(client.as_str());
                     }
                     Ok(Submitted::Duplicate { id, status })
                 }
                 (_, Err(refusal)) => Err(refusal),
-                (Some(Accepted::KeyReused { id }), Ok(_)) => Err(Error::KeyReused(id)),
-                (Some(Accepted::New) | None, Ok(_)) if validate_only => Ok(Submitted::Valid),
-                (Some(Accepted::New) | None, Ok(message)) => {
+                (Some(AcceptResult::KeyReused { id }), Ok(_)) => Err(Error::KeyReused(id)),
+                (Some(AcceptResult::New) | None, Ok(_)) if validate_only => Ok(Submitted::Valid),
+                (Some(AcceptResult::New) | None, Ok(message)) => {
                     again.push((index, NewMessage { idempotency: key, ..message }));
                     continue;
                 }

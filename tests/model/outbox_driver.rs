@@ -76,7 +76,7 @@ impl Processes {
         let new = new_message(setup, &chain, self.db.outbox.clock().now() - Duration::from_secs(1));
         let id = new.message.id;
         let accepted = self.db.outbox.accept(&[new]).await.expect("it is accepted");
-        assert_eq!(accepted, [store::Accepted::New]);
+        assert_eq!(accepted, [store::AcceptResult::New]);
         OutboxDriver { processes: self, setup: *setup, id, chain, holdings: Default::default(), started: 0 }
     }
 }

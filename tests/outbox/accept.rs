@@ -6,7 +6,7 @@ use postrider::{
     config,
     delivery::{OutcomeClass, Status},
     message::{Attachment, EmailHeader, MessageId},
-    store::{Accepted, NewMessage, Store, StoreError},
+    store::{AcceptResult, NewMessage, Store, StoreError},
 };
 use tokio::{sync::Barrier, task::JoinSet};
 
@@ -27,10 +27,10 @@ async fn concurrent_calls_with_one_key_store_one_message_and_return_its_id() {
     }
     let answers = calls.join_all().await;
     let winners: Vec<MessageId> =
-        answers.iter().filter(|(_, answer)| *answer == Accepted::New).map(|(id, _)| *id).collect();
+        answers.iter().filter(|(_, answer)| *answer == AcceptResult::New).map(|(id, _)| *id).collect();
     assert_eq!(winners.len(), 1);
     for (id, answer) in &answers {
-        let expected = Accepted::Duplicate { id: winners[0], status: Some(Status::NotYetSent) };
+        let expected = AcceptResult::Duplicate { id: winners[0], status: Some(Status::NotYetSent) };
         assert!(*id == winners[0] || *answer == expected, "{answer:?}");
     }
     for table in ["message", "pending", "idempotency", "outbox"] {
@@ -43,7 +43,7 @@ async fn a_key_used_for_another_request_is_refused_and_nothing_is_stored() {
     let db = Database::new().await;
     let id = Draft::keyed("k", "one").accept(&db.outbox, 1).await[0];
     let other = Draft::keyed("k", "two").new_message(&db.outbox);
-    assert_eq!(db.outbox.accept(&[other]).await.unwrap(), [Accepted::KeyReused { id }]);
+    assert_eq!(db.outbox.accept(&[other]).await.unwrap(), [AcceptResult::KeyReused { id }]);
     assert_eq!(db.count("message").await, 1);
 }
 
@@ -73,12 +73,12 @@ async fn a_batch_may_duplicate_its_own_and_earlier_requests() {
     assert_eq!(
         db.outbox.accept(&messages).await.unwrap(),
         [
-            Accepted::New,
-            Accepted::New,
-            Accepted::Duplicate { id: first, status },
-            Accepted::KeyReused { id: first },
-            Accepted::Duplicate { id: before, status },
-            Accepted::New,
+            AcceptResult::New,
+            AcceptResult::New,
+            AcceptResult::Duplicate { id: first, status },
+            AcceptResult::KeyReused { id: first },
+            AcceptResult::Duplicate { id: before, status },
+            AcceptResult::New,
         ]
     );
     assert_eq!(db.count("message").await, 4);
@@ -103,7 +103,7 @@ async fn batches_with_the_same_keys_in_different_orders_do_not_deadlock() {
                 }
                 together.wait().await;
                 let answers = outbox.accept(&messages).await.unwrap();
-                new += answers.iter().filter(|answer| **answer == Accepted::New).count();
+                new += answers.iter().filter(|answer| **answer == AcceptResult::New).count();
             }
             new
         });
@@ -120,9 +120,9 @@ async fn a_duplicate_returns_the_status_of_the_message() {
     let claimed = claimed_one(&db, &draft).await;
     let id = claimed.lease.id;
     let again = || async { db.outbox.accept(&[draft.new_message(&db.outbox)]).await.unwrap().remove(0) };
-    assert_eq!(again().await, Accepted::Duplicate { id, status: Some(Status::InProcess) });
+    assert_eq!(again().await, AcceptResult::Duplicate { id, status: Some(Status::InProcess) });
     db.outbox.settle(&[settlement(&claimed, 1, vec![attempt("primary", &[OutcomeClass::Accepted])])]).await.unwrap();
-    assert_eq!(again().await, Accepted::Duplicate { id, status: Some(Status::SuccessSent) });
+    assert_eq!(again().await, AcceptResult::Duplicate { id, status: Some(Status::SuccessSent) });
 }
 
 #[tokio::test]
@@ -130,7 +130,7 @@ async fn a_retried_accept_stores_nothing_twice() {
     let db = Database::new().await;
     let messages = [Draft::default().new_message(&db.outbox), Draft::keyed("k", "one").new_message(&db.outbox)];
     for _ in 0..2 {
-        assert_eq!(db.outbox.accept(&messages).await.unwrap(), [Accepted::New, Accepted::New]);
+        assert_eq!(db.outbox.accept(&messages).await.unwrap(), [AcceptResult::New, AcceptResult::New]);
         assert_eq!(db.count("pending").await, 2);
     }
     // Nor does it restore finished messages.
@@ -140,7 +140,7 @@ async fn a_retried_accept_stores_nothing_twice() {
             .await
             .unwrap();
     }
-    assert_eq!(db.outbox.accept(&messages).await.unwrap(), [Accepted::New, Accepted::New]);
+    assert_eq!(db.outbox.accept(&messages).await.unwrap(), [AcceptResult::New, AcceptResult::New]);
     assert_eq!(db.count("pending").await, 0);
     assert_eq!(db.count("outbox").await, 2);
 }

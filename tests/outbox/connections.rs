@@ -7,7 +7,7 @@ use postrider::{
     delivery::OutcomeClass,
     intake::{CommitQueue, Receipt},
     sandbox::postgres::{Postgres, PostgresOptions},
-    store::{Accepted, FaultKind, LeaseStatus, Notifier, SettleResult, Store, StoreError},
+    store::{AcceptResult, FaultKind, LeaseStatus, Notifier, SettleResult, Store, StoreError},
 };
 use secrecy::ExposeSecret;
 use tokio::time::{sleep, timeout};
@@ -100,7 +100,7 @@ async fn a_commit_without_a_response_is_verified_by_its_ids() {
     lock.commit().await.unwrap();
 
     let receipt = in_time(accepting).await.unwrap().unwrap();
-    assert_eq!(receipt, Receipt { id, accepted: Accepted::New });
+    assert_eq!(receipt, Receipt { id, accepted: AcceptResult::New });
     assert_eq!((db.count("message").await, db.count("pending").await), (2, 2));
 }
 

@@ -58,7 +58,7 @@ async fn concurrent_calls_are_committed_together_and_each_is_answered() {
     let count = statements.take();
     assert!((1..=4).contains(&count), "{count} statements for 64 callers");
     for (new, receipt) in messages.iter().zip(receipts) {
-        assert_eq!(receipt.unwrap(), Receipt { id: new.message.id, accepted: Accepted::New });
+        assert_eq!(receipt.unwrap(), Receipt { id: new.message.id, accepted: AcceptResult::New });
     }
     assert_eq!(db.count("pending").await, 65);
     assert_eq!(db.count("message").await, 65);
@@ -83,11 +83,11 @@ async fn concurrent_calls_with_one_key_store_one_message_and_return_its_id() {
     let message = |request| Draft::keyed("k", request).new_message(&db.outbox);
     let same = join_all((0..64).map(|_| intake.accept(message("one")))).await;
     let receipts: Vec<Receipt> = same.into_iter().map(Result::unwrap).collect();
-    let winner = receipts.iter().find(|receipt| receipt.accepted == Accepted::New).unwrap().id;
-    let duplicate = Accepted::Duplicate { id: winner, status: Some(Status::NotYetSent) };
+    let winner = receipts.iter().find(|receipt| receipt.accepted == AcceptResult::New).unwrap().id;
+    let duplicate = AcceptResult::Duplicate { id: winner, status: Some(Status::NotYetSent) };
     assert_eq!(receipts.iter().filter(|receipt| receipt.accepted == duplicate).count(), 63);
     let other = intake.accept(message("another")).await.unwrap();
-    assert_eq!(other.accepted, Accepted::KeyReused { id: winner });
+    assert_eq!(other.accepted, AcceptResult::KeyReused { id: winner });
     assert_eq!(db.count("message").await, 1);
 }
 
@@ -103,7 +103,7 @@ async fn a_refused_row_does_not_affect_the_rest_of_its_group() {
             Err(Error::Outbox(StoreError::Refused(reason))) if index == 17 => {
                 assert!(!reason.contains("secret"), "{reason}");
             }
-            other => assert_eq!(other.unwrap().accepted, Accepted::New, "{index}"),
+            other => assert_eq!(other.unwrap().accepted, AcceptResult::New, "{index}"),
         }
     }
     assert_eq!(db.count("message").await, 29);
@@ -127,7 +127,7 @@ async fn a_commit_whose_connection_was_lost_is_stored_once_and_answered() {
     assert!(ended > 0);
     drop(lock);
     for call in calls {
-        assert_eq!(call.await.unwrap().unwrap().accepted, Accepted::New);
+        assert_eq!(call.await.unwrap().unwrap().accepted, AcceptResult::New);
     }
     assert_eq!(db.count("message").await, 3);
     assert_eq!(db.count("pending").await, 3);
@@ -184,7 +184,7 @@ async fn calls_beyond_the_queue_limit_are_refused_until_there_is_room() {
     }
     drop(lock);
     for call in calls {
-        assert_eq!(call.await.unwrap().unwrap().accepted, Accepted::New);
+        assert_eq!(call.await.unwrap().unwrap().accepted, AcceptResult::New);
     }
     intake.accept(Draft::default().new_message(&db.outbox)).await.unwrap();
     assert_eq!(db.count("message").await, 5);
@@ -217,7 +217,7 @@ async fn a_message_dated_by_a_wrong_clock_gets_the_time_of_the_database() {
         db.outbox.clock().correct(time::Duration::hours(hours));
         let new = Draft::default().new_message(&db.outbox);
         let receipt = intake.accept(new.clone()).await.unwrap();
-        assert_eq!(receipt.accepted, Accepted::New);
+        assert_eq!(receipt.accepted, AcceptResult::New);
         assert_ne!(receipt.id, new.message.id);
         let now: OffsetDateTime = db.scalar("select now()").await;
         assert!((receipt.id.time() - now).abs() < time::Duration::minutes(1), "{hours}: {}", receipt.id.time());
@@ -293,7 +293,7 @@ impl Express {
 
     async fn accept(&self, db: &Database, draft: &Draft) -> MessageId {
         let receipt = self.intake.accept(draft.new_message(&db.outbox)).await.unwrap();
-        assert_eq!(receipt.accepted, Accepted::New);
+        assert_eq!(receipt.accepted, AcceptResult::New);
         receipt.id
     }
 }
@@ -337,7 +337,7 @@ async fn messages_that_cannot_be_sent_immediately_do_not_use_the_express_path() 
     assert!(express.delivered.next().await.is_some());
     for _ in 0..5 {
         let lost = express.intake.accept(Draft::keyed("k", "one").new_message(&db.outbox)).await.unwrap();
-        assert!(matches!(lost.accepted, Accepted::Duplicate { .. }));
+        assert!(matches!(lost.accepted, AcceptResult::Duplicate { .. }));
     }
     express.accept(&db, &Draft::default()).await;
     assert!(express.delivered.next().await.is_some(), "losers give their slots back");

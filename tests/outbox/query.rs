@@ -3,7 +3,7 @@
 use postrider::{
     delivery::{OutcomeClass, Status},
     message::{ClientId, MessageId},
-    store::{Accepted, HistoryKind, Settlement, StatusSnapshot, StatusVersion},
+    store::{AcceptResult, HistoryKind, Settlement, StatusSnapshot, StatusVersion},
 };
 
 use super::{Draft, attempt, claim, let_delays_pass, let_leases_run_out, request, settlement};
@@ -34,7 +34,7 @@ async fn statuses_are_returned_only_to_their_client_and_in_the_requested_order()
 async fn a_status_contains_the_accepted_data() {
     let db = Database::new().await;
     let new = Draft { recipients: 3, ..Draft::default() }.new_message(&db.outbox);
-    assert_eq!(db.outbox.accept(std::slice::from_ref(&new)).await.unwrap(), [Accepted::New]);
+    assert_eq!(db.outbox.accept(std::slice::from_ref(&new)).await.unwrap(), [AcceptResult::New]);
     let status = db.outbox.status(&[new.message.id], None).await.unwrap().remove(0);
     assert_eq!(status.status, Status::NotYetSent);
     assert_eq!(status.correlation_id, "order-7");

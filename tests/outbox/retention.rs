@@ -4,7 +4,7 @@ use postrider::{
     config::Retention,
     delivery::{OutcomeClass, Status},
     message::{Email, MessageId},
-    store::{Accepted, HistoryKind, Outbox, RetentionJob, RetentionResult},
+    store::{AcceptResult, HistoryKind, Outbox, RetentionJob, RetentionResult},
 };
 use sqlx::Connection;
 
@@ -86,7 +86,7 @@ async fn old_finished_messages_are_removed_with_their_history_and_key() {
     assert_eq!(turn(&db.outbox).await, finished(0));
     // The keys of the remaining messages are still in use, and the others are free.
     let again = Draft::keyed("waits", "r").new_message(&db.outbox);
-    let duplicate = Accepted::Duplicate { id: kept[0], status: Some(Status::RequiredResend) };
+    let duplicate = AcceptResult::Duplicate { id: kept[0], status: Some(Status::RequiredResend) };
     assert_eq!(db.outbox.accept(&[again]).await.unwrap(), [duplicate]);
     Draft::keyed("old-0", "r").accept(&db.outbox, 1).await;
 }

@@ -12,7 +12,7 @@ use postrider::{
     config::{self, Pooling},
     delivery::{OutcomeClass, Status},
     message::MessageId,
-    store::{Accepted, Outbox, RetentionJob, RetentionResult, Settlement, Store},
+    store::{AcceptResult, Outbox, RetentionJob, RetentionResult, Settlement, Store},
 };
 use sqlx::Connection;
 use tokio::{task::JoinSet, time::timeout};
@@ -45,7 +45,7 @@ pub(super) async fn accept_old(outbox: &Outbox, keys: &str, count: usize) -> Vec
         let mut new = Draft { age: AGE * DAY, ..Draft::keyed(format!("{keys}-{n}"), "r") }.new_message(outbox);
         new.give_up_at = outbox.clock().now() + DAY;
         ids.push(new.message.id);
-        assert_eq!(outbox.accept(&[new]).await.unwrap(), [Accepted::New]);
+        assert_eq!(outbox.accept(&[new]).await.unwrap(), [AcceptResult::New]);
     }
     ids
 }

@@ -12,7 +12,9 @@ use postrider::{
     delivery::{OutcomeClass, ProviderName, Status},
     intake::CommitQueue,
     message::{MessageId, RecipientIndex},
-    store::{Accepted, ClaimedMessage, HistoryKind, Lease, LeaseStatus, NewMessage, Notifier, Outbox, SettleResult},
+    store::{
+        AcceptResult, ClaimedMessage, HistoryKind, Lease, LeaseStatus, NewMessage, Notifier, Outbox, SettleResult,
+    },
 };
 use tokio::task::JoinSet;
 
@@ -75,17 +77,17 @@ impl Task {
     async fn accept(self) {
         let messages: Vec<_> = (1..=1 + self.index % 5).map(|n| self.message(&format!("accept {n}"), n)).collect();
         let accepted = self.outbox.accept(&messages).await.unwrap();
-        assert_eq!(accepted, vec![Accepted::New; messages.len()]);
+        assert_eq!(accepted, vec![AcceptResult::New; messages.len()]);
         self.ask(&messages).await;
         let again: Vec<_> = messages.iter().map(|new| again(new, &self.outbox)).collect();
         let answers = self.outbox.accept(&again).await.unwrap();
         for (new, answer) in messages.iter().zip(answers) {
-            let Accepted::Duplicate { id, status: Some(_) } = answer else { panic!("{answer:?}") };
+            let AcceptResult::Duplicate { id, status: Some(_) } = answer else { panic!("{answer:?}") };
             assert_eq!(id, new.message.id);
             let key = new.idempotency.as_ref().unwrap();
             let recalled = self.outbox.find_by_key(&new.message.client, &[key]).await.unwrap();
             assert!(
-                matches!(recalled[..], [Some(Accepted::Duplicate { id, .. })] if id == new.message.id),
+                matches!(recalled[..], [Some(AcceptResult::Duplicate { id, .. })] if id == new.message.id),
                 "{recalled:?}"
             );
         }
@@ -98,11 +100,11 @@ impl Task {
             messages.iter().zip(join_all(messages.iter().map(|new| self.intake.accept(new.clone()))).await)
         {
             let receipt = receipt.unwrap();
-            assert_eq!((receipt.id, receipt.accepted), (new.message.id, Accepted::New));
+            assert_eq!((receipt.id, receipt.accepted), (new.message.id, AcceptResult::New));
         }
         self.ask(&messages).await;
         let receipt = self.intake.accept(again(&messages[0], &self.outbox)).await.unwrap();
-        assert!(matches!(receipt.accepted, Accepted::Duplicate { id, .. } if id == messages[0].message.id));
+        assert!(matches!(receipt.accepted, AcceptResult::Duplicate { id, .. } if id == messages[0].message.id));
     }
 
     /// Checks that status and content belong to these messages.

@@ -18,7 +18,7 @@ use crate::{
     message::{ClientId, EmailAddress, Message, MessageId},
     policy::request::{MAX_IDEMPOTENCY_KEY, is_idempotency_key},
     store::{
-        Accepted, Actor, AuditAction, AuditTarget, CopyResult, IdempotencyKey, MessageStatus, NewCopy, NewMessage,
+        AcceptResult, Actor, AuditAction, AuditTarget, CopyResult, IdempotencyKey, MessageStatus, NewCopy, NewMessage,
         StoreError,
     },
 };
@@ -179,9 +179,9 @@ impl Operator {
 
     async fn earlier_copy(&self, client: &ClientId, key: &IdempotencyKey) -> Result<Option<MessageId>, Error> {
         match self.store.outbox.find_by_key(client, &[key]).await?.pop().flatten() {
-            Some(Accepted::Duplicate { id, .. }) => Ok(Some(id)),
-            Some(Accepted::KeyReused { id }) => Err(ResendRefusal::KeyReused(id).into()),
-            Some(Accepted::New) | None => Ok(None),
+            Some(AcceptResult::Duplicate { id, .. }) => Ok(Some(id)),
+            Some(AcceptResult::KeyReused { id }) => Err(ResendRefusal::KeyReused(id).into()),
+            Some(AcceptResult::New) | None => Ok(None),
         }
     }
 

@@ -80,9 +80,9 @@ pub(in crate::store) struct PeerMessage {
 }
 
 /// While this exists, the process receives the notifications of others.
-pub(in crate::store) struct Listening(Notifier);
+pub(in crate::store) struct ListeningGuard(Notifier);
 
-impl Drop for Listening {
+impl Drop for ListeningGuard {
     fn drop(&mut self) {
         self.0.shared.listening.store(false, Ordering::Relaxed);
         // Without notifications the dispatcher has to poll.
@@ -228,9 +228,9 @@ impl Notifier {
     }
 
     /// Marks this process as listening until the returned guard is dropped.
-    pub(in crate::store) fn listening(&self) -> Listening {
+    pub(in crate::store) fn listening(&self) -> ListeningGuard {
         self.shared.listening.store(true, Ordering::Relaxed);
-        Listening(self.clone())
+        ListeningGuard(self.clone())
     }
 
     pub(in crate::store) fn receive(&self, more: PeerEvents) {

@@ -21,7 +21,7 @@ use super::{Runner, Servers, close_connection, pool::no_answer, servers::WRITE_C
 const QUIET: Duration = Duration::from_secs(30);
 
 /// A listening connection. It does not reconnect.
-pub(in crate::store) struct Listening {
+pub(in crate::store) struct ListenConnection {
     listener: PgListener,
     servers: Arc<Servers>,
     server: usize,
@@ -30,7 +30,7 @@ pub(in crate::store) struct Listening {
 }
 
 impl Runner {
-    pub(in crate::store) async fn listen(&self, channel: &str) -> sqlx::Result<Listening> {
+    pub(in crate::store) async fn listen(&self, channel: &str) -> sqlx::Result<ListenConnection> {
         match self.try_listen(channel).await {
             // The server refused the connection. A dedicated one finds out whether the login or the TLS mode must
             // change.
@@ -40,7 +40,7 @@ impl Runner {
         self.try_listen(channel).await
     }
 
-    async fn try_listen(&self, channel: &str) -> sqlx::Result<Listening> {
+    async fn try_listen(&self, channel: &str) -> sqlx::Result<ListenConnection> {
         let (servers, limit) = (self.servers.clone(), self.limit);
         // Subscribe before connecting, so that the failure of another connection meanwhile is not missed.
         let (doubts, server) = (servers.doubts.watch(), servers.first());
@@ -54,7 +54,7 @@ impl Runner {
             let mut listener = PgListener::connect_with(&pool).await?;
             listener.eager_reconnect(false);
             listener.listen(channel).await?;
-            let mut listening = Listening { listener, servers, server, doubts, limit };
+            let mut listening = ListenConnection { listener, servers, server, doubts, limit };
             listening.expect_primary().await?;
             Ok::<_, sqlx::Error>(listening)
         };
@@ -62,7 +62,7 @@ impl Runner {
     }
 }
 
-impl Listening {
+impl ListenConnection {
     /// Waits for the next notification; `None` when the connection is lost. Fails if the server is no longer the
     /// primary.
     pub(in crate::store) async fn next(&mut self) -> sqlx::Result<Option<PgNotification>> {

@@ -29,12 +29,12 @@ use tokio::time::timeout;
 
 pub(crate) use self::servers::Servers;
 pub(super) use self::{
-    listener::Listening,
+    listener::ListenConnection,
     pool::close_connection,
     transaction::{Plans, Tx, quoted},
 };
 use self::{
-    pool::{Answers, Pool, no_answer},
+    pool::{Pool, QueryResults, no_answer},
     transaction::{BEGIN, session_begins, transaction_begins},
 };
 use super::{
@@ -198,7 +198,7 @@ impl Runner {
         self.pooling == Pooling::Session
     }
 
-    async fn run<'q, E>(&self, query: E) -> sqlx::Result<Answers>
+    async fn run<'q, E>(&self, query: E) -> sqlx::Result<QueryResults>
     where
         E: 'q + Execute<'q, Postgres>,
     {
@@ -227,13 +227,13 @@ impl Database {
 
 /// Yields the rows only after all have arrived. They are committed by then, and a slow consumer holds no connection.
 fn answers<'e>(
-    all: impl Future<Output = sqlx::Result<Answers>> + Send + 'e,
+    all: impl Future<Output = sqlx::Result<QueryResults>> + Send + 'e,
 ) -> BoxStream<'e, sqlx::Result<Either<PgQueryResult, PgRow>>> {
     stream::once(all).map_ok(|all| stream::iter(all).map(Ok)).try_flatten().boxed()
 }
 
 fn first_row<'e>(
-    answers: impl Future<Output = sqlx::Result<Answers>> + Send + 'e,
+    answers: impl Future<Output = sqlx::Result<QueryResults>> + Send + 'e,
 ) -> BoxFuture<'e, sqlx::Result<Option<PgRow>>> {
     answers.map(|answers| Ok(answers?.into_iter().find_map(Either::right))).boxed()
 }

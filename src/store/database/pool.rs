@@ -23,7 +23,7 @@ use tokio::{
 
 use super::{
     LONG,
-    servers::{Connected, ConnectionDoubts, Servers},
+    servers::{ConnectionDoubts, ServerConnection, Servers},
 };
 use crate::store::error::ConnectError;
 use crate::{
@@ -32,7 +32,7 @@ use crate::{
 };
 
 /// The results of a statement: rows, and how many there were.
-pub(super) type Answers = Vec<Either<PgQueryResult, PgRow>>;
+pub(super) type QueryResults = Vec<Either<PgQueryResult, PgRow>>;
 
 /// The timeout for pinging an idle connection. It is only a part of the acquire timeout, which leaves time to open
 /// another connection. The ping costs the server nothing.
@@ -75,7 +75,7 @@ impl Manager for Connector {
         let mut delay = SHORTEST_DELAY;
         loop {
             match self.servers.connect(&self.setup_sql).await {
-                Ok(Connected { connection, server }) => {
+                Ok(ServerConnection { connection, server }) => {
                     *self.failed.lock() = None;
                     let now = Instant::now();
                     return Ok(Open { connection: Some(connection), server, since: now, idle_since: now });
@@ -164,7 +164,7 @@ impl Pool {
     }
 
     /// Lends a connection, with this timeout for each statement.
-    pub(super) async fn borrow(&self, limit: Duration) -> sqlx::Result<Borrowed> {
+    pub(super) async fn borrow(&self, limit: Duration) -> sqlx::Result<PooledConnection> {
         let open = match timeout(self.acquire_timeout, self.connections.get()).await {
             Ok(Ok(open)) => open,
             Ok(Err(PoolError::Backend(error))) => return Err(error),
@@ -172,7 +172,7 @@ impl Pool {
             Ok(Err(_)) => return Err(sqlx::Error::PoolTimedOut),
             Err(_) => return Err(self.no_connection()),
         };
-        Ok(Borrowed {
+        Ok(PooledConnection {
             open: Some(open),
             servers: self.connections.manager().servers.clone(),
             limit,
@@ -217,7 +217,7 @@ async fn close_idle(connections: managed::WeakPool<Connector>) {
 }
 
 /// A connection on loan. When dropped it goes back to the pool, if it is usable.
-pub(super) struct Borrowed {
+pub(super) struct PooledConnection {
     /// `None` once the connection has turned out to be unusable.
     open: Option<Object<Connector>>,
     servers: Arc<Servers>,
@@ -227,14 +227,14 @@ pub(super) struct Borrowed {
     is_in_transaction: bool,
 }
 
-impl Borrowed {
+impl PooledConnection {
     /// Runs a statement. The timeout applies to each row, since rows may be many and large.
-    pub(super) async fn run<'q, E>(&mut self, query: E) -> sqlx::Result<Answers>
+    pub(super) async fn run<'q, E>(&mut self, query: E) -> sqlx::Result<QueryResults>
     where
         E: Execute<'q, Postgres> + 'q,
     {
         let (limit, servers) = (self.limit, self.servers.clone());
-        let mut answers = Answers::new();
+        let mut answers = QueryResults::new();
         let mut stream = self.connection()?.fetch_many(query);
         let answered = loop {
             match wait_for(stream.try_next(), limit, &servers.doubts).await {
@@ -295,7 +295,7 @@ impl Borrowed {
     }
 }
 
-impl Drop for Borrowed {
+impl Drop for PooledConnection {
     fn drop(&mut self) {
         let Some(mut open) = self.open.take() else { return };
         if !self.is_busy && !self.is_in_transaction {

@@ -49,7 +49,7 @@ struct Server {
     read_only_at: Mutex<Option<Instant>>,
 }
 
-pub(super) struct Connected {
+pub(super) struct ServerConnection {
     pub(super) connection: PgConnection,
     pub(super) server: usize,
 }
@@ -74,7 +74,7 @@ impl Servers {
     /// Connects to a server that matches the target, and runs `setup_sql` there. If that fails and the URL's file has a
     /// different login, retries with it. Any failure triggers this, since poolers have no error code for a refused
     /// login.
-    pub(super) async fn connect(&self, setup_sql: &str) -> Result<Connected, ConnectError> {
+    pub(super) async fn connect(&self, setup_sql: &str) -> Result<ServerConnection, ConnectError> {
         let used = self.url.lock().clone();
         let error = match self.ask_in_turn(setup_sql).await {
             Ok(connected) => return Ok(connected),
@@ -114,7 +114,7 @@ impl Servers {
     }
 
     /// Tries the next server when the one before has failed or is slow.
-    async fn ask_in_turn(&self, setup_sql: &str) -> Result<Connected, ConnectError> {
+    async fn ask_in_turn(&self, setup_sql: &str) -> Result<ServerConnection, ConnectError> {
         let first = self.first();
         let mut to_ask = (0..self.servers.len()).map(|index| (first + index) % self.servers.len()).peekable();
         let mut asked = FuturesUnordered::new();
@@ -186,7 +186,7 @@ impl Servers {
         Err(ConnectError::takes_no_writes(&self.servers[server].endpoint.name, takes))
     }
 
-    async fn ask(&self, index: usize, setup_sql: &str) -> Result<Connected, ConnectError> {
+    async fn ask(&self, index: usize, setup_sql: &str) -> Result<ServerConnection, ConnectError> {
         let server = &self.servers[index];
         let name = &server.endpoint.name;
         // The future is boxed so that it does not enlarge every caller's future.
@@ -198,7 +198,7 @@ impl Servers {
             server.record_read_only();
             return Err(ConnectError::takes_no_writes(name, takes.as_deref().unwrap_or_default()));
         }
-        Ok(Connected { connection, server: index })
+        Ok(ServerConnection { connection, server: index })
     }
 }
 

@@ -11,19 +11,19 @@ use sqlx::{
 
 use super::{
     answers, first_row,
-    pool::{Answers, Borrowed},
+    pool::{PooledConnection, QueryResults},
 };
 use crate::config::{self, Pooling};
 
 /// A running transaction. It is rolled back if it is dropped without [`Tx::commit`].
 pub(in crate::store) struct Tx {
-    borrowed: Borrowed,
+    borrowed: PooledConnection,
     pooling: Pooling,
 }
 
 impl Tx {
     /// The transaction has to have begun on that connection.
-    pub(super) fn new(borrowed: Borrowed, pooling: Pooling) -> Self {
+    pub(super) fn new(borrowed: PooledConnection, pooling: Pooling) -> Self {
         Self { borrowed, pooling }
     }
 
@@ -45,7 +45,7 @@ impl Tx {
         self.borrowed.commit().await
     }
 
-    pub(super) async fn run<'q, E>(&mut self, query: E) -> sqlx::Result<Answers>
+    pub(super) async fn run<'q, E>(&mut self, query: E) -> sqlx::Result<QueryResults>
     where
         E: Execute<'q, Postgres> + 'q,
     {

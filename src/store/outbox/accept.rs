@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::{
     Outbox,
     content::{self, RowContent, unknown_outcome_word},
-    dispatch::Accepted,
+    dispatch::AcceptResult,
 };
 use crate::{
     delivery::ProviderName,
@@ -73,7 +73,7 @@ impl Outbox {
     /// Takes one statement, a second one if an idempotency key was used before, and two more for a lane that this
     /// process has not seen yet. A retry with the same ids stores nothing twice. To batch single messages from many
     /// callers, use [`CommitQueue`](crate::intake::CommitQueue).
-    pub async fn accept(&self, messages: &[NewMessage]) -> Result<Vec<Accepted>, StoreError> {
+    pub async fn accept(&self, messages: &[NewMessage]) -> Result<Vec<AcceptResult>, StoreError> {
         if messages.is_empty() {
             return Ok(Vec::new());
         }
@@ -81,7 +81,7 @@ impl Outbox {
         let contents = try_join_all(messages.iter().map(pack)).await?;
         let lanes = self.lanes.ids(&self.database.general, messages).await?;
         let row = |i: usize| NewRow { new: &messages[i], content: &contents[i], lane: lanes[i], claim: None };
-        let mut answers: Vec<Option<Accepted>> = vec![None; messages.len()];
+        let mut answers: Vec<Option<AcceptResult>> = vec![None; messages.len()];
         for _ in 0..TRIES {
             let open: Vec<usize> = (0..messages.len()).filter(|&i| answers[i].is_none()).collect();
             let rows: Vec<NewRow<'_>> = open.iter().map(|&i| row(i)).collect();
@@ -89,7 +89,7 @@ impl Outbox {
             let (won, lost): (Vec<_>, Vec<_>) =
                 open.into_iter().partition(|&i| fresh.contains_key(&messages[i].message.id.as_uuid()));
             for i in won {
-                answers[i] = Some(Accepted::New);
+                answers[i] = Some(AcceptResult::New);
             }
             if lost.is_empty() {
                 break;

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     message::{MessageId, RecipientIndex},
-    store::{Accepted, LaneId, NewMessage, StoreError, database::transaction::COPIES},
+    store::{AcceptResult, LaneId, NewMessage, StoreError, database::transaction::COPIES},
 };
 
 pub(crate) struct NewCopy {
@@ -112,9 +112,9 @@ impl Outbox {
     /// Finds out why a copy was not inserted although it conflicts with no link.
     async fn resolve_copy(&self, row: &NewRow<'_>) -> Result<CopyResult, StoreError> {
         match self.resolve_duplicates(&[row.new]).await?.pop().flatten() {
-            Some(Accepted::New) => Ok(CopyResult::Stored { id: row.new.message.id, lane: row.lane }),
-            Some(Accepted::Duplicate { id, .. }) => Ok(CopyResult::Duplicate(id)),
-            Some(Accepted::KeyReused { id }) => Ok(CopyResult::KeyReused(id)),
+            Some(AcceptResult::New) => Ok(CopyResult::Stored { id: row.new.message.id, lane: row.lane }),
+            Some(AcceptResult::Duplicate { id, .. }) => Ok(CopyResult::Duplicate(id)),
+            Some(AcceptResult::KeyReused { id }) => Ok(CopyResult::KeyReused(id)),
             None => {
                 self.database.measure_clock().await?;
                 Err(StoreError::Unavailable("the clock or an idempotency key has changed; try again".into()))

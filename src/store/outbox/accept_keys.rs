@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::{
     Outbox,
-    dispatch::{Accepted, IdempotencyKey},
+    dispatch::{AcceptResult, IdempotencyKey},
 };
 use crate::{
     delivery::Status,
@@ -17,13 +17,16 @@ use crate::{
 impl Outbox {
     /// The results for messages whose keys were used before, in their order; `None` if the key is free again, because
     /// it has expired or its message has been removed. One statement, and a second one to delete expired keys.
-    pub(crate) async fn resolve_duplicates(&self, lost: &[&NewMessage]) -> Result<Vec<Option<Accepted>>, StoreError> {
+    pub(crate) async fn resolve_duplicates(
+        &self,
+        lost: &[&NewMessage],
+    ) -> Result<Vec<Option<AcceptResult>>, StoreError> {
         let owners = self.key_owners(lost.iter().filter_map(|new| client_and_key(new))).await?;
         let (mut answers, mut expired) = (Vec::new(), Vec::new());
         for new in lost {
             answers.push(match client_and_key(new).and_then(|key| owners.get(&key)) {
                 // This same call stored the message, and was retried because the reply was lost.
-                Some(owner) if owner.id == new.message.id => Some(Accepted::New),
+                Some(owner) if owner.id == new.message.id => Some(AcceptResult::New),
                 Some(owner) if owner.is_key_expired => {
                     expired.push(owner.id.as_uuid());
                     None
@@ -43,7 +46,7 @@ impl Outbox {
         &self,
         client: &ClientId,
         keys: &[&IdempotencyKey],
-    ) -> Result<Vec<Option<Accepted>>, StoreError> {
+    ) -> Result<Vec<Option<AcceptResult>>, StoreError> {
         let client = client.as_str();
         let distinct: HashSet<&str> = keys.iter().map(|key| key.key.as_str()).collect();
         let mut owners = self.key_owners(distinct.into_iter().map(|key| (client, key))).await?;
@@ -95,16 +98,16 @@ struct KeyOwner {
 
 impl KeyOwner {
     /// Decides whether a request with this message's key is a duplicate or reuses the key.
-    fn answer(&self, key: &IdempotencyKey) -> Accepted {
+    fn answer(&self, key: &IdempotencyKey) -> AcceptResult {
         // A sensitive email that an older version accepted is left with an empty fingerprint.
         let is_same_without_body = key
             .redacted_fingerprint
             .as_ref()
             .is_some_and(|redacted| *redacted == self.fingerprint || self.fingerprint.is_empty());
         if key.fingerprint == self.fingerprint || is_same_without_body {
-            Accepted::Duplicate { id: self.id, status: self.status }
+            AcceptResult::Duplicate { id: self.id, status: self.status }
         } else {
-            Accepted::KeyReused { id: self.id }
+            AcceptResult::KeyReused { id: self.id }
         }
     }
 }

@@ -23,7 +23,7 @@ use std::{sync::Arc, time::Duration};
 use super::{Database, EventLog, StatisticsStore};
 use crate::message::Clock;
 use content::Packing;
-use dispatch::{overdue::Overdue, unconfirmed::UnconfirmedClaims};
+use dispatch::{overdue::OverdueLog, unconfirmed::UnconfirmedClaims};
 use lanes::LaneCache;
 use write_probe::WriteHealth;
 
@@ -33,8 +33,8 @@ pub(super) use content::NEWEST_VERSION;
 pub(crate) use content::{MessageRead, RowContent, encode_message as encode_content, with_call_limit};
 pub(crate) use copy_links::{CopyKind, CopyLinks};
 pub(super) use dispatch::history::{VerdictColumns, read_provider};
-pub use dispatch::obstacles::{ContentFault, Unblocked};
-pub use dispatch::{Accepted, IdempotencyKey, Lane, LaneId};
+pub use dispatch::obstacles::{ContentFault, UnblockedLane};
+pub use dispatch::{AcceptResult, IdempotencyKey, Lane, LaneId};
 pub use dispatch::{ClaimRequest, ClaimResult, ClaimedMessage, LaneClaim, LaneResult, Remaining};
 pub use dispatch::{
     HistoryEntry, HistoryKind, Lease, LeaseStatus, MessageStatus, NewMessage, SettleResult, Settlement,
@@ -44,7 +44,7 @@ pub(crate) use manage::acceptance::Acceptance;
 #[cfg(test)]
 pub(crate) use manage::backlog::OldestWaiting;
 pub(crate) use manage::backlog::{Backlog, BacklogCache, CallsInProgress, FailedGroup, LaneBacklog, WrongAddresses};
-pub use manage::erase::{ERASED_ADDRESS, Erased, ErasureMode};
+pub use manage::erase::{ERASED_ADDRESS, ErasureMode, ErasureResult};
 pub use manage::list::{DeliveryFilter, Filter, LastProvider, ListQuery, Page, PageCursor, Phase, SearchText, Summary};
 pub use manage::requeue::RetryOptions;
 pub use manage::{StatusSnapshot, StatusVersion};
@@ -66,7 +66,7 @@ pub struct Outbox {
     write_health: WriteHealth,
     /// The extra wait that an overdue message gets if it was never tried; `None` if it gets none.
     longest_wait: Option<Duration>,
-    overdue: Overdue,
+    overdue: OverdueLog,
     unconfirmed: UnconfirmedClaims,
 }
 
@@ -80,7 +80,7 @@ impl Outbox {
             packing: Packing::default(),
             write_health: WriteHealth::default(),
             longest_wait: None,
-            overdue: Overdue::default(),
+            overdue: OverdueLog::default(),
             unconfirmed: UnconfirmedClaims::default(),
         }
     }

@@ -3,7 +3,7 @@
 use super::{
     Outbox,
     accept::lines,
-    content::{self, Kind, unknown_outcome_word},
+    content::{self, ContentKind, unknown_outcome_word},
 };
 use crate::{
     config::DEFAULT_CHAIN,
@@ -46,7 +46,7 @@ impl Outbox {
         let key = retryable.and_then(|new| new.idempotency.as_ref());
         // Refused requests are few, so their content is not packed.
         let plain = retryable.map(|new| content::encode_message(&new.message));
-        let (kind, content) = plain.map_or((Kind::Fields, Vec::new()), |plain| (plain.kind, plain.bytes));
+        let (kind, content) = plain.map_or((ContentKind::Fields, Vec::new()), |plain| (plain.kind, plain.bytes));
         let database = self.database.general.for_bytes(content.len());
         let statement = || {
             sqlx::query_file!(

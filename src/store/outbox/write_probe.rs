@@ -15,10 +15,10 @@ const TRIAL_LIMIT: Duration = Duration::from_secs(5);
 
 /// Tracks the successes and failures of storing emails. Clones share their state.
 #[derive(Clone, Default)]
-pub(super) struct WriteHealth(Arc<WriteSigns>);
+pub(super) struct WriteHealth(Arc<WriteHealthState>);
 
 #[derive(Default)]
-struct WriteSigns {
+struct WriteHealthState {
     stored_at: Mutex<Option<Instant>>,
     failed: Notify,
 }

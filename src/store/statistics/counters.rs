@@ -8,7 +8,7 @@ use super::{
     AttemptCounts, ClientCounts, DeliveryCounts, KEPT_MINUTES, StatisticsStore,
     clients::{ClientKey, CountedClients},
     minute_of,
-    traffic::Traffic,
+    traffic::LatestActivity,
 };
 use crate::{
     delivery::{Attempt, DeliveryEventKind, OutcomeClass, ProviderName},
@@ -29,7 +29,7 @@ pub(super) struct MinuteCounts {
 pub(super) struct ProviderCounts {
     pub(super) attempts: AttemptCounts,
     pub(super) deliveries: DeliveryCounts,
-    pub(super) traffic: Traffic,
+    pub(super) traffic: LatestActivity,
 }
 
 #[derive(Default)]

@@ -14,7 +14,7 @@ use crate::{
 
 /// The latest attempts and the latest event of one provider.
 #[derive(Default)]
-pub(super) struct Traffic {
+pub(super) struct LatestActivity {
     accepted_at: Option<OffsetDateTime>,
     last_event_at: Option<OffsetDateTime>,
     failure: Option<(OffsetDateTime, FailureKind, Option<HealthCause>)>,
@@ -22,7 +22,7 @@ pub(super) struct Traffic {
     failed_messages: Vec<MessageId>,
 }
 
-impl Traffic {
+impl LatestActivity {
     pub(super) fn record(&mut self, message: MessageId, attempt: &Attempt) {
         let ended_at = attempt.started_at + attempt.duration;
         if attempt.left_any(OutcomeClass::Accepted) {

@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::{
     AttemptCounts, DeliveryCounts, KEPT_INTERVALS, KEPT_MINUTES, STEPS, StatisticsStore, clients, counters::Minutes,
-    deliveries, traffic::Traffic,
+    deliveries, traffic::LatestActivity,
 };
 use crate::store::{StoreError, checks::FAILED_ATTEMPTS};
 
@@ -75,7 +75,7 @@ impl StatisticsWriter {
 }
 
 fn traffic_rows(minutes: &Minutes) -> serde_json::Value {
-    let mut rows: BTreeMap<_, Traffic> = BTreeMap::new();
+    let mut rows: BTreeMap<_, LatestActivity> = BTreeMap::new();
     for (provider, counts) in minutes.values().flat_map(|counts| &counts.providers) {
         rows.entry(provider.as_str()).or_default().add(&counts.traffic);
     }

@@ -5,7 +5,7 @@ use std::ops::Range;
 use bytes::Bytes;
 use prost::{Message as _, encode_length_delimiter, length_delimiter_len};
 
-use super::{Kind, NEWEST_VERSION};
+use super::{ContentKind, NEWEST_VERSION};
 use crate::{
     message::{
         Attachment, EMAIL_TYPE, Email, EmailAddress, EmailHeader, Mailbox, Message, Origin, Original, Requirement,
@@ -23,7 +23,7 @@ const HEAD_LENGTH_FIELD: [u8; 6] = [14 << 3 | 2, 4, 0, 0, 0, 0];
 
 /// Encoded content that is neither compressed nor uploaded.
 pub(crate) struct PlainContent {
-    pub(in crate::store::outbox) kind: Kind,
+    pub(in crate::store::outbox) kind: ContentKind,
     pub(crate) bytes: Vec<u8>,
     /// The position of the head in `bytes`. The body follows it.
     pub(super) head: Range<usize>,
@@ -47,7 +47,8 @@ pub(crate) fn encode_message(message: &Message) -> PlainContent {
 /// that every version can search and erase it. Unreadable content is removed completely.
 pub(in crate::store::outbox) fn remove_body(version: i16, content: Vec<u8>) -> (i16, Vec<u8>) {
     let content = parse(content.into()).ok().filter(|_| version <= NEWEST_VERSION);
-    let email = content.and_then(|content| into_email_without_body(content, Kind::of_version(version), None).ok());
+    let email =
+        content.and_then(|content| into_email_without_body(content, ContentKind::of_version(version), None).ok());
     let Some(email) = email else { return (version, Vec::new()) };
     let plain = encode(&email, stored::Content { sensitive: true, is_body_removed: true, ..Default::default() });
     (plain.kind.plain_version(), plain.bytes)
@@ -69,8 +70,8 @@ pub(super) fn encode(email: &Email, flags: stored::Content) -> PlainContent {
     let text_bytes: usize = texts.clone().map(|(_, text)| 1 + length_delimiter_len(text.len()) + text.len()).sum();
     let (head_bytes, body_bytes) = (head.encoded_len(), body.encoded_len() + text_bytes);
     let (kind, mut bytes) = match email.original() {
-        Some(_) => (Kind::Submitted, with_head_length(head_bytes, body_bytes)),
-        None => (Kind::Fields, Vec::with_capacity(head_bytes + body_bytes)),
+        Some(_) => (ContentKind::Submitted, with_head_length(head_bytes, body_bytes)),
+        None => (ContentKind::Fields, Vec::with_capacity(head_bytes + body_bytes)),
     };
     let start = bytes.len();
     for fields in [head, body] {
@@ -143,10 +144,10 @@ pub(super) fn into_email(mut content: stored::Content, document_type: Option<Str
 /// Builds an email [without its body](Email::without_body) from a head.
 pub(super) fn into_email_without_body(
     mut content: stored::Content,
-    kind: Kind,
+    kind: ContentKind,
     document_type: Option<String>,
 ) -> Result<Email, StoreError> {
-    if kind == Kind::Submitted {
+    if kind == ContentKind::Submitted {
         content.original = Bytes::from_static(b"\r\n");
     }
     into_email(content, document_type).map(Email::without_body)

@@ -37,7 +37,7 @@ pub(crate) use packing::{RowContent, with_call_limit};
 
 /// The newest content version that this build can read. Fields may be added within a version. A row gets a later
 /// version only if an older reader would send something other than what was accepted.
-pub(in crate::store) const NEWEST_VERSION: i16 = Kind::Submitted.packed_version();
+pub(in crate::store) const NEWEST_VERSION: i16 = ContentKind::Submitted.packed_version();
 
 /// The maximum size of an encoded mailbox in bytes: a 254-byte address, a 256-character name, and their protobuf tags.
 pub(super) const MAX_MAILBOX_BYTES: i32 = 1_500;
@@ -47,12 +47,12 @@ pub(super) const MAX_OTHER_MAILBOXES: i32 = 30;
 
 /// Whether an email arrived as fields or as MIME. The content version records this even after an erasure.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum ContentKind {
     Fields,
     Submitted,
 }
 
-impl Kind {
+impl ContentKind {
     pub(super) const fn plain_version(self) -> i16 {
         match self {
             Self::Fields => 1,
@@ -205,7 +205,7 @@ impl ContentRow {
         if content.is_body_removed && reader == Reader::Provider {
             return Err(StoreError::Erased);
         }
-        let is_packed = self.content_version == Kind::of_version(self.content_version).packed_version();
+        let is_packed = self.content_version == ContentKind::of_version(self.content_version).packed_version();
         let frame = std::mem::take(&mut content.compressed_body);
         let body = match (is_packed, &content.location, frame.is_empty()) {
             _ if reader == Reader::HeadOnly || (reader == Reader::Person && content.sensitive) => Body::NotWanted,
@@ -264,10 +264,10 @@ impl ContentRow {
         let read_time = |us: i64| OffsetDateTime::from_unix_timestamp_nanos(i128::from(us) * 1_000);
         let expire_at = content.expire_at_us.map(read_time).transpose().map_err(unreadable)?;
         let not_through = content.not_through.take();
-        let kind = Kind::of_version(self.content_version);
+        let kind = ContentKind::of_version(self.content_version);
         let email = match body {
             Body::NotWanted => encoding::into_email_without_body(content, kind, self.document_type)?,
-            _ if kind == Kind::Submitted && content.original.is_empty() => {
+            _ if kind == ContentKind::Submitted && content.original.is_empty() => {
                 return Err(unreadable("it has no original"));
             }
             _ => encoding::into_email(content, self.document_type)?,

@@ -372,7 +372,7 @@ pub struct IdempotencyKey {
 
 /// The result of accepting a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Accepted {
+pub enum AcceptResult {
     /// It was stored and committed.
     New,
     /// The request is a duplicate: the key was used for an identical request before.

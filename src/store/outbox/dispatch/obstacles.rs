@@ -37,7 +37,7 @@ named_enum! {
 
 /// The messages of one lane that were unblocked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Unblocked {
+pub struct UnblockedLane {
     /// The lane that the messages wait in.
     pub lane: LaneId,
     /// How many messages were unblocked.
@@ -94,17 +94,17 @@ impl Outbox {
 
     /// Unblocks up to `limit` messages that are blocked for this reason, oldest first. Each becomes due as of its time
     /// of acceptance, ahead of later messages. Returns the count for each lane. One statement.
-    pub async fn unblock(&self, obstacle: &Obstacle, limit: usize) -> Result<Vec<Unblocked>, StoreError> {
+    pub async fn unblock(&self, obstacle: &Obstacle, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
         let Some(word) = write(obstacle) else { return Ok(Vec::new()) };
         self.unblock_by_word(&word, limit).await
     }
 
     /// Unblocks up to `limit` messages that wait for the content store.
-    pub(crate) async fn unblock_for_store(&self, limit: usize) -> Result<Vec<Unblocked>, StoreError> {
+    pub(crate) async fn unblock_for_store(&self, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
         self.unblock_by_word(ContentFault::StoreUnavailable.as_str(), limit).await
     }
 
-    async fn unblock_by_word(&self, word: &str, limit: usize) -> Result<Vec<Unblocked>, StoreError> {
+    async fn unblock_by_word(&self, word: &str, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let statement = || {
             sqlx::query!(
@@ -136,7 +136,7 @@ r#"
                 "#, word, limit).fetch_all(&self.database.general)
         };
         let rows = self.database.general.with_retries("obstacles", statement).await?;
-        let unblocked = rows.into_iter().map(|row| Unblocked {
+        let unblocked = rows.into_iter().map(|row| UnblockedLane {
             lane: LaneId::new(row.lane),
             count: usize::try_from(row.count).unwrap_or(0),
             due_at: row.due_at,

@@ -12,7 +12,7 @@ const LOG_DELAY: Duration = Duration::from_secs(5);
 
 /// The counts of overdue messages that are not logged yet. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub(in crate::store) struct Overdue(Arc<Mutex<Counts>>);
+pub(in crate::store) struct OverdueLog(Arc<Mutex<Counts>>);
 
 #[derive(Debug, Default)]
 struct Counts {
@@ -21,7 +21,7 @@ struct Counts {
     given_up: usize,
 }
 
-impl Overdue {
+impl OverdueLog {
     /// Counts messages that still get their first try, and messages that were given up.
     pub(in crate::store) fn record(&self, tried: usize, given_up: usize) {
         if tried + given_up == 0 {

@@ -4,7 +4,7 @@ use uuid::Uuid;
 
 use crate::{
     message::{MessageId, Priority},
-    store::{Outbox, StoreError, day::id_range, error::read_priority, outbox::content::Kind},
+    store::{Outbox, StoreError, day::id_range, error::read_priority, outbox::content::ContentKind},
 };
 
 /// How a message was accepted. No `Debug`, since the key may contain an address.
@@ -61,7 +61,7 @@ impl Outbox {
         Ok(Some(Acceptance {
             idempotency_key: row.idempotency_key,
             priority: read_priority(&row.priority)?,
-            is_submitted: Kind::of_version(row.content_version) == Kind::Submitted,
+            is_submitted: ContentKind::of_version(row.content_version) == ContentKind::Submitted,
         }))
     }
 }

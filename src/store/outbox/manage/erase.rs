@@ -44,7 +44,7 @@ pub enum ErasureMode {
 
 /// The result of an erasure in one part of the outbox.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Erased {
+pub struct ErasureResult {
     /// How many messages were examined.
     pub examined: usize,
     /// How many were, or would be, erased.
@@ -103,15 +103,15 @@ impl Outbox {
         address: &EmailAddress,
         from: Option<PageCursor>,
         erasure: ErasureMode,
-    ) -> Result<Erased, StoreError> {
+    ) -> Result<ErasureResult, StoreError> {
         let below = from.map_or(Uuid::max(), |cursor| cursor.below);
-        let Some(day) = self.day_below(below).await? else { return Ok(Erased::default()) };
+        let Some(day) = self.day_below(below).await? else { return Ok(ErasureResult::default()) };
         let (min_id, next) = day.ids();
         let candidates =
             self.database.slow.with_retries("erase", || self.find_candidates(address, min_id, below.min(next))).await?;
         let is_more = candidates.examined == WINDOW;
         let end = candidates.last.filter(|_| is_more).unwrap_or(min_id);
-        let mut erased = Erased {
+        let mut erased = ErasureResult {
             examined: candidates.examined,
             count: 0,
             as_sender: candidates.rest.iter().filter(|id| candidates.from_address.contains(id)).count() as u64,

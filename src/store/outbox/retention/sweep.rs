@@ -8,7 +8,7 @@ use super::RetentionJob;
 use crate::store::{
     Outbox, StoreError,
     day::Day,
-    outbox::content::{self, Kind, NEWEST_VERSION},
+    outbox::content::{self, ContentKind, NEWEST_VERSION},
 };
 
 /// Objects younger than this are kept, because the rows of their messages may not be committed yet.
@@ -59,7 +59,7 @@ impl Outbox {
             let statement = || async {
                 // Wait while the day is being emptied, because the rows that are put back would not be visible.
                 let mut tx = self.begin_on_contents_of([day]).await?;
-                let packed = Kind::Fields.packed_version();
+                let packed = ContentKind::Fields.packed_version();
                 let rows =
                     sqlx::query_file!("src/store/outbox/retention/locations.sql", from, to, packed, i64::from(batch));
                 let rows = rows.fetch_all(&mut tx).await?;
