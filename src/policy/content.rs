@@ -128,15 +128,15 @@ fn parse_value(field: &str, name: &str, value: &str, violations: &mut Violations
         violations.add(field, "is empty");
     }
     check_line(field, value, max_chars, violations);
-    let spelled = kind.normalize(value).unwrap_or_else(|error| {
+    let normalized = kind.normalize(value).unwrap_or_else(|error| {
         violations.add(field, error.to_string());
         Cow::Borrowed(value)
     });
-    let longest = spelled.split(' ').map(str::len).max().unwrap_or_default();
+    let longest = normalized.split(' ').map(str::len).max().unwrap_or_default();
     if kind != HeaderKind::Text && longest > MAX_TOKEN {
         violations.add(field, format!("has an id or a URL of {longest} bytes; the limit is {MAX_TOKEN}"));
     }
-    spelled.into_owned()
+    normalized.into_owned()
 }
 
 fn check_name(field: &str, name: &str, violations: &mut Violations) {

@@ -44,9 +44,9 @@ pub(super) struct SpanFields;
 
 impl<'a> FormatFields<'a> for SpanFields {
     fn format_fields<R: RecordFields>(&self, writer: Writer<'a>, fields: R) -> fmt::Result {
-        let mut fields = FieldWriter(writer, Ok(()));
-        fields.record(&mut fields);
-        fields.1
+        let mut visitor = FieldWriter(writer, Ok(()));
+        fields.record(&mut visitor);
+        visitor.1
     }
 
     fn add_fields(&self, span: &'a mut FormattedFields<Self>, fields: &tracing::span::Record<'_>) -> fmt::Result {

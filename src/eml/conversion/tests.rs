@@ -132,7 +132,7 @@ fn headers_that_a_caller_may_set_are_kept() {
 #[test]
 fn a_valid_message_id_and_date_are_kept() {
     let date = "Mon, 5 Jan 2026 10:00:00 +0100 (CET)";
-    for (id, format_mailbox, expected) in [
+    for (id, written, expected) in [
         ("<1@host>", date, [Some("<1@host>"), Some(date)]),
         ("\n <1@host> (a)", "5 Jan 2026\n 10:00:00 GMT", [Some("<1@host>"), Some("5 Jan 2026 10:00:00 GMT")]),
         ("1@host", "soon", [Some("<1@host>"), None]),

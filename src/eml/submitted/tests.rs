@@ -141,7 +141,7 @@ fn an_envelope_sender_that_would_need_smtputf8_is_not_used() {
 
 #[test]
 fn a_senders_name_needs_no_quotation_marks() {
-    for (format_mailbox, expected) in
+    for (written, expected) in
         [("Shop, Inc.", "Shop, Inc."), ("Shop: Billing", "Shop: Billing"), ("=?utf-8?q?M=C3=BCller,_H?=", "Müller, H")]
     {
         let email = accepted(&to_ada(format!("From: {written} <a@shop.example>\n\na"))).email;

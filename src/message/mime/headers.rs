@@ -82,8 +82,8 @@ pub(super) fn unfolded(name: &str, value: &str) -> String {
 
 fn write_value(w: &mut EmailWriter<'_>, name: &str, value: &str) -> fmt::Result {
     let kind = HeaderKind::of(name);
-    let spelled = kind.normalize(value);
-    let value = spelled.as_deref().unwrap_or(value);
+    let normalized = kind.normalize(value);
+    let value = normalized.as_deref().unwrap_or(value);
     let is_raw = |text: &str| text.bytes().all(|b| (b' '..=b'~').contains(&b));
     match (kind, split_name(value)) {
         (HeaderKind::Text, _) => write_unstructured(w, value, MAX_RAW_WORD),

@@ -29,7 +29,7 @@ enum SendingState {
 
 struct Member<'a> {
     name: &'a str,
-    ability: SendingState,
+    state: SendingState,
     /// Since when it has not been fully available, if that is known.
     since: Option<OffsetDateTime>,
 }
@@ -69,7 +69,7 @@ fn members<'a>(chain: &'a ChainCondition, snapshot: &Snapshot) -> Vec<Member<'a>
         let view = snapshot.providers.iter().find(|view| view.provider.name == *name);
         members.push(Member {
             name,
-            ability: view.map_or(SendingState::Sends, SendingState::of),
+            state: view.map_or(SendingState::Sends, SendingState::of),
             since: view.and_then(|view| view.since),
         });
     }
@@ -84,7 +84,7 @@ fn problems_of(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
     let (mut problems, mut reported) = (Vec::new(), BTreeSet::new());
     for (chain, members) in chains {
         let (sending, missing): (Vec<_>, Vec<_>) =
-            members.iter().partition(|member| member.ability == SendingState::Sends);
+            members.iter().partition(|member| member.state == SendingState::Sends);
         let lacks_second = members.len() >= 2 && sending.len() < 2;
         let problem = if is_stopped(members) {
             nothing_sent(format!("Chain {chain} sends no email: none of its providers works"), &missing)
@@ -101,7 +101,7 @@ fn problems_of(chains: &[(&str, Vec<Member<'_>>)]) -> Vec<Problem> {
 }
 
 fn is_stopped(members: &[Member<'_>]) -> bool {
-    members.iter().all(|member| member.ability == SendingState::Stopped)
+    members.iter().all(|member| member.state == SendingState::Stopped)
 }
 
 fn nothing_sent(summary: String, missing: &[&Member<'_>]) -> Problem {
@@ -151,12 +151,12 @@ mod tests {
     /// The problems of chains that are named a, b and c. The name of a provider says whether it is down or doubtful.
     fn problems(chains: &[&str]) -> Vec<Problem> {
         fn member(name: &str) -> Member<'_> {
-            let ability = match name.trim_end_matches(char::is_numeric) {
+            let state = match name.trim_end_matches(char::is_numeric) {
                 "down" => SendingState::Stopped,
                 "doubtful" => SendingState::Doubtful,
                 _ => SendingState::Sends,
             };
-            Member { name, ability, since: None }
+            Member { name, state, since: None }
         }
         let members = chains.iter().map(|chain| chain.split(' ').map(member).collect::<Vec<_>>());
         problems_of(&["a", "b", "c"].into_iter().zip(members).collect::<Vec<_>>())

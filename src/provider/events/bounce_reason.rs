@@ -49,8 +49,8 @@ pub(crate) fn is_unknown_address(code: &str, reply: &str, recipient: Option<&Ema
 pub(crate) fn names_another_cause(code: &str, reply: &str, recipient: Option<&EmailAddress>) -> bool {
     let status = SmtpStatus::find(code, reply);
     let evidence = Evidence::new(status, reply, recipient);
-    let is_another =
-        evidence.about == NamedAddress::Other || evidence.reason().is_some_and(|reason| reason != NoSuchAddress);
+    let is_another = evidence.named_address == NamedAddress::Other
+        || evidence.reason().is_some_and(|reason| reason != NoSuchAddress);
     let is_reply = status != SmtpStatus::default() || code.parse::<u16>().is_ok();
     status.has_class(2) || status.has_class(4) || is_reply && is_another
 }
@@ -75,7 +75,7 @@ pub(super) fn classify(given: Bounce, status: SmtpStatus, reply: &str, recipient
         (None, NoSuchAddress) if !evidence.gives_no_reason() => Other,
         (None, reason) => reason,
     };
-    let is_doubtful = reason == NoSuchAddress && evidence.about == NamedAddress::Other;
+    let is_doubtful = reason == NoSuchAddress && evidence.named_address == NamedAddress::Other;
     Bounce { permanent: given.permanent && !status.has_class(4), reason: if is_doubtful { Other } else { reason } }
 }
 
@@ -88,7 +88,7 @@ struct Evidence {
     /// Like `text`, but without what a provider put before the status code.
     reply: String,
     step: Option<RefusedStep>,
-    about: NamedAddress,
+    named_address: NamedAddress,
     /// The local parts of the recipient and of the addresses in the text.
     mailboxes: Vec<String>,
 }
@@ -105,18 +105,18 @@ impl Evidence {
             text,
             reply,
             step: RefusedStep::find(beginning(whole)),
-            about: NamedAddress::of(quoted, recipient),
+            named_address: NamedAddress::of(quoted, recipient),
             mailboxes: mailboxes(unintroduced, recipient),
         };
         if evidence.is_about_domain() && names_another_domain(unintroduced, &domain) {
-            evidence.about = NamedAddress::Other;
+            evidence.named_address = NamedAddress::Other;
         }
         evidence
     }
 
     /// Whether the reply may be about a missing domain or host rather than a missing mailbox.
     fn is_about_domain(&self) -> bool {
-        let names_no_mailbox = self.about == NamedAddress::Unknown && has(&self.reply, "exist");
+        let names_no_mailbox = self.named_address == NamedAddress::Unknown && has(&self.reply, "exist");
         let says_so = has_any(&self.text, UNKNOWN_DOMAIN) || has_any(&self.reply, &["domain", "host"]);
         (says_so || names_no_mailbox || self.code == Some((1, 2)))
             && !self.states(UNKNOWN_MAILBOX)
@@ -182,7 +182,7 @@ impl Evidence {
             Some((4, 4)) if has(&self.text, "invalid domain") => Some(NoSuchAddress),
             Some((2 | 3, _)) => Some(Other),
             // "<anna@example.org> does not exist".
-            _ if self.about == NamedAddress::Recipient
+            _ if self.named_address == NamedAddress::Recipient
                 && says(ABSENT)
                 && self.has_only(&[GENERAL_WORDS, ABSENT_WORDS]) =>
             {

@@ -121,11 +121,7 @@ pub(super) fn may_be_connection_limit(failure: &SmtpFailure) -> bool {
 pub(super) fn connection_limit_reached(failure: &SmtpFailure, others: usize) -> ClassifiedReply {
     let verdict =
         Verdict { class: OutcomeClass::Throttled, scope: OutcomeScope::Provider, ..classify(failure).verdict };
-    ClassifiedReply {
-        verdict,
-        signal: ProviderSignal::Crowded { others },
-        cause: Some(Topic::ConnectionCounts.cause()),
-    }
+    ClassifiedReply { verdict, signal: ProviderSignal::Crowded { others }, cause: Some(Topic::Connections.cause()) }
 }
 
 /// Whether a refused RCPT only means that the envelope is full (RFC 5321, sections 4.5.3.1.8 and 4.5.3.1.10).
@@ -213,7 +209,7 @@ fn refusal(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Classification 
     match (topic, stage) {
         // The recipient gets another envelope.
         _ if stage == Stage::Rcpt && is_envelope_full(reply) => DEFERRED,
-        (Some(Topic::ConnectionCounts), _) => CROWDED,
+        (Some(Topic::Connections), _) => CROWDED,
         (Some(Topic::Rate), _) => THROTTLED,
         (Some(Topic::Quota), _) => QUOTA,
         (_, Stage::Connect | Stage::Banner | Stage::Hello | Stage::Tls | Stage::Auth) => match reply.is_temporary() {

@@ -17,7 +17,7 @@ use crate::delivery::HealthCause;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::provider) enum Topic {
     /// We have too many concurrent connections.
-    ConnectionCounts,
+    Connections,
     /// We send too many messages per second or minute.
     Rate,
     /// We have sent too many messages this day or hour.
@@ -178,7 +178,7 @@ const RULES: &[Rule] = &[
         phrases: &["connection rate", "connections per minute", "connections per second", "too frequent"],
     },
     Rule {
-        topic: Topic::ConnectionCounts,
+        topic: Topic::Connections,
         codes: &[],
         phrases: &[
             "too many connections",
@@ -515,7 +515,7 @@ impl Topic {
     /// The reason for operators.
     pub(super) fn cause(self) -> HealthCause {
         HealthCause::new(match self {
-            Topic::ConnectionCounts => "too many connections",
+            Topic::Connections => "too many connections",
             Topic::Rate => "sending too fast",
             Topic::Quota => "quota used up",
             Topic::Account(cause) | Topic::Access(cause) => cause,
@@ -534,7 +534,7 @@ impl Topic {
     /// Whether this reason takes precedence over `named`, the topic of Postfix's prefix.
     fn outweighs(self, named: Self, reply: &Reply) -> bool {
         match self {
-            Topic::Greylisting | Topic::ConnectionCounts | Topic::Rate | Topic::Quota | Topic::Size => true,
+            Topic::Greylisting | Topic::Connections | Topic::Rate | Topic::Quota | Topic::Size => true,
             // Postfix's recipient restriction list may contain any kind of restriction, and usually does.
             Topic::Account(_)
             | Topic::Access(_)

@@ -152,9 +152,9 @@ impl Demotion {
     pub fn evidence(&self) -> String {
         let Self { affected, examined, .. } = *self;
         let addresses = if affected == examined {
-            format!("the last {of} addresses")
+            format!("the last {examined} addresses")
         } else {
-            format!("{affected} of the last {of} addresses")
+            format!("{affected} of the last {examined} addresses")
         };
         let cause = match self.reason {
             DemotionReason::Silent => return format!("it reported nothing about the emails to {addresses}"),
