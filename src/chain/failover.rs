@@ -360,7 +360,7 @@ impl FailoverRound {
 
     /// Whether a provider failed or was skipped in this round, other than for its capabilities or our own limits.
     fn failed(&self, provider: &ProviderName) -> bool {
-        let asks_next = |class: OutcomeClass| class.asks_next() && class != OutcomeClass::UnfitHere;
+        let asks_next = |class: OutcomeClass| class.asks_next() && class != OutcomeClass::Declined;
         let declined = |attempt: &Attempt| attempt.outcome.verdicts.iter().any(|(_, v)| asks_next(v.class));
         let was_busy = self.busy.iter().any(|busy| busy.name() == provider);
         self.round.skipped.iter().any(|skip| skip.provider == *provider && skip.until != SkipEnd::Never && !was_busy)

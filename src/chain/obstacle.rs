@@ -139,7 +139,7 @@ impl FailoverRound {
 
 /// Whether the provider cannot carry the message to any of the offered recipients.
 fn declines(attempt: &Attempt) -> bool {
-    attempt.outcome.verdicts.iter().all(|(_, verdict)| verdict.class == OutcomeClass::UnfitHere)
+    attempt.outcome.verdicts.iter().all(|(_, verdict)| verdict.class == OutcomeClass::Declined)
 }
 
 #[cfg(test)]

@@ -90,27 +90,29 @@ fn lane_counts(backlog: &Backlog, lane: LaneId, now: OffsetDateTime) -> pb::Lane
     }
 }
 
-/// Defines the conversion of an enum whose variants have the same names in protobuf.
+/// Defines the conversion of an enum whose variants have the same names in protobuf. `A = B` gives an exception.
 macro_rules! same_names {
-    ($visibility:vis fn $convert:ident($domain:ident -> $contract:ident): $($value:ident)+) => {
+    ($visibility:vis fn $convert:ident($domain:ident -> $contract:ident): $($value:ident $(= $other:ident)?)+) => {
         $visibility fn $convert(value: $domain) -> pb::$contract {
-            match value { $($domain::$value => pb::$contract::$value,)+ }
+            match value { $($domain::$value => same_names!(@variant $contract $value $($other)?),)+ }
         }
     };
+    (@variant $contract:ident $value:ident) => { pb::$contract::$value };
+    (@variant $contract:ident $value:ident $other:ident) => { pb::$contract::$other };
 }
 
 same_names!(pub(crate) fn priority(Priority -> Priority): High Normal Bulk);
 same_names!(pub(crate) fn status(Status -> Status): NotYetSent InProcess RequiredResend FailedNotRetryable
     FailedRetriesExhausted FailedOutcomeUnknown Expired Canceled SuccessSent);
-same_names!(pub(crate) fn class(OutcomeClass -> OutcomeClass): Accepted RecipientRejected MessageRejected UnfitHere
-    Deferred Unavailable Throttled QuotaUsedUp Misconfigured OutcomeUnknown);
+same_names!(pub(crate) fn class(OutcomeClass -> OutcomeClass): Accepted RecipientRejected MessageRejected
+    Declined = UnfitHere Deferred Unavailable Throttled QuotaUsedUp Misconfigured OutcomeUnknown);
 same_names!(pub(crate) fn suppression_reason(SuppressionReason -> SuppressionReason): Bounce Complaint Unsubscribe
     Manual);
 same_names!(pub(crate) fn mode(ProviderMode -> ProviderMode): On Off Drain);
 same_names!(pub(crate) fn circuit(CircuitState -> CircuitState): Closed Open HalfOpen);
 same_names!(pub(crate) fn unknown_outcome(UnknownOutcome -> UnknownOutcomePolicy): Resend Hold);
 same_names!(fn scope(OutcomeScope -> OutcomeScope): Recipient RecipientAtProvider Message MessageAtProvider Provider
-    Account SenderDomain Wire);
+    Account SenderDomain Connection = Wire);
 same_names!(fn kind(HistoryKind -> EventKind): Attempt Takeover Canceled Expired Retried LateOutcome GaveUp Reported);
 same_names!(pub(crate) fn delivery_kind(DeliveryEventKind -> DeliveryEventKind): Delivered Delayed Bounced Complained
     Unsubscribed);

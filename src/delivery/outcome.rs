@@ -45,7 +45,7 @@ named_enum! {
         /// Every provider would reject the message: all open recipients are finished.
         MessageRejected = "MESSAGE_REJECTED",
         /// This provider cannot carry this message: the next one that can is tried immediately.
-        UnfitHere = "UNFIT_HERE",
+        Declined = "UNFIT_HERE",
         /// Deferred (greylisting): the same provider is retried after the backoff, for a limited number of rounds.
         Deferred = "DEFERRED",
         /// The provider is down and the message was certainly not sent: the next provider is tried immediately.
@@ -72,7 +72,7 @@ impl OutcomeClass {
     pub fn asks_next(self) -> bool {
         matches!(
             self,
-            OutcomeClass::UnfitHere
+            OutcomeClass::Declined
                 | OutcomeClass::Unavailable
                 | OutcomeClass::Throttled
                 | OutcomeClass::QuotaUsedUp
@@ -106,7 +106,7 @@ named_enum! {
         /// One sender domain with the provider.
         SenderDomain = "SENDER_DOMAIN",
         /// The connection, which was lost before the answer arrived.
-        Wire = "WIRE",
+        Connection = "WIRE",
     }
 }
 
@@ -168,13 +168,13 @@ impl Verdict {
 
     /// Whether this provider rejected the recipient but not the message: another provider may accept it.
     pub fn refuses_recipient_here(&self) -> bool {
-        self.class == OutcomeClass::UnfitHere && self.scope == OutcomeScope::RecipientAtProvider
+        self.class == OutcomeClass::Declined && self.scope == OutcomeScope::RecipientAtProvider
     }
 
     /// Whether this recipient was refused only because another one was: the provider accepts a message for all
     /// recipients or for none, and can be tried again without the other one.
     pub fn refused_with_another(&self) -> bool {
-        self.class == OutcomeClass::UnfitHere && self.scope == OutcomeScope::Recipient
+        self.class == OutcomeClass::Declined && self.scope == OutcomeScope::Recipient
     }
 
     /// Whether the message was rejected for its content (spam, or 5.7.1 after the content was sent). Another provider
@@ -182,7 +182,7 @@ impl Verdict {
     pub fn is_about_content(&self) -> bool {
         let says_so = || self.about_content || self.code.split(' ').any(|part| part == "5.7.1");
         // A recipient is rejected before the content is sent.
-        self.class == OutcomeClass::UnfitHere && self.scope != OutcomeScope::RecipientAtProvider && says_so()
+        self.class == OutcomeClass::Declined && self.scope != OutcomeScope::RecipientAtProvider && says_so()
     }
 }
 

@@ -36,7 +36,7 @@ impl RecipientState {
             Some(OutcomeClass::Accepted) => Self::Accepted,
             Some(class) if class.is_final() => Self::Rejected,
             // Every provider refused this recipient, and the message was sent to the others.
-            Some(OutcomeClass::UnfitHere) if status == Status::SuccessSent => Self::Rejected,
+            Some(OutcomeClass::Declined) if status == Status::SuccessSent => Self::Rejected,
             _ => Self::Open,
         }
     }

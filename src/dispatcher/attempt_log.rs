@@ -101,7 +101,7 @@ impl RoundProgress {
 impl AttemptInFlight {
     fn cut_off(self, chain: &Chain, now: OffsetDateTime) -> Attempt {
         let words = "Postrider stopped before the provider answered";
-        let verdict = Verdict::new(OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, "stopped", words);
+        let verdict = Verdict::new(OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, "stopped", words);
         Attempt {
             recognizes_key_for: chain.idempotency_window(&self.provider),
             provider: Some(self.provider),

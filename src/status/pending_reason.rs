@@ -61,7 +61,7 @@ fn rejection_text(message: &MessageStatus) -> String {
             format!("provider {provider} rejected the recipient")
         }
         (Some(OutcomeClass::RecipientRejected), ..) => "all recipients were rejected".to_owned(),
-        (Some(OutcomeClass::MessageRejected | OutcomeClass::UnfitHere), Some(provider), _) => {
+        (Some(OutcomeClass::MessageRejected | OutcomeClass::Declined), Some(provider), _) => {
             format!("provider {provider} rejected the email")
         }
         (Some(OutcomeClass::MessageRejected), None, _) => "the request was refused".to_owned(),

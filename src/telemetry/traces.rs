@@ -272,7 +272,7 @@ fn fail(span: &Span, class: OutcomeClass) {
         OutcomeClass::Accepted
         | OutcomeClass::RecipientRejected
         | OutcomeClass::MessageRejected
-        | OutcomeClass::UnfitHere
+        | OutcomeClass::Declined
         | OutcomeClass::Deferred => false,
     };
     if is_error {

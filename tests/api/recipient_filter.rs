@@ -3,7 +3,7 @@
 use postrider::{
     delivery::{
         Attempt, EventCause,
-        OutcomeClass::{Accepted, RecipientRejected, UnfitHere},
+        OutcomeClass::{Accepted, Declined, RecipientRejected},
         ProviderName,
     },
     proto::v1::{self as pb, ListMessagesRequest, MessageFilter, SendEmailRequest},
@@ -89,7 +89,7 @@ async fn the_conditions_hold_for_the_same_recipient() {
     store(&service, "deferred", accepted(), &deferrals).await;
     store(&service, "unnamed", accepted(), &[("null", "DELIVERED", "null")]).await;
     store(&service, "rejected", vec![attempt("primary", &[Accepted, RecipientRejected])], &[]).await;
-    store(&service, "split", vec![attempt("primary", &[Accepted, UnfitHere]), to_bob], &[]).await;
+    store(&service, "split", vec![attempt("primary", &[Accepted, Declined]), to_bob], &[]).await;
     store(&service, "queued", Vec::new(), &[]).await;
 
     let cases = [

@@ -36,22 +36,22 @@ async fn statuses_are_classified_together_with_their_headers() {
         (429, "retry-after: 7\r\n", resend, OutcomeClass::Throttled, OutcomeScope::Provider, resting(7)),
         (429, dates, resend, OutcomeClass::Throttled, OutcomeScope::Provider, resting(90)),
         (401, "", resend, OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Misconfigured),
-        (413, "", resend, OutcomeClass::UnfitHere, OutcomeScope::MessageAtProvider, ProviderSignal::Healthy),
+        (413, "", resend, OutcomeClass::Declined, OutcomeScope::MessageAtProvider, ProviderSignal::Healthy),
         (
             413,
             "retry-after: 7\r\n",
             resend,
-            OutcomeClass::UnfitHere,
+            OutcomeClass::Declined,
             OutcomeScope::MessageAtProvider,
             ProviderSignal::Healthy,
         ),
-        (423, "", resend, OutcomeClass::UnfitHere, OutcomeScope::MessageAtProvider, ProviderSignal::Healthy),
+        (423, "", resend, OutcomeClass::Declined, OutcomeScope::MessageAtProvider, ProviderSignal::Healthy),
         (423, "retry-after: 7\r\n", hold, OutcomeClass::Throttled, OutcomeScope::Provider, resting(7)),
         (420, dates, resend, OutcomeClass::Throttled, OutcomeScope::Provider, resting(90)),
         (499, "retry-after: 0\r\n", resend, OutcomeClass::Throttled, OutcomeScope::Provider, unnamed),
         (500, "", resend, OutcomeClass::Unavailable, OutcomeScope::Provider, FAILING),
-        (500, "", hold, OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, FAILING),
-        (502, "", resend, OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, FAILING),
+        (500, "", hold, OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, FAILING),
+        (502, "", resend, OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, FAILING),
         (503, "retry-after: 30\r\n", hold, OutcomeClass::Unavailable, OutcomeScope::Provider, failing(30)),
     ];
     for (status, headers, policy, class, scope, health) in table {
@@ -106,7 +106,7 @@ async fn an_endless_body_is_cut() {
 async fn a_trickling_body_is_ended_by_the_timeout() {
     let trickle = |status: &str| Behaviour::Trickle(format!("HTTP/1.1 {status}\r\ncontent-length: 60000\r\n\r\n"));
     let outcome = outcome_at_the_timeout(trickle("200 OK")).await;
-    assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, "200", FAILING);
+    assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, "200", FAILING);
     let outcome = outcome_at_the_timeout(trickle("413 No")).await;
-    assert_outcome(&outcome, OutcomeClass::UnfitHere, OutcomeScope::MessageAtProvider, "413", FAILING);
+    assert_outcome(&outcome, OutcomeClass::Declined, OutcomeScope::MessageAtProvider, "413", FAILING);
 }

@@ -5,7 +5,7 @@ use super::*;
 #[tokio::test]
 async fn trickling_headers_are_ended_by_the_timeout() {
     let outcome = outcome_at_the_timeout(Behaviour::Trickle("HTTP/1.1 200 OK\r\nx-slow:".to_owned())).await;
-    assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, "timeout", FAILING);
+    assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, "timeout", FAILING);
 }
 
 #[tokio::test]
@@ -14,21 +14,21 @@ async fn a_connection_lost_after_the_request_has_an_unknown_outcome() {
     let table = [("", "connection_lost"), ("220 mx.example ESMTP\r\n", "connection_lost"), (cut_short, "200")];
     for (answer, code) in table {
         let outcome = outcome_of(Behaviour::AnswerAndClose(answer.to_owned()), message()).await;
-        assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, code, FAILING);
+        assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, code, FAILING);
     }
 }
 
 #[tokio::test]
 async fn a_reset_within_the_request_has_an_unknown_outcome() {
     let outcome = outcome_of(Behaviour::ResetAfter(20_000), message()).await;
-    assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, "connection_lost", FAILING);
+    assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, "connection_lost", FAILING);
 }
 
 #[tokio::test]
 async fn a_timeout_has_an_unknown_outcome() {
     for behaviour in [Behaviour::Silent, Behaviour::Deaf] {
         let outcome = outcome_at_the_timeout(behaviour).await;
-        assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, "timeout", FAILING);
+        assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, "timeout", FAILING);
     }
 }
 
@@ -39,7 +39,7 @@ async fn the_deadline_can_end_a_send_before_the_configured_timeout() {
     let started = Instant::now();
     let soon = Submission { deadline: started + Duration::from_secs(1), ..submission(message(), &[0]) };
     let outcome = provider.send(soon).await;
-    assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, "timeout", FAILING);
+    assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, "timeout", FAILING);
     assert!(started.elapsed() < Duration::from_secs(5), "took {:?}", started.elapsed());
 }
 

@@ -132,6 +132,6 @@ async fn messages_above_the_size_limit_are_not_offered() {
     assert_outcome(&outcome, OutcomeClass::Accepted, OutcomeScope::Recipient, "200", ProviderSignal::Healthy);
     peer.request().await;
     let outcome = too_large.send(submission(message(), &[0])).await;
-    assert_outcome(&outcome, OutcomeClass::UnfitHere, OutcomeScope::MessageAtProvider, "size", ProviderSignal::Neutral);
+    assert_outcome(&outcome, OutcomeClass::Declined, OutcomeScope::MessageAtProvider, "size", ProviderSignal::Neutral);
     assert!(peer.is_quiet());
 }

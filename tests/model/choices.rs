@@ -22,7 +22,7 @@ const ANSWERS: &[Answer] = &[
     Answer::Told(OutcomeClass::Accepted),
     Answer::Told(OutcomeClass::RecipientRejected),
     Answer::Told(OutcomeClass::MessageRejected),
-    Answer::Told(OutcomeClass::UnfitHere),
+    Answer::Told(OutcomeClass::Declined),
     Answer::Told(OutcomeClass::Deferred),
     Answer::Told(OutcomeClass::Unavailable),
     Answer::Told(OutcomeClass::Throttled),

@@ -37,7 +37,7 @@ async fn after_each_class_the_row_shows_provider_class_and_code() {
         (OutcomeClass::Accepted, "SUCCESS_SENT 1 1", "finished"),
         (OutcomeClass::RecipientRejected, "FAILED_NOT_RETRYABLE 1 1", ""),
         (OutcomeClass::MessageRejected, "FAILED_NOT_RETRYABLE 1 1", ""),
-        (OutcomeClass::UnfitHere, "FAILED_NOT_RETRYABLE 1 1", ""),
+        (OutcomeClass::Declined, "FAILED_NOT_RETRYABLE 1 1", ""),
         (OutcomeClass::Deferred, "REQUIRED_RESEND 1 1", "due"),
         (OutcomeClass::Unavailable, "REQUIRED_RESEND 1 1", "due"),
         (OutcomeClass::Throttled, "REQUIRED_RESEND 1 0", "due"),

@@ -75,7 +75,7 @@ async fn an_email_whose_connection_is_lost_within_the_content_is_definitely_not_
         (
             Script::default().on("body", Act::SayAndClose("552 5.3.4 too big".to_owned())),
             "552 5.3.4",
-            OutcomeClass::UnfitHere,
+            OutcomeClass::Declined,
         ),
     ];
     for (script, code, class) in table {

@@ -106,7 +106,7 @@ async fn a_message_above_its_size_limit_is_unfit_there_whether_the_limit_is_anno
     let outcome = provider(&secured(&postfix)).send(large()).await;
     assert_eq!(
         (verdict(&outcome), outcome.signal),
-        ((OutcomeClass::UnfitHere, "size".to_owned()), ProviderSignal::Healthy)
+        ((OutcomeClass::Declined, "size".to_owned()), ProviderSignal::Healthy)
     );
 
     let postfix = Postfix::start(&format!("{small}smtpd_discard_ehlo_keywords = size\n"));
@@ -114,7 +114,7 @@ async fn a_message_above_its_size_limit_is_unfit_there_whether_the_limit_is_anno
     let outcome = relay.send(large()).await;
     assert_eq!(
         (verdict(&outcome), outcome.signal),
-        ((OutcomeClass::UnfitHere, "552 5.3.4".to_owned()), ProviderSignal::Healthy)
+        ((OutcomeClass::Declined, "552 5.3.4".to_owned()), ProviderSignal::Healthy)
     );
     assert_eq!(
         verdict(&relay.send(message_from_to("from@sender.example", &recipients)).await).0,

@@ -84,5 +84,5 @@ async fn a_server_that_disconnects_within_the_content_has_not_taken_it() {
     let settings = Settings { data_timeout: impatient(sink.address).data_timeout, ..settings(sink.address) };
     let outcome = send(&settings, message_to(&["one"], &large)).await;
     let (class, code) = verdict(&outcome);
-    assert!(matches!(class, UnfitHere | Unavailable), "{class:?} {code}");
+    assert!(matches!(class, Declined | Unavailable), "{class:?} {code}");
 }

@@ -45,7 +45,7 @@ async fn the_reply_to_the_final_dot_is_for_the_accepted_recipients() {
     let script = Script::default().on("RCPT TO:<two", say("550 no such user")).on(".", say("552 5.3.4 too big"));
     let peer = SmtpPeer::start([script]).await;
     let outcome = send(&settings(peer.address), message_to(&["one", "two"], "Hello\r\n")).await;
-    assert_eq!(classes(&outcome), [OutcomeClass::UnfitHere, OutcomeClass::RecipientRejected]);
+    assert_eq!(classes(&outcome), [OutcomeClass::Declined, OutcomeClass::RecipientRejected]);
 }
 
 #[tokio::test]
@@ -142,7 +142,7 @@ async fn the_size_is_announced_and_the_limit_of_the_server_observed() {
     assert!(peer.seen().commands[0].contains(&format!("MAIL FROM:<from@sender.example> SIZE={size}")));
 
     let peer = SmtpPeer::start([offers(10)]).await;
-    assert_eq!(verdict(&send(&settings(peer.address), message()).await), (OutcomeClass::UnfitHere, "size".to_owned()));
+    assert_eq!(verdict(&send(&settings(peer.address), message()).await), (OutcomeClass::Declined, "size".to_owned()));
     assert_eq!(peer.seen().commands[0], ["EHLO client.example"]);
 }
 
@@ -152,7 +152,7 @@ async fn a_non_ascii_address_needs_smtputf8() {
     let outcome = send(&settings(peer.address), message_to(&["one", "пошта"], "Hello\r\n")).await;
     let seen = peer.seen();
     assert!(seen.stored.iter().all(|content| content.is_ascii()));
-    assert!(classes(&outcome).contains(&OutcomeClass::UnfitHere));
+    assert!(classes(&outcome).contains(&OutcomeClass::Declined));
     assert!(!seen.commands[0].iter().any(|command| command.contains("пошта")));
 
     let script = Script::default().on("EHLO", say("250-peer\r\n250-8BITMIME\r\n250 SMTPUTF8"));
@@ -176,6 +176,6 @@ async fn a_non_ascii_sender_is_unfit_for_a_server_without_smtputf8() {
     let message = Arc::make_mut(&mut submission.message);
     message.email.from.address = EmailAddress::parse("пошта@sender.example").unwrap();
     let outcome = send(&settings(peer.address), submission).await;
-    assert_eq!(verdict(&outcome), (OutcomeClass::UnfitHere, "smtputf8".to_owned()));
+    assert_eq!(verdict(&outcome), (OutcomeClass::Declined, "smtputf8".to_owned()));
     assert_eq!(outcome.signal, ProviderSignal::Healthy);
 }

@@ -90,7 +90,7 @@ async fn a_signed_email_that_the_server_cannot_carry_is_unfit_and_leaves_the_con
     let signed = |requirement| original::message_of(original::signed(requirement).as_bytes(), requirement);
     for requirement in [EightBitBody, Conversion] {
         let (_, verdict) = relay.send(submission(signed(requirement), &[0])).await.verdicts.remove(0);
-        assert_eq!((verdict.class, verdict.code.as_str()), (OutcomeClass::UnfitHere, "capability"));
+        assert_eq!((verdict.class, verdict.code.as_str()), (OutcomeClass::Declined, "capability"));
         assert!(verdict.detail.ends_with("cannot be converted: a part is signed"), "{}", verdict.detail);
     }
     assert_eq!(classes(&relay.send(submission(signed(SevenBit), &[0])).await), [OutcomeClass::Accepted]);

@@ -30,10 +30,10 @@ const DOWN: Classification = (Unavailable, OutcomeScope::Provider, FAILING);
 const OUR_ACCOUNT: Classification = (Misconfigured, Account, ProviderSignal::Misconfigured);
 const UNCLEAR: Classification = (Misconfigured, Account, ProviderSignal::Refusing);
 const OUR_DOMAIN: Classification = (Misconfigured, SenderDomain, ProviderSignal::MisconfiguredForSenderDomain);
-const UNFIT: Classification = (UnfitHere, MessageAtProvider, HEALTHY);
+const DECLINED: Classification = (Declined, MessageAtProvider, HEALTHY);
 const BUSY: Classification = (Throttled, OutcomeScope::Provider, RESTING);
 const QUOTA: Classification = (QuotaUsedUp, Account, RESTING);
-const RECIPIENT_UNFIT: Classification = (UnfitHere, RecipientAtProvider, HEALTHY);
+const RECIPIENT_DECLINED: Classification = (Declined, RecipientAtProvider, HEALTHY);
 const CROWDED: Classification = (Throttled, OutcomeScope::Provider, ProviderSignal::Crowded { others: 0 });
 const LATER: Classification = (Deferred, RecipientAtProvider, HEALTHY);
 const PUT_OFF: Classification = (Deferred, RecipientAtProvider, ProviderSignal::Deferring);
@@ -71,9 +71,9 @@ const AT_MAIL: [Row; 23] = [
     ("MAIL", "550 5.7.60 SMTP; Client does not have permissions to send as this sender", OUR_DOMAIN),
     ("MAIL", "450 4.7.1 Error: too much mail from 192.0.2.10", BUSY),
     ("MAIL", "450 4.7.1 come back later", PUT_OFF),
-    ("MAIL", "550 no", UNFIT),
-    ("MAIL", "552 5.3.4 too large", UNFIT),
-    ("MAIL", "555 5.5.4 parameters", UNFIT),
+    ("MAIL", "550 no", DECLINED),
+    ("MAIL", "552 5.3.4 too large", DECLINED),
+    ("MAIL", "555 5.5.4 parameters", DECLINED),
     ("MAIL", "530 5.7.0 authentication required", OUR_ACCOUNT),
     ("MAIL", "503 5.5.1 out of order", DOWN),
     ("MAIL", "421 too many", BUSY),
@@ -97,7 +97,7 @@ const AT_RCPT: [Row; 29] = [
     ("RCPT", "556 5.1.10 null MX", REJECTED),
     ("RCPT", "550 5.2.1 disabled", REJECTED),
     ("RCPT", "552 5.2.2 full", REJECTED),
-    ("RCPT", "554 5.7.1 policy", RECIPIENT_UNFIT),
+    ("RCPT", "554 5.7.1 policy", RECIPIENT_DECLINED),
     ("RCPT", "550 5.7.501 Service unavailable. Spam abuse detected from IP range", OUR_ACCOUNT),
     ("RCPT", "550 5.7.705 Access denied, tenant has exceeded threshold", OUR_ACCOUNT),
     ("RCPT", "451 4.7.500 Server busy. Please try again later from [192.0.2.1]", BUSY),
@@ -125,7 +125,7 @@ const AT_THE_CONTENT: [Row; 34] = [
     ("DATA", "451 4.3.0 queue error", DOWN),
     ("DATA", "421 too many", BUSY),
     ("DATA", "554 5.7.0 limit exceeded", QUOTA),
-    ("DATA", "554 no", UNFIT),
+    ("DATA", "554 no", DECLINED),
     (".", "450 later", PUT_OFF),
     (".", "421 later", PUT_OFF),
     (".", "451 4.7.1 later", PUT_OFF),
@@ -139,7 +139,7 @@ const AT_THE_CONTENT: [Row; 34] = [
          EU-WEST-1: one@there.example",
         UNCLEAR,
     ),
-    (".", "554 Email address is not verified. The following identities failed the check: root@host.example", UNFIT),
+    (".", "554 Email address is not verified. The following identities failed the check: root@host.example", DECLINED),
     (".", "554 User is not authorized to perform it on `arn:aws:ses:eu-west-1:1:identity/sender.example'", OUR_DOMAIN),
     (".", "554 5.2.252 SendAsDenied; not allowed to send as shop@example.com", OUR_DOMAIN),
     (".", "554 Sending paused for this account", OUR_ACCOUNT),
@@ -149,12 +149,12 @@ const AT_THE_CONTENT: [Row; 34] = [
     (".", "454 Throttling failure: Maximum sending rate exceeded.", BUSY),
     (".", "550 5.6.0 bad MIME", REFUSED),
     (".", "554 5.6.2 conversion", REFUSED),
-    (".", "554 transaction failed", UNFIT),
-    (".", "550 no", UNFIT),
-    (".", "552 too large", UNFIT),
-    (".", "554 5.3.4 too large", UNFIT),
-    (".", "554 5.2.3 too large for the mailbox", UNFIT),
-    (".", "554 5.7.1 spam", UNFIT),
+    (".", "554 transaction failed", DECLINED),
+    (".", "550 no", DECLINED),
+    (".", "552 too large", DECLINED),
+    (".", "554 5.3.4 too large", DECLINED),
+    (".", "554 5.2.3 too large for the mailbox", DECLINED),
+    (".", "554 5.7.1 spam", DECLINED),
     (".", "550 5.7.26 unauthenticated", OUR_DOMAIN),
     (".", "550 5.7.23 SPF", OUR_DOMAIN),
     (".", "554 5.7.0 limit exceeded", QUOTA),
@@ -266,7 +266,8 @@ async fn a_disconnect_is_definite_before_the_final_dot_and_unknown_after_it() {
                 ..if code == "timeout" { impatient(address) } else { settings(address) }
             };
             let outcome = outcome(Script::default().on(moment, act), patience, &["one", "two"]).await;
-            let expected = if moment == "." { (OutcomeUnknown, Wire) } else { (Unavailable, OutcomeScope::Provider) };
+            let expected =
+                if moment == "." { (OutcomeUnknown, Connection) } else { (Unavailable, OutcomeScope::Provider) };
             assert_eq!(meanings(&outcome), [expected; 2], "{moment}: {code}");
             assert_eq!((outcome.verdicts[0].1.code.as_str(), outcome.signal), (code, FAILING), "{moment}");
         }

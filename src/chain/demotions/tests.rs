@@ -136,7 +136,7 @@ async fn a_busy_provider_is_waited_for_instead_of_a_demoted_one() {
 async fn a_message_that_every_provider_declines_fails_in_spite_of_a_demotion() {
     let test = demoted_for_all(["a", "b"], &["a"]);
     for provider in ["a", "b"] {
-        test.mock(provider).will([answer(OutcomeClass::UnfitHere, ProviderSignal::Healthy)]);
+        test.mock(provider).will([answer(OutcomeClass::Declined, ProviderSignal::Healthy)]);
     }
     let round = test.send(offer(1)).await;
     assert_eq!(asked(&round), "ba");

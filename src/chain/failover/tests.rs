@@ -35,7 +35,7 @@ async fn the_outcome_class_decides_whether_the_next_provider_is_asked() {
         (Accepted, HEALTHY, "a:ACCEPTED"),
         (RecipientRejected, HEALTHY, "a:RECIPIENT_REJECTED"),
         (MessageRejected, HEALTHY, "a:MESSAGE_REJECTED"),
-        (UnfitHere, HEALTHY, "a:UNFIT_HERE b:ACCEPTED"),
+        (Declined, HEALTHY, "a:UNFIT_HERE b:ACCEPTED"),
         (Deferred, HEALTHY, "a:DEFERRED"),
         (Unavailable, failing, "a:UNAVAILABLE b:ACCEPTED"),
         (Throttled, resting, "a:THROTTLED b:ACCEPTED"),
@@ -129,7 +129,7 @@ async fn a_provider_that_cannot_carry_the_message_is_skipped_without_a_time() {
 
 /// The answer of an all-or-nothing provider that refuses the recipient `bad`.
 fn refuses(bad: u16, of: &[u16]) -> MockAnswer {
-    let class = |recipient| if recipient == bad { RecipientRejected } else { UnfitHere };
+    let class = |recipient| if recipient == bad { RecipientRejected } else { Declined };
     let verdict =
         |&index: &u16| (RecipientIndex(index), Verdict::new(class(index), OutcomeScope::Recipient, "400", ""));
     let verdicts = of.iter().map(verdict).collect();
@@ -199,9 +199,9 @@ async fn after_a_partial_deferral_only_providers_with_a_separate_envelope_are_as
 async fn each_round_starts_with_the_first_provider_and_asks_each_at_most_once() {
     let test = TestChain::of(["a", "b", "c"]);
     for _ in 0..3 {
-        test.mock("a").will([answer(UnfitHere, HEALTHY)]);
-        test.mock("b").will([answer(UnfitHere, HEALTHY)]);
-        test.mock("c").will([answer(UnfitHere, HEALTHY)]);
+        test.mock("a").will([answer(Declined, HEALTHY)]);
+        test.mock("b").will([answer(Declined, HEALTHY)]);
+        test.mock("c").will([answer(Declined, HEALTHY)]);
         assert_eq!(summary(&test.send(offer(1)).await), "a:UNFIT_HERE b:UNFIT_HERE c:UNFIT_HERE");
     }
     assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
@@ -210,7 +210,7 @@ async fn each_round_starts_with_the_first_provider_and_asks_each_at_most_once() 
 #[tokio::test(start_paused = true)]
 async fn the_provider_to_ask_first_comes_before_the_chains_order() {
     let test = TestChain::of(["a", "b", "c"]);
-    test.mock("c").will([answer(UnfitHere, HEALTHY)]);
+    test.mock("c").will([answer(Declined, HEALTHY)]);
     let first = Offer { ask_first: Some(ProviderName::new("c")), ..offer(1) };
     assert_eq!(summary(&test.send(first).await), "c:UNFIT_HERE a:ACCEPTED");
 }
@@ -279,7 +279,7 @@ async fn all_providers_of_a_position_are_asked_before_the_next_position() {
             _ => "b:UNFIT_HERE a:UNFIT_HERE c:ACCEPTED",
         };
         for name in ["a", "b"] {
-            test.mock(name).will([answer(UnfitHere, HEALTHY)]);
+            test.mock(name).will([answer(Declined, HEALTHY)]);
         }
         let Ok(round): Result<Round, _> = chain.clone().oneshot(offer).await;
         assert_eq!(summary(&round), expected);
@@ -325,7 +325,7 @@ async fn each_attempt_is_recorded_before_and_after() {
     let test = TestChain::of(["a", "b", "c"]);
     let notes = Arc::new(MockAttemptLog::default());
     test.mock("a").will([MockAnswer::Each(vec![Accepted, Deferred, Unavailable])]);
-    test.mock("b").will([answer(UnfitHere, HEALTHY)]);
+    test.mock("b").will([answer(Declined, HEALTHY)]);
     test.send(Offer { attempt_log: notes.clone(), ..offer(3) }).await;
     let asked = [" / 0,1,2 / a", "a answered", "a / 1,2 / b", "b answered", "a,b / 1,2 / c", "c answered"];
     assert_eq!(notes.steps(), asked);
@@ -415,7 +415,7 @@ async fn an_open_circuit_gets_no_calls_and_recovers_by_itself() {
 #[tokio::test(start_paused = true)]
 async fn errors_of_recipients_and_messages_do_not_open_the_circuit() {
     let test = TestChain::of(["a", "b"]);
-    for class in [RecipientRejected, MessageRejected, UnfitHere, Deferred] {
+    for class in [RecipientRejected, MessageRejected, Declined, Deferred] {
         for _ in 0..20 {
             test.mock("a").will([answer(class, HEALTHY)]);
             test.send(offer(1)).await;
@@ -563,7 +563,7 @@ async fn a_provider_in_several_chains_has_one_circuit() {
 async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without_counting_the_round() {
     let test = TestChain::of(["a", "b"]);
     test.open_circuit("a").await;
-    test.mock("b").will([answer(UnfitHere, HEALTHY)]);
+    test.mock("b").will([answer(Declined, HEALTHY)]);
     let round = test.send(offer(1)).await;
     assert_eq!(summary(&round), "b:UNFIT_HERE a(circuit is open) a(circuit is open) b(declined it)");
     assert!(!round.counts());
@@ -576,7 +576,7 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
     // The result is the same if the round itself discovers it.
     let test = TestChain::of(["a", "b"]);
     test.mock("a").will([answer(QuotaUsedUp, ProviderSignal::Resting { retry_after: None })]);
-    test.mock("b").will([answer(UnfitHere, HEALTHY)]);
+    test.mock("b").will([answer(Declined, HEALTHY)]);
     let round = test.send(offer(1)).await;
     assert_eq!(summary(&round), "a:QUOTA_USED_UP b:UNFIT_HERE a(quota used up) b(declined it)");
     assert_eq!((round.counts(), round.obstacle.map(|met| met.unfit)), (false, Some(vec![ProviderName::new("b")])));
@@ -586,7 +586,7 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
 async fn a_round_with_a_failure_counts_even_if_a_provider_was_unavailable() {
     let test = TestChain::of(["a", "b", "c"]);
     test.open_circuit("a").await;
-    test.mock("b").will([answer(UnfitHere, HEALTHY)]);
+    test.mock("b").will([answer(Declined, HEALTHY)]);
     test.mock("c").will([down()]);
     let round = test.send(offer(1)).await;
     assert_eq!(summary(&round), "b:UNFIT_HERE c:UNAVAILABLE a(circuit is open)");

@@ -167,7 +167,7 @@ fn with_every_recipient(outcome: Outcome, recipients: &[RecipientIndex]) -> Outc
 }
 
 fn outcome_unknown(code: &str) -> Verdict {
-    Verdict::new(OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, code, "")
+    Verdict::new(OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, code, "")
 }
 
 #[cfg(test)]

@@ -62,7 +62,7 @@ impl RefusalLog {
 fn refuses_message(verdict: &Verdict) -> bool {
     let is_about_message = match verdict.class {
         OutcomeClass::MessageRejected => true,
-        OutcomeClass::UnfitHere => verdict.scope == OutcomeScope::MessageAtProvider,
+        OutcomeClass::Declined => verdict.scope == OutcomeScope::MessageAtProvider,
         _ => false,
     };
     is_about_message && verdict.code.starts_with(|c: char| c.is_ascii_digit())
@@ -161,10 +161,10 @@ mod tests {
     #[test]
     fn only_an_answer_about_the_message_is_a_refusal() {
         for (class, scope, code, expected) in [
-            (OutcomeClass::UnfitHere, OutcomeScope::MessageAtProvider, "400", true),
+            (OutcomeClass::Declined, OutcomeScope::MessageAtProvider, "400", true),
             (OutcomeClass::MessageRejected, OutcomeScope::Message, "554 5.6.0", true),
-            (OutcomeClass::UnfitHere, OutcomeScope::MessageAtProvider, "capability", false),
-            (OutcomeClass::UnfitHere, OutcomeScope::Recipient, "400", false),
+            (OutcomeClass::Declined, OutcomeScope::MessageAtProvider, "capability", false),
+            (OutcomeClass::Declined, OutcomeScope::Recipient, "400", false),
             (OutcomeClass::RecipientRejected, OutcomeScope::Recipient, "550 5.1.1", false),
         ] {
             assert_eq!(refuses_message(&Verdict::new(class, scope, code, "")), expected, "{code}");

@@ -76,7 +76,7 @@ fn each_class_decides_what_happens_next() {
         (Accepted, "SUCCESS_SENT"),
         (RecipientRejected, "FAILED_NOT_RETRYABLE open=0"),
         (MessageRejected, "FAILED_NOT_RETRYABLE open=0"),
-        (UnfitHere, "FAILED_NOT_RETRYABLE open=1"),
+        (Declined, "FAILED_NOT_RETRYABLE open=1"),
         (Deferred, "REQUIRED_RESEND in=60s open=1 spent=true first=a"),
         (Unavailable, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
         (Throttled, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
@@ -106,7 +106,7 @@ fn a_recipient_that_every_provider_refuses_is_rejected_where_others_have_the_mes
         // The message did not fit: another provider, or a change of the settings, may still carry it to that recipient.
         (OutcomeScope::MessageAtProvider, "FAILED_NOT_RETRYABLE open=1"),
     ] {
-        let mut partly = attempt("a", &[Accepted, UnfitHere]);
+        let mut partly = attempt("a", &[Accepted, Declined]);
         partly.outcome.verdicts[1].1.scope = scope;
         let round = round_of(vec![partly]);
         assert_eq!(summary(&state(), &round), expected, "{scope:?}");
@@ -121,8 +121,8 @@ fn after_a_failover_the_last_attempt_decides() {
         (Unavailable, Unavailable, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
         (Misconfigured, Unavailable, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
         (Misconfigured, Throttled, "REQUIRED_RESEND in=60s open=1 spent=false first=-"),
-        (UnfitHere, UnfitHere, "FAILED_NOT_RETRYABLE open=1"),
-        (UnfitHere, Unavailable, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
+        (Declined, Declined, "FAILED_NOT_RETRYABLE open=1"),
+        (Declined, Unavailable, "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
         (Unavailable, Deferred, "REQUIRED_RESEND in=60s open=1 spent=true first=b"),
     ];
     for (first, second, expected) in table {
@@ -240,7 +240,7 @@ fn a_message_that_no_provider_can_carry_fails() {
 
     // A provider that was only not tried in this round may still carry it.
     for until in [SkipEnd::At(NOW), SkipEnd::Unknown] {
-        let mut cut_off = round(&[("a", UnfitHere)]);
+        let mut cut_off = round(&[("a", Declined)]);
         cut_off.skipped.push(skip("b", until));
         assert_eq!(summary(&state(), &cut_off), "REQUIRED_RESEND in=60s open=1 spent=true first=-");
     }
@@ -388,7 +388,7 @@ fn the_next_try_is_never_later_than_the_expiry_or_the_longest_wait() {
 #[test]
 fn a_message_whose_content_two_providers_reject_goes_to_no_other() {
     let declined = |provider: &str| {
-        let mut attempt = attempt(provider, &[UnfitHere]);
+        let mut attempt = attempt(provider, &[Declined]);
         attempt.outcome.verdicts[0].1.code = "550 5.7.1".into();
         attempt
     };

@@ -203,7 +203,7 @@ fn ascii_filename(name: &str) -> String {
 /// Classifies an `invalid_parameter` error. Only its text names the parameter: "email is not valid in to".
 fn invalid(context: &RequestContext<'_>, message: &str) -> Classification {
     if fields::mentions_a_limit(message) {
-        return Classification::new(OutcomeClass::UnfitHere);
+        return Classification::new(OutcomeClass::Declined);
     }
     let words: Vec<&str> = message.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
     if words.iter().any(|word| matches!(*word, "sender" | "from")) {
@@ -211,5 +211,5 @@ fn invalid(context: &RequestContext<'_>, message: &str) -> Classification {
     }
     // Elsewhere in a sentence, "to" is an ordinary word.
     let is_named = |name: &str| words.first() == Some(&name) || words.windows(2).any(|pair| pair == ["in", name]);
-    Classification::of_lists(context, message, is_named).unwrap_or_else(|| Classification::new(OutcomeClass::UnfitHere))
+    Classification::of_lists(context, message, is_named).unwrap_or_else(|| Classification::new(OutcomeClass::Declined))
 }

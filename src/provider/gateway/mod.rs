@@ -147,15 +147,15 @@ fn verdict_of_others(context: &RequestContext<'_>, report: &GatewayResponse, gen
     let names_a_rejected = report.recipients.iter().any(|result| result.class == OutcomeClass::RecipientRejected);
     let class = report.refusal.as_ref().and_then(|refusal| refusal.class);
     let scope = match general.class {
-        OutcomeClass::RecipientRejected | OutcomeClass::MessageRejected | OutcomeClass::UnfitHere
-            if names_a_rejected && !matches!(class, Some(OutcomeClass::MessageRejected | OutcomeClass::UnfitHere)) =>
+        OutcomeClass::RecipientRejected | OutcomeClass::MessageRejected | OutcomeClass::Declined
+            if names_a_rejected && !matches!(class, Some(OutcomeClass::MessageRejected | OutcomeClass::Declined)) =>
         {
             OutcomeScope::Recipient
         }
         OutcomeClass::RecipientRejected if context.recipients.len() > 1 => OutcomeScope::MessageAtProvider,
         _ => return general,
     };
-    Verdict { class: OutcomeClass::UnfitHere, scope, ..general }
+    Verdict { class: OutcomeClass::Declined, scope, ..general }
 }
 
 fn is_about(result: &RecipientResult, index: RecipientIndex, address: &str) -> bool {

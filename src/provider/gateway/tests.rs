@@ -172,7 +172,7 @@ fn an_incomplete_response_is_classified_by_its_status_unless_that_is_an_acceptan
 #[test]
 fn each_recipient_has_its_own_verdict() {
     use OutcomeClass::*;
-    let [a, r, d, u, n] = [Accepted, RecipientRejected, Deferred, OutcomeUnknown, UnfitHere];
+    let [a, r, d, u, n] = [Accepted, RecipientRejected, Deferred, OutcomeUnknown, Declined];
     let [m, x] = [MessageRejected, Unavailable];
     let table = [
         (200, r#"{"recipients":[{"index":1,"status":"rejected"},{"index":2,"status":"deferred"}]}"#, [a, r, d]),

@@ -78,10 +78,10 @@ impl GraphError {
             Reason::MailboxQuota if access.has_one_mailbox => Classification::new(OutcomeClass::QuotaUsedUp),
             // The condition is temporary, so the email is retried in later rounds.
             Reason::MailboxQuota => of_this_email(OutcomeClass::Unavailable),
-            Reason::Mailbox | Reason::SendAs | Reason::Email => of_this_email(OutcomeClass::UnfitHere),
+            Reason::Mailbox | Reason::SendAs | Reason::Email => of_this_email(OutcomeClass::Declined),
             Reason::Recipients => match context.named_in(&self.text) {
                 // Exchange also says this if it has found no recipient in the headers.
-                named if named.is_empty() => of_this_email(OutcomeClass::UnfitHere),
+                named if named.is_empty() => of_this_email(OutcomeClass::Declined),
                 named => Classification::of_recipients(context, named),
             },
             Reason::Throttled => Classification::new(OutcomeClass::Throttled),

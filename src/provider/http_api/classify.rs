@@ -64,7 +64,7 @@ impl Classification {
 
     /// The provider refuses only this email. Its text is not searched for problems with our account.
     pub(in crate::provider) fn only_this_email() -> Self {
-        Self::new(OutcomeClass::UnfitHere).with_signal(ProviderSignal::Healthy)
+        Self::new(OutcomeClass::Declined).with_signal(ProviderSignal::Healthy)
     }
 
     /// The response is not from the provider's API.
@@ -88,7 +88,7 @@ impl Classification {
         if all == 1 || named.len() == all {
             return Self::new(OutcomeClass::RecipientRejected);
         }
-        let unfit = Self::new(OutcomeClass::UnfitHere);
+        let unfit = Self::new(OutcomeClass::Declined);
         match named.is_empty() {
             true => unfit,
             false => unfit.about(OutcomeScope::Recipient).except(named, OutcomeClass::RecipientRejected),
@@ -137,7 +137,7 @@ impl Classification {
     /// Changes the class if only the text, and neither the code nor the status, shows that our account is the reason.
     fn or_about_our_account(self, context: &RequestContext<'_>, response: &ApiResponse) -> Self {
         let may_be = match self.class {
-            OutcomeClass::UnfitHere => {
+            OutcomeClass::Declined => {
                 self.scope == OutcomeScope::MessageAtProvider && self.recipient_classes.is_empty()
             }
             OutcomeClass::Misconfigured => self.scope == OutcomeScope::Account && self.cause.is_none(),
@@ -232,11 +232,11 @@ fn usual_scope(class: OutcomeClass) -> OutcomeScope {
     match class {
         OutcomeClass::Accepted | OutcomeClass::RecipientRejected => OutcomeScope::Recipient,
         OutcomeClass::MessageRejected => OutcomeScope::Message,
-        OutcomeClass::UnfitHere => OutcomeScope::MessageAtProvider,
+        OutcomeClass::Declined => OutcomeScope::MessageAtProvider,
         OutcomeClass::Deferred => OutcomeScope::RecipientAtProvider,
         OutcomeClass::Unavailable | OutcomeClass::Throttled => OutcomeScope::Provider,
         OutcomeClass::QuotaUsedUp | OutcomeClass::Misconfigured => OutcomeScope::Account,
-        OutcomeClass::OutcomeUnknown => OutcomeScope::Wire,
+        OutcomeClass::OutcomeUnknown => OutcomeScope::Connection,
     }
 }
 
@@ -279,9 +279,9 @@ pub(in crate::provider) fn by_status(unknown: UnknownOutcome, response: &ApiResp
         425 => Classification::new(OutcomeClass::Unavailable),
         429 => Classification::new(OutcomeClass::Throttled),
         // These are about the message, so a Retry-After on them starts no cooldown.
-        400 | 413 | 422 => Classification::new(OutcomeClass::UnfitHere),
+        400 | 413 | 422 => Classification::new(OutcomeClass::Declined),
         400..500 if response.header("retry-after").is_some() => Classification::new(OutcomeClass::Throttled),
-        400..500 => Classification::new(OutcomeClass::UnfitHere),
+        400..500 => Classification::new(OutcomeClass::Declined),
         500 => server_error(unknown),
         503 => Classification::new(OutcomeClass::Unavailable),
         // 502 and 504 come from a proxy, which may have passed the message on. Other codes are not defined.

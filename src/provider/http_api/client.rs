@@ -187,7 +187,7 @@ impl RequestFailure {
         };
         let (class, scope) = match progress {
             BodyProgress::Nothing => (OutcomeClass::Unavailable, OutcomeScope::Provider),
-            BodyProgress::Something => (OutcomeClass::OutcomeUnknown, OutcomeScope::Wire),
+            BodyProgress::Something => (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection),
         };
         Outcome::uniform(recipients, &Verdict::new(class, scope, code, &detail), signal).because(cause)
     }
@@ -237,7 +237,7 @@ mod tests {
         let untrusted = RequestFailure::BadCertificate { detail: "expired".to_owned(), cause: expired };
         let failing = ProviderSignal::Failing { retry_after: None };
         let not_sent = (OutcomeClass::Unavailable, OutcomeScope::Provider);
-        let unknown = (OutcomeClass::OutcomeUnknown, OutcomeScope::Wire);
+        let unknown = (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection);
         let misconfigured = (OutcomeClass::Misconfigured, OutcomeScope::Provider);
         let table = [
             (broken.clone(), Nothing, not_sent, "connection_lost", failing),

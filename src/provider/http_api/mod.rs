@@ -174,7 +174,7 @@ impl UnsupportedMessage {
     }
 
     fn outcome(&self, recipients: &[RecipientIndex]) -> Outcome {
-        let verdict = Verdict::new(OutcomeClass::UnfitHere, OutcomeScope::MessageAtProvider, self.code, &self.detail);
+        let verdict = Verdict::new(OutcomeClass::Declined, OutcomeScope::MessageAtProvider, self.code, &self.detail);
         Outcome::uniform(recipients, &verdict, ProviderSignal::Neutral)
     }
 }

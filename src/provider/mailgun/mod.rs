@@ -207,7 +207,7 @@ fn refused(context: &RequestContext<'_>, words: &str) -> Classification {
         return Classification::of_recipients(context, context.named_in(words));
     }
     // A limit of Mailgun, such as 16 kB for options, variables and headers together, or an unknown reason.
-    Classification::new(OutcomeClass::UnfitHere)
+    Classification::new(OutcomeClass::Declined)
 }
 
 /// The delay that Mailgun asks for: in Retry-After, as a Unix timestamp in milliseconds in `X-RateLimit-Reset`, or as a

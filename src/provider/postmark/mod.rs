@@ -162,7 +162,7 @@ fn by_code(context: &RequestContext<'_>, response: &ApiResponse, code: u64, mess
         406 => Classification::of_recipients(context, context.named_in(message)),
         429 => Classification::new(OutcomeClass::Throttled),
         // 411 is a refused type of attachment. An unknown code says nothing about other providers.
-        _ if matches!(response.status, 200..300 | 400 | 422) => Classification::new(OutcomeClass::UnfitHere),
+        _ if matches!(response.status, 200..300 | 400 | 422) => Classification::new(OutcomeClass::Declined),
         _ => classify::by_status(context.unknown_outcome, response),
     }
 }
@@ -174,5 +174,5 @@ fn invalid(context: &RequestContext<'_>, message: &str) -> Classification {
     if mentions("from") {
         return Classification::sender_not_verified();
     }
-    Classification::of_lists(context, &words, mentions).unwrap_or_else(|| Classification::new(OutcomeClass::UnfitHere))
+    Classification::of_lists(context, &words, mentions).unwrap_or_else(|| Classification::new(OutcomeClass::Declined))
 }

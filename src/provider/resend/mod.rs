@@ -107,7 +107,7 @@ impl Api for Resend {
             // Resend has seen this idempotency key, or is processing a request with it. It is healthy, but we cannot
             // tell whether it has the message.
             "concurrent_idempotent_requests" | "invalid_idempotent_request" => Classification::known_key(),
-            "invalid_attachment" => Classification::new(OutcomeClass::UnfitHere),
+            "invalid_attachment" => Classification::new(OutcomeClass::Declined),
             _ => invalid(context, response, &message.to_lowercase()),
         };
         Some(classification.with_text(fields::plain_code(&json["name"]), message))

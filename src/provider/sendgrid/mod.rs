@@ -216,7 +216,7 @@ fn refused(context: &RequestContext<'_>, errors: &[SendGridError]) -> Classifica
     let named = about.iter().flatten().flatten().copied().collect();
     match about.iter().all(Option::is_some) {
         true => Classification::of_recipients(context, named),
-        false => Classification::new(OutcomeClass::UnfitHere).except(named, OutcomeClass::RecipientRejected),
+        false => Classification::new(OutcomeClass::Declined).except(named, OutcomeClass::RecipientRejected),
     }
 }
 

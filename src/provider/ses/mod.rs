@@ -364,6 +364,6 @@ fn bad_request(context: &RequestContext<'_>, words: &str) -> Classification {
     let is_somebody_elses = named.is_empty() && words.replace("'@domain'", "").contains('@');
     match of_address.iter().any(|part| words.contains(part)) && !is_somebody_elses {
         true => Classification::of_recipients(context, named),
-        false => Classification::new(OutcomeClass::UnfitHere),
+        false => Classification::new(OutcomeClass::Declined),
     }
 }

@@ -35,7 +35,7 @@ impl ClassifiedReply {
         let ((class, scope, signal), cause) = match identity {
             RefusedIdentity::Sender => (SENDER_DOMAIN, Some(HealthCause::SENDER_NOT_VERIFIED)),
             RefusedIdentity::UnverifiedRecipient => (REFUSING, Some(HealthCause::ACCOUNT_IN_SANDBOX)),
-            RefusedIdentity::Other => (UNFIT_HERE, None),
+            RefusedIdentity::Other => (DECLINED, None),
         };
         Self { verdict: Verdict { class, scope, ..self.verdict }, signal, cause }
     }
@@ -50,9 +50,9 @@ const RECIPIENT_REJECTED: Classification =
     (OutcomeClass::RecipientRejected, OutcomeScope::Recipient, ProviderSignal::Healthy);
 const MESSAGE_REJECTED: Classification =
     (OutcomeClass::MessageRejected, OutcomeScope::Message, ProviderSignal::Healthy);
-const UNFIT_HERE: Classification = (OutcomeClass::UnfitHere, OutcomeScope::MessageAtProvider, ProviderSignal::Healthy);
-const RECIPIENT_UNFIT: Classification =
-    (OutcomeClass::UnfitHere, OutcomeScope::RecipientAtProvider, ProviderSignal::Healthy);
+const DECLINED: Classification = (OutcomeClass::Declined, OutcomeScope::MessageAtProvider, ProviderSignal::Healthy);
+const RECIPIENT_DECLINED: Classification =
+    (OutcomeClass::Declined, OutcomeScope::RecipientAtProvider, ProviderSignal::Healthy);
 /// Deferred because of the recipient, or for a known transient reason such as greylisting.
 const DEFERRED: Classification = (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Healthy);
 /// Deferred for an unknown reason.
@@ -68,7 +68,7 @@ const ACCOUNT: Classification = (OutcomeClass::Misconfigured, OutcomeScope::Acco
 const REFUSING: Classification = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Refusing);
 const SENDER_DOMAIN: Classification =
     (OutcomeClass::Misconfigured, OutcomeScope::SenderDomain, ProviderSignal::MisconfiguredForSenderDomain);
-const UNKNOWN: Classification = (OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, FAILING);
+const UNKNOWN: Classification = (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, FAILING);
 
 /// The meaning of a positive reply to the final dot.
 pub(super) fn accepted(reply: &Reply) -> ClassifiedReply {
@@ -91,7 +91,7 @@ fn refused(stage: Stage, reply: &Reply) -> ClassifiedReply {
     let topic = Topic::of(reply);
     let meaning = refusal(stage, reply, topic);
     let general = ClassifiedReply::new(meaning, &reply.code_text(), &reply.text());
-    let is_spam = meaning == UNFIT_HERE && (topic == Some(Topic::Content) || reply.enhanced == Some((7, 1)));
+    let is_spam = meaning == DECLINED && (topic == Some(Topic::Content) || reply.enhanced == Some((7, 1)));
     ClassifiedReply {
         verdict: if is_spam { general.verdict.about_content() } else { general.verdict },
         cause: topic.map(Topic::cause),
@@ -184,16 +184,16 @@ fn refused_locally(refusal: &LocalRefusal) -> ClassifiedReply {
                 cause: Some(failure.cause()),
             };
         }
-        LocalRefusal::TooLarge => (UNFIT_HERE, "size", "the message is larger than the server accepts"),
+        LocalRefusal::TooLarge => (DECLINED, "size", "the message is larger than the server accepts"),
         LocalRefusal::NeedsSmtpUtf8 => {
-            (UNFIT_HERE, "smtputf8", "a non-ASCII address needs SMTPUTF8, which the server does not offer")
+            (DECLINED, "smtputf8", "a non-ASCII address needs SMTPUTF8, which the server does not offer")
         }
         LocalRefusal::Conversion(error) => {
             unconvertible = format!("the server does not take the original, which cannot be converted: {error}");
-            (neutral(UNFIT_HERE), "capability", unconvertible.as_str())
+            (neutral(DECLINED), "capability", unconvertible.as_str())
         }
-        LocalRefusal::UnsafeAddress => (RECIPIENT_UNFIT, "address", "the address cannot be written in a command"),
-        LocalRefusal::UnsafeContent => (neutral(UNFIT_HERE), "content", "the message cannot be encoded safely"),
+        LocalRefusal::UnsafeAddress => (RECIPIENT_DECLINED, "address", "the address cannot be written in a command"),
+        LocalRefusal::UnsafeContent => (neutral(DECLINED), "content", "the message cannot be encoded safely"),
         LocalRefusal::TooLate => (neutral(UNAVAILABLE), "timeout", "the deadline had passed before the attempt"),
     };
     let cause = match refusal {
@@ -220,7 +220,7 @@ fn refusal(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Classification 
         (Some(Topic::Account(_)), _) => ACCOUNT,
         (Some(Topic::Access(_)), _) => REFUSING,
         (Some(Topic::SomeAccount), Stage::Mail | Stage::Data | Stage::Body | Stage::FinalDot) => ACCOUNT,
-        (Some(Topic::Size), _) => UNFIT_HERE,
+        (Some(Topic::Size), _) => DECLINED,
         _ if reply.is_temporary() => refused_temporarily(stage, reply, topic),
         _ => refused_permanently(stage, reply, topic),
     }
@@ -243,7 +243,7 @@ fn refused_temporarily(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Cla
 fn refused_permanently(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Classification {
     match (topic, stage) {
         // After the content, a block list may be about a link in it.
-        (Some(Topic::BlockList), Stage::Body | Stage::FinalDot) => UNFIT_HERE,
+        (Some(Topic::BlockList), Stage::Body | Stage::FinalDot) => DECLINED,
         (Some(Topic::ClientAddress | Topic::BlockList), _) => REFUSING,
         // The server has not seen the content yet, so it must regard us, this sender or this recipient as a source of
         // spam.
@@ -256,9 +256,9 @@ fn refused_permanently(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Cla
         (_, Stage::Mail) => sender_refused(reply, topic),
         (Some(Topic::Recipient | Topic::SomeAccount), Stage::Rcpt | Stage::FinalDot) => RECIPIENT_REJECTED,
         (None, Stage::Rcpt) if is_about_mailbox(reply) => RECIPIENT_REJECTED,
-        (_, Stage::Rcpt) => RECIPIENT_UNFIT,
+        (_, Stage::Rcpt) => RECIPIENT_DECLINED,
         (Some(Topic::Form), Stage::Body | Stage::FinalDot) => MESSAGE_REJECTED,
-        _ => UNFIT_HERE,
+        _ => DECLINED,
     }
 }
 
@@ -271,7 +271,7 @@ fn sender_refused(reply: &Reply, topic: Option<Topic>) -> Classification {
     if is_policy || is_about_address || SENDER.iter().any(|word| text.contains(word)) {
         SENDER_DOMAIN
     } else {
-        UNFIT_HERE
+        DECLINED
     }
 }
 

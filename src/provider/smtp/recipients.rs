@@ -105,7 +105,7 @@ impl Envelope {
     pub(super) fn settle_sent(self, mut meaning: ClassifiedReply, message_id: Option<String>) -> TransactionResult {
         let accepted = self.0.iter().filter(|(_, state)| matches!(state, State::Accepted)).count();
         if meaning.verdict.class == OutcomeClass::RecipientRejected && accepted > 1 {
-            meaning.verdict.class = OutcomeClass::UnfitHere;
+            meaning.verdict.class = OutcomeClass::Declined;
             meaning.verdict.scope = OutcomeScope::MessageAtProvider;
         }
         let mut transaction = self.settle(Some(&meaning));

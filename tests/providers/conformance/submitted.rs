@@ -137,7 +137,7 @@ async fn the_body_of_a_signed_email_is_sent_as_it_is_or_not_at_all() {
             } else if gets_encoded_subject(subject, requirement) {
                 original::assert_subject_encoded(&mime(subject, &peer.request().await).unwrap(), &message);
             } else {
-                assert_eq!(verdict.class, OutcomeClass::UnfitHere, "{}", subject.kind);
+                assert_eq!(verdict.class, OutcomeClass::Declined, "{}", subject.kind);
                 assert!(verdict.detail.ends_with("cannot be converted: a part is signed"), "{}", verdict.detail);
                 assert!(peer.is_quiet(), "{}", subject.kind);
             }

@@ -82,13 +82,13 @@ fn a_refused_sender_is_about_the_sender_domain_or_the_message_at_this_provider()
         (Mail, "553 mailbox name not allowed", SENDER_DOMAIN),
         (Mail, "550 sender verify failed", SENDER_DOMAIN),
         (Mail, "501 5.1.0 bad address", SENDER_DOMAIN),
-        (Mail, "552 5.3.4 message too big", UNFIT_HERE),
-        (Mail, "552 too big", UNFIT_HERE),
-        (Mail, "554 5.3.4 message too big", UNFIT_HERE),
-        (Mail, "550 no", UNFIT_HERE),
-        (Mail, "554 5.7.1 <sender@shop.example>: not now", UNFIT_HERE),
-        (Mail, "554 message from originator@shop.example refused", UNFIT_HERE),
-        (Mail, "555 5.5.4 parameters not recognised", UNFIT_HERE),
+        (Mail, "552 5.3.4 message too big", DECLINED),
+        (Mail, "552 too big", DECLINED),
+        (Mail, "554 5.3.4 message too big", DECLINED),
+        (Mail, "550 no", DECLINED),
+        (Mail, "554 5.7.1 <sender@shop.example>: not now", DECLINED),
+        (Mail, "554 message from originator@shop.example refused", DECLINED),
+        (Mail, "555 5.5.4 parameters not recognised", DECLINED),
         (Mail, "530 5.7.0 authentication required", ACCOUNT),
         (Mail, "535 5.7.8 no", ACCOUNT),
         (Mail, "503 5.5.1 bad sequence", UNAVAILABLE),
@@ -118,9 +118,9 @@ fn a_refused_recipient_is_rejected_only_if_the_refusal_is_about_it() {
         (Rcpt, "550 5.2.1 mailbox disabled", RECIPIENT_REJECTED),
         (Rcpt, "552 5.2.2 mailbox full, quota exceeded", RECIPIENT_REJECTED),
         (Rcpt, "552 5.2.2 daily quota of the mailbox exceeded", RECIPIENT_REJECTED),
-        (Rcpt, "554 5.7.1 rejected by policy", RECIPIENT_UNFIT),
-        (Rcpt, "550 Administrative prohibition - envelope blocked", RECIPIENT_UNFIT),
-        (Rcpt, "554 no", RECIPIENT_UNFIT),
+        (Rcpt, "554 5.7.1 rejected by policy", RECIPIENT_DECLINED),
+        (Rcpt, "550 Administrative prohibition - envelope blocked", RECIPIENT_DECLINED),
+        (Rcpt, "554 no", RECIPIENT_DECLINED),
         (Rcpt, "550 no", RECIPIENT_REJECTED),
         (Rcpt, "550", RECIPIENT_REJECTED),
         (Rcpt, "550 <x@policy.example> no", RECIPIENT_REJECTED),
@@ -137,7 +137,7 @@ fn a_refused_recipient_is_rejected_only_if_the_refusal_is_about_it() {
         (Rcpt, "554 5.7.1 Relay access denied", REFUSING),
         (Rcpt, "550 relay not permitted", REFUSING),
         (Rcpt, "554 5.7.1 <joe@relay.example>: Recipient address rejected: Access denied", RECIPIENT_REJECTED),
-        (Rcpt, "554 joe@relay.example access denied", RECIPIENT_UNFIT),
+        (Rcpt, "554 joe@relay.example access denied", RECIPIENT_DECLINED),
         (Rcpt, "554 5.7.1 <joe@shop.example>: Relay access denied", REFUSING),
         (Rcpt, "451 Temporary local problem - please try later", UNAVAILABLE),
         (Rcpt, "451 4.7.1 greylisted, a local problem of yours", DEFERRED),
@@ -153,7 +153,7 @@ fn a_refused_recipient_is_rejected_only_if_the_refusal_is_about_it() {
         (Rcpt, "550 5.7.606 Access denied, banned sending IP [192.0.2.1]", REFUSING),
         (Rcpt, "550 192.0.2.1 blocked using a list of dynamic addresses", REFUSING),
         (Rcpt, "550 Authentication is required to send from here", ACCOUNT),
-        (Rcpt, "552 5.3.4 message too big", UNFIT_HERE),
+        (Rcpt, "552 5.3.4 message too big", DECLINED),
         (Rcpt, "454 4.7.1 <to@there.example>: Relay access denied", REFUSING),
         (Rcpt, "450 4.7.1 rejected for now: greylisted, a mail relay comes again", DEFERRED),
         (Rcpt, "450 4.2.0 greylisted", DEFERRED),
@@ -176,20 +176,24 @@ fn a_refused_recipient_is_rejected_only_if_the_refusal_is_about_it() {
         (Rcpt, "550 Please turn on SMTP Authentication in your mail client", ACCOUNT),
         (Rcpt, "550 Outgoing mail limit reached", QUOTA),
         (Rcpt, "554 5.7.1 <joe@there.example>: Recipient address rejected: Quota exceeded for sender", QUOTA),
-        (Rcpt, "553 you are trying to use me as a relay, but I have not been configured to let you", RECIPIENT_UNFIT),
-        (Rcpt, "550 Service suspended, unpaid invoice", RECIPIENT_UNFIT),
-        (Rcpt, "550 Cannot find your hostname", RECIPIENT_UNFIT),
+        (
+            Rcpt,
+            "553 you are trying to use me as a relay, but I have not been configured to let you",
+            RECIPIENT_DECLINED,
+        ),
+        (Rcpt, "550 Service suspended, unpaid invoice", RECIPIENT_DECLINED),
+        (Rcpt, "550 Cannot find your hostname", RECIPIENT_DECLINED),
     ]);
 }
 
 #[test]
 fn refusals_of_one_message_are_told_from_those_of_our_account() {
     check(&[
-        (FinalDot, "554 5.7.1 Message contains a virus and was rejected. Your IP address has been logged.", UNFIT_HERE),
-        (FinalDot, "554 5.7.1 Message contains a URL listed by Spamhaus DBL", UNFIT_HERE),
-        (FinalDot, "554 Blacklisted URL in message", UNFIT_HERE),
-        (FinalDot, "552 5.7.0 Attachment type blocked - see our policy", UNFIT_HERE),
-        (FinalDot, "554 Message rejected: Address blacklisted.", UNFIT_HERE),
+        (FinalDot, "554 5.7.1 Message contains a virus and was rejected. Your IP address has been logged.", DECLINED),
+        (FinalDot, "554 5.7.1 Message contains a URL listed by Spamhaus DBL", DECLINED),
+        (FinalDot, "554 Blacklisted URL in message", DECLINED),
+        (FinalDot, "552 5.7.0 Attachment type blocked - see our policy", DECLINED),
+        (FinalDot, "554 Message rejected: Address blacklisted.", DECLINED),
         (FinalDot, "550 5.7.606 Access denied, banned sending IP [192.0.2.1]", REFUSING),
         (FinalDot, "403 You are not authorized to send from that email address", SENDER_DOMAIN),
         (FinalDot, "451 4.7.1 Your sending privileges are temporarily restricted", ACCOUNT),
@@ -214,22 +218,22 @@ fn a_refused_content_is_about_the_message_here_or_everywhere() {
             (stage, "552 5.6.0 bad MIME", MESSAGE_REJECTED),
             (stage, "554 5.6.2 conversion required", MESSAGE_REJECTED),
             (stage, "550 5.7.1 This message is not RFC 5322 compliant", MESSAGE_REJECTED),
-            (stage, "554 transaction failed", UNFIT_HERE),
-            (stage, "550 no", UNFIT_HERE),
-            (stage, "552 too big", UNFIT_HERE),
-            (stage, "552 5.3.4 too big", UNFIT_HERE),
-            (stage, "554 5.2.3 longer than the mailbox takes", UNFIT_HERE),
-            (stage, "554 5.7.1 spam", UNFIT_HERE),
-            (stage, "550 5.7.1 spam", UNFIT_HERE),
+            (stage, "554 transaction failed", DECLINED),
+            (stage, "550 no", DECLINED),
+            (stage, "552 too big", DECLINED),
+            (stage, "552 5.3.4 too big", DECLINED),
+            (stage, "554 5.2.3 longer than the mailbox takes", DECLINED),
+            (stage, "554 5.7.1 spam", DECLINED),
+            (stage, "550 5.7.1 spam", DECLINED),
             (stage, "550 5.7.26 unauthenticated", SENDER_DOMAIN),
             (stage, "550 5.7.23 SPF", SENDER_DOMAIN),
             (stage, "554 5.7.0 limit exceeded", QUOTA),
-            (stage, "554 5.7.0 no", UNFIT_HERE),
+            (stage, "554 5.7.0 no", DECLINED),
             (stage, "503 5.5.1 no valid recipients", UNAVAILABLE),
         ]);
     }
     check(&[
-        (Data, "554 5.5.1 no valid recipients", UNFIT_HERE),
+        (Data, "554 5.5.1 no valid recipients", DECLINED),
         (Data, "554 5.7.0 limit exceeded", QUOTA),
         (Data, "451 4.3.0 queue error", UNAVAILABLE),
         (Data, "450 later", DEFERRING),
@@ -287,10 +291,10 @@ fn local_refusals_are_classified() {
         (LocalRefusal::PlaintextAfterStartTls, ACCOUNT, "tls"),
         (LocalRefusal::NoMechanism, ACCOUNT, "auth"),
         (LocalRefusal::ClearText, ACCOUNT, "auth"),
-        (LocalRefusal::TooLarge, UNFIT_HERE, "size"),
-        (LocalRefusal::NeedsSmtpUtf8, UNFIT_HERE, "smtputf8"),
-        (LocalRefusal::UnsafeAddress, RECIPIENT_UNFIT, "address"),
-        (LocalRefusal::UnsafeContent, neutral(UNFIT_HERE), "content"),
+        (LocalRefusal::TooLarge, DECLINED, "size"),
+        (LocalRefusal::NeedsSmtpUtf8, DECLINED, "smtputf8"),
+        (LocalRefusal::UnsafeAddress, RECIPIENT_DECLINED, "address"),
+        (LocalRefusal::UnsafeContent, neutral(DECLINED), "content"),
         (LocalRefusal::TooLate, neutral(UNAVAILABLE), "timeout"),
     ];
     for (refusal, meaning, code) in table {
@@ -366,7 +370,7 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
         ("451 Authentication failed: Maximum credits exceeded", QUOTA),
         ("452 Too many recipients received this hour (throttled)", QUOTA),
         ("550 This API key is not authorized to send emails from shop.example", SENDER_DOMAIN),
-        ("550 Domain shop.example is not allowed to send large batches yet", UNFIT_HERE),
+        ("550 Domain shop.example is not allowed to send large batches yet", DECLINED),
         ("550 5.7.1 Domain shop.example is not allowed to send: The domain is unverified", SENDER_DOMAIN),
         ("421 Domain shop.example is not allowed to send: recipient limit exceeded, try again after 9 minutes", QUOTA),
         ("550 Please activate your Mailgun account.", ACCOUNT),
@@ -453,7 +457,7 @@ fn a_refusal_is_about_whom_it_names() {
         (Rcpt, "550 Requested action not taken: mailbox unavailable (state 14)", RECIPIENT_REJECTED),
         (Rcpt, "550-Requested action not taken: mailbox unavailable\r\n550 No such user here", RECIPIENT_REJECTED),
         // The content.
-        (FinalDot, "554 5.7.9 Message not accepted for policy reasons. See https://b.example/errors", UNFIT_HERE),
+        (FinalDot, "554 5.7.9 Message not accepted for policy reasons. See https://b.example/errors", DECLINED),
     ]);
 }
 
@@ -491,20 +495,15 @@ fn an_outage_is_told_from_greylisting_and_from_unknown_reasons() {
 #[test]
 fn a_spam_refusal_is_marked_as_about_the_content() {
     let table = [
-        (FinalDot, "554 5.7.1 spam", UNFIT_HERE, true),
-        (FinalDot, "550 High probability of spam", UNFIT_HERE, true),
-        (
-            FinalDot,
-            "552 5.7.0 This message was blocked because its content presents a security issue",
-            UNFIT_HERE,
-            true,
-        ),
-        (FinalDot, "554 Email rejected due to security policies", UNFIT_HERE, true),
-        (FinalDot, "550 5.7.1 Our system has detected that this message is likely suspicious", UNFIT_HERE, true),
-        (FinalDot, "554 transaction failed", UNFIT_HERE, false),
-        (FinalDot, "552 5.3.4 too big", UNFIT_HERE, false),
+        (FinalDot, "554 5.7.1 spam", DECLINED, true),
+        (FinalDot, "550 High probability of spam", DECLINED, true),
+        (FinalDot, "552 5.7.0 This message was blocked because its content presents a security issue", DECLINED, true),
+        (FinalDot, "554 Email rejected due to security policies", DECLINED, true),
+        (FinalDot, "550 5.7.1 Our system has detected that this message is likely suspicious", DECLINED, true),
+        (FinalDot, "554 transaction failed", DECLINED, false),
+        (FinalDot, "552 5.3.4 too big", DECLINED, false),
         // The server has not seen the message yet.
-        (Rcpt, "550 5.7.1 policy", RECIPIENT_UNFIT, false),
+        (Rcpt, "550 5.7.1 policy", RECIPIENT_DECLINED, false),
         (Rcpt, "554 5.7.1 blocked as a source of spam", REFUSING, false),
     ];
     for (stage, line, meaning, is_about_content) in table {
@@ -540,6 +539,6 @@ fn a_refusal_that_may_come_from_the_relay_itself_lets_another_provider_try() {
     for line in
         ["554 Connections from unknown hosts are refused", "550 Sorry, host unknown", "554 5.4.4 Invalid domain"]
     {
-        assert_eq!(of_reply(Rcpt, line), RECIPIENT_UNFIT, "{line}");
+        assert_eq!(of_reply(Rcpt, line), RECIPIENT_DECLINED, "{line}");
     }
 }

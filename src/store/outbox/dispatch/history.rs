@@ -67,7 +67,7 @@ impl<'a> AttemptColumns<'a> {
         // Without a verdict the message may or may not have been sent.
         let (class, scope, code, detail) = match outcome.overall_verdict() {
             Some(verdict) => (verdict.class, verdict.scope, text(&verdict.code), text(&verdict.detail)),
-            None => (OutcomeClass::OutcomeUnknown, OutcomeScope::Wire, String::new(), String::new()),
+            None => (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, String::new(), String::new()),
         };
         self.class.push(class.as_str());
         self.scope.push(scope.as_str());
