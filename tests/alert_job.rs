@@ -246,7 +246,7 @@ async fn a_list_that_cannot_be_read_is_a_fault_of_the_job_until_it_can() {
     let mut job = job(&chat.setup().settings(&database), &database);
     for (rename, expected) in [("roles to hidden", Some("DATABASE_UNAVAILABLE")), ("hidden to roles", None)] {
         database.execute(&format!("alter table dispatcher rename column {rename}")).await;
-        job.look().await;
+        job.poll().await;
         assert_eq!(job.fault().borrow().as_ref().map(|problem| problem.code.as_str()), expected);
     }
 }
@@ -257,9 +257,9 @@ async fn the_cluster_makes_less_than_one_statement_a_second() {
     let settings = chat.setup().settings(&database);
     let (mut holder, mut other) = (job(&settings, &database), job(&settings, &database));
     let counter = StatementCounter::start();
-    let interval = holder.look().await;
+    let interval = holder.poll().await;
     let of_holder = counter.take();
-    assert_eq!(other.look().await, interval);
+    assert_eq!(other.poll().await, interval);
     let of_others = counter.take();
     eprintln!("{of_holder} and {of_others} statements in {interval:?}");
     assert_eq!((interval, of_others), (Duration::from_secs(30), 1));

@@ -71,7 +71,7 @@ impl AlertJob {
 
     /// Runs until `stop`, and then lets another process take over.
     pub async fn run(mut self, stop: CancellationToken) {
-        stop.run_until_cancelled(Box::pin(self.look_regularly())).await;
+        stop.run_until_cancelled(Box::pin(self.poll_regularly())).await;
         let (timing, limit) = (self.timing(), self.settings.get().dispatch.drain_limit);
         if self.tracker.is_sending() {
             // The lease must outlast the wait, or the next process would send the same notice.
@@ -84,7 +84,7 @@ impl AlertJob {
 
     /// Tries to claim the lease. If this process holds it, reads the problems and starts the sends that are due.
     /// Returns the time until the next look.
-    pub async fn look(&mut self) -> Duration {
+    pub async fn poll(&mut self) -> Duration {
         let timing = self.timing();
         let mut delay = timing.interval();
         self.fault = None;
@@ -103,20 +103,20 @@ impl AlertJob {
         delay
     }
 
-    async fn look_regularly(&mut self) {
+    async fn poll_regularly(&mut self) {
         loop {
             let settings = self.settings.get();
             let is_enabled = settings.alerts.is_enabled();
             let delay = if is_enabled {
-                self.look().await
+                self.poll().await
             } else {
                 self.published_fault.send_replace(None);
                 Duration::ZERO
             };
-            let (next_look, timing) = (Instant::now() + delay, self.timing());
+            let (next_poll, timing) = (Instant::now() + delay, self.timing());
             loop {
                 tokio::select! {
-                    () = sleep_until(next_look), if is_enabled => break,
+                    () = sleep_until(next_poll), if is_enabled => break,
                     _ = self.settings.replaced(&settings) => break,
                     () = self.tracker.record_next(timing) => {}
                 }

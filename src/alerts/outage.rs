@@ -45,7 +45,7 @@ impl OutageAlerts {
         let sender = NoticeSender::without_database(settings);
         let timing = Timing { after: settings.alerts.after };
         loop {
-            self.look(database_problem(DatabaseState::Unreachable, since), &sender, timing);
+            self.update(database_problem(DatabaseState::Unreachable, since), &sender, timing);
             self.record_results_for(CONNECT_INTERVAL, timing).await;
             if unavailability(settings, url).await.is_none() {
                 return;
@@ -70,7 +70,7 @@ impl OutageAlerts {
                 let state = process.get();
                 let problem = state.and_then(|state| database_problem(state.readiness.database, state.database_since));
                 let problem = problem.or_else(|| job_fault.borrow().clone());
-                self.look(problem, &sender, timing);
+                self.update(problem, &sender, timing);
                 tokio::select! {
                     () = self.record_results_for(timing.interval(), timing) => {}
                     _ = settings.replaced(&current) => {}
@@ -82,7 +82,7 @@ impl OutageAlerts {
         self.0.finish(Timing { after: current.alerts.after }, current.dispatch.drain_limit).await;
     }
 
-    fn look(&mut self, problem: Option<Problem>, sender: &NoticeSender, timing: Timing) {
+    fn update(&mut self, problem: Option<Problem>, sender: &NoticeSender, timing: Timing) {
         let seen = Observation { problems: Vec::from_iter(problem), is_complete: true };
         let now = self.0.clock.now();
         self.0.ledger.observe(&seen, &sender.channels(), timing, now);

@@ -46,10 +46,10 @@ fn describe(notice: &Notice) -> String {
 fn play(spans: &[Span], channel: Channel) -> Vec<String> {
     let (mut ledger, mut notices) = (Ledger::default(), Vec::new());
     let minutes = spans.iter().map(|(_, span)| span.end).max().unwrap() + 90;
-    for look in 0..2 * minutes {
-        let now = START + Duration::from_secs(30 * look);
+    for poll in 0..2 * minutes {
+        let now = START + Duration::from_secs(30 * poll);
         let active: Vec<char> =
-            spans.iter().filter(|(_, span)| span.contains(&(look / 2))).map(|(letter, _)| *letter).collect();
+            spans.iter().filter(|(_, span)| span.contains(&(poll / 2))).map(|(letter, _)| *letter).collect();
         let is_complete = !active.contains(&'?');
         let problems = active.iter().copied().filter(|letter| letter.is_alphabetic() && is_complete).map(problem);
         let seen = Observation { problems: problems.collect(), is_complete };

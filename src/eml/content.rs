@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     message::{Attachment, EMAIL_TYPE, Repair, Repairs, is_content_id, split_extension},
-    policy::{self, DraftAttachment, PartRole, filled},
+    policy::{self, DraftAttachment, PartRole, non_empty},
 };
 
 /// The maximum number of bytes that plain text parts may add to the HTML. Escaping makes a text up to five times as
@@ -62,7 +62,7 @@ pub(super) fn read(parts: &[Part], repairs: &mut Repairs) -> Option<Content> {
     let files = read_files(parts, in_html, &mut html)?;
     let mut content_ids = HashSet::new();
     let attachments = files.into_iter().chain(attached_texts).map(|file| attachment(file, &mut content_ids, repairs));
-    Some(Content { attachments: attachments.collect(), text: filled(text), html: filled(html) })
+    Some(Content { attachments: attachments.collect(), text: non_empty(text), html: non_empty(html) })
 }
 
 /// Decodes the body parts that pass `is_wanted`, and drops the blank ones.
@@ -156,11 +156,11 @@ fn attachment(mut file: DraftAttachment, content_ids: &mut HashSet<String>, repa
     }
     let filename = valid_name(&file.filename);
     repairs.extend((filename != file.filename).then_some(Repair::FileRenamed));
-    let mut content_id = filled(file.content_id.clone());
+    let mut content_id = non_empty(file.content_id.clone());
     if content_id.take_if(|id| !is_content_id(id) || !content_ids.insert(id.clone())).is_some() {
         repairs.insert(Repair::ImageAttached);
     }
-    let (content, declared) = (file.content.clone(), filled(file.content_type.clone()));
+    let (content, declared) = (file.content.clone(), non_empty(file.content_type.clone()));
     let content_type = policy::content_type_of(file).or(declared);
     let content_type = content_type.unwrap_or_else(|| "application/octet-stream".to_owned());
     Attachment { filename, content_type, content, content_id }

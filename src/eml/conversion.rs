@@ -6,7 +6,7 @@ use mail_parser::{DateTime, MimeHeaders as _};
 
 use super::{
     content::{self, Content},
-    fields::{Field, Head, OtherLine},
+    fields::{Field, HeaderSection, OtherLine},
     headers::Decoder,
     on_one_line,
     structure::{Part, Reader, SMIME},
@@ -63,7 +63,7 @@ fn read(
 }
 
 fn as_fields(email: &Email, original: &Original, parts: &[Part], decoder: &Decoder<'_>) -> Option<Email> {
-    let head = Head::read(&original.mime, OtherLine::BeginsBody)?;
+    let head = HeaderSection::read(&original.mime, OtherLine::BeginsBody)?;
     let mut repairs = Repairs::new();
     let Content { text, html, attachments } = content::read(parts, &mut repairs)?;
     let headers = headers(&head, decoder, &mut repairs);
@@ -101,7 +101,7 @@ fn protection(part: &Part) -> Option<ConversionError> {
 }
 
 /// The custom headers that `SendEmail` would accept, decoded.
-fn headers(head: &Head<'_>, decoder: &Decoder<'_>, repairs: &mut Repairs) -> Vec<EmailHeader> {
+fn headers(head: &HeaderSection<'_>, decoder: &Decoder<'_>, repairs: &mut Repairs) -> Vec<EmailHeader> {
     let custom = head.fields.iter().filter(|field| policy::is_custom_header(field.name) && !field.is(REPAIRED));
     let custom: Vec<&Field<'_>> = custom.filter(|field| !field.value.trim_ascii().is_empty()).collect();
     let headers = within_limits(custom.iter().filter_map(|field| header(field, decoder)).collect());
@@ -136,7 +136,7 @@ fn within_limits(headers: Vec<EmailHeader>) -> Vec<EmailHeader> {
     headers.into_iter().map(|(_, header)| header).collect()
 }
 
-fn origin(head: &Head<'_>, original: &Original, decoder: &Decoder<'_>, repairs: Repairs) -> Origin {
+fn origin(head: &HeaderSection<'_>, original: &Original, decoder: &Decoder<'_>, repairs: Repairs) -> Origin {
     let printable = |name: &str| {
         let value = decoder.text(head.first(name).filter(|value| value.len() <= 4 * MAX_TOKEN)?);
         (value.len() <= MAX_TOKEN && value.bytes().all(|byte| matches!(byte, b' '..=b'~'))).then_some(value)

@@ -3,7 +3,7 @@
 //! The body stays as it is, so S/MIME and PGP signatures stay valid.
 
 use super::{
-    fields::{Field, Head, OtherLine},
+    fields::{Field, HeaderSection, OtherLine},
     submitted::format_mailbox,
 };
 use crate::{message::Mailbox, policy::own_headers};
@@ -19,7 +19,7 @@ const RECIPIENTS: [&str; 7] = ["To", "Cc", "Resent-To", "Resent-Cc", "Apparently
 /// `to` is given, it replaces all recipients in the headers. Returns `None` if the email has too many headers to be
 /// read.
 pub fn copy_of_original(mime: &[u8], to: Option<&Mailbox>) -> Option<Vec<u8>> {
-    let head = Head::read(mime, OtherLine::BeginsBody)?;
+    let head = HeaderSection::read(mime, OtherLine::BeginsBody)?;
     let changed: Vec<&str> = RENEWED.into_iter().chain(RECIPIENTS.into_iter().filter(|_| to.is_some())).collect();
     let is_removed = |field: &Field<'_>| changed.iter().any(|name| field.is(name)) || is_broken(field, &changed);
     let mut copy = Vec::with_capacity(mime.len());

@@ -5,7 +5,7 @@ use mail_parser::{ContentType, Encoding, Header, HeaderName, HeaderValue, parser
 use percent_encoding::percent_decode;
 
 use super::{
-    fields::Head,
+    fields::HeaderSection,
     headers::{self, Decoder},
     is_unsupported,
 };
@@ -21,7 +21,7 @@ pub(super) const NO_BOUNDARY: &str = "is a multipart without exactly one valid b
 
 /// What the `Content-` headers say about a part.
 #[derive(Clone)]
-pub(super) struct Description {
+pub(super) struct ContentHeaders {
     /// Type and subtype in lower case; empty if the header has no valid ones.
     pub(super) essence: String,
     /// The boundary of a multipart, if it names one.
@@ -37,9 +37,9 @@ pub(super) struct Description {
     pub(super) headers: Vec<Header<'static>>,
 }
 
-impl Description {
+impl ContentHeaders {
     /// `default_type` is that of a part without Content-Type. The error is the description of a violation.
-    pub(super) fn read(head: &Head<'_>, default_type: &str, decoder: &Decoder<'_>) -> Result<Self, String> {
+    pub(super) fn read(head: &HeaderSection<'_>, default_type: &str, decoder: &Decoder<'_>) -> Result<Self, String> {
         let (declared, disposition) =
             (first(head, "Content-Type", is_same_type)?, first(head, "Content-Disposition", |_, _| false)?);
         let essence = if declared.is_empty() { default_type.to_owned() } else { essence(declared)? };
@@ -82,7 +82,7 @@ impl Description {
 
 /// The first value of a header, or an empty slice. If the header occurs several times, some mail clients read the first
 /// and others the last, so the values must be equal or pass `agree`.
-fn first<'a>(head: &Head<'a>, name: &str, agree: fn(&[u8], &[u8]) -> bool) -> Result<&'a [u8], String> {
+fn first<'a>(head: &HeaderSection<'a>, name: &str, agree: fn(&[u8], &[u8]) -> bool) -> Result<&'a [u8], String> {
     if head.all(name).any(|value| value.trim_ascii().len() > MAX_VALUE_BYTES) {
         return Err(format!("has a {name} header of more than {MAX_VALUE_BYTES} bytes"));
     }
@@ -193,7 +193,7 @@ fn possible_names(value: &[u8], decoder: &Decoder<'_>) -> Result<Vec<String>, St
 }
 
 fn parsed_headers(
-    head: &Head<'_>,
+    head: &HeaderSection<'_>,
     of_type: ContentType<'static>,
     of_disposition: ContentType<'static>,
     decoder: &Decoder<'_>,

@@ -35,13 +35,13 @@ pub(super) enum OtherLine {
 }
 
 /// The header section of an email or a part.
-pub(super) struct Head<'a> {
+pub(super) struct HeaderSection<'a> {
     pub(super) fields: Vec<Field<'a>>,
     /// Everything after the header fields. It begins with the empty line, if there is one.
     pub(super) rest: &'a [u8],
 }
 
-impl<'a> Head<'a> {
+impl<'a> HeaderSection<'a> {
     /// Reads text whose lines end in CRLF. Returns `None` if it has too many headers.
     pub(super) fn read(text: &'a [u8], other_line: OtherLine) -> Option<Self> {
         let (mut fields, mut rest) = (Vec::new(), text);

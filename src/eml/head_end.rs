@@ -2,7 +2,7 @@
 
 use memchr::memmem;
 
-use super::fields::{self, Head, OtherLine};
+use super::fields::{self, HeaderSection, OtherLine};
 use crate::{
     message::Repair,
     policy::{Violation, own_headers},
@@ -13,9 +13,9 @@ pub(super) const MAX_CUT_OFF_BYTES: usize = 16 * 1024;
 
 /// Reads the header section of an email. An email that was saved as a file may begin with a byte-order mark, or with
 /// the `From ` line of an mbox file (RFC 4155). These are dropped, since all headers would be sent as text otherwise.
-pub(super) fn read_head(data: &[u8]) -> Result<Head<'_>, Violation> {
+pub(super) fn read_head(data: &[u8]) -> Result<HeaderSection<'_>, Violation> {
     let too_many = || Violation { field: "email".to_owned(), description: fields::TOO_MANY.to_owned() };
-    let read = |text| Head::read(text, OtherLine::BeginsBody).ok_or_else(too_many);
+    let read = |text| HeaderSection::read(text, OtherLine::BeginsBody).ok_or_else(too_many);
     let data = data.strip_prefix("\u{feff}".as_bytes()).unwrap_or(data);
     let head = read(data)?;
     if head.fields.is_empty()
@@ -28,7 +28,7 @@ pub(super) fn read_head(data: &[u8]) -> Result<Head<'_>, Violation> {
 }
 
 /// Repairs an email whose header section ends early. Returns `None` if it needs no repair.
-pub(super) fn repair(head: &Head<'_>) -> Option<(Vec<u8>, Repair)> {
+pub(super) fn repair(head: &HeaderSection<'_>) -> Option<(Vec<u8>, Repair)> {
     match rejoined(head) {
         Some(email) => Some((email, Repair::BrokenHeader)),
         None => without_bcc(head).map(|email| (email, Repair::HeaderLeftOut)),
@@ -38,7 +38,7 @@ pub(super) fn repair(head: &Head<'_>) -> Option<(Vec<u8>, Repair)> {
 /// Repairs a header that a stray line break has split: each line among the headers that is not a header becomes a
 /// continuation of the header before it. Returns `None` unless the cut-off lines include a header that is rare in
 /// ordinary text, such as Bcc or MIME-Version.
-fn rejoined(head: &Head<'_>) -> Option<Vec<u8>> {
+fn rejoined(head: &HeaderSection<'_>) -> Option<Vec<u8>> {
     // After a delimiter, the `Content-` headers are those of a part.
     let has_delimiter = cut_off(head).any(|line| line.starts_with(b"--"));
     let missing = ["Content-Type", "Content-Transfer-Encoding"].map(|name| (name, head.first(name).is_none()));
@@ -75,7 +75,7 @@ fn is_header(line: &[u8], wanted: &str) -> bool {
 
 /// Removes Bcc from the first lines of an email without headers, where recipients would see it as text. Returns `None`
 /// if there is no Bcc.
-fn without_bcc(head: &Head<'_>) -> Option<Vec<u8>> {
+fn without_bcc(head: &HeaderSection<'_>) -> Option<Vec<u8>> {
     if !cut_off(head).any(is_bcc) {
         return None;
     }
@@ -103,7 +103,7 @@ pub(super) fn has_sensitive_mark(text: &[u8]) -> bool {
 
 /// The lines that may be cut-off headers: those up to the next empty line, if the header section is missing or ended
 /// without an empty line.
-fn cut_off<'a>(head: &Head<'a>) -> impl Iterator<Item = &'a [u8]> {
+fn cut_off<'a>(head: &HeaderSection<'a>) -> impl Iterator<Item = &'a [u8]> {
     let has_ended_early = head.fields.is_empty() || !head.rest.starts_with(b"\r\n");
     let body = if has_ended_early { head.body() } else { &[] };
     body.split_inclusive(|byte| *byte == b'\n').take_while(|line| *line != b"\r\n")

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 
 use super::{
     addresses::entries,
-    fields::{Field, Head, OtherLine},
+    fields::{Field, HeaderSection, OtherLine},
     headers::Decoder,
     on_one_line,
     structure::Reader,
@@ -30,7 +30,7 @@ pub fn repair_headers(
     may_repeat: impl Fn(&str) -> bool,
 ) -> Option<(Original, Repairs)> {
     let original = email.original()?;
-    let head = Head::read(&original.mime, OtherLine::BeginsBody)?;
+    let head = HeaderSection::read(&original.mime, OtherLine::BeginsBody)?;
     let is_carried = original.requirement <= supported;
     if !is_carried && requirement(head.rest, 0) > supported {
         return None;
@@ -64,7 +64,7 @@ struct HeaderWriter<'a> {
 }
 
 impl HeaderWriter<'_> {
-    fn write_all(&mut self, head: &Head<'_>, may_repeat: impl Fn(&str) -> bool) -> Option<()> {
+    fn write_all(&mut self, head: &HeaderSection<'_>, may_repeat: impl Fn(&str) -> bool) -> Option<()> {
         let is_repeated = |name: &str| head.all(name).count() > 1 && !may_repeat(&name.to_ascii_lowercase());
         let rewritten: Vec<&str> =
             ADDRESS_LISTS.into_iter().filter(|name| is_repeated(name) || !self.carries_list(head, name)).collect();
@@ -86,7 +86,7 @@ impl HeaderWriter<'_> {
     }
 
     /// Whether the provider can send the address headers of this name without any repair other than folding.
-    fn carries_list(&self, head: &Head<'_>, name: &str) -> bool {
+    fn carries_list(&self, head: &HeaderSection<'_>, name: &str) -> bool {
         let names_recipients = matches!(name, "To" | "Cc");
         head.fields.iter().filter(|field| field.is(name)).all(|field| {
             let has_only_addresses = !names_recipients || entries(field.value).all(|entry| entry.address().is_some());
@@ -115,7 +115,7 @@ impl HeaderWriter<'_> {
     }
 
     /// Merges all headers of this name into one, with only the addresses that the provider supports.
-    fn write_list(&mut self, head: &Head<'_>, name: &str) -> Option<()> {
+    fn write_list(&mut self, head: &HeaderSection<'_>, name: &str) -> Option<()> {
         let named = head.all(name).flat_map(entries);
         let named =
             named.filter_map(|entry| Some(Mailbox { address: entry.address()?, name: entry.name(&self.decoder) }));

@@ -6,7 +6,7 @@ use std::ops::Range;
 use bytes::Bytes;
 
 use super::{
-    fields::{Head, OtherLine, with_crlf},
+    fields::{HeaderSection, OtherLine, with_crlf},
     headers::Decoder,
     structure::{Part, Reader},
 };
@@ -60,7 +60,7 @@ impl Check<'_> {
 /// The placeholder for a refused part. It keeps all headers except `Content-` ones: the part may be the whole returned
 /// email, whose headers say which email has failed.
 fn notice_for(part: &Part) -> Vec<u8> {
-    let fields = Head::read(&part.text, OtherLine::IsSkipped).map(|head| head.fields).unwrap_or_default();
+    let fields = HeaderSection::read(&part.text, OtherLine::IsSkipped).map(|head| head.fields).unwrap_or_default();
     let kept = fields.iter().filter(|field| !field.name.to_ascii_lowercase().starts_with("content-"));
     kept.flat_map(|field| field.bytes).copied().chain(NOTICE.bytes()).collect()
 }

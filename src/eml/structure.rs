@@ -15,8 +15,8 @@ use memchr::memmem;
 
 use super::{
     attachments::OTHER_FORMS,
-    description::{Description, NO_BOUNDARY, contains},
-    fields::{self, Head, OtherLine, with_crlf},
+    description::{ContentHeaders, NO_BOUNDARY, contains},
+    fields::{self, HeaderSection, OtherLine, with_crlf},
     headers::Decoder,
     parts::encode_marks,
 };
@@ -59,7 +59,7 @@ const REPORT_PARTS: [&str; 8] = [
 pub(super) struct Part {
     /// Its number as in IMAP, such as `2.1`. It is empty for the multipart that is the whole email.
     number: String,
-    pub(super) description: Description,
+    pub(super) description: ContentHeaders,
     /// What it is for; `None` for a multipart.
     pub(super) role: Option<PartRole>,
     /// The index of the outermost `multipart/alternative` around it.
@@ -135,7 +135,7 @@ impl<'a> Reader<'a> {
                 // A nested email needs no content here: the policy reads the outermost one with everything in it.
                 content = if is_forwarded { Bytes::new() } else { content };
             }
-            let (label, Description { essence, filenames, .. }) = (label(&part.number), part.description);
+            let (label, ContentHeaders { essence, filenames, .. }) = (label(&part.number), part.description);
             drafts.push(DraftPart { label, role, is_forwarded, content_type: essence, filenames, content });
         }
         Ok(drafts)
@@ -159,7 +159,7 @@ impl<'a> Reader<'a> {
         let refused = |description: &str| violation(&place.number, description);
         let head = self.read_head(text, place).map_err(|description| refused(&description))?;
         let default_type = if place.parent == "multipart/digest" { EMAIL_TYPE } else { "text/plain" };
-        let description = Description::read(&head, default_type, self.decoder).map_err(|it| refused(&it))?;
+        let description = ContentHeaders::read(&head, default_type, self.decoder).map_err(|it| refused(&it))?;
         // Without an empty line after the headers, mail clients differ in where the content begins. That is harmless
         // only for a text or HTML body.
         let is_unended = !head.fields.is_empty() && !head.rest.is_empty() && !head.rest.starts_with(b"\r\n");
@@ -209,7 +209,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    fn read_head<'t>(&mut self, text: &'t [u8], place: &Place) -> Result<Head<'t>, String> {
+    fn read_head<'t>(&mut self, text: &'t [u8], place: &Place) -> Result<HeaderSection<'t>, String> {
         self.parts += 1;
         if self.parts > MAX_PARTS {
             return Err(format!("is past the limit of {MAX_PARTS} parts"));
@@ -219,7 +219,7 @@ impl<'a> Reader<'a> {
         }
         // A forwarded email may begin with the `From ` line of an mbox file, or have a header that was folded wrongly.
         let other_line = if place.parent.is_empty() { OtherLine::IsSkipped } else { OtherLine::BeginsBody };
-        let head = Head::read(text, other_line).ok_or(fields::TOO_MANY)?;
+        let head = HeaderSection::read(text, other_line).ok_or(fields::TOO_MANY)?;
         self.header_bytes += text.len() - head.rest.len();
         if self.header_bytes > fields::MAX_BYTES {
             return Err(fields::TOO_MANY.to_owned());
@@ -230,7 +230,7 @@ impl<'a> Reader<'a> {
         // Some mail clients read headers up to the next empty line.
         let block = &text[..memmem::find(text, b"\r\n\r\n").unwrap_or(text.len())];
         if !has_headers(block) {
-            return Ok(Head { fields: Vec::new(), rest: text });
+            return Ok(HeaderSection { fields: Vec::new(), rest: text });
         }
         let cut_off = block.get(text.len() - head.rest.len()..).unwrap_or_default();
         let may_name_file = cut_off.contains(&b'=') && contains(cut_off, "name");
@@ -285,7 +285,11 @@ impl Part {
 
     /// The same part with this content, which is not encoded.
     pub(super) fn with_content(&self, body: Bytes) -> Self {
-        Self { body, description: Description { encoding: Encoding::None, ..self.description.clone() }, ..self.clone() }
+        Self {
+            body,
+            description: ContentHeaders { encoding: Encoding::None, ..self.description.clone() },
+            ..self.clone()
+        }
     }
 
     /// Gives a part that is no multipart its role and its number.
@@ -349,7 +353,7 @@ fn text_after_base64(body: &[u8]) -> Vec<u8> {
     base64_decode(encoded).map_or_else(|| body.to_vec(), |decoded| [&decoded, text].concat())
 }
 
-fn role(description: &Description, place: &Place) -> PartRole {
+fn role(description: &ContentHeaders, place: &Place) -> PartRole {
     match (place.parent.as_str(), description.essence.as_str()) {
         ("multipart/encrypted", _) => PartRole::Encrypted("application/pgp-encrypted"),
         (_, essence) if SMIME.contains(&essence) => PartRole::Encrypted(SMIME[0]),

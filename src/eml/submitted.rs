@@ -15,7 +15,7 @@ use time::{OffsetDateTime, UtcOffset, format_description::well_known::Rfc2822};
 
 use super::{
     addresses::{Entry, entries},
-    fields::{Field, Head, with_crlf},
+    fields::{Field, HeaderSection, with_crlf},
     head_end::{self, read_head},
     headers::Decoder,
     on_one_line, returned,
@@ -28,7 +28,7 @@ use crate::{
     },
     policy::{
         EmailRequest, MAX_OTHER_ADDRESSES, MAX_REPLY_TO, MAX_SUBJECT, MimeDraft, MimeRequest, Policy, Violation,
-        Violations, filled, is_provider_instruction, own_headers,
+        Violations, is_provider_instruction, non_empty, own_headers,
     },
 };
 
@@ -139,7 +139,7 @@ fn note_of(repair: Repair) -> String {
 
 /// The sender, and whether the From header stays unchanged. If From has no valid address, that of `MAIL FROM` is used.
 fn sender(
-    head: &Head<'_>,
+    head: &HeaderSection<'_>,
     mail_from: &Result<EmailAddress, AddressError>,
     decoder: &Decoder<'_>,
 ) -> Result<(Mailbox, bool), Violation> {
@@ -174,7 +174,7 @@ fn names_only(list: &[u8], address: &EmailAddress) -> bool {
 }
 
 /// The violation for an email without a valid sender. `of_mail_from` is why the address of `MAIL FROM` is invalid.
-fn no_sender(head: &Head<'_>, of_mail_from: AddressError) -> Violation {
+fn no_sender(head: &HeaderSection<'_>, of_mail_from: AddressError) -> Violation {
     const NEEDS_DOT: &str = "an address whose domain needs a dot, as in example.com";
     let of_header = head.all("From").flat_map(entries).filter(Entry::has_at).find_map(|entry| entry.parsed()?.err());
     let description = match (of_header, of_mail_from) {
@@ -189,7 +189,7 @@ fn no_sender(head: &Head<'_>, of_mail_from: AddressError) -> Violation {
 }
 
 /// The domains in Sender, Resent-From and Resent-Sender, each with its header; `None` for an invalid address.
-fn further_senders(head: &Head<'_>) -> Vec<(&'static str, Option<String>)> {
+fn further_senders(head: &HeaderSection<'_>) -> Vec<(&'static str, Option<String>)> {
     let of_header = |name: &'static str| {
         let addresses = head.all(name).flat_map(entries).flat_map(|entry| {
             let in_name = entry.addresses_in_name().map(Some);
@@ -202,7 +202,7 @@ fn further_senders(head: &Head<'_>) -> Vec<(&'static str, Option<String>)> {
 }
 
 /// Reads the `X-Postrider-` headers: tags and document type into the email, the others into a request.
-fn read_own_headers(head: &Head<'_>, decoder: &Decoder<'_>, email: &mut Email) -> EmailRequest {
+fn read_own_headers(head: &HeaderSection<'_>, decoder: &Decoder<'_>, email: &mut Email) -> EmailRequest {
     let (mut request, mut seen) = (EmailRequest::default(), HashMap::new());
     for field in head.fields.iter().filter(|field| is_own(field) && !field.is(own_headers::ID)) {
         let Some(name) = own_headers::ALL.into_iter().find(|name| field.is(name)) else {
@@ -220,8 +220,8 @@ fn read_own_headers(head: &Head<'_>, decoder: &Decoder<'_>, email: &mut Email) -
         match name {
             own_headers::IDEMPOTENCY_KEY => request.idempotency_key = value,
             own_headers::CORRELATION_ID => request.correlation_id = value,
-            own_headers::DOCUMENT_TYPE => email.document_type = filled(value),
-            own_headers::TAGS => email.tags.extend(value.split(',').filter_map(|tag| filled(tag.trim().to_owned()))),
+            own_headers::DOCUMENT_TYPE => email.document_type = non_empty(value),
+            own_headers::TAGS => email.tags.extend(value.split(',').filter_map(|tag| non_empty(tag.trim().to_owned()))),
             own_headers::SENSITIVE => match value.to_ascii_lowercase().parse() {
                 Ok(sensitive) => request.sensitive = sensitive,
                 Err(_) => request.unreadable.add(name, "must be true or false"),
@@ -241,7 +241,12 @@ fn is_own(field: &Field<'_>) -> bool {
 
 /// Puts each envelope recipient into `to`, `cc` or `bcc` of the email. Returns whether every entry of the To and Cc
 /// headers is a valid address.
-fn read_recipients(head: &Head<'_>, envelope: &[EmailAddress], decoder: &Decoder<'_>, email: &mut Email) -> bool {
+fn read_recipients(
+    head: &HeaderSection<'_>,
+    envelope: &[EmailAddress],
+    decoder: &Decoder<'_>,
+    email: &mut Email,
+) -> bool {
     // In reverse, so that the first spelling of an address is kept.
     let mut left: HashMap<String, &EmailAddress> = envelope.iter().rev().map(|it| (it.key(), it)).collect();
     let (is_single, mut has_only_addresses) = (left.len() == 1, true);
@@ -261,7 +266,7 @@ fn read_recipients(head: &Head<'_>, envelope: &[EmailAddress], decoder: &Decoder
 }
 
 /// The distinct mailboxes of Reply-To.
-pub(super) fn reply_to(head: &Head<'_>, decoder: &Decoder<'_>) -> impl Iterator<Item = Mailbox> {
+pub(super) fn reply_to(head: &HeaderSection<'_>, decoder: &Decoder<'_>) -> impl Iterator<Item = Mailbox> {
     let mut seen = HashSet::new();
     head.all("Reply-To").flat_map(entries).filter_map(move |entry| {
         let address = entry.address().filter(|address| seen.insert(address.key()))?;
@@ -269,14 +274,14 @@ pub(super) fn reply_to(head: &Head<'_>, decoder: &Decoder<'_>) -> impl Iterator<
     })
 }
 
-pub(super) fn subject(head: &Head<'_>, decoder: &Decoder<'_>) -> String {
+pub(super) fn subject(head: &HeaderSection<'_>, decoder: &Decoder<'_>) -> String {
     let value = head.first("Subject").unwrap_or_default();
     on_one_line(&decoder.text(value.get(..MAX_SUBJECT_BYTES).unwrap_or(value)))
 }
 
 /// The addresses that occur only in the headers of the original. It stops at one more than the policy allows, so that
 /// the policy can refuse the email.
-fn other_addresses(head: &Head<'_>, email: &Email) -> Vec<EmailAddress> {
+fn other_addresses(head: &HeaderSection<'_>, email: &Email) -> Vec<EmailAddress> {
     let has_addresses = |field: &&Field<'_>| {
         let name = field.name.to_ascii_lowercase();
         let has_ending = matches!(name.rsplit('-').next(), Some("to" | "cc" | "sender" | "from"));
@@ -297,7 +302,7 @@ fn words_that_are_addresses(value: &[u8]) -> impl Iterator<Item = EmailAddress> 
 }
 
 /// Whether the email has this header with a value.
-fn is_written(head: &Head<'_>, name: &str) -> bool {
+fn is_written(head: &HeaderSection<'_>, name: &str) -> bool {
     head.all(name).any(|value| !value.trim_ascii().is_empty())
 }
 
@@ -310,7 +315,7 @@ fn is_removed(field: &Field<'_>) -> bool {
 
 /// Builds the original that is stored: adds the ID and any missing Date, Message-ID or From, and drops the removed
 /// headers.
-fn repaired(head: &Head<'_>, from: &Mailbox, is_from_kept: bool, id: MessageId, now: OffsetDateTime) -> Bytes {
+fn repaired(head: &HeaderSection<'_>, from: &Mailbox, is_from_kept: bool, id: MessageId, now: OffsetDateTime) -> Bytes {
     let mut added = format!("{}: {id}\r\n", own_headers::ID);
     if !is_written(head, "Date") {
         let date = now.to_offset(UtcOffset::UTC).format(&Rfc2822).expect("the present time has a year of four digits");

@@ -10,7 +10,7 @@ use crate::{
     intake::{DERIVED_KEY_PREFIX, LARGE_BYTES},
     message::{ClientId, EmailAddress, Message, MessageId, mime::MimeCache},
     net::AnswerMemory,
-    policy::{Violations, filled},
+    policy::{Violations, non_empty},
     store::{Acceptance, Actor, Filter, LastProvider, ListQuery, MessageStatus, Page, PageCursor, StoreError},
 };
 
@@ -108,7 +108,7 @@ impl FilterText {
         if !self.client.is_empty() && !is_client_name(&self.client) {
             violations.add(format!("{at}.client"), "is not the name of a client");
         }
-        let recipient = filled(self.recipient).map(|recipient| EmailAddress::parse(&recipient));
+        let recipient = non_empty(self.recipient).map(|recipient| EmailAddress::parse(&recipient));
         if let Some(Err(error)) = &recipient {
             violations.add(format!("{at}.recipient"), error.to_string());
         }
@@ -127,13 +127,13 @@ impl FilterText {
             }
         }
         Filter {
-            client: filled(self.client).map(|name| ClientId::new(&name)),
-            provider: filled(self.provider).map(|name| LastProvider::Named(ProviderName::new(&name))),
+            client: non_empty(self.client).map(|name| ClientId::new(&name)),
+            provider: non_empty(self.provider).map(|name| LastProvider::Named(ProviderName::new(&name))),
             recipient: recipient.and_then(Result::ok).map(|address| address.as_str().to_owned()),
             recipient_domain,
-            tag: filled(self.tag),
-            correlation_id: filled(self.correlation_id),
-            document_type: filled(self.document_type),
+            tag: non_empty(self.tag),
+            correlation_id: non_empty(self.correlation_id),
+            document_type: non_empty(self.document_type),
             ..Filter::default()
         }
     }

@@ -3,11 +3,11 @@
 use std::collections::HashSet;
 
 use super::{
-    filled,
     media_type::{
         AllowedTypes, DOMAIN_EXTENSIONS, MediaTypeCheck, OCTET_STREAM, ProgramExtension, check, check_exempt,
         is_executable, parameters::parameters_of, refused_extension,
     },
+    non_empty,
     request::{DraftAttachment, Violations, check_bytes},
     submitted::{DraftPart, PartRole},
 };
@@ -64,7 +64,7 @@ pub(super) fn parse(
             content_type: content_type(&draft, declared.as_ref(), &checked),
             filename: draft.filename,
             content: draft.content,
-            content_id: filled(draft.content_id),
+            content_id: non_empty(draft.content_id),
         });
     }
     attachments

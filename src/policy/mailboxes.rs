@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use super::{
-    filled,
+    non_empty,
     request::{DraftMailbox, Violations, check_line},
 };
 use crate::message::{EmailAddress, Mailbox, address_key};
@@ -85,7 +85,7 @@ fn parse(field: &str, draft: DraftMailbox, violations: &mut Violations) -> Optio
         violations.add(format!("{field}.address"), error.to_string());
     }
     check_line(&format!("{field}.name"), &draft.name, MAX_DISPLAY_NAME, violations);
-    Some(Mailbox { address: address.ok()?, name: filled(draft.name) })
+    Some(Mailbox { address: address.ok()?, name: non_empty(draft.name) })
 }
 
 /// Domain patterns: `example.com` matches that domain, and `*.example.com` matches its subdomains. An empty list

@@ -167,7 +167,7 @@ impl Policy {
     /// Reads every attachment to detect its type, on the caller's thread: this takes milliseconds per megabyte.
     pub fn admit(&self, draft: Draft) -> Result<Email, Violations> {
         let mut violations = Violations::default();
-        let (text, html) = (filled(draft.text), filled(draft.html));
+        let (text, html) = (non_empty(draft.text), non_empty(draft.html));
         let attached: usize = draft.attachments.iter().map(|a| a.content.len()).sum();
         let bytes = attached + text.as_ref().map_or(0, String::len) + html.as_ref().map_or(0, String::len);
 
@@ -188,7 +188,7 @@ impl Policy {
         let Some(from) = from.filter(|_| violations.is_empty()) else {
             return Err(violations);
         };
-        let document_type = filled(draft.document_type);
+        let document_type = non_empty(draft.document_type);
         let (subject, tags, metadata) = (draft.subject, draft.tags, draft.metadata);
         Ok(Email {
             from,
@@ -219,6 +219,6 @@ impl Policy {
 }
 
 /// The text, or `None` if it is empty: the API has no other way to leave a text out.
-pub(crate) fn filled(text: String) -> Option<String> {
+pub(crate) fn non_empty(text: String) -> Option<String> {
     Some(text).filter(|text| !text.is_empty())
 }

@@ -438,7 +438,7 @@ fn an_email_damaged_by_machine_is_refused_or_converted_within_the_policy() {
         }
         let message = crate::message::Message::new(crate::message::ClientId::new("shop"), NOW, email);
         let rendered = mime::render(&message).expect("it can be rendered");
-        let head = Head::read(&rendered, OtherLine::BeginsBody).expect("headers");
+        let head = HeaderSection::read(&rendered, OtherLine::BeginsBody).expect("headers");
         let named = ["To", "Cc", "Bcc"].into_iter().flat_map(|name| head.all(name)).flat_map(entries);
         let mut named = named.filter_map(|entry| entry.address());
         prop_assert!(named.all(|address| request.recipients.contains(&address)), "it names somebody else");

@@ -63,13 +63,13 @@ impl Api for Postmark {
         let (message, email) = (&submission.message, &submission.message.email);
         let mut contents = JsonAttachments::new();
         let attachments: Vec<Value> = email.attachments.iter().map(|each| file(each, &mut contents)).collect();
-        let filled = |text: String| Some(text).filter(|text| !text.is_empty());
+        let non_empty = |text: String| Some(text).filter(|text| !text.is_empty());
         let json = fields::object([
             ("From", fields::mailbox(&email.from).into()),
             ("To", fields::mailboxes(context.mailboxes(List::To, email)).into()),
-            ("Cc", filled(fields::mailboxes(context.mailboxes(List::Cc, email))).into()),
-            ("Bcc", filled(fields::mailboxes(context.mailboxes(List::Bcc, email))).into()),
-            ("ReplyTo", filled(fields::mailboxes(&email.reply_to)).into()),
+            ("Cc", non_empty(fields::mailboxes(context.mailboxes(List::Cc, email))).into()),
+            ("Bcc", non_empty(fields::mailboxes(context.mailboxes(List::Bcc, email))).into()),
+            ("ReplyTo", non_empty(fields::mailboxes(&email.reply_to)).into()),
             ("Subject", email.subject.as_str().into()),
             ("TextBody", email.text.as_deref().into()),
             ("HtmlBody", email.html.as_deref().into()),
