@@ -2,11 +2,10 @@
 //! or belongs to another client would skip events unnoticed.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
-use sha2::{Digest as _, Sha256};
 use tonic::Status;
 
 use super::errors;
-use crate::{message::ClientId, store::StreamPosition};
+use crate::{message::ClientId, sha256, store::StreamPosition};
 
 /// The first byte of the cursor of a stream without status events.
 const DELIVERY_ONLY: u8 = 1;
@@ -21,7 +20,7 @@ pub(super) fn write_cursor(client: &ClientId, position: StreamPosition) -> Strin
             (WITH_STATUS, [position.delivery, position.status, subscription].map(i64::to_be_bytes).concat())
         }
     };
-    let checksum = Sha256::new().chain_update(&numbers).chain_update(client.as_str()).finalize();
+    let checksum = sha256::hash_parts([numbers.as_slice(), client.as_str().as_bytes()]);
     URL_SAFE_NO_PAD.encode([&[version][..], &numbers, &checksum[..6]].concat())
 }
 

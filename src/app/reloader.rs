@@ -6,13 +6,13 @@
 
 use std::{collections::BTreeSet, fs, path::PathBuf, time::Duration};
 
-use sha2::{Digest as _, Sha256};
 use time::OffsetDateTime;
 use tokio::{signal::unix::Signal, task::spawn_blocking, time::timeout};
 
 use super::reloadable::ReloadableParts;
 use crate::{
     config::{Changes, ReloadResult, Settings, SettingsSource},
+    sha256,
     store::ReloadFailure,
     telemetry,
 };
@@ -131,12 +131,12 @@ async fn read_files<T: Send + 'static, E: ToString>(
 /// Hashes the watched files, following symbolic links. A file that is missing, unreadable or a pipe counts as empty.
 /// The settings file is included, since reverting an edit there can unblock a changed file.
 fn hash_files(source: &SettingsSource, files: &BTreeSet<PathBuf>) -> FilesHash {
-    let mut all = Sha256::new();
+    let mut all = sha256::Hasher::default();
     for file in files.iter().map(PathBuf::as_path).chain(source.regular_file()) {
         let content = if file.is_file() { fs::read(file).unwrap_or_default() } else { Vec::new() };
-        all.update(Sha256::digest(content));
+        all.update(sha256::hash(content));
     }
-    all.finalize().into()
+    all.finish()
 }
 
 fn log_changes(cause: &str, Changes { added, changed, removed }: &Changes) {

@@ -18,7 +18,6 @@ use std::{
 };
 
 use futures_util::future::BoxFuture;
-use sha2::{Digest, Sha256};
 use tokio::time::Instant;
 
 use crate::{
@@ -27,6 +26,7 @@ use crate::{
     message::{Email, Message, MessageId, RecipientIndex},
     provider::{MissingCapability, missing_for_all_providers},
     provider_health::DemotionScope,
+    sha256,
 };
 pub use capacity::{ChainCapacity, ReadyChain};
 use managed_provider::ManagedProvider;
@@ -222,7 +222,7 @@ impl ChainPosition {
 /// The provider with the lowest value comes first. The values are exponentially distributed with the weight as rate, so
 /// the probability of the lowest value is proportional to the weight.
 fn weighted_hash(id: MessageId, provider: &ProviderName, weight: u32) -> f64 {
-    let digest = Sha256::new().chain_update(id.as_uuid()).chain_update(provider.as_str()).finalize();
+    let digest = sha256::hash_parts([id.as_uuid().as_bytes().as_slice(), provider.as_str().as_bytes()]);
     let word = digest.iter().take(8).fold(0_u64, |word, byte| word << 8 | u64::from(*byte));
     // The middle of one of 2^53 steps, so never 0 or 1.
     let uniform = ((word >> 11) as f64 + 0.5) / (1_u64 << 53) as f64;

@@ -4,13 +4,13 @@ use std::{env, fmt, fs, io, path::Path, sync::OnceLock};
 
 use rustls::{RootCertStore, crypto::ring, sign::CertifiedKey};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
-use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 
 use super::{
     reader::{Problems, RawValue, Value},
     text_file::decode_text,
 };
+use crate::sha256;
 
 /// Why a file with certificates or a private key cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -127,7 +127,7 @@ pub struct KeyHash([u8; 32]);
 impl KeyHash {
     /// Hashes a key.
     pub fn of(key: &[u8]) -> Self {
-        Self(Sha256::digest(key).into())
+        Self(sha256::hash(key))
     }
 
     /// Whether both hashes are equal, compared in constant time.

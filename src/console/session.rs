@@ -14,7 +14,6 @@ use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use http::HeaderMap;
 use ring::hmac;
-use sha2::{Digest as _, Sha256};
 use tokio::time::timeout;
 
 use super::headers::{self, Cookie};
@@ -22,6 +21,7 @@ use crate::{
     clients::DEFAULT_CLIENT,
     config::{ClientScope, KeyHash, PROXY_KEY_HEADER, Reloadable, Settings},
     message::ClientId,
+    sha256,
     store::{Actor, AuditAction, AuditLog, AuditSource, SessionStore, StoreError},
 };
 
@@ -72,7 +72,7 @@ impl Session {
     }
 
     fn hash(&self) -> [u8; 32] {
-        Sha256::digest(&self.cookie).into()
+        sha256::hash(&self.cookie)
     }
 }
 
@@ -171,12 +171,12 @@ impl Sessions {
 
     /// Whether the form is among the latest that the session has submitted, to any process.
     pub async fn has_submitted(&self, session: &Session, form_key: &str) -> Result<bool, StoreError> {
-        self.store.has_submitted(&session.hash(), &Sha256::digest(form_key)).await
+        self.store.has_submitted(&session.hash(), &sha256::hash(form_key)).await
     }
 
     /// Records the form as submitted. Returns `false` if it was submitted before, or if the session has ended.
     pub async fn record_submission(&self, session: &Session, form_key: &str) -> Result<bool, StoreError> {
-        self.store.record_submission(&session.hash(), &Sha256::digest(form_key)).await
+        self.store.record_submission(&session.hash(), &sha256::hash(form_key)).await
     }
 
     /// Ends the session for all processes.
@@ -207,7 +207,7 @@ impl Sessions {
 impl SignInKey {
     /// The key's ID in the database. It must differ from the key's hash, which is the secret that signs cookies.
     fn id(&self) -> KeyId {
-        Sha256::digest(format!("console session {}", self.hash)).to_vec()
+        sha256::hash(format!("console session {}", self.hash)).to_vec()
     }
 
     fn signing_key(&self) -> hmac::Key {

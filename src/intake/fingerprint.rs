@@ -14,12 +14,12 @@
 //!
 //! A sensitive email has a second, redacted fingerprint. It covers only what stays stored after its body is removed.
 
-use ring::digest::{Context, SHA256};
 use time::OffsetDateTime;
 
 use crate::{
     message::{Email, EmailAddress, MessageId, Priority, UnknownOutcome},
     policy::{Draft, EmailRequest, MimeDraft, PartRole},
+    sha256,
 };
 
 /// The version of the format, which is the first byte of a fingerprint.
@@ -189,16 +189,9 @@ fn write_email(form: &mut FieldHasher, email: &Draft) {
 
 /// Hashes fields. Groups end with a number that no field has, so that a field cannot move into the next group
 /// unnoticed.
+#[derive(Default)]
 struct FieldHasher {
-    /// This uses `ring`, because `ring` uses vector instructions on processors without SHA extensions and `sha2` does
-    /// not.
-    hash: Context,
-}
-
-impl Default for FieldHasher {
-    fn default() -> Self {
-        Self { hash: Context::new(&SHA256) }
-    }
+    hash: sha256::Hasher,
 }
 
 impl FieldHasher {
@@ -209,8 +202,8 @@ impl FieldHasher {
         if bytes.is_empty() {
             return;
         }
-        self.hash.update(&number.to_be_bytes());
-        self.hash.update(&(bytes.len() as u64).to_be_bytes());
+        self.hash.update(number.to_be_bytes());
+        self.hash.update((bytes.len() as u64).to_be_bytes());
         self.hash.update(bytes);
     }
 
@@ -221,14 +214,14 @@ impl FieldHasher {
     }
 
     fn finish(self) -> Vec<u8> {
-        [&[VERSION][..], self.hash.finish().as_ref()].concat()
+        [&[VERSION][..], self.hash.finish().as_slice()].concat()
     }
 
     /// Adds a field that has fields itself.
     fn nested(&mut self, number: u32, write: impl FnOnce(&mut Self)) {
-        self.hash.update(&number.to_be_bytes());
+        self.hash.update(number.to_be_bytes());
         write(self);
-        self.hash.update(&Self::END.to_be_bytes());
+        self.hash.update(Self::END.to_be_bytes());
     }
 }
 

@@ -11,7 +11,6 @@ use rustls::{
     server::{NoServerSessionStorage, WebPkiClientVerifier},
     sign::SingleCertAndKey,
 };
-use sha2::{Digest as _, Sha256};
 use time::OffsetDateTime;
 use tokio::{
     io::{AsyncRead, AsyncWrite},
@@ -26,6 +25,7 @@ use super::certificate_expiry::Expiry;
 use crate::{
     config::{CertificateError, ServerTls, read_authorities, read_identity},
     problem::{Problem, ProblemSource},
+    sha256,
 };
 
 /// The released name of this module in logs and log filters.
@@ -123,11 +123,11 @@ impl ProblemSource for Tls {
 
 fn hash_files(settings: &ServerTls) -> Contents {
     let ServerTls { certificate_file, key_file, client_ca_file, .. } = settings;
-    let mut all = Sha256::new();
+    let mut all = sha256::Hasher::default();
     for file in [certificate_file, key_file, client_ca_file].into_iter().flatten() {
-        all.update(Sha256::digest(fs::read(file).ok()?));
+        all.update(sha256::hash(fs::read(file).ok()?));
     }
-    Some(all.finalize().into())
+    Some(all.finish())
 }
 
 fn configure(settings: &ServerTls, protocols: Protocols) -> Result<Option<Loaded>, CertificateError> {

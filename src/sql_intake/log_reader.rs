@@ -7,7 +7,6 @@ use std::pin::pin;
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
-use ring::digest::{SHA256, digest};
 use secrecy::{ExposeSecret as _, SecretSlice};
 use subtle::ConstantTimeEq as _;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -22,7 +21,7 @@ use super::{
     replication::{LogEvent, LogStream},
     source::{SourceConnection, no_answer},
 };
-use crate::{message::MessageId, store::IntakePosition, telemetry};
+use crate::{message::MessageId, sha256, store::IntakePosition, telemetry};
 
 /// A batch ends when it reaches one of these. A request in a transaction of its own is three events.
 const BATCH_EVENTS: usize = 1500;
@@ -269,9 +268,9 @@ async fn with_heartbeats<T>(
 /// Parses and verifies what `install.sql` emits: signature, ID and JSON. The outer hash has an input of fixed length,
 /// which prevents length extension attacks.
 fn signed_request(message: &Bytes, secret: &SecretSlice<u8>) -> Option<SqlRequest> {
-    let (signature, payload) = message.split_at_checked(SHA256.output_len())?;
+    let (signature, payload) = message.split_at_checked(sha256::LENGTH)?;
     let (id, json) = payload.split_first_chunk()?;
     let id = MessageId::from_uuid(Uuid::from_bytes(*id)).ok()?;
-    let expected = digest(&SHA256, &[secret.expose_secret(), digest(&SHA256, payload).as_ref()].concat());
-    bool::from(expected.as_ref().ct_eq(signature)).then(|| SqlRequest { id, json: message.slice_ref(json) })
+    let expected = sha256::hash_parts([secret.expose_secret(), sha256::hash(payload).as_slice()]);
+    bool::from(expected.as_slice().ct_eq(signature)).then(|| SqlRequest { id, json: message.slice_ref(json) })
 }

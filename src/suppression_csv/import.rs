@@ -2,7 +2,6 @@
 
 use std::{borrow::Cow, cell::OnceCell, fmt::Display};
 
-use ring::digest;
 use time::OffsetDateTime;
 
 use super::{
@@ -17,6 +16,7 @@ use crate::{
     config::is_client_name,
     delivery::{BounceReason, ProviderName, SuppressionEntry, SuppressionReason, Verdict, one_line},
     message::{ClientId, EmailAddress},
+    sha256,
 };
 
 /// How many invalid rows are described.
@@ -81,7 +81,7 @@ impl<Entries: Default + Extend<SuppressionEntry>> Import<Entries> {
 
 /// The id of an import, which its entries keep so that it can be undone: the first half of the file's SHA-256, in hex.
 pub fn import_id(file: &[u8]) -> String {
-    hex::encode(&digest::digest(&digest::SHA256, file).as_ref()[..16])
+    hex::encode(&sha256::hash(file)[..16])
 }
 
 /// Selects the entries of the suppression list that one row of a file refers to.

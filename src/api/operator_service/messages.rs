@@ -2,7 +2,6 @@
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use prost::Message as _;
-use sha2::{Digest as _, Sha256};
 use tonic::Status;
 
 use crate::{
@@ -16,6 +15,7 @@ use crate::{
     operator::{FilterText, NotRetryable, Selection},
     policy::Violations,
     proto::v1::{self as pb, message_selection},
+    sha256,
     store::{DeliveryFilter, Filter, ListQuery, PageCursor, Phase, SearchText, Summary},
 };
 
@@ -240,8 +240,8 @@ fn binding(list: &pb::ListMessagesRequest) -> [u8; BINDING] {
     let filter = list.filter.as_ref().map(|filter| filter.encode_to_vec()).unwrap_or_default();
     let search = pb::ListMessagesRequest { search: list.search.clone(), delivery: list.delivery, ..Default::default() };
     // The filter uses the same field numbers, so appending the raw bytes would be ambiguous. Append their hash.
-    let search = (search.encoded_len() > 0).then(|| Sha256::digest(search.encode_to_vec()).to_vec());
-    let hash: [u8; 32] = Sha256::digest([filter, search.unwrap_or_default()].concat()).into();
+    let search = (search.encoded_len() > 0).then(|| sha256::hash(search.encode_to_vec()).to_vec());
+    let hash = sha256::hash([filter, search.unwrap_or_default()].concat());
     std::array::from_fn(|index| hash[index])
 }
 

@@ -3,12 +3,14 @@
 use std::{collections::BTreeMap, fs, path::PathBuf};
 
 use secrecy::{ExposeSecret as _, SecretString};
-use sha2::{Digest as _, Sha256};
 
 use super::RELOADED;
-use crate::config::{
-    Settings,
-    reader::{Section, Value, ValueRule, Visitor},
+use crate::{
+    config::{
+        Settings,
+        reader::{Section, Value, ValueRule, Visitor},
+    },
+    sha256,
 };
 
 /// A hash of each setting, by its path. If a reloadable setting names a file, its hash covers the file's content too.
@@ -41,7 +43,7 @@ impl Fingerprint {
     /// One hash of the settings at these paths.
     pub(super) fn hash_of(&self, paths: &[&str]) -> [u8; 32] {
         let hashes = paths.iter().filter_map(|path| self.0.get(*path));
-        hashes.fold(Sha256::new(), |all, hash| all.chain_update(hash)).finalize().into()
+        sha256::hash_parts(hashes)
     }
 
     /// What differs from `earlier`.
@@ -94,7 +96,7 @@ struct SettingsHasher {
 
 impl SettingsHasher {
     fn add(&mut self, key: &str, value: &[u8]) {
-        self.hashes.insert(format!("{}{key}", self.table), Sha256::digest(value).into());
+        self.hashes.insert(format!("{}{key}", self.table), sha256::hash(value));
     }
 
     fn add_value<T: Value>(&mut self, key: &str, value: Option<&T>) {

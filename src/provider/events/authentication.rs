@@ -2,7 +2,6 @@
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use ring::hmac;
-use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 
 use super::{
@@ -12,6 +11,7 @@ use super::{
 use crate::{
     config::{ProviderEvents, WebhookSecret},
     provider::SettingsError,
+    sha256,
 };
 
 /// The largest difference between a signature's timestamp and our clock, for senders that sign each retry again.
@@ -67,12 +67,12 @@ pub(in crate::provider) struct Passwords(Vec<[u8; 32]>);
 
 impl Passwords {
     pub(in crate::provider) fn new(settings: &ProviderEvents) -> Self {
-        Self(settings.secrets().map(|secret| Sha256::digest(secret).into()).collect())
+        Self(settings.secrets().map(sha256::hash).collect())
     }
 
     pub(in crate::provider) fn verify(&self, request: &EventRequest<'_>) -> Result<(), EventRefusal> {
         let given = request.header("authorization").and_then(password);
-        let given = Sha256::digest(given.ok_or(Unauthenticated("authorization: expected Basic or Bearer"))?);
+        let given = sha256::hash(given.ok_or(Unauthenticated("authorization: expected Basic or Bearer"))?);
         let is_known = self.0.iter().any(|known| known[..].ct_eq(&given[..]).into());
         is_known.then_some(()).ok_or(Unauthenticated("authorization: wrong password or token"))
     }

@@ -17,8 +17,9 @@ use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use memchr::memmem;
 use reqwest::header::HeaderValue;
-use ring::digest;
 use serde::Serialize;
+
+use crate::sha256;
 
 pub(in crate::provider) struct MultipartForm {
     boundary: String,
@@ -127,7 +128,7 @@ impl RequestBody {
     /// The SHA-256 of the encoded body, in hexadecimal digits.
     pub(in crate::provider) fn sha256(&self) -> String {
         let mut copy = Self { pieces: self.pieces.clone(), body_started: BodyStarted::default() };
-        let mut hash = digest::Context::new(&digest::SHA256);
+        let mut hash = sha256::Hasher::default();
         while let Some(chunk) = copy.next_chunk() {
             hash.update(&chunk);
         }

@@ -1,10 +1,12 @@
 //! What was requested of a provider, so that its response can be classified recipient by recipient.
 
-use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
 use super::fields;
-use crate::message::{Email, Mailbox, Message, RecipientIndex, UnknownOutcome};
+use crate::{
+    message::{Email, Mailbox, Message, RecipientIndex, UnknownOutcome},
+    sha256,
+};
 
 /// What was requested, for the classification of the response.
 pub struct RequestContext<'a> {
@@ -75,10 +77,11 @@ impl<'a> RequestContext<'a> {
         if self.recipients.len() == message.email.recipient_count() {
             return id;
         }
-        let mut digest = Sha256::new_with_prefix(id);
-        self.recipients.iter().for_each(|(index, _)| digest.update(index.0.to_be_bytes()));
+        let mut hasher = sha256::Hasher::default();
+        hasher.update(id);
+        self.recipients.iter().for_each(|(index, _)| hasher.update(index.0.to_be_bytes()));
         let mut half = [0; 16];
-        half.copy_from_slice(&digest.finalize()[..16]);
+        half.copy_from_slice(&hasher.finish()[..16]);
         Uuid::new_v8(half)
     }
 

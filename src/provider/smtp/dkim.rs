@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use memchr::{memchr, memchr2, memmem};
-use ring::digest::{Context, SHA256, digest};
 use rustls::{
     SignatureAlgorithm, SignatureScheme,
     crypto::ring::sign::any_supported_type,
@@ -17,6 +16,7 @@ use crate::{
     config,
     message::EmailAddress,
     provider::{SettingsError, tls::bad_file},
+    sha256,
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,7 +87,7 @@ fn collapse<'a>(text: impl Iterator<Item = &'a u8>, out: &mut Vec<u8>) {
 
 /// The SHA-256 of the body in canonical form.
 fn body_hash(body: &[u8]) -> [u8; 32] {
-    let mut hash = Context::new(&SHA256);
+    let mut hash = sha256::Hasher::default();
     // Empty lines at the end do not count, so they are added only before another line.
     let mut empty_lines = 0;
     let mut relaxed = Vec::new();
@@ -108,7 +108,7 @@ fn body_hash(body: &[u8]) -> [u8; 32] {
         hash.update(line);
         hash.update(b"\r\n");
     }
-    hash.finish().as_ref().try_into().expect("SHA-256 has 32 bytes")
+    hash.finish()
 }
 
 /// The line in canonical form. Most lines need no copy.
@@ -214,7 +214,7 @@ impl Key {
         let signature = match self.algorithm {
             Algorithm::RsaSha256 => self.signer.sign(&hashed),
             // Ed25519 signs the hash (RFC 8463, section 3).
-            Algorithm::Ed25519Sha256 => self.signer.sign(digest(&SHA256, &hashed).as_ref()),
+            Algorithm::Ed25519Sha256 => self.signer.sign(&sha256::hash(&hashed)),
         };
         let signature = BASE64_STANDARD.encode(signature?);
         Ok(format!("{unsigned}{}\r\n", fold_text(&signature)))

@@ -5,7 +5,6 @@ use std::{
     time::Duration,
 };
 
-use sha2::{Digest as _, Sha256};
 use sqlx::AssertSqlSafe;
 use time::OffsetDateTime;
 use tokio::sync::{mpsc, oneshot};
@@ -18,6 +17,7 @@ use crate::{
         DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent, ProviderName, SuppressionReason, Verdict, one_line,
     },
     message::{ClientId, EmailAddress, MessageId, address_key},
+    sha256,
     store::{
         ERASED_ADDRESS, StoreError,
         checks::test_emails::record_test_events,
@@ -245,7 +245,7 @@ impl<'a> MatchedEvent<'a> {
 /// Computes the hash by which events are deduplicated. It is stored, so it must not change between versions.
 fn fingerprint(incoming: &IncomingEvent) -> i64 {
     let DeliveryEvent { provider, kind, recipient, .. } = &incoming.event;
-    let mut hash = Sha256::new();
+    let mut hash = sha256::Hasher::default();
     match incoming.message_id {
         Some(id) => hash.update(id.as_uuid()),
         None => hash.update(incoming.provider_message_id.as_deref().unwrap_or_default()),
@@ -255,7 +255,7 @@ fn fingerprint(incoming: &IncomingEvent) -> i64 {
         hash.update([0]);
         hash.update(part);
     }
-    i64::from_be_bytes(*hash.finalize().first_chunk().expect("SHA-256 has 32 bytes"))
+    i64::from_be_bytes(*hash.finish().first_chunk().expect("SHA-256 has 32 bytes"))
 }
 
 #[derive(Default)]

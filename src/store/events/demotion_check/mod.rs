@@ -7,7 +7,6 @@ mod memory;
 
 use std::time::Duration;
 
-use sha2::{Digest as _, Sha256};
 use time::OffsetDateTime;
 
 use super::EventLog;
@@ -18,7 +17,7 @@ use crate::{
         Decision, DecisionInput, Demotion, DemotionSettings, EVIDENCE_LASTS, EmailFacts, MAX_EMAILS, MAX_REPORTS,
         ReportedEvent, SentEmail, decide,
     },
-    rfc3339,
+    rfc3339, sha256,
     store::{
         ERASED_ADDRESS, StoreError,
         cluster::demotions::{DemotionColumns, lock_demotions, save_demotions},
@@ -235,7 +234,7 @@ impl DemotionCheck {
 }
 
 fn email_facts(sender: &str, recipient: &str, accepted_at: OffsetDateTime, sent_at: OffsetDateTime) -> EmailFacts {
-    let hash = Sha256::digest(address_key(recipient));
+    let hash = sha256::hash(address_key(recipient));
     EmailFacts {
         sender_domain: domain_of(sender),
         recipient_domain: domain_of(recipient),
