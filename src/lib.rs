@@ -25,6 +25,7 @@
 //! | [`rfc3339`] | writes times as RFC 3339, in each precision that is used | |
 //! | [`plural`] | the singular or plural of a noun, for a count | |
 //! | [`sha256`] | SHA-256 hashes | |
+//! | [`blocking`] | moves work on large inputs to a blocking thread | |
 //! | [`config`] | the settings: structs with defaults, reading and validation | plural, sha256 |
 //! | [`message`] | the message with its id, addresses and attachments; parsing; rendering as MIME | |
 //! | [`delivery`] | status, outcome, retry policy, the transition function; pure | message |
@@ -34,9 +35,9 @@
 //! | [`policy`] | validation: what may be sent | message |
 //! | [`eml`] | reads emails of RFC 5322: .eml files and submitted emails, with their repairs and their conversion to fields | policy, message |
 //! | [`provider_health`] | the health of providers, shared between processes, and the division of account limits | delivery, rfc3339 |
-//! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | eml, message, delivery, rfc3339, sha256 |
+//! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | eml, message, delivery, rfc3339, sha256, blocking |
 //! | [`content_store`] | the object store for the bodies of emails: encryption, uploads, reads, its check | provider, delivery, message, problem |
-//! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | content_store, message, delivery, provider_health, problem, rfc3339, sha256 |
+//! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | content_store, message, delivery, provider_health, problem, rfc3339, sha256, blocking |
 //! | [`suppression_csv`] | the suppression list as CSV | provider, delivery, message, rfc3339, sha256 |
 //! | [`chain`] | failover between providers, circuit breakers, rate and concurrency limits | provider, eml, delivery, message, provider_health, rfc3339, sha256 |
 //! | [`checks`] | checks providers and sends test emails, regularly and on request; reports the results | store, chain, provider, policy, delivery, message, provider_health |
@@ -44,15 +45,15 @@
 //! | [`webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, provider, delivery, message, rfc3339 |
 //! | [`notice`] | sends notices about problems by email and to a webhook | checks, webhooks, problem, chain, store, provider, provider_health, delivery, message, rfc3339 |
 //! | [`clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
-//! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message, problem, plural, sha256 |
+//! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message, problem, plural, sha256, blocking |
 //! | [`status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, delivery, message, provider_health, rfc3339, plural |
 //! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | problem, sha256 |
 //! | [`readiness`] | what the readiness of a process depends on, and its problems in words | |
-//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule; the list of problems | notice, net, checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health, problem, readiness, wording, rfc3339, plural |
+//! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule; the list of problems | notice, net, checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health, problem, readiness, wording, rfc3339, plural, blocking |
 //! | [`alerts`] | decides when a notice is due; one process sends them for all | operator, notice, readiness, store, problem, message |
 //! | [`contract`] | conversion between protobuf and domain types; requests as JSON | status, intake, store, policy, delivery, message, provider_health, problem |
 //! | [`refusal`] | why a request to send is refused: the reasons and messages that all ways in share | operator, net, intake, clients, policy, message, plural |
-//! | [`api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | refusal, operator, status, contract, readiness, net, intake, clients, provider, suppression_csv, store, policy, delivery, message, provider_health, problem, sha256 |
+//! | [`api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | refusal, operator, status, contract, readiness, net, intake, clients, provider, suppression_csv, store, policy, delivery, message, provider_health, problem, sha256, blocking |
 //! | [`submission`] | the SMTP server: sessions, logins, limits, replies | refusal, net, intake, clients, policy, message |
 //! | [`sql_intake`] | accepts emails that callers send by a SQL function in their own databases | contract, intake, store, message, problem, sha256 |
 //! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | operator, net, status, clients, policy, readiness, store, provider_health, delivery, message, problem, wording, rfc3339, sha256 |
@@ -76,6 +77,7 @@ pub mod alerts;
 pub mod api;
 pub mod app;
 pub mod bench;
+pub mod blocking;
 pub mod chain;
 pub mod checks;
 pub mod cli;

@@ -22,12 +22,13 @@ mod rules;
 
 use std::{collections::HashSet, sync::Arc, time::Duration};
 
-use futures_util::future::join_all;
+use futures_util::{TryFutureExt as _, future::join_all};
 use time::OffsetDateTime;
 use tracing::Span;
 
 pub use crate::policy::MimeRequest;
 use crate::{
+    blocking,
     config::{ClientScope, Reloadable, Settings},
     delivery::Status,
     dispatcher::ExpressPath,
@@ -433,14 +434,12 @@ impl RequestParser {
 }
 
 /// Collects an iterator that parses requests, on a blocking thread if their total `size_bytes` is large.
-async fn parse_requests<T: Send + 'static>(
+fn parse_requests<T: Send + 'static>(
     parsed: impl Iterator<Item = T> + Send + 'static,
     size_bytes: usize,
-) -> Result<Vec<T>, Error> {
-    match size_bytes > LARGE_BYTES {
-        true => tokio::task::spawn_blocking(|| parsed.collect()).await.map_err(|_| Error::Panicked),
-        false => Ok(parsed.collect()),
-    }
+) -> impl Future<Output = Result<Vec<T>, Error>> {
+    // An `async fn` would hold a second copy of the iterator, which can contain a whole request.
+    blocking::run_if(size_bytes > LARGE_BYTES, move || parsed.collect::<Vec<T>>()).map_err(|_| Error::Panicked)
 }
 
 /// Separates messages to accept from the other requests. Of several requests with the same idempotency key, only the

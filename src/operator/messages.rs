@@ -4,6 +4,7 @@ use bytes::Bytes;
 
 use super::{Error, Operator, input, page_limit};
 use crate::{
+    blocking,
     config::is_client_name,
     delivery::ProviderName,
     eml,
@@ -148,8 +149,5 @@ async fn render(mut message: Message, memory: AnswerMemory) -> Result<Content, E
         }
         Content { message, mime, memory }
     };
-    match is_large {
-        true => tokio::task::spawn_blocking(render).await.map_err(|_| Error::panicked()),
-        false => Ok(render()),
-    }
+    blocking::run_if(is_large, render).await.map_err(|_| Error::panicked())
 }

@@ -6,13 +6,13 @@ use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use time::OffsetDateTime;
-use tokio::task::spawn_blocking;
 
 use super::{
     AttachmentNames, Capabilities, MissingCapability, OtherRecipients, RepeatedHeaders, Submission,
     adapt::adapt_to_limits,
 };
 use crate::{
+    blocking,
     delivery::{Outcome, OutcomeClass, Verdict, one_line},
     eml,
     message::{ClientId, ConversionError, Email, Message, Origin, RecipientIndex, Repair, Repairs, mime::MimeCache},
@@ -79,12 +79,12 @@ impl ConversionCache {
             return form;
         }
         let message = self.0.submitted.get_or_init(|| message.clone());
-        let form = if message.email.content_bytes() > LARGE_BYTES {
+        let is_large = message.email.content_bytes() > LARGE_BYTES;
+        let make = {
             let (forms, message, can) = (self.0.clone(), message.clone(), can.clone());
-            spawn_blocking(move || forms.make(&message, &can)).await.unwrap_or(Err(ConversionError::Unreadable))
-        } else {
-            self.0.make(message, can)
+            move || forms.make(&message, &can)
         };
+        let form = blocking::run_if(is_large, make).await.unwrap_or(Err(ConversionError::Unreadable));
         self.0.by_capabilities.lock().push((can.clone(), form.clone()));
         form
     }

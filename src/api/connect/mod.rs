@@ -31,7 +31,7 @@ use self::{
     body_drainer::BodyDrainer,
 };
 use super::{errors, layers::auth::RequiredAccess, server::OPEN_REQUEST_BYTES};
-use crate::{clients::ClientDirectory, config::Reloadable, net::MemoryBudget};
+use crate::{blocking, clients::ClientDirectory, config::Reloadable, net::MemoryBudget};
 
 const TIMEOUT: &str = "connect-timeout-ms";
 const PROTOCOL_VERSION: &str = "connect-protocol-version";
@@ -236,10 +236,7 @@ async fn convert<T: Send + 'static>(
     bytes: usize,
     conversion: impl FnOnce() -> Result<T, Status> + Send + 'static,
 ) -> Result<T, Status> {
-    if bytes <= INLINE_BYTES {
-        return conversion();
-    }
-    on_blocking_thread(conversion).await
+    blocking::run_if(bytes > INLINE_BYTES, conversion).await.unwrap_or_else(|_| Err(errors::panicked()))
 }
 
 async fn on_blocking_thread<T: Send + 'static>(

@@ -21,6 +21,7 @@ use super::{
     encoding::{PlainContent, with_head_length},
 };
 use crate::{
+    blocking,
     content_store::{ContentStore, Location, RequestError, SealedPart},
     message::MessageId,
     proto::stored,
@@ -218,10 +219,8 @@ pub(super) fn add_body(head: &mut stored::Content, frame: &[u8], size_bytes: usi
 
 /// Runs `work` inline, or on a blocking thread if the content is large.
 pub(super) async fn run_by_size<T: Send + 'static>(size_bytes: usize, work: impl FnOnce() -> T + Send + 'static) -> T {
-    if size_bytes <= BLOCKING_BYTES {
-        return work();
-    }
-    match tokio::task::spawn_blocking(work).await.map_err(tokio::task::JoinError::try_into_panic) {
+    let result = blocking::run_if(size_bytes > BLOCKING_BYTES, work).await;
+    match result.map_err(tokio::task::JoinError::try_into_panic) {
         Ok(result) => result,
         Err(Ok(panic)) => std::panic::resume_unwind(panic),
         // The runtime is shutting down, and drops this task too.
