@@ -4,7 +4,7 @@
 //! version of the settings file, so edits to it still wait for SIGHUP. If such an edit is in the table that names the
 //! changed file, the changed file waits for SIGHUP too.
 
-use std::{collections::BTreeSet, fs, path::PathBuf, time::Duration};
+use std::{collections::BTreeSet, fs, path::PathBuf};
 
 use time::OffsetDateTime;
 use tokio::{signal::unix::Signal, task::spawn_blocking, time::timeout};
@@ -12,13 +12,11 @@ use tokio::{signal::unix::Signal, task::spawn_blocking, time::timeout};
 use super::reloadable::ReloadableParts;
 use crate::{
     config::{Changes, ReloadResult, Settings, SettingsSource},
+    file_watch::{CHECK_INTERVAL, ChangeDetector},
     sha256,
     store::ReloadFailure,
     telemetry,
 };
-
-/// How often the files that the settings name are checked for changes.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Reloads the settings of a running process.
 pub struct Reloader {
@@ -26,9 +24,7 @@ pub struct Reloader {
     /// The settings file as it was last accepted.
     source: SettingsSource,
     files: BTreeSet<PathBuf>,
-    /// The hash of the files at the last check (`seen`), and at the last reload that they triggered (`tried`).
-    seen: Option<FilesHash>,
-    tried: Option<FilesHash>,
+    detector: ChangeDetector<FilesHash>,
     /// The failure of the last SIGHUP. Only another SIGHUP clears it, since a changed secret does not load the refused
     /// settings file.
     signal_failure: Option<ReloadFailure>,
@@ -41,7 +37,7 @@ impl Reloader {
     pub(super) fn new(parts: ReloadableParts, source: SettingsSource, files: BTreeSet<PathBuf>) -> Self {
         let member = parts.member.clone();
         telemetry::observe_reloads(move || member.get().reload_failure().is_some());
-        Self { parts, source, files, seen: None, tried: None, signal_failure: None, files_failure: None }
+        Self { parts, source, files, detector: ChangeDetector::new(None), signal_failure: None, files_failure: None }
     }
 
     /// Reloads at each of these signals, and when a file changes. Never returns.
@@ -71,7 +67,7 @@ impl Reloader {
         let changes = self.apply(settings).await?;
         (self.source, self.files, self.files_failure) = (source, files, None);
         // A file may have changed since it was read.
-        self.tried = None;
+        self.detector.forget_handled();
 
         let settings = self.parts.settings.get();
         if let Err(error) = telemetry::change_level(&settings.telemetry) {
@@ -86,12 +82,11 @@ impl Reloader {
         Ok(())
     }
 
-    /// Reloads if a watched file has changed. Files are written in parts and one after another, so a change counts only
-    /// when two consecutive checks find the same content.
+    /// Reloads if a watched file has changed.
     async fn check_files(&mut self) {
         let (source, files) = (self.source.clone(), self.files.clone());
         let Ok(found) = spawn_blocking(move || hash_files(&source, &files)).await else { return };
-        if self.seen.replace(found) != Some(found) || self.tried == Some(found) {
+        if !self.detector.observe(found) {
             return;
         }
         let (source, in_use, files) = (self.source.clone(), self.parts.settings.get(), self.files.clone());
@@ -107,7 +102,7 @@ impl Reloader {
             }
             Err(error) => Err(error),
         };
-        self.tried = Some(found);
+        self.detector.mark_handled(found);
         if result.as_ref().is_ok_and(Changes::is_empty) && self.files_failure.is_none() {
             return;
         }

@@ -3,7 +3,7 @@
 //! The files are read again when they change. If the changed files are invalid, the error is logged and the previous
 //! certificates stay in use.
 
-use std::{fs, io, sync::Arc, time::Duration};
+use std::{fs, io, sync::Arc};
 
 use rustls::{
     ServerConfig,
@@ -24,15 +24,13 @@ use webpki::EndEntityCert;
 use super::certificate_expiry::Expiry;
 use crate::{
     config::{CertificateError, ServerTls, read_authorities, read_identity},
+    file_watch::{CHECK_INTERVAL, ChangeDetector},
     problem::{Problem, ProblemSource},
     sha256,
 };
 
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::api::connections::tls";
-
-/// How often the files are checked for changes.
-const EVERY: Duration = Duration::from_secs(1);
 
 pub(crate) struct Tls {
     settings: ServerTls,
@@ -82,17 +80,15 @@ impl Tls {
 
     /// Reloads the files for new connections whenever they change. Never returns.
     pub(crate) async fn reload_on_change(&self) {
-        let (mut in_force, mut seen) = (self.first, self.first);
+        let mut detector = ChangeDetector::new(Some(self.first));
         loop {
-            sleep(EVERY).await;
+            sleep(CHECK_INTERVAL).await;
             let settings = self.settings.clone();
-            let found = spawn_blocking(move || hash_files(&settings)).await.unwrap_or(seen);
-            // Files are written one after the other: reload once two checks in a row have found the same content.
-            if found == seen && found != in_force {
+            let Ok(found) = spawn_blocking(move || hash_files(&settings)).await else { continue };
+            if detector.observe(found) {
                 self.renew();
-                in_force = found;
+                detector.mark_handled(found);
             }
-            seen = found;
         }
     }
 
