@@ -211,7 +211,7 @@ impl<'a> Cell<'a> {
 
     pub(super) fn maintenance(&self) -> Maintenance {
         let sweeps = Arc::new(SweepFailures::new(self.store.outbox.clone()));
-        let partitions = watch::Sender::new(PartitionStatus { is_enough: true, ahead: u32::MAX });
+        let partitions = watch::Sender::new(PartitionStatus { is_ready_for_intake: true, ahead: u32::MAX });
         self.problems.add(sweeps.clone());
         self.problems.add(Arc::new(MissingPartitions(partitions.subscribe())));
         Maintenance {

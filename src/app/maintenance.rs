@@ -92,7 +92,7 @@ impl Maintenance {
     pub(super) async fn check_partitions(&self) {
         let check = || self.log_failure("check the tables of the coming days", self.outbox.partition_status());
         let Some(mut days) = check().await else { return };
-        let is_short = !days.is_enough || days.ahead < self.retention.days_ahead;
+        let is_short = !days.is_ready_for_intake || days.ahead < self.retention.days_ahead;
         if is_short && self.roles.has(Role::Maintain) {
             if let Some(made) =
                 self.log_failure(CREATE_PARTITIONS, self.outbox.create_partitions(self.retention.days_ahead)).await
@@ -115,9 +115,12 @@ impl Maintenance {
     /// Periodically measures the offset from the database's clock, and checks the partitions.
     async fn watch_partitions(&self) {
         loop {
-            let is_enough = self.partitions.borrow().is_enough;
-            let delay =
-                if is_enough { self.retention.interval } else { self.retention.interval.min(SHORTEST_INTERVAL) };
+            let is_ready_for_intake = self.partitions.borrow().is_ready_for_intake;
+            let delay = if is_ready_for_intake {
+                self.retention.interval
+            } else {
+                self.retention.interval.min(SHORTEST_INTERVAL)
+            };
             drop(timeout(delay, self.partition_missing.notified()).await);
             self.log_failure("measure the clock", self.outbox.database().measure_clock()).await;
             self.check_partitions().await;
@@ -229,7 +232,7 @@ impl Maintenance {
             };
             self.gauges.set_days_postponed(removed.days_postponed);
             if let Some(RetentionBacklog { overdue, oldest }) =
-                self.log_failure("count messages past their retention", retention.kept()).await
+                self.log_failure("count messages past their retention", retention.backlog()).await
             {
                 self.gauges.set_kept(overdue, oldest);
             }
@@ -311,7 +314,7 @@ fn log_change(before: PartitionStatus, now: PartitionStatus) {
     let is_short = |days: PartitionStatus| days.ahead < FEW_PARTITIONS;
     let days_ahead = now.ahead;
     match (before, now) {
-        (PartitionStatus { is_enough: true, .. }, PartitionStatus { is_enough: false, .. }) => {
+        (PartitionStatus { is_ready_for_intake: true, .. }, PartitionStatus { is_ready_for_intake: false, .. }) => {
             tracing::error!(days_ahead, "there are no tables for what is accepted now: messages are refused");
         }
         _ if is_short(now) && !is_short(before) => {

@@ -24,7 +24,7 @@ pub(super) struct MissingPartitions(pub(super) watch::Receiver<PartitionStatus>)
 impl ProblemSource for MissingPartitions {
     fn problems(&self, _: OffsetDateTime) -> Vec<Problem> {
         let (code, severity, summary) = match *self.0.borrow() {
-            PartitionStatus { is_enough: false, .. } => {
+            PartitionStatus { is_ready_for_intake: false, .. } => {
                 (ProblemCode::NoPartition, Severity::Critical, "There is no table for today, so no email is accepted")
             }
             // This is critical, since it cannot wait for working hours.
@@ -53,7 +53,7 @@ pub(super) struct UnexplainedCalls {
 impl ProblemSource for UnexplainedCalls {
     fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
         let is_explained = *self.readiness.database.borrow() != DatabaseState::Healthy
-            || !self.readiness.partitions.borrow().is_enough
+            || !self.readiness.partitions.borrow().is_ready_for_intake
             || self.content_store.as_ref().is_some_and(|store| store.refuses_emails());
         if is_explained {
             self.calls.clear();
@@ -124,13 +124,13 @@ mod tests {
 
     #[test]
     fn missing_partitions_are_critical_from_the_last_day_on() {
-        for (is_enough, ahead, expected) in [
+        for (is_ready_for_intake, ahead, expected) in [
             (true, 2, None),
             (true, 1, Some((ProblemCode::FewPartitions, Severity::Warning))),
             (true, 0, Some((ProblemCode::FewPartitions, Severity::Critical))),
             (false, 7, Some((ProblemCode::NoPartition, Severity::Critical))),
         ] {
-            let source = MissingPartitions(watch::channel(PartitionStatus { is_enough, ahead }).1);
+            let source = MissingPartitions(watch::channel(PartitionStatus { is_ready_for_intake, ahead }).1);
             let problems = source.problems(OffsetDateTime::UNIX_EPOCH);
             assert_eq!(problems.first().map(|problem| (problem.code, problem.severity)), expected, "{ahead}");
         }

@@ -39,7 +39,7 @@ impl ReadinessInputs {
         let partitions = *self.partitions.borrow_and_update();
         Readiness {
             database: *self.database.borrow_and_update(),
-            has_partition: partitions.is_enough,
+            has_partition: partitions.is_ready_for_intake,
             has_partitions_ahead: partitions.ahead >= FEW_PARTITIONS,
             providers: *self.chains.borrow_and_update(),
             sql_intake: *self.sql_intake.borrow_and_update(),
@@ -70,7 +70,7 @@ pub(super) fn observe_database(inputs: ReadinessInputs) {
     telemetry::observe_database(move || {
         let state = *inputs.database.borrow();
         let faults = DatabaseState::FAULTS.map(|fault| (fault.as_str(), fault.as_str() == state.as_str()));
-        faults.into_iter().chain([("NO_TABLE", !inputs.partitions.borrow().is_enough)]).collect()
+        faults.into_iter().chain([("NO_TABLE", !inputs.partitions.borrow().is_ready_for_intake)]).collect()
     });
 }
 
@@ -161,7 +161,7 @@ impl DatabaseMonitor {
         let began = Instant::now();
         let quiet = async {
             loop {
-                let shown = self.outbox.accepted_ago().unwrap_or(Duration::MAX).min(began.elapsed());
+                let shown = self.outbox.time_since_last_accept().unwrap_or(Duration::MAX).min(began.elapsed());
                 match TRIAL_INTERVAL.checked_sub(shown) {
                     Some(rest) if !rest.is_zero() => sleep(rest).await,
                     _ => return,

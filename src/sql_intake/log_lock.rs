@@ -62,7 +62,7 @@ impl LogLock {
         let source = connection.source;
         let is_stalled = self.progress.stalled_for(read_lsn, Instant::now()) > source.settings.timeout;
         if self.is_final && (is_stalled || read_lsn >= self.progress.end_lsn) {
-            return Err(connection.leave());
+            return Err(connection.close_read_only());
         }
         if is_stalled && self.is_held {
             connection.transact("select pg_advisory_unlock_all()").await?;

@@ -57,7 +57,7 @@ impl LogReader<'_> {
         // A server that takes no writes can still have requests in its log.
         let is_unread = |slot: &&Slot| slot.active_pid.is_none() && slot.confirmed_lsn < slot.end_lsn;
         if !state.takes_writes && !intact.as_ref().is_ok_and(is_unread) {
-            return Err(self.connection.leave());
+            return Err(self.connection.close_read_only());
         }
         let (secret, slot) = (state.secret()?, intact?);
         if slot.active_pid.is_some() {

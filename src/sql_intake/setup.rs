@@ -80,7 +80,7 @@ pub async fn resume(settings: &Settings, name: &str) -> Result<Resumed, SetupErr
     let mut connection = source.connection();
     let state = SourceState::read(&mut connection).await?;
     if !state.takes_writes {
-        return Err(connection.leave().into());
+        return Err(connection.close_read_only().into());
     }
     if source.settings.reader != IntakeReader::Log || !state.uses_log {
         return Err(SetupError::Settings("expected a source that has reader = \"log\" and is installed for it"));

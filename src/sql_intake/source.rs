@@ -108,7 +108,7 @@ impl SourceConnection<'_> {
         match &answer {
             Ok(_) => self.open = Some(open),
             Err(sqlx::Error::Database(error)) if error.code().as_deref() == Some(READ_ONLY) => {
-                self.source.servers.leave(open.server);
+                self.source.servers.mark_read_only(open.server);
             }
             Err(_) => {}
         }
@@ -137,9 +137,9 @@ impl SourceConnection<'_> {
     }
 
     /// Closes the connection to a read-only server, so that the next connection tries the next server first.
-    pub fn leave(&mut self) -> SourceFault {
+    pub fn close_read_only(&mut self) -> SourceFault {
         if let Some(open) = self.open.take() {
-            self.source.servers.leave(open.server);
+            self.source.servers.mark_read_only(open.server);
         }
         Reason::Unreadable.with("the server takes no writes")
     }

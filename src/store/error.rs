@@ -296,7 +296,7 @@ impl ConnectError {
         Self { message: format!("{}; {record}", self.message), ..self }
     }
 
-    pub(super) fn takes_no_writes(server: &str, takes: &str) -> Self {
+    pub(super) fn read_only(server: &str, takes: &str) -> Self {
         Self::of(READ_ONLY, format!("{}: it takes no writes ({takes})", server))
     }
 

@@ -163,7 +163,7 @@ async fn retain_and_sweep(database: &Database, bucket: &Bucket, accepted: &BTree
     outbox.clock().correct(time::Duration::days(9));
     let mut job = RetentionJob::new(outbox.clone(), Retention::default());
     // Autovacuum may be using a partition.
-    while job.run_at(outbox.clock().now()).await.unwrap().days_held_up > 0 {}
+    while job.run_at(outbox.clock().now()).await.unwrap().days_locked > 0 {}
     let deleted = job.sweep().await.unwrap();
 
     let left = bucket.objects().await;

@@ -29,22 +29,22 @@ async fn partitions_are_created_once() {
 async fn partitions_ahead_are_counted_up_to_the_first_missing_one() {
     let db = Database::new().await;
     let made = || async { db.outbox.partition_status().await.unwrap() };
-    assert_eq!(made().await, PartitionStatus { is_enough: true, ahead: 2 });
+    assert_eq!(made().await, PartitionStatus { is_ready_for_intake: true, ahead: 2 });
     db.outbox.create_partitions(6).await.unwrap();
     assert_eq!(made().await.ahead, 6);
     let third: String = db.scalar("select to_char((now() at time zone 'UTC')::date + 3, 'YYYYMMDD')").await;
     db.execute(&format!("drop table event_{third}")).await;
-    assert_eq!(made().await, PartitionStatus { is_enough: true, ahead: 2 });
+    assert_eq!(made().await, PartitionStatus { is_ready_for_intake: true, ahead: 2 });
     db.outbox.clock().correct(time::Duration::days(3));
-    assert_eq!(made().await, PartitionStatus { is_enough: false, ahead: 3 }, "today is missing");
+    assert_eq!(made().await, PartitionStatus { is_ready_for_intake: false, ahead: 3 }, "today is missing");
     db.execute(&format!("alter table message detach partition message_{third}; drop table message_{third}")).await;
     db.outbox.create_partitions(0).await.unwrap();
-    assert_eq!(made().await, PartitionStatus { is_enough: true, ahead: 3 });
+    assert_eq!(made().await, PartitionStatus { is_ready_for_intake: true, ahead: 3 });
     // At the end of the last day.
     db.outbox.clock().correct(time::Duration::days(6));
     let day_ends = db.outbox.clock().now().replace_time(time::macros::time!(23:30));
     db.outbox.clock().correct(day_ends - time::OffsetDateTime::now_utc());
-    assert_eq!(made().await, PartitionStatus { is_enough: false, ahead: 0 });
+    assert_eq!(made().await, PartitionStatus { is_ready_for_intake: false, ahead: 0 });
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

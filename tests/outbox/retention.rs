@@ -97,8 +97,10 @@ async fn the_links_to_copies_are_removed_with_the_first_message() {
     make_day(&db, 8).await;
     let old = aged(&db, &Draft::default(), 8, Some(OutcomeClass::Accepted)).await;
     let kept = aged(&db, &Draft::default(), 8, Some(OutcomeClass::MessageRejected)).await;
-    db.execute(&format!("insert into copy_link values ('a', '1', '{old}'), ('a', '2', '{old}'), ('a', '3', '{kept}')"))
-        .await;
+    db.execute(&format!(
+        "insert into copy_link values ('a', '1', '{old}'), ('a', '2', '{old}'), ('a', '3', '{backlog}')"
+    ))
+    .await;
     assert_eq!(turn(&db.outbox).await, finished(1));
     assert_eq!(db.scalar::<String>("select string_agg(idempotency_key, ',') from copy_link").await, "3");
 }
@@ -214,7 +216,7 @@ async fn a_partition_whose_messages_are_mostly_needed_is_postponed() {
     let mut retirement = RetentionJob::new(db.outbox.clone(), retention());
     assert_eq!(retirement.run_once().await.unwrap(), put_off);
     assert_eq!(retirement.run_once().await.unwrap(), put_off);
-    assert_eq!(retirement.kept().await.unwrap().overdue, 0, "it is on purpose");
+    assert_eq!(retirement.backlog().await.unwrap().overdue, 0, "it is on purpose");
     assert_eq!(db.count("message").await, 5);
     // So few messages are copied in any case.
     db.execute(&format!("update pending set failed_at = now() - interval '91 days' where id = '{}'", waiting[0])).await;
@@ -259,5 +261,5 @@ async fn a_step_of_the_local_clock_removes_nothing_early() {
     assert_eq!(turn(&db.outbox).await, finished(1));
     assert_eq!((db.count("message").await, db.count("idempotency").await), (2, 2));
     db.store.database.measure_clock().await.unwrap();
-    assert!(db.outbox.partition_status().await.unwrap().is_enough, "the empty partitions ahead stay too");
+    assert!(db.outbox.partition_status().await.unwrap().is_ready_for_intake, "the empty partitions ahead stay too");
 }

@@ -195,13 +195,13 @@ async fn a_reader_of_a_partition_postpones_its_cleanup_and_nobody_else_waits() {
         hasty.counts().await.unwrap();
     }
     let (mut retirement, removed) = turns.await.unwrap();
-    assert_eq!(removed, [RetentionResult { days_held_up: 1, ..RetentionResult::default() }; 2]);
-    assert_eq!(retirement.kept().await.unwrap().overdue, 5);
+    assert_eq!(removed, [RetentionResult { days_locked: 1, ..RetentionResult::default() }; 2]);
+    assert_eq!(retirement.backlog().await.unwrap().overdue, 5);
     assert_eq!(db.outbox.status(&gone, None).await.unwrap().len(), 5);
 
     open.commit().await.unwrap();
     assert_eq!(retirement.run_once().await.unwrap(), RetentionResult { finished: 5, ..RetentionResult::default() });
-    assert_eq!(retirement.kept().await.unwrap().overdue, 0);
+    assert_eq!(retirement.backlog().await.unwrap().overdue, 0);
     assert!(db.outbox.status(&gone, None).await.unwrap().is_empty());
     assert_eq!(db.outbox.status(&waits, None).await.unwrap().len(), 2);
     db.tally_is_exact().await;
@@ -303,12 +303,12 @@ async fn partitions_are_cleaned_up_counted_and_dropped_behind_a_pooler() {
     sqlx::query("select count(*) from outbox").execute(&mut *reader).await.unwrap();
     send(&outbox, 2).await;
     db.execute(TIME_PASSES).await;
-    assert_eq!(turn(&outbox).await, RetentionResult { days_held_up: 1, ..RetentionResult::default() });
+    assert_eq!(turn(&outbox).await, RetentionResult { days_locked: 1, ..RetentionResult::default() });
     reader.commit().await.unwrap();
     // A vacuum, or a slow machine, may hold the partition for a moment.
     let removed = loop {
         let removed = turn(&outbox).await;
-        if removed.days_held_up == 0 {
+        if removed.days_locked == 0 {
             break removed;
         }
     };
@@ -320,7 +320,7 @@ async fn partitions_are_cleaned_up_counted_and_dropped_behind_a_pooler() {
     .await;
     assert!(outbox.fold_tally().await.unwrap() >= 1000);
     assert_eq!(outbox.counts().await.unwrap()[6], (Status::Expired, 500_500));
-    assert!(outbox.partition_status().await.unwrap().is_enough);
+    assert!(outbox.partition_status().await.unwrap().is_ready_for_intake);
 }
 
 #[tokio::test]

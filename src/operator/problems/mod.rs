@@ -108,7 +108,7 @@ impl Operator {
         problems.extend(process::reload_failed(&store.cluster.reload_failures().await?));
         let reports = store.cluster.process_reports().await?;
         problems.extend(merge(reports.problems));
-        if reports.lack_maintainer && self.settings().content_store.bucket.is_some() {
+        if reports.lacks_maintainer && self.settings().content_store.bucket.is_some() {
             problems.push(process::no_sweeper());
         }
         let mut providers = self.provider_views().await?;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use uuid::Uuid;
 
-use super::{Cluster, LIVES_FOR};
+use super::{Cluster, HEARTBEAT_TIMEOUT};
 use crate::store::{StoreError, error::interval};
 
 /// The answer to a process that asks to send the notices.
@@ -41,7 +41,7 @@ impl Cluster {
                     (select count(*) from dispatcher where seen_at > now() - $3::interval) as "processes!""#,
                 holder,
                 interval(lease),
-                interval(LIVES_FOR)
+                interval(HEARTBEAT_TIMEOUT)
             )
             .fetch_one(&self.database.general)
         };

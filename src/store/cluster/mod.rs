@@ -22,10 +22,10 @@ use crate::{
 };
 
 /// A process without a heartbeat for this long counts as stopped.
-pub(super) const LIVES_FOR: Duration = Duration::from_secs(30);
+pub(super) const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// For this long after the last heartbeat, the chains of a process still count as configured.
-pub(super) const CHAINS_LIVE_FOR: Duration = Duration::from_secs(10 * 60);
+pub(super) const CHAIN_GRACE_PERIOD: Duration = Duration::from_secs(10 * 60);
 
 /// After this long without a heartbeat the row of a process is deleted.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(60 * 60);
@@ -138,7 +138,7 @@ impl Cluster {
                 &member.chains,
                 &member.providers,
                 &member.kinds,
-                interval(LIVES_FOR),
+                interval(HEARTBEAT_TIMEOUT),
                 interval(FORGOTTEN_AFTER),
                 // Postgres refuses a text with NUL, which the name of an unknown setting may have.
                 member.reload_failure().map(|failure| failure.error.replace('\0', "")),
@@ -166,8 +166,12 @@ impl Cluster {
             sqlx::query_scalar!("select max(seen_at) from dispatcher where 'dispatch' = any (roles)")
                 .fetch_one(&self.database.general)
         };
-        let running_until =
-            self.database.general.with_retries("dispatchers", statement).await?.map(|seen_at| seen_at + LIVES_FOR);
+        let running_until = self
+            .database
+            .general
+            .with_retries("dispatchers", statement)
+            .await?
+            .map(|seen_at| seen_at + HEARTBEAT_TIMEOUT);
         Ok(if running_until > Some(self.database.clock.now()) {
             Dispatchers::Running
         } else {
@@ -185,7 +189,7 @@ impl Cluster {
                 where seen_at > now() - $1::interval
                 order by 1
                 "#,
-                interval(LIVES_FOR)
+                interval(HEARTBEAT_TIMEOUT)
             )
             .fetch_all(&self.database.general)
         };
@@ -204,7 +208,7 @@ impl Cluster {
                 group by reload_error
                 order by min(reload_failed_at)
                 "#,
-                interval(LIVES_FOR)
+                interval(HEARTBEAT_TIMEOUT)
             )
             .fetch_all(&self.database.general)
         };
@@ -218,7 +222,7 @@ impl Cluster {
         sqlx::query!(
             "update dispatcher set seen_at = least(seen_at, now() - $2::interval) where id = $1",
             member.id,
-            interval(LIVES_FOR)
+            interval(HEARTBEAT_TIMEOUT)
         )
         .execute(&self.database.general)
         .await?;

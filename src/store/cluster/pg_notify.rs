@@ -6,7 +6,7 @@
 use time::{Duration, OffsetDateTime};
 
 use super::{Cluster, notifier::PeerMessage};
-use crate::store::{LaneId, Notifier, PeerEvents, StoreError, database::Listening};
+use crate::store::{LaneId, Notifier, PeerEvents, StoreError, database::ListenConnection};
 
 /// For more lanes than this, receivers are asked to scan all lanes. A payload has 8000 bytes at most (PostgreSQL
 /// documentation, NOTIFY), and a lane takes 25.
@@ -43,7 +43,7 @@ impl Cluster {
 }
 
 /// A connection that receives notifications.
-pub struct PeerListener(Listening);
+pub struct PeerListener(ListenConnection);
 
 impl PeerListener {
     /// Passes notifications on to `notifier` until the connection is lost.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Cluster, LIVES_FOR, demotions::StoredTime};
+use super::{Cluster, HEARTBEAT_TIMEOUT, demotions::StoredTime};
 use crate::{
     problem::{Problem, ProblemCode, ProblemSubject, Severity},
     store::{StoreError, error::interval},
@@ -19,7 +19,7 @@ pub(crate) struct ProcessReports {
     /// The problems of the oldest process come first. Several processes may report the same.
     pub problems: Vec<Problem>,
     /// Whether processes are running, and none has the role `maintain`.
-    pub lack_maintainer: bool,
+    pub lacks_maintainer: bool,
 }
 
 impl Cluster {
@@ -33,14 +33,14 @@ impl Cluster {
                 where seen_at > now() - $1::interval
                 order by id
                 "#,
-                interval(LIVES_FOR)
+                interval(HEARTBEAT_TIMEOUT)
             )
             .fetch_all(&self.database.general)
         };
         let rows = self.database.general.with_retries("dispatchers", statement).await?;
         Ok(ProcessReports {
             problems: rows.iter().filter_map(|row| row.problems.as_ref()).flat_map(from_json).collect(),
-            lack_maintainer: !rows.is_empty() && !rows.iter().any(|row| row.maintains),
+            lacks_maintainer: !rows.is_empty() && !rows.iter().any(|row| row.maintains),
         })
     }
 }

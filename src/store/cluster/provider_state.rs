@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::{CHAINS_LIVE_FOR, Cluster, demotions::DemotionColumns};
+use super::{CHAIN_GRACE_PERIOD, Cluster, demotions::DemotionColumns};
 use crate::{
     delivery::{HealthCause, ProviderName},
     provider_health::{
@@ -67,7 +67,7 @@ impl Cluster {
                 )
                 order by provider
                 "#,
-                interval(CHAINS_LIVE_FOR)
+                interval(CHAIN_GRACE_PERIOD)
             )
             .fetch_all(&self.database.general)
         };
@@ -176,7 +176,7 @@ impl Cluster {
                 "#,
                 provider.as_str(),
                 mode.as_str(),
-                interval(CHAINS_LIVE_FOR)
+                interval(CHAIN_GRACE_PERIOD)
             )
             .fetch_optional(&self.database.general)
         };

@@ -11,7 +11,7 @@ use time::OffsetDateTime;
 use tokio::time::Instant;
 use tracing::{Dispatch, instrument::WithSubscriber as _};
 
-use super::{Database, LONG, Plans, Runner, Servers, close_connection, quoted, transaction, within};
+use super::{Database, LONG_TIMEOUT, Plans, Runner, Servers, close_connection, quoted, transaction, within};
 use crate::{
     config::{self, Pooling},
     message::Clock,
@@ -56,7 +56,7 @@ impl Database {
             // Unnamed prepared statements are planned each time anyway.
             Pooling::Transaction => Runner::new(settings, servers, many, Plans::PerCall),
         };
-        let (slow, schema) = (general.with_limit(LONG), settings.schema.as_str().into());
+        let (slow, schema) = (general.with_limit(LONG_TIMEOUT), settings.schema.as_str().into());
         Self { general, frequent, slow, clock: Clock::default(), schema }
     }
 
@@ -129,7 +129,7 @@ impl Database {
         // `migrate_in` takes a transaction-level lock instead of sqlx's session-level one, because behind a pooler the
         // session may go to another client next.
         migrator.set_locking(false);
-        let mut transaction = connection.begin_with(self.general.begins(LOCK_LIMIT)).await?;
+        let mut transaction = connection.begin_with(self.general.begin_sql(LOCK_LIMIT)).await?;
         // Keeps sqlx from logging slow migrations.
         let migrating = self.migrate_in(&mut migrator, &mut transaction).with_subscriber(Dispatch::none());
         let migrated = migrating.await;
@@ -191,10 +191,10 @@ impl Database {
                 .fetch_one(&mut tx)
                 .await?;
         let applied = match has_table {
-            true => within(LONG, tx.connection()?.list_applied_migrations(&migrator.table_name)).await,
+            true => within(LONG_TIMEOUT, tx.connection()?.list_applied_migrations(&migrator.table_name)).await,
             false => Ok(Vec::new()),
         };
-        tx.forget_names().await?;
+        tx.deallocate_statements().await?;
         let applied = applied?;
         tx.commit().await?;
         let is_applied = |version: i64| applied.iter().any(|applied| applied.version == version);

@@ -97,14 +97,14 @@ impl Endpoint {
     }
 
     /// The options of another URL, if it leads to the same database in the same way.
-    pub(super) fn if_same(&self, url: &SecretString, tls: &DatabaseTls) -> Option<PgConnectOptions> {
+    pub(super) fn options_if_same_database(&self, url: &SecretString, tls: &DatabaseTls) -> Option<PgConnectOptions> {
         let (options, address) = parse(url)?;
         let database = |options: &PgConnectOptions| options.get_database().unwrap_or(options.get_username()).to_owned();
         let is_same_server = name_of(&options) == self.name && address == self.address && *tls == self.tls;
         (is_same_server && database(&options) == database(&self.options.lock())).then_some(options)
     }
 
-    /// Uses options that [`Endpoint::if_same`] gave.
+    /// Uses options that [`Endpoint::options_if_same_database`] gave.
     pub(super) fn replace(&self, options: PgConnectOptions) {
         *self.options.lock() = options;
     }

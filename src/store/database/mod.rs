@@ -35,7 +35,7 @@ pub(super) use self::{
 };
 use self::{
     pool::{Pool, QueryResults, no_answer},
-    transaction::{BEGIN, session_begins, transaction_begins},
+    transaction::{BEGIN, session_settings_sql, transaction_settings_sql},
 };
 use super::{
     StoreError,
@@ -55,7 +55,7 @@ const BACKOFF_DELAYS: [Duration; 4] =
 const RECONNECTIONS: u32 = 2;
 
 /// The timeout for statements that read many rows or change tables. No caller waits for them.
-pub(super) const LONG: Duration = Duration::from_secs(10 * 60);
+pub(super) const LONG_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
 /// A setting for transactions that read rows in the order of an index. Without it, Postgres may expect few rows between
 /// two bounds, and read and sort the whole table.
@@ -94,8 +94,8 @@ impl Runner {
     /// Creates the pool without connecting.
     pub(super) fn new(settings: &config::Database, servers: &Arc<Servers>, connections: u32, plans: Plans) -> Self {
         let (at_connect, at_begin) = match settings.pooling {
-            Pooling::Session => (session_begins(settings, plans), String::new()),
-            Pooling::Transaction => (String::new(), transaction_begins(settings, plans)),
+            Pooling::Session => (session_settings_sql(settings, plans), String::new()),
+            Pooling::Transaction => (String::new(), transaction_settings_sql(settings, plans)),
         };
         let at_connect: Arc<str> = at_connect.into();
         Self {
@@ -131,7 +131,7 @@ impl Runner {
     /// transaction is rolled back if it is dropped without [`Tx::commit`].
     pub(super) async fn begin(&self, with: &str) -> sqlx::Result<Tx> {
         let mut borrowed = self.pool.borrow(self.limit).await?;
-        let tx = borrowed.begin(self.begins(with), self.pool.acquire_timeout()).await;
+        let tx = borrowed.begin(self.begin_sql(with), self.pool.acquire_timeout()).await;
         match tx {
             // Behind a pooler, `begin` is the statement that waits for a server connection.
             Err(sqlx::Error::Io(error))
@@ -146,11 +146,11 @@ impl Runner {
     /// Runs statements as one transaction in one round trip. Each ends with a semicolon and has no parameters; their
     /// results are ignored.
     pub(super) async fn transact(&self, statements: &str) -> sqlx::Result<()> {
-        self.pool.borrow(self.limit).await?.transact(self.begins(&format!("{statements} commit"))).await
+        self.pool.borrow(self.limit).await?.transact(self.begin_sql(&format!("{statements} commit"))).await
     }
 
     /// The statements that begin a transaction, with further settings.
-    pub(super) fn begins(&self, with: &str) -> AssertSqlSafe<String> {
+    pub(super) fn begin_sql(&self, with: &str) -> AssertSqlSafe<String> {
         AssertSqlSafe(format!("{BEGIN} {} {with}", self.at_begin))
     }
 

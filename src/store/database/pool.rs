@@ -22,7 +22,7 @@ use tokio::{
 };
 
 use super::{
-    LONG,
+    LONG_TIMEOUT,
     servers::{ConnectionDoubts, ServerConnection, Servers},
 };
 use crate::store::error::ConnectError;
@@ -109,7 +109,7 @@ impl Manager for Connector {
         match answer {
             Ok(Ok(())) => return Ok(()),
             Ok(Err(_)) => {}
-            Err(_) => self.servers.doubts.record_silence(),
+            Err(_) => self.servers.doubts.record_ping_timeout(),
         }
         open.discard();
         Err(RecycleError::message("the connection does not answer"))
@@ -286,7 +286,7 @@ impl PooledConnection {
             if is_lost_connection(error) {
                 discard(open);
             } else {
-                self.servers.leave(open.server);
+                self.servers.mark_read_only(open.server);
                 drop(Object::take(open));
             }
             self.servers.doubts.doubt();
@@ -337,11 +337,11 @@ async fn wait_for<T>(
     limit: Duration,
     doubts: &ConnectionDoubts,
 ) -> sqlx::Result<T> {
-    let mut silences = doubts.silences();
+    let mut silences = doubts.watch_ping_timeouts();
     tokio::select! {
         answer = answer => answer,
         () = sleep(limit) => Err(no_answer(limit)),
-        Ok(()) = silences.changed(), if limit >= LONG => {
+        Ok(()) = silences.changed(), if limit >= LONG_TIMEOUT => {
             Err(timed_out("given up: another connection stopped answering".into()))
         }
     }

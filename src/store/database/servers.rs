@@ -96,7 +96,8 @@ impl Servers {
         let read = read.map_err(|error| format!("the file cannot be read: {error}"))?;
         let Some(url) = read.filter(|url| !self.has_url(url)) else { return Ok(()) };
         let DatabaseUrl { servers, tls, .. } = DatabaseUrl::parse(url.expose_secret())?;
-        let options = self.servers.iter().zip(&servers).map(|(server, url)| server.endpoint.if_same(url, &tls));
+        let options =
+            self.servers.iter().zip(&servers).map(|(server, url)| server.endpoint.options_if_same_database(url, &tls));
         let options: Option<Vec<_>> = options.collect();
         let options = options.filter(|_| servers.len() == self.servers.len());
         let options = options.ok_or("its servers, database or TLS have changed, which needs a restart")?;
@@ -154,7 +155,7 @@ impl Servers {
     }
 
     /// Records that a server is read-only, so that the next one is tried first.
-    pub(crate) fn leave(&self, server: usize) {
+    pub(crate) fn mark_read_only(&self, server: usize) {
         self.servers[server].record_read_only();
         let next = (server + 1) % self.servers.len();
         // Do not override a primary that was found meanwhile.
@@ -183,7 +184,7 @@ impl Servers {
             "read-write" => "another server is the primary",
             takes => takes,
         };
-        Err(ConnectError::takes_no_writes(&self.servers[server].endpoint.name, takes))
+        Err(ConnectError::read_only(&self.servers[server].endpoint.name, takes))
     }
 
     async fn ask(&self, index: usize, setup_sql: &str) -> Result<ServerConnection, ConnectError> {
@@ -196,7 +197,7 @@ impl Servers {
         let takes = takes.map_err(|error| ConnectError::new(name, &error))?;
         if !accepts(self.target, takes.as_deref()) {
             server.record_read_only();
-            return Err(ConnectError::takes_no_writes(name, takes.as_deref().unwrap_or_default()));
+            return Err(ConnectError::read_only(name, takes.as_deref().unwrap_or_default()));
         }
         Ok(ServerConnection { connection, server: index })
     }
@@ -255,11 +256,11 @@ impl ConnectionDoubts {
     }
 
     /// Returns a receiver that is notified whenever a connection does not answer a ping.
-    pub(super) fn silences(&self) -> watch::Receiver<Option<Instant>> {
+    pub(super) fn watch_ping_timeouts(&self) -> watch::Receiver<Option<Instant>> {
         self.silent.subscribe()
     }
 
-    pub(super) fn record_silence(&self) {
+    pub(super) fn record_ping_timeout(&self) {
         self.silent.send_replace(Some(Instant::now()));
         self.doubt();
     }

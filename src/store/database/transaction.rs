@@ -28,13 +28,13 @@ impl Tx {
     }
 
     /// The connection, for code that runs its own statements with its own timeout. Any named prepared statements must
-    /// be deallocated before the transaction ends: see [`Tx::forget_names`].
+    /// be deallocated before the transaction ends: see [`Tx::deallocate_statements`].
     pub(in crate::store) fn connection(&mut self) -> sqlx::Result<&mut PgConnection> {
         self.borrowed.connection()
     }
 
     /// Deallocates the named prepared statements, if a pooler may give this connection to another client next.
-    pub(in crate::store) async fn forget_names(&mut self) -> sqlx::Result<()> {
+    pub(in crate::store) async fn deallocate_statements(&mut self) -> sqlx::Result<()> {
         if self.pooling == Pooling::Transaction {
             self.connection()?.clear_cached_statements().await?;
         }
@@ -163,12 +163,12 @@ pub(super) const BEGIN: &str = "begin isolation level read committed;";
 const KEEP_MEMORY: &str = " select where octet_length(repeat(repeat('x', 1024), 4096)) = 0;";
 
 /// The settings that a session begins with, each statement ended by a semicolon.
-pub(super) fn session_begins(settings: &config::Database, plans: Plans) -> String {
+pub(super) fn session_settings_sql(settings: &config::Database, plans: Plans) -> String {
     statements("set", settings, &[plans.settings(), &[SESSION_LEVEL]].concat()) + KEEP_MEMORY
 }
 
 /// The settings that each transaction begins with behind a pooler in transaction mode.
-pub(super) fn transaction_begins(settings: &config::Database, plans: Plans) -> String {
+pub(super) fn transaction_settings_sql(settings: &config::Database, plans: Plans) -> String {
     statements("set local", settings, plans.settings())
 }
 

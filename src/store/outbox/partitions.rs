@@ -70,7 +70,7 @@ impl Partition {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PartitionStatus {
     /// Whether there is a partition for what is accepted now or within the hour.
-    pub is_enough: bool,
+    pub is_ready_for_intake: bool,
     /// For how many days after today there are partitions, without a gap.
     pub ahead: u32,
 }
@@ -83,7 +83,7 @@ impl Outbox {
         let now = self.database.clock.now();
         let ahead = (1..).take_while(|&n| exists(Day::of(now).plus(n))).count();
         Ok(PartitionStatus {
-            is_enough: exists(Day::of(now)) && exists(Day::of(now + time::Duration::HOUR)),
+            is_ready_for_intake: exists(Day::of(now)) && exists(Day::of(now + time::Duration::HOUR)),
             ahead: u32::try_from(ahead).unwrap_or(u32::MAX),
         })
     }

@@ -49,7 +49,7 @@ impl Outbox {
     }
 
     /// How long ago emails were last stored here, if they ever were.
-    pub fn accepted_ago(&self) -> Option<Duration> {
+    pub fn time_since_last_accept(&self) -> Option<Duration> {
         self.write_health.0.stored_at.lock().map(|at| at.elapsed())
     }
 

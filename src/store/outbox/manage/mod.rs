@@ -21,7 +21,7 @@ use crate::{
     message::{ClientId, EmailAddress, MessageId, RecipientIndex},
     store::{
         ContentFault, HistoryEntry, HistoryKind, MessageStatus, StoreError,
-        cluster::LIVES_FOR,
+        cluster::HEARTBEAT_TIMEOUT,
         day::id_range,
         error::{interval, read_priority, unreadable},
     },
@@ -121,7 +121,7 @@ impl Outbox {
                 min_id,
                 max_id,
                 &seen as _,
-                interval(LIVES_FOR)
+                interval(HEARTBEAT_TIMEOUT)
             )
             .fetch_all(&self.database.general)
         };

@@ -9,7 +9,7 @@ use crate::{
     message::{ClientId, MessageId, Priority},
     store::{
         LaneId, Outbox, StoreError,
-        cluster::CHAINS_LIVE_FOR,
+        cluster::CHAIN_GRACE_PERIOD,
         error::{interval, read_priority},
         outbox::lanes::find_or_create,
     },
@@ -62,7 +62,7 @@ impl Outbox {
                     and not lane.paused
                 "#,
                 DEFAULT_CHAIN,
-                interval(CHAINS_LIVE_FOR)
+                interval(CHAIN_GRACE_PERIOD)
             )
             .fetch_all(&self.database.slow)
         };

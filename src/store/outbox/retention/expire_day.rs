@@ -5,7 +5,7 @@ use sqlx::{AssertSqlSafe, Executor, PgConnection, Postgres, Row as _, postgres::
 
 use crate::store::{
     Outbox, StoreError,
-    database::{LONG, Tx, close_connection, transaction, within},
+    database::{LONG_TIMEOUT, Tx, close_connection, transaction, within},
     day::Day,
     error::has_code,
     outbox::partitions::{Partition, PartitionState, TABLES, contents_of},
@@ -28,7 +28,7 @@ impl Outbox {
         let dropped = match self.database.general.keeps_sessions() {
             true => {
                 let mut connection = self.database.general.dedicated_connection().await?;
-                let dropped = within(LONG, drop_concurrently(&mut connection, day, tables)).await;
+                let dropped = within(LONG_TIMEOUT, drop_concurrently(&mut connection, day, tables)).await;
                 close_connection(connection).await;
                 dropped
             }
@@ -55,7 +55,7 @@ impl Outbox {
     /// Other sessions queue behind it for at most the lock timeout.
     async fn drop_immediately(&self, day: Day, tables: &[Partition]) -> sqlx::Result<()> {
         let mut tx = self.database.general.begin(&format!("set local {LOCK_TIMEOUT}")).await?;
-        within(LONG, detach_and_drop(tx.connection()?, day, tables, "")).await?;
+        within(LONG_TIMEOUT, detach_and_drop(tx.connection()?, day, tables, "")).await?;
         tx.commit().await
     }
 }
@@ -123,7 +123,7 @@ pub(in crate::store) enum ExpiryResult {
     /// Another process is emptying a day.
     Busy,
     /// Other sessions kept using the day's partitions, so the lock was not granted.
-    HeldUp,
+    LockTimedOut,
     /// Most of the messages must be kept, or so many that putting them back would block other sessions for too long.
     Postponed {
         /// How many messages have to be kept, as far as they were counted.
@@ -140,7 +140,7 @@ impl Outbox {
         match expire_day(&mut tx, day, kept_since, few).await {
             Ok(result) => tx.commit().await.map(|()| result),
             // Lock not available, or a deadlock.
-            Err(error) if has_code(&error, &["55P03", "40P01"]) => Ok(ExpiryResult::HeldUp),
+            Err(error) if has_code(&error, &["55P03", "40P01"]) => Ok(ExpiryResult::LockTimedOut),
             // Another process has dropped the partitions.
             Err(error) if has_code(&error, &["42P01"]) => Ok(ExpiryResult::Nothing),
             Err(error) => Err(error),

@@ -62,7 +62,7 @@ pub struct RetentionResult {
     /// How many days are postponed because most of their messages have to be kept.
     pub days_postponed: usize,
     /// How many days are postponed because other sessions are using their partitions.
-    pub days_held_up: usize,
+    pub days_locked: usize,
 }
 
 impl Outbox {
@@ -110,12 +110,12 @@ impl RetentionJob {
         for (day, tables) in days.into_iter().filter(|(day, _)| !self.ended.contains_key(day)).collect::<Vec<_>>() {
             removed.finished += self.end(day, kept_since, &tables).await?;
         }
-        Ok(RetentionResult { days_postponed: self.postponed.len(), days_held_up: self.held_up.len(), ..removed })
+        Ok(RetentionResult { days_postponed: self.postponed.len(), days_locked: self.held_up.len(), ..removed })
     }
 
     /// Reports what is still stored after the last run. Only days that other sessions are using count as overdue. What
     /// remains of other days finished later, is unfinished, or was postponed because most of its day must be kept.
-    pub async fn kept(&self) -> Result<RetentionBacklog, StoreError> {
+    pub async fn backlog(&self) -> Result<RetentionBacklog, StoreError> {
         let mut overdue = 0;
         for day in &self.held_up {
             overdue += self.outbox.finished_of(*day).await?;
@@ -146,7 +146,7 @@ impl RetentionJob {
         let dropped = match result {
             ExpiryResult::Dropped(dropped) => dropped,
             ExpiryResult::Nothing => 0,
-            ExpiryResult::Busy | ExpiryResult::HeldUp | ExpiryResult::Postponed { .. } => return Ok(0),
+            ExpiryResult::Busy | ExpiryResult::LockTimedOut | ExpiryResult::Postponed { .. } => return Ok(0),
         };
         // This also runs if another process emptied the day, because that process may not have removed the keys.
         self.outbox.trim_keys(day, self.settings.batch).await?;
@@ -161,7 +161,7 @@ impl RetentionJob {
     /// Logs why a day is kept, once each time the reason starts to apply.
     fn log_reason(&mut self, day: Day, result: ExpiryResult) {
         let table = day.table("message");
-        if result != ExpiryResult::HeldUp {
+        if result != ExpiryResult::LockTimedOut {
             self.held_up.remove(&day);
         } else if self.held_up.insert(day) {
             tracing::warn!(target: LOG_TARGET, table, "partition kept: other sessions are using it; will retry");

@@ -153,7 +153,7 @@ impl Outbox {
             }
             bounds.size = bounds.size.min(WINDOW).min(EXAMINED - page.work);
             let found = match lookup {
-                Some(lookup) => self.look_up(lookup, bounds).await?,
+                Some(lookup) => self.find_by_index(lookup, bounds).await?,
                 None => None,
             };
             lookup = lookup.filter(|_| found.is_some());

@@ -124,7 +124,7 @@ impl Outbox {
             let (mut window, mut read) = (window.clone(), Vec::new());
             let mut ids = window.ids.clone();
             if let (Some(search), Phase::Rest) = (&criteria.query.search, criteria.phase) {
-                window.limit_reading(|_| true);
+                window.truncate_to_read_limit(|_| true);
                 read = texts::read(&mut tx, window.ids.clone()).await?;
                 read.retain(|message| search.matches(message));
                 ids = read.iter().map(|message| message.id).collect();
@@ -133,7 +133,7 @@ impl Outbox {
             let mut rows = matching(&mut tx, criteria, &ids, wanted).await?;
             if read.is_empty() && criteria.subjects == Subjects::Read {
                 let matched: HashSet<Uuid> = rows.iter().map(|row| row.id).collect();
-                window.limit_reading(|id| matched.contains(id));
+                window.truncate_to_read_limit(|id| matched.contains(id));
                 rows.retain(|row| window.ids.last().is_some_and(|oldest| row.id >= *oldest));
                 read = texts::read(&mut tx, rows.iter().map(|row| row.id).collect()).await?;
             }

@@ -85,7 +85,7 @@ impl Window {
 
     /// Adds up the work of reading the content of the messages that `is_read` selects. Truncates the window after the
     /// message that reaches the limit.
-    pub fn limit_reading(&mut self, is_read: impl Fn(&Uuid) -> bool) {
+    pub fn truncate_to_read_limit(&mut self, is_read: impl Fn(&Uuid) -> bool) {
         let mut kept = 0;
         while let Some((id, size)) = self.ids.get(kept).zip(self.sizes.get(kept)).filter(|_| self.reading < WINDOW) {
             self.reading += if is_read(id) { usize::try_from(size / BYTES_PER_MESSAGE).unwrap_or(0) } else { 0 };
@@ -99,7 +99,7 @@ impl Window {
 impl Outbox {
     /// Finds the next window through the indexes; `None` if they cannot give a complete answer. The day must have its
     /// indexes. One transaction.
-    pub(super) async fn look_up(&self, lookup: &Lookup, bounds: Bounds) -> Result<Option<Window>, StoreError> {
+    pub(super) async fn find_by_index(&self, lookup: &Lookup, bounds: Bounds) -> Result<Option<Window>, StoreError> {
         let Some(spellings) = lookup.address.as_ref().map_or(Some(Vec::new()), AddressPattern::index_spellings) else {
             return Ok(None);
         };
