@@ -87,7 +87,7 @@ impl<'a> Cell<'a> {
         }
         // Compact the tally before anything is written: after a restore on another server, its sums refer to
         // transaction IDs of the old server.
-        if let Err(error) = store.outbox.fold_tally().await {
+        if let Err(error) = store.outbox.compact_tally().await {
             tracing::warn!(%error, "the tally could not be folded; maintenance does it later");
         }
         store.outbox =

@@ -41,8 +41,8 @@ const UNREPORTED_INTERVAL: Duration = Duration::from_secs(60);
 const RESEND_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The delay before the tally is compacted again. The shorter one applies if the last run found something to compact.
-const FOLD_SHORTEST: Duration = Duration::from_secs(5);
-const FOLD_LONGEST: Duration = Duration::from_secs(60);
+const MIN_COMPACTION_DELAY: Duration = Duration::from_secs(5);
+const MAX_COMPACTION_DELAY: Duration = Duration::from_secs(60);
 
 /// The name of the job in logs. The job runs only while partitions are missing.
 const CREATE_PARTITIONS: &str = "create tables for the coming days";
@@ -80,7 +80,7 @@ impl Maintenance {
             self.run_retention(),
             self.purge(),
             self.resend_blocked(&operator),
-            self.fold_tally(),
+            self.compact_tally(),
             self.count(),
             self.count_unreported(),
             self.demote_providers(),
@@ -280,12 +280,12 @@ impl Maintenance {
     }
 
     /// Compacts the tally of messages by status, so that counting reads few rows.
-    async fn fold_tally(&self) {
-        let mut delay = FOLD_SHORTEST;
+    async fn compact_tally(&self) {
+        let mut delay = MIN_COMPACTION_DELAY;
         loop {
             tokio::time::sleep(delay).await;
-            let folded = self.log_failure("fold the tally", self.outbox.fold_tally()).await.unwrap_or(0);
-            delay = if folded > 0 { FOLD_SHORTEST } else { FOLD_LONGEST };
+            let compacted = self.log_failure("fold the tally", self.outbox.compact_tally()).await.unwrap_or(0);
+            delay = if compacted > 0 { MIN_COMPACTION_DELAY } else { MAX_COMPACTION_DELAY };
         }
     }
 

@@ -318,7 +318,7 @@ async fn partitions_are_cleaned_up_counted_and_dropped_behind_a_pooler() {
         "insert into tally (day, status, n) select current_date, 'EXPIRED', n from generate_series(1, 1000) as n",
     )
     .await;
-    assert!(outbox.fold_tally().await.unwrap() >= 1000);
+    assert!(outbox.compact_tally().await.unwrap() >= 1000);
     assert_eq!(outbox.counts().await.unwrap()[6], (Status::Expired, 500_500));
     assert!(outbox.partition_status().await.unwrap().is_ready_for_intake);
 }

@@ -81,7 +81,7 @@ async fn a_held_snapshot_does_not_make_counting_or_folding_slower_and_slower() {
     let mut pages = Vec::new();
     for round in 1..=5 {
         write(&db, 2000).await;
-        assert!(db.outbox.fold_tally().await.unwrap() >= 4000);
+        assert!(db.outbox.compact_tally().await.unwrap() >= 4000);
         db.execute("vacuum tally").await;
         assert_eq!(count(&db.outbox, Status::SuccessSent).await, 2000 * round);
         pages.push(pages_read(&db).await);
@@ -104,13 +104,13 @@ async fn uncommitted_changes_are_counted_once_they_are_committed() {
         .unwrap();
     for round in 1..=3 {
         write(&db, 1000).await;
-        assert_eq!(db.outbox.fold_tally().await.unwrap(), 2000);
+        assert_eq!(db.outbox.compact_tally().await.unwrap(), 2000);
         assert_eq!(count(&db.outbox, Status::SuccessSent).await, 1000 * round);
     }
     writer.commit().await.unwrap();
     assert_eq!(count(&db.outbox, Status::Expired).await, 7);
     write(&db, 1000).await;
-    assert_eq!(db.outbox.fold_tally().await.unwrap(), 2001);
+    assert_eq!(db.outbox.compact_tally().await.unwrap(), 2001);
     assert_eq!((count(&db.outbox, Status::Expired).await, count(&db.outbox, Status::SuccessSent).await), (7, 4000));
 }
 
@@ -118,10 +118,10 @@ async fn uncommitted_changes_are_counted_once_they_are_committed() {
 async fn a_few_differences_are_not_folded() {
     let db = Database::new().await;
     write(&db, 400).await;
-    assert_eq!(db.outbox.fold_tally().await.unwrap(), 0);
+    assert_eq!(db.outbox.compact_tally().await.unwrap(), 0);
     assert_eq!(db.count("tally").await, 800);
     write(&db, 200).await;
-    assert_eq!(db.outbox.fold_tally().await.unwrap(), 1200);
+    assert_eq!(db.outbox.compact_tally().await.unwrap(), 1200);
 }
 
 #[tokio::test]
@@ -137,7 +137,7 @@ async fn counts_are_right_after_the_database_was_copied_to_another_server() {
     Draft::default().accept(&db.outbox, 3).await;
     let told = || async { (count(&db.outbox, Status::SuccessSent).await, count(&db.outbox, Status::NotYetSent).await) };
     assert_eq!(told().await, (7, 3));
-    assert!(db.outbox.fold_tally().await.unwrap() > 0);
+    assert!(db.outbox.compact_tally().await.unwrap() > 0);
     assert_eq!(told().await, (7, 3));
     assert_eq!(db.count("tally where xact > '8000000000'").await, 0);
     Draft::default().accept(&db.outbox, 3).await;
@@ -170,7 +170,7 @@ async fn several_processes_fold_concurrently_and_counts_stay_exact() {
         tasks.spawn(async move {
             let mut folded = 0;
             while count(&outbox, Status::SuccessSent).await < 3000 {
-                folded += outbox.fold_tally().await.unwrap();
+                folded += outbox.compact_tally().await.unwrap();
                 let counts = outbox.counts().await.unwrap();
                 assert_eq!(counts.iter().map(|(_, count)| count).sum::<u64>(), 3000);
             }
@@ -201,6 +201,6 @@ async fn the_outbox_works_under_a_publication_for_all_tables() {
     Draft::default().accept(&db.outbox, 1).await;
     db.execute("insert into tally (day, status, n) select current_date, 'EXPIRED', 0 from generate_series(1, 5000)")
         .await;
-    assert!(db.outbox.fold_tally().await.unwrap() >= 5000);
+    assert!(db.outbox.compact_tally().await.unwrap() >= 5000);
     db.tally_is_exact().await;
 }

@@ -191,8 +191,8 @@ pub(in crate::store) const TABLES: i64 = 0x0070_6f73_7472_6964;
 /// The advisory lock for emptying a day.
 pub(in crate::store) const EMPTY_DAY: i64 = TABLES + 1;
 
-/// The advisory lock for folding the tally.
-pub(in crate::store) const FOLD: i64 = TABLES + 2;
+/// The advisory lock for compacting the tally.
+pub(in crate::store) const COMPACT_TALLY: i64 = TABLES + 2;
 
 /// The advisory lock for storing copies of messages, so that each process sees the copies of the others.
 pub(in crate::store) const COPIES: i64 = TABLES + 3;

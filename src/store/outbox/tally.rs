@@ -1,5 +1,5 @@
 //! The tally counts the messages in each status. Every statement that changes a status also inserts a delta row. This
-//! module folds the deltas into sums, reads the counts, and reserves quotas.
+//! module compacts the deltas into sums, reads the counts, and reserves quotas.
 
 use std::time::Duration;
 
@@ -16,33 +16,33 @@ use crate::{
     },
 };
 
-/// The number of deltas from which folding is worthwhile. A query sums fewer in less than a millisecond.
+/// The number of deltas from which compacting is worthwhile. A query sums fewer in less than a millisecond.
 const MIN_DIFFERENCES: i64 = 1000;
 
-/// The maximum number of deltas that one transaction folds.
+/// The maximum number of deltas that one transaction compacts.
 const BATCH: i64 = 10_000;
 
 impl Outbox {
-    /// Replaces deltas by their sums if there are many, and returns how many it folded. Any number of processes may
-    /// call it concurrently; only one folds at a time.
+    /// Replaces deltas by their sums if there are many, and returns how many it compacted. Any number of processes may
+    /// call it concurrently; only one compacts at a time.
     ///
-    /// Folding limits what a count has to read: the latest sums for each day and status, and the deltas since. While a
+    /// Compacting limits what a count has to read: the latest sums for each day and status, and the deltas since. While a
     /// session holds a snapshot, the replaced rows stay on disk, but they come before the latest sums in the index and
     /// are not read. Rows written since the oldest open write transaction began are still read.
-    pub async fn fold_tally(&self) -> Result<u64, StoreError> {
-        let mut folded = 0;
-        while is_worth_folding(&self.database.slow).await? {
-            let taken = fold(&self.database.slow).await?;
-            folded += taken;
+    pub async fn compact_tally(&self) -> Result<u64, StoreError> {
+        let mut compacted = 0;
+        while is_worth_compacting(&self.database.slow).await? {
+            let taken = compact(&self.database.slow).await?;
+            compacted += taken;
             if taken == 0 {
                 break;
             }
         }
-        Ok(folded)
+        Ok(compacted)
     }
 }
 
-async fn is_worth_folding(database: &Runner) -> sqlx::Result<bool> {
+async fn is_worth_compacting(database: &Runner) -> sqlx::Result<bool> {
     let mut tx = database.begin(BY_INDEX).await?;
     let is_worth_it = sqlx::query_scalar!(
         r#"
@@ -71,18 +71,19 @@ async fn is_worth_folding(database: &Runner) -> sqlx::Result<bool> {
     Ok(is_worth_it)
 }
 
-/// Folds in one transaction; does nothing if another process is folding.
-async fn fold(database: &Runner) -> sqlx::Result<u64> {
+/// Compacts in one transaction; does nothing if another process is compacting.
+async fn compact(database: &Runner) -> sqlx::Result<u64> {
     let mut tx = database.begin(BY_INDEX).await?;
-    let is_ours = sqlx::query_scalar!(r#"select pg_try_advisory_xact_lock($1) as "is_ours!""#, transaction::FOLD)
-        .fetch_one(&mut tx)
-        .await?;
+    let is_ours =
+        sqlx::query_scalar!(r#"select pg_try_advisory_xact_lock($1) as "is_ours!""#, transaction::COMPACT_TALLY)
+            .fetch_one(&mut tx)
+            .await?;
     if !is_ours {
         return Ok(0);
     }
-    let folded = sqlx::query_file_scalar!("src/store/outbox/fold_tally.sql", BATCH).fetch_one(&mut tx).await?;
+    let compacted = sqlx::query_file_scalar!("src/store/outbox/compact_tally.sql", BATCH).fetch_one(&mut tx).await?;
     tx.commit().await?;
-    Ok(u64::try_from(folded).unwrap_or(0))
+    Ok(u64::try_from(compacted).unwrap_or(0))
 }
 
 impl Outbox {
