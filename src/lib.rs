@@ -27,6 +27,7 @@
 //! | [`sha256`] | SHA-256 hashes | |
 //! | [`blocking`] | moves work on large inputs to a blocking thread | |
 //! | [`file_watch`] | decides when watched files have changed | |
+//! | [`byte_budget`] | limits the bytes that concurrent tasks hold together | |
 //! | [`config`] | the settings: structs with defaults, reading and validation | plural, sha256 |
 //! | [`message`] | the message with its id, addresses and attachments; parsing; rendering as MIME | |
 //! | [`delivery`] | status, outcome, retry policy, the transition function; pure | message |
@@ -46,9 +47,9 @@
 //! | [`webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, provider, delivery, message, rfc3339 |
 //! | [`notice`] | sends notices about problems by email and to a webhook | checks, webhooks, problem, chain, store, provider, provider_health, delivery, message, rfc3339 |
 //! | [`clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
-//! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message, problem, plural, sha256, blocking |
+//! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message, problem, plural, sha256, blocking, byte_budget |
 //! | [`status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, delivery, message, provider_health, rfc3339, plural |
-//! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | problem, sha256, file_watch |
+//! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | problem, sha256, file_watch, byte_budget |
 //! | [`readiness`] | what the readiness of a process depends on, and its problems in words | |
 //! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule; the list of problems | notice, net, checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health, problem, readiness, wording, rfc3339, plural, blocking |
 //! | [`alerts`] | decides when a notice is due; one process sends them for all | operator, notice, readiness, store, problem, message |
@@ -59,7 +60,7 @@
 //! | [`sql_intake`] | accepts emails that callers send by a SQL function in their own databases | contract, intake, store, message, problem, sha256 |
 //! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | operator, net, status, clients, policy, readiness, store, provider_health, delivery, message, problem, wording, rfc3339, sha256 |
 //! | [`web`] | the HTTP port for metrics, health checks, the list of problems and the console | net, readiness, console, operator, problem, rfc3339 |
-//! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery |
+//! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery, byte_budget |
 //! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net, rfc3339, plural |
 //! | [`app`] | assembles the service; startup and shutdown order | alerts, notice, content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver, problem, sha256, file_watch |
 //! | [`bench`] | load tests, baselines with SQL of their own, the table of results | app, sql_intake, sandbox, message, delivery, store, provider, provider_health, rfc3339, plural |
@@ -79,6 +80,7 @@ pub mod api;
 pub mod app;
 pub mod bench;
 pub mod blocking;
+pub mod byte_budget;
 pub mod chain;
 pub mod checks;
 pub mod cli;

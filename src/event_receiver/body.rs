@@ -4,9 +4,11 @@ use std::{future::poll_fn, pin::Pin};
 
 use http_body::Body as _;
 use hyper::body::Incoming;
-use tokio::sync::{Semaphore, SemaphorePermit};
 
-use crate::provider::events::EventRefusal;
+use crate::{
+    byte_budget::{ByteBudget, ReservedBytes},
+    provider::events::EventRefusal,
+};
 
 const MAX_BODY_BYTES: usize = 4 * 1024 * 1024;
 
@@ -16,23 +18,22 @@ const BUDGET_BYTES: usize = 64 * 1024 * 1024;
 /// The first bytes of each body do not count against the budget, so that large bodies cannot lock out single events.
 const FREE_BYTES: usize = 32 * 1024;
 
-pub(super) struct BodyBudget(Semaphore);
+pub(super) struct BodyBudget(ByteBudget);
 
 /// A complete body. It holds its part of the budget until it is dropped.
-#[derive(Default)]
-pub(super) struct BufferedBody<'a> {
+pub(super) struct BufferedBody {
     pub(super) bytes: Vec<u8>,
-    permits: Vec<SemaphorePermit<'a>>,
+    reserved: ReservedBytes,
 }
 
 impl BodyBudget {
     pub(super) fn new() -> Self {
-        Self(Semaphore::new(BUDGET_BYTES))
+        Self(ByteBudget::new(BUDGET_BYTES))
     }
 
     /// Reads a whole body. Memory is reserved as bytes arrive, not in advance by `Content-Length`.
-    pub(super) async fn read(&self, mut incoming: Incoming) -> Result<BufferedBody<'_>, EventRefusal> {
-        let mut body = Some(BufferedBody::default());
+    pub(super) async fn read(&self, mut incoming: Incoming) -> Result<BufferedBody, EventRefusal> {
+        let mut body = Some(self.empty_body());
         let mut length = 0;
         while incoming.size_hint().lower().saturating_add(length) <= MAX_BODY_BYTES as u64 {
             let Some(frame) = poll_fn(|context| Pin::new(&mut incoming).poll_frame(context)).await else {
@@ -43,21 +44,30 @@ impl BodyBudget {
             length += data.len() as u64;
             // If the budget is exhausted, still drain the body, or the provider might not see the status that asks for
             // a retry.
-            body = body.and_then(|body| self.append(body, &data));
+            body = body.and_then(|body| body.append(&data));
         }
         Err(EventRefusal::TooLarge(MAX_BODY_BYTES))
     }
 
-    fn append<'a>(&'a self, mut body: BufferedBody<'a>, data: &[u8]) -> Option<BufferedBody<'a>> {
-        let length = body.bytes.len() + data.len();
-        if length > body.bytes.capacity() {
+    fn empty_body(&self) -> BufferedBody {
+        BufferedBody { bytes: Vec::new(), reserved: self.0.empty_reservation() }
+    }
+}
+
+impl BufferedBody {
+    /// Returns `None`, and so releases the body, if the budget has no room for `data`.
+    fn append(mut self, data: &[u8]) -> Option<Self> {
+        let length = self.bytes.len() + data.len();
+        if length > self.bytes.capacity() {
             let capacity = length.next_power_of_two();
-            let growth = capacity.saturating_sub(body.bytes.capacity().max(FREE_BYTES));
-            body.permits.push(self.0.try_acquire_many(u32::try_from(growth).ok()?).ok()?);
-            body.bytes.reserve_exact(capacity - body.bytes.len());
+            let growth = capacity.saturating_sub(self.bytes.capacity().max(FREE_BYTES));
+            if !self.reserved.try_grow(growth) {
+                return None;
+            }
+            self.bytes.reserve_exact(capacity - self.bytes.len());
         }
-        body.bytes.extend_from_slice(data);
-        Some(body)
+        self.bytes.extend_from_slice(data);
+        Some(self)
     }
 }
 
@@ -67,9 +77,9 @@ mod tests {
 
     #[test]
     fn when_the_budget_is_used_up_only_small_bodies_are_read() {
-        let budget = BodyBudget(Semaphore::new(3 * FREE_BYTES));
-        let body_of = |length| budget.append(BufferedBody::default(), &vec![0; length]);
-        let large = budget.append(body_of(2 * FREE_BYTES).expect("there is room"), &[0]).expect("there is room");
+        let budget = BodyBudget(ByteBudget::new(3 * FREE_BYTES));
+        let body_of = |length| budget.empty_body().append(&vec![0; length]);
+        let large = body_of(2 * FREE_BYTES).expect("there is room").append(&[0]).expect("there is room");
         assert!(body_of(FREE_BYTES + 1).is_none());
         assert!(body_of(FREE_BYTES).is_some());
         drop(large);

@@ -4,14 +4,7 @@
 //! waiting. So a single caller's message is committed immediately, and the groups grow with the number of callers. A
 //! body that belongs in the content store is uploaded first.
 
-use std::{
-    collections::VecDeque,
-    sync::{
-        Arc,
-        atomic::{AtomicUsize, Ordering::Relaxed},
-    },
-    time::Duration,
-};
+use std::{collections::VecDeque, sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot};
@@ -19,6 +12,7 @@ use tokio_util::task::TaskTracker;
 
 use super::{Error, recipient_counts::Reservation};
 use crate::{
+    byte_budget::{ByteBudget, ReservedBytes},
     dispatcher::ExpressPath,
     message::MessageId,
     store::{AcceptResult, NewMessage, Notifier, Outbox, RowContent, StoreError, encode_content},
@@ -72,9 +66,8 @@ pub(super) struct Shared {
     pub(super) express: Option<ExpressPath>,
     /// Notified of messages that are stored without a claim.
     pub(super) notifier: Notifier,
-    waiting_bytes: usize,
     /// The bytes of all messages that wait or are being stored, before compression.
-    reserved_bytes: Arc<AtomicUsize>,
+    budget: ByteBudget,
     queue: Mutex<Queue>,
     large: Arc<Semaphore>,
     tasks: TaskTracker,
@@ -114,8 +107,7 @@ impl CommitQueue {
             outbox,
             express,
             notifier,
-            waiting_bytes,
-            reserved_bytes: Arc::default(),
+            budget: ByteBudget::new(waiting_bytes),
             queue: Mutex::default(),
             large: Arc::new(Semaphore::new(LARGE_FLUSHES)),
             tasks: TaskTracker::new(),
@@ -173,12 +165,7 @@ impl CommitQueue {
 impl Shared {
     /// Counts content as waiting. Content that exceeds the limit by itself is accepted if nothing else waits.
     fn reserve(&self, bytes: usize) -> Result<ReservedBytes, Error> {
-        let add =
-            |reserved: usize| (reserved == 0 || reserved + bytes <= self.waiting_bytes).then_some(reserved + bytes);
-        match self.reserved_bytes.fetch_update(Relaxed, Relaxed, add) {
-            Ok(_) => Ok(ReservedBytes { of_all: self.reserved_bytes.clone(), bytes }),
-            Err(_) => Err(Error::Overloaded { retry_after: RETRY_AFTER }),
-        }
+        self.budget.try_reserve_allowing_oversized(bytes).ok_or(Error::Overloaded { retry_after: RETRY_AFTER })
     }
 
     /// Adds a message to the queue, and starts a flush if another one may run.
@@ -257,17 +244,5 @@ impl Drop for FlushGuard {
             drop(queue);
             self.shared.tasks.spawn(self.shared.clone().flush_all());
         }
-    }
-}
-
-/// A guard that counts a message's bytes as waiting until the message is answered or dropped.
-pub(super) struct ReservedBytes {
-    of_all: Arc<AtomicUsize>,
-    bytes: usize,
-}
-
-impl Drop for ReservedBytes {
-    fn drop(&mut self) {
-        self.of_all.fetch_sub(self.bytes, Relaxed);
     }
 }

@@ -1,13 +1,11 @@
 //! The memory budget that all requests and responses of a process share, across all ports.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicUsize, Ordering},
-};
+use std::sync::Arc;
 
 use tokio::sync::Semaphore;
 
 use super::AnswerMemory;
+use crate::byte_budget::{ByteBudget, ReservedBytes};
 
 /// Requests up to this size may also use the last part of the budget, so that large ones do not block the many small
 /// ones.
@@ -21,9 +19,11 @@ const PERMIT_BYTES: usize = 1024;
 
 /// The memory budget of `server.max_inflight_bytes`. Clones share it.
 #[derive(Clone, Debug)]
-pub struct MemoryBudget {
-    limit: usize,
-    taken: Arc<AtomicUsize>,
+pub struct MemoryBudget(Arc<Limits>);
+
+#[derive(Debug)]
+struct Limits {
+    all: ByteBudget,
     /// Limits the share of stored content, so that operators who read emails leave memory for clients that send.
     content: Arc<Semaphore>,
 }
@@ -32,7 +32,7 @@ pub struct MemoryBudget {
 #[derive(Debug)]
 pub(crate) struct ReservedMemory {
     budget: MemoryBudget,
-    bytes: AtomicUsize,
+    reserved: ReservedBytes,
 }
 
 /// The budget has too little free memory for a reservation.
@@ -42,12 +42,13 @@ pub(crate) struct MemoryFull;
 impl MemoryBudget {
     /// Creates a budget of `limit` bytes.
     pub fn new(limit: usize) -> Self {
-        Self { limit, taken: Arc::default(), content: Arc::new(Semaphore::new(permits(limit / 2) as usize)) }
+        let content = Arc::new(Semaphore::new(permits(limit / 2) as usize));
+        Self(Arc::new(Limits { all: ByteBudget::new(limit), content }))
     }
 
     /// An empty reservation.
     pub(crate) fn reserve(&self) -> ReservedMemory {
-        ReservedMemory { budget: self.clone(), bytes: AtomicUsize::new(0) }
+        ReservedMemory { budget: self.clone(), reserved: self.0.all.empty_reservation() }
     }
 
     /// Reserves memory for a response that is already built. Returns `None` if it is too small to count.
@@ -56,7 +57,7 @@ impl MemoryBudget {
             return Ok(None);
         }
         let memory = self.reserve();
-        memory.take(bytes.min(self.limit / 2))?;
+        memory.take(bytes.min(self.limit() / 2))?;
         Ok(Some(AnswerMemory::new(memory, None)))
     }
 
@@ -64,9 +65,9 @@ impl MemoryBudget {
     /// together, and queue in order; one that is larger than that half runs alone. Fails if other requests and
     /// responses leave no room.
     pub(crate) async fn reserve_content(&self, bytes: usize) -> Result<AnswerMemory, MemoryFull> {
-        let bytes = bytes.min(self.limit / 2);
+        let bytes = bytes.min(self.limit() / 2);
         // The semaphore is never closed.
-        let turn = self.content.clone().acquire_many_owned(permits(bytes)).await.ok();
+        let turn = self.0.content.clone().acquire_many_owned(permits(bytes)).await.ok();
         let memory = self.reserve();
         memory.take(bytes)?;
         Ok(AnswerMemory::new(memory, turn))
@@ -74,7 +75,11 @@ impl MemoryBudget {
 
     /// The most that one request may reserve: the budget without the part for small requests.
     pub(crate) fn max_for_one(&self) -> usize {
-        self.limit - self.limit / KEPT_FOR_SMALL
+        self.limit() - self.limit() / KEPT_FOR_SMALL
+    }
+
+    fn limit(&self) -> usize {
+        self.0.all.limit()
     }
 }
 
@@ -84,28 +89,19 @@ impl ReservedMemory {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.bytes.load(Ordering::Relaxed)
+        self.reserved.bytes()
     }
 
     /// Adds `bytes` to the reservation.
     pub(crate) fn take(&self, bytes: usize) -> Result<(), MemoryFull> {
         let is_small = self.bytes() + bytes <= SMALL_BYTES;
-        let limit = if is_small { self.budget.limit } else { self.budget.max_for_one() };
-        let with_these = |taken: usize| taken.checked_add(bytes).filter(|sum| *sum <= limit);
-        self.budget.taken.fetch_update(Ordering::Relaxed, Ordering::Relaxed, with_these).map_err(|_| MemoryFull)?;
-        self.bytes.fetch_add(bytes, Ordering::Relaxed);
-        Ok(())
+        let limit = if is_small { self.budget.limit() } else { self.budget.max_for_one() };
+        if self.reserved.try_grow_within(bytes, limit) { Ok(()) } else { Err(MemoryFull) }
     }
 
     /// Grows the reservation to a total of `bytes`. It never shrinks.
     pub(crate) fn grow_to(&self, bytes: usize) -> Result<(), MemoryFull> {
         self.take(bytes.saturating_sub(self.bytes()))
-    }
-}
-
-impl Drop for ReservedMemory {
-    fn drop(&mut self) {
-        self.budget.taken.fetch_sub(*self.bytes.get_mut(), Ordering::Relaxed);
     }
 }
 
@@ -146,6 +142,6 @@ mod tests {
         drop(large);
         other.take(SMALL_BYTES).expect("there is room again");
         drop((other, small));
-        assert_eq!(budget.taken.load(Ordering::Relaxed), 0);
+        assert_eq!(budget.0.all.reserved(), 0);
     }
 }

@@ -1,0 +1,102 @@
+//! Limits the bytes that concurrent tasks hold together. A reservation that does not fit fails immediately.
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicUsize, Ordering::Relaxed},
+};
+
+/// A limit in bytes, and the sum of the reservations against it.
+#[derive(Debug)]
+pub(crate) struct ByteBudget {
+    limit: usize,
+    reserved: Arc<AtomicUsize>,
+}
+
+/// A share of a budget. It is released on drop.
+#[derive(Debug)]
+pub(crate) struct ReservedBytes {
+    /// The sum of all reservations of the budget.
+    total: Arc<AtomicUsize>,
+    limit: usize,
+    bytes: AtomicUsize,
+}
+
+impl ByteBudget {
+    pub(crate) fn new(limit: usize) -> Self {
+        Self { limit, reserved: Arc::default() }
+    }
+
+    pub(crate) fn limit(&self) -> usize {
+        self.limit
+    }
+
+    #[cfg(test)]
+    pub(crate) fn reserved(&self) -> usize {
+        self.reserved.load(Relaxed)
+    }
+
+    /// Starts a reservation of no bytes, which can grow.
+    pub(crate) fn empty_reservation(&self) -> ReservedBytes {
+        self.guard(0)
+    }
+
+    /// Reserves `bytes` if they fit, or if nothing else is reserved. So an item above the limit can proceed alone.
+    pub(crate) fn try_reserve_allowing_oversized(&self, bytes: usize) -> Option<ReservedBytes> {
+        let add = |total: usize| total.checked_add(bytes).filter(|sum| total == 0 || *sum <= self.limit);
+        self.reserved.fetch_update(Relaxed, Relaxed, add).ok()?;
+        Some(self.guard(bytes))
+    }
+
+    fn guard(&self, bytes: usize) -> ReservedBytes {
+        ReservedBytes { total: self.reserved.clone(), limit: self.limit, bytes: AtomicUsize::new(bytes) }
+    }
+}
+
+impl ReservedBytes {
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes.load(Relaxed)
+    }
+
+    /// Adds `bytes` if they fit into the budget, and returns whether they did.
+    #[must_use]
+    pub(crate) fn try_grow(&self, bytes: usize) -> bool {
+        self.try_grow_within(bytes, self.limit)
+    }
+
+    /// Like [`Self::try_grow`], with a lower `limit` for the sum of all reservations.
+    #[must_use]
+    pub(crate) fn try_grow_within(&self, bytes: usize, limit: usize) -> bool {
+        let add = |total: usize| total.checked_add(bytes).filter(|sum| *sum <= limit);
+        let fits = self.total.fetch_update(Relaxed, Relaxed, add).is_ok();
+        if fits {
+            self.bytes.fetch_add(bytes, Relaxed);
+        }
+        fits
+    }
+}
+
+impl Drop for ReservedBytes {
+    fn drop(&mut self) {
+        self.total.fetch_sub(*self.bytes.get_mut(), Relaxed);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_oversized_reservation_succeeds_only_alone() {
+        let budget = ByteBudget::new(10);
+        let small = budget.empty_reservation();
+        assert!(!small.try_grow(11));
+        assert!(small.try_grow(1));
+        assert!(budget.try_reserve_allowing_oversized(9).is_some());
+        assert!(budget.try_reserve_allowing_oversized(10).is_none());
+        drop(small);
+        let oversized = budget.try_reserve_allowing_oversized(11).expect("nothing else is reserved");
+        assert!(budget.try_reserve_allowing_oversized(1).is_none());
+        drop(oversized);
+        assert_eq!(budget.reserved(), 0);
+    }
+}
