@@ -1,5 +1,5 @@
 //! Polls the list of problems and sends notices. Only the process that holds the lease does this. One poll is called a
-//! look.
+//! poll.
 //!
 //! The ledger is saved before a notice is sent, and again after it. So a notice is sent twice only if, between the two
 //! saves, its process is killed, loses the database for longer than the lease, or shuts down while the send outlasts
@@ -41,7 +41,7 @@ pub struct AlertJob {
     /// The ledger's JSON as last read from or saved to the database. `None` while this process does not hold the lease.
     saved: Option<String>,
     has_warned: bool,
-    /// What has gone wrong in the current look. It is published when the look ends.
+    /// What has gone wrong in the current poll. It is published when the poll ends.
     fault: Option<Problem>,
     published_fault: watch::Sender<Option<Problem>>,
 }
@@ -63,7 +63,7 @@ impl AlertJob {
         }
     }
 
-    /// Subscribes to the fault that kept the last look from reading the problems or using the ledger. The readiness
+    /// Subscribes to the fault that kept the last poll from reading the problems or using the ledger. The readiness
     /// check may not show that fault, so [`OutageAlerts`](super::OutageAlerts) reports it.
     pub fn fault(&self) -> watch::Receiver<Option<Problem>> {
         self.published_fault.subscribe()
@@ -83,7 +83,7 @@ impl AlertJob {
     }
 
     /// Tries to claim the lease. If this process holds it, reads the problems and starts the sends that are due.
-    /// Returns the time until the next look.
+    /// Returns the time until the next poll.
     pub async fn poll(&mut self) -> Duration {
         let timing = self.timing();
         let mut delay = timing.interval();

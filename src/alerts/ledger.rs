@@ -24,7 +24,7 @@ use crate::{
 /// knows.
 const RETENTION: Duration = Duration::from_hours(7 * 24);
 
-/// The result of one look at the problems.
+/// The result of one poll of the problems.
 pub(super) struct Observation {
     pub(super) problems: Vec<Problem>,
     /// Whether the list was read completely, so that a problem that is not listed is known to be absent.
@@ -47,17 +47,18 @@ struct OpenProblem {
     description: Description,
     first_seen_at: i64,
     checked_at: i64,
-    /// The total time between consecutive looks that both saw the problem. A short absence does not reset it.
+    /// The total time between consecutive polls that both saw the problem. A short absence does not reset it.
     present_for: Duration,
     critical_for: Duration,
-    /// How long it has been absent. `None` if the last look saw it, or saw a problem that supersedes it.
+    /// How long it has been absent. `None` if the last poll saw it, or saw a problem that supersedes it.
     absent_for: Option<Duration>,
     /// Whether it has lasted long enough to be reported.
     is_confirmed: bool,
     is_confirmed_critical: bool,
     /// How often it has come back soon after its end.
     recurrences: u32,
-    told: BTreeMap<String, Told>,
+    #[serde(rename = "told")]
+    reported: BTreeMap<String, LastReport>,
 }
 
 #[derive(Default, Serialize, Deserialize)]
@@ -67,7 +68,8 @@ struct EndedProblem {
     ended_at: i64,
     recurrences: u32,
     /// The channels on which the end has not been reported yet.
-    untold: BTreeSet<String>,
+    #[serde(rename = "untold")]
+    unreported: BTreeSet<String>,
 }
 
 /// The parts of a problem that are needed to report its end.
@@ -83,7 +85,7 @@ struct Description {
 
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
-struct Told {
+struct LastReport {
     at: i64,
     as_critical: bool,
 }
@@ -96,7 +98,7 @@ struct Backoff {
 }
 
 impl Ledger {
-    /// Records the result of a look. Problems that end in it are to be reported on `channels`.
+    /// Records the result of a poll. Problems that end in it are to be reported on `channels`.
     pub(super) fn observe(&mut self, seen: &Observation, channels: &[Channel], timing: Timing, now: OffsetDateTime) {
         let now = millis(now);
         let present: BTreeMap<String, &Problem> = seen.problems.iter().map(|each| (each.key(), each)).collect();
@@ -122,7 +124,7 @@ impl Ledger {
         self.remove_old(timing, now);
     }
 
-    /// The notice that is due in a channel, after a look that saw these problems.
+    /// The notice that is due in a channel, after a poll that saw these problems.
     pub(super) fn due(&self, channel: Channel, problems: &[Problem], now: OffsetDateTime) -> Option<Notice> {
         let (channel, now) = (channel.as_str(), millis(now));
         if self.backoffs.get(channel).is_some_and(|backoff| now < backoff.retry_at) {
@@ -134,9 +136,9 @@ impl Ledger {
             let Some(open) = self.open.get(&problem.key()).filter(|open| open.is_confirmed) else { continue };
             let is_critical = open.is_confirmed_critical && problem.severity == Severity::Critical;
             let problem = Problem { since: time_of(open.description.since), ..problem.clone() };
-            match open.told.get(channel) {
-                Some(told) if told.as_critical || !is_critical => {
-                    is_reminder_due |= elapsed(told.at, now) >= REMINDER_INTERVAL;
+            match open.reported.get(channel) {
+                Some(reported) if reported.as_critical || !is_critical => {
+                    is_reminder_due |= elapsed(reported.at, now) >= REMINDER_INTERVAL;
                     notice.lasting.push(problem);
                 }
                 _ => notice.begun.push(problem),
@@ -147,7 +149,7 @@ impl Ledger {
             notice.lasting.clear();
         }
         let is_back = |key: &str| self.open.get(key).is_some_and(OpenProblem::is_present);
-        let ended = self.ended.iter().filter(|(key, ended)| ended.untold.contains(channel) && !is_back(key));
+        let ended = self.ended.iter().filter(|(key, ended)| ended.unreported.contains(channel) && !is_back(key));
         notice.ended = ended.filter_map(|(_, ended)| ended.description.problem()).collect();
         (notice != Notice::default()).then_some(notice)
     }
@@ -158,14 +160,14 @@ impl Ledger {
         self.backoffs.remove(channel);
         for problem in notice.begun.iter().chain(&notice.lasting) {
             if let Some(open) = self.open.get_mut(&problem.key()) {
-                let told = open.told.entry(channel.to_owned()).or_default();
-                told.at = millis(now);
-                told.as_critical |= problem.severity == Severity::Critical;
+                let reported = open.reported.entry(channel.to_owned()).or_default();
+                reported.at = millis(now);
+                reported.as_critical |= problem.severity == Severity::Critical;
             }
         }
         for problem in &notice.ended {
             if let Some(ended) = self.ended.get_mut(&problem.key()) {
-                ended.untold.remove(channel);
+                ended.unreported.remove(channel);
             }
         }
     }
@@ -201,11 +203,11 @@ impl Ledger {
         if !self.open.values().any(|open| open.ends_within(Duration::ZERO, timing)) {
             return false;
         }
-        let untold: BTreeSet<String> = channels.iter().map(|channel| channel.as_str().to_owned()).collect();
+        let unreported: BTreeSet<String> = channels.iter().map(|channel| channel.as_str().to_owned()).collect();
         for (key, open) in self.open.extract_if(.., |_, open| open.ends_within(timing.grouping(), timing)) {
             let description = Description { is_critical: open.is_confirmed_critical, ..open.description };
-            let (recurrences, untold) = (open.recurrences, untold.clone());
-            self.ended.insert(key, EndedProblem { description, ended_at: now, recurrences, untold });
+            let (recurrences, unreported) = (open.recurrences, unreported.clone());
+            self.ended.insert(key, EndedProblem { description, ended_at: now, recurrences, unreported });
         }
         true
     }
@@ -217,7 +219,7 @@ impl Ledger {
         });
         self.ended.retain(|_, ended| {
             let age = elapsed(ended.ended_at, now);
-            age < timing.max_delay() || (!ended.untold.is_empty() && age < RETENTION)
+            age < timing.max_delay() || (!ended.unreported.is_empty() && age < RETENTION)
         });
     }
 }

@@ -1,4 +1,4 @@
-//! Plays timelines through the ledger, with the default `alerts.after`: a look every 30 seconds.
+//! Plays timelines through the ledger, with the default `alerts.after`: a poll every 30 seconds.
 
 use std::{ops::Range, time::Duration};
 
@@ -42,7 +42,7 @@ fn describe(notice: &Notice) -> String {
 }
 
 /// Each notice that is due in the channel, with its minute, and `!` if it fails. The ledger passes through JSON after
-/// each look, as if another process took over.
+/// each poll, as if another process took over.
 fn play(spans: &[Span], channel: Channel) -> Vec<String> {
     let (mut ledger, mut notices) = (Ledger::default(), Vec::new());
     let minutes = spans.iter().map(|(_, span)| span.end).max().unwrap() + 90;
@@ -75,7 +75,7 @@ fn play(spans: &[Span], channel: Channel) -> Vec<String> {
 }
 
 #[test]
-fn a_problem_is_told_when_it_has_lasted_each_day_and_when_it_is_over() {
+fn a_problem_is_reported_when_it_has_lasted_each_day_and_when_it_is_over() {
     let cases: [(&str, &[Span], &[&str]); 17] = [
         ("a warning", &[('a', 0..20)], &["5 +a", "25 -a"]),
         ("a critical one", &[('A', 0..20)], &["1 +A", "25 -A"]),
@@ -118,7 +118,7 @@ fn a_channel_that_fails_is_retried_with_backoff_and_does_not_affect_the_other() 
 }
 
 #[test]
-fn a_problem_that_could_not_be_told_while_it_lasted_is_told_as_over() {
+fn a_problem_that_could_not_be_reported_while_it_lasted_is_reported_as_over() {
     let mut notices = play(&[('A', 0..600), ('!', 0..600)], Channel::Email);
     notices.retain(|notice| !notice.ends_with('!'));
     assert_eq!(notices, ["605 -A"]);

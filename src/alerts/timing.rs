@@ -13,7 +13,7 @@ pub(super) struct Timing {
 }
 
 impl Timing {
-    /// The time between two looks at the problems: 30 seconds.
+    /// The time between two polls of the problems: 30 seconds.
     pub(super) fn interval(self) -> Duration {
         (self.after / 10).clamp(Duration::from_secs(1), Duration::from_secs(30))
     }
@@ -28,7 +28,7 @@ impl Timing {
         self.critical_after().max(2 * self.interval())
     }
 
-    /// The cap on the time that is counted between two looks, since the state during a longer gap is unknown.
+    /// The cap on the time that is counted between two polls, since the state during a longer gap is unknown.
     pub(super) fn max_step(self) -> Duration {
         3 * self.interval()
     }

@@ -1,6 +1,6 @@
 //! Sends the notices that a ledger finds due, and records their results in it.
 //!
-//! Each send runs in its own task, so a channel that hangs delays neither the other channel nor the next look.
+//! Each send runs in its own task, so a channel that hangs delays neither the other channel nor the next poll.
 
 use std::{collections::BTreeSet, future::pending, time::Duration};
 
