@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use crate::message::header_section;
+
 /// The maximum size of all headers of an email, including those of its parts, in bytes.
 pub(super) const MAX_BYTES: usize = 1024 * 1024;
 
@@ -50,7 +52,7 @@ impl<'a> HeaderSection<'a> {
             if name.is_none() && other_line == OtherLine::BeginsBody {
                 break;
             }
-            let (bytes, after) = rest.split_at(field_length(rest));
+            let (bytes, after) = header_section::split_first_field(rest);
             fields.extend(name.map(|(name, colon)| Field { name, value: &bytes[colon + 1..], bytes }));
             rest = after;
             if fields.len() > MAX_FIELDS || text.len() - rest.len() > MAX_BYTES {
@@ -83,12 +85,6 @@ pub(super) fn name(text: &[u8]) -> Option<(&str, usize)> {
     let colon = length + text[length..].iter().position(|byte| !matches!(byte, b' ' | b'\t'))?;
     let name = str::from_utf8(&text[..length]).ok()?;
     (length > 0 && text[colon] == b':').then_some((name, colon))
-}
-
-/// The length of the first line with its continuation lines.
-fn field_length(text: &[u8]) -> usize {
-    let mut ends = memchr::memchr_iter(b'\n', text).map(|at| at + 1);
-    ends.find(|end| !matches!(text.get(*end), Some(b' ' | b'\t'))).unwrap_or(text.len())
 }
 
 /// The text with CRLF in place of each bare LF or CR. It is borrowed if it has none.

@@ -13,6 +13,7 @@ use mail_parser::{
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 use super::{FURTHER_HEADERS, charset};
+use crate::message::header_section;
 
 const ADDRESSES: [&str; 5] = ["From", "To", "Cc", "Bcc", "Reply-To"];
 const WITH_PARAMETERS: [&str; 2] = ["Content-Type", "Content-Disposition"];
@@ -106,10 +107,8 @@ fn is_known(line: &[u8]) -> bool {
 /// Rewrites the headers of one part of an email; those that are not needed stay as they are. The error names the header
 /// that cannot be decoded.
 pub(super) fn in_utf8(headers: &[u8], email: &[u8]) -> Result<Vec<u8>, String> {
-    let lines: Vec<&[u8]> = headers.split_inclusive(|byte| *byte == b'\n').collect();
-    let fields = lines.chunk_by(|_, next| next.starts_with(b" ") || next.starts_with(b"\t"));
     let mut rewritten = Vec::with_capacity(headers.len());
-    for field in fields.map(<[_]>::concat) {
+    for field in header_section::fields(headers) {
         let value_start = field.iter().position(|byte| *byte == b':').map_or(0, |colon| colon + 1);
         let (name, value) = field.split_at(value_start);
         let value = rewrite(String::from_utf8_lossy(name).trim_end_matches(':').trim(), value, email)?;

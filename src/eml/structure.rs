@@ -21,7 +21,7 @@ use super::{
     parts::encode_marks,
 };
 use crate::{
-    message::EMAIL_TYPE,
+    message::{EMAIL_TYPE, header_section},
     policy::{DraftPart, PartRole, Violation},
 };
 
@@ -228,7 +228,7 @@ impl<'a> Reader<'a> {
             return Ok(head);
         }
         // Some mail clients read headers up to the next empty line.
-        let block = &text[..memmem::find(text, b"\r\n\r\n").unwrap_or(text.len())];
+        let block = header_section::of(text);
         if !has_headers(block) {
             return Ok(HeaderSection { fields: Vec::new(), rest: text });
         }

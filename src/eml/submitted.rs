@@ -24,7 +24,7 @@ use super::{
 use crate::{
     message::{
         AddressError, Email, EmailAddress, Mailbox, MessageId, Origin, Original, Priority, Repair, Repairs,
-        Requirement, mime, parser::Unreadable, quoted,
+        Requirement, header_section, mime, parser::Unreadable, quoted,
     },
     policy::{
         EmailRequest, MAX_OTHER_ADDRESSES, MAX_REPLY_TO, MAX_SUBJECT, MimeDraft, MimeRequest, Policy, Violation,
@@ -102,7 +102,7 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     let needs_bodies = !own.idempotency_key.is_empty() || mime.len() > policy.max_message_bytes();
     let parts = reader.drafts(parts, if needs_bodies { Bodies::Decoded } else { Bodies::Encoded })?;
 
-    let head_bytes = memmem::find(&mime, b"\r\n\r\n").unwrap_or(mime.len());
+    let head_bytes = header_section::of(&mime).len();
     let requirement = if has_only_addresses { requirement(&mime, head_bytes) } else { Requirement::Conversion };
     let (mail_from, other_addresses) = (mail_from.ok(), other_addresses(&head, &email));
     email.origin = Origin::Submitted(Box::new(Original { mime, requirement, mail_from, other_addresses }));

@@ -8,6 +8,7 @@
 mod address;
 mod attachment;
 mod clock;
+pub(crate) mod header_section;
 mod id;
 pub mod mime;
 mod nesting;

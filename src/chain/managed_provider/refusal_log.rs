@@ -6,12 +6,11 @@
 use std::{collections::HashSet, num::NonZeroU32};
 
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
-use memchr::memmem;
 
 use crate::{
     delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
     eml,
-    message::{Email, Message},
+    message::{Email, Message, header_section},
 };
 
 const LINES: Quota = Quota::per_hour(NonZeroU32::MIN);
@@ -72,10 +71,8 @@ fn refuses_message(verdict: &Verdict) -> bool {
 /// as the subject, any three words in a row from a body, and any word from a body that is not all lowercase letters.
 /// The headers of a MIME original count as a body.
 fn without_content(said: &str, email: &Email) -> String {
-    let headers = email.original().map(|original| {
-        let end = memmem::find(&original.mime, b"\r\n\r\n").unwrap_or(original.mime.len());
-        String::from_utf8_lossy(&original.mime[..end]).into_owned()
-    });
+    let headers =
+        email.original().map(|original| String::from_utf8_lossy(header_section::of(&original.mime)).into_owned());
     let preview = email.original().map(|_| eml::preview(email));
     let email = preview.as_ref().unwrap_or(email);
     let said: Vec<&str> = words(said).take(MAX_WORDS).collect();

@@ -14,7 +14,7 @@ use time::OffsetDateTime;
 
 use crate::{
     config,
-    message::EmailAddress,
+    message::{EmailAddress, header_section},
     provider::{SettingsError, tls::bad_file},
     sha256,
 };
@@ -34,33 +34,20 @@ impl Field<'_> {
 
 /// The header and the body of a message, without the empty line between them.
 fn split(content: &[u8]) -> (&[u8], &[u8]) {
-    match memmem::find(content, b"\r\n\r\n") {
-        Some(end) => (&content[..end + 2], &content[end + 4..]),
-        None => (content, &[]),
-    }
+    let end = header_section::of(content).len();
+    if end == content.len() { (content, &[]) } else { (&content[..end + 2], &content[end + 4..]) }
 }
 
 /// The fields of a header, in order. A line that begins with white space continues the field before it.
 fn fields(header: &[u8]) -> Vec<Field<'_>> {
     let mut fields = Vec::new();
-    let mut rest = header;
-    while !rest.is_empty() {
-        let end = field_end(rest);
-        let field = rest[..end].strip_suffix(b"\r\n").unwrap_or(&rest[..end]);
+    for field in header_section::fields(header) {
+        let field = field.strip_suffix(b"\r\n").unwrap_or(field);
         if let Some(colon) = memchr(b':', field) {
             fields.push(Field { name: field[..colon].trim_ascii_end(), value: &field[colon + 1..] });
         }
-        rest = &rest[end..];
     }
     fields
-}
-
-/// The end of the first field, including its line end.
-fn field_end(header: &[u8]) -> usize {
-    memmem::find_iter(header, b"\r\n")
-        .map(|line_end| line_end + 2)
-        .find(|&end| !matches!(header.get(end), Some(b' ' | b'\t')))
-        .unwrap_or(header.len())
 }
 
 /// Appends the field in canonical form, without a line end.
