@@ -287,7 +287,7 @@ impl From<ResendRefusal> for Status {
             }
             ResendRefusal::ContentGone => CONTENT_NOT_STORED.status(&message),
             ResendRefusal::Sensitive
-            | ResendRefusal::OnItsWay
+            | ResendRefusal::StillQueued
             | ResendRefusal::AlreadySent(_)
             | ResendRefusal::ClientGone(_)
             | ResendRefusal::Policy(..) => RESEND_REFUSED.status(&message),

@@ -24,7 +24,7 @@ use crate::{
 /// How a copy differs from the first message.
 pub(crate) struct CopyOptions {
     pub recipients: CopyRecipients,
-    pub not_through: Option<NotThrough>,
+    pub not_through: Option<ProviderExclusion>,
     /// The priority of the lane in which the copy waits.
     pub priority: Priority,
     pub expire_at: Option<OffsetDateTime>,
@@ -41,7 +41,7 @@ pub(crate) enum CopyRecipients {
 
 /// The provider that a copy must not use.
 #[derive(Clone)]
-pub(crate) enum NotThrough {
+pub(crate) enum ProviderExclusion {
     /// The copy is refused if no other provider of its chain can carry it.
     Required(ProviderName),
     /// The provider is avoided only if another provider of the chain is known to be able to carry the copy.
@@ -121,18 +121,22 @@ impl RequestParser {
     fn provider_to_avoid(
         &self,
         copy: &NewMessage,
-        not_through: Option<NotThrough>,
+        not_through: Option<ProviderExclusion>,
     ) -> Result<Option<ProviderName>, Violations> {
         let has_other = |provider: &ProviderName| self.routes.can_avoid(&copy.chain, provider, &copy.message.email);
         match not_through {
             None => Ok(None),
-            Some(NotThrough::IfPossible(provider)) => Ok(Some(provider).filter(|it| has_other(it) == Some(true))),
-            Some(NotThrough::Inherited(provider)) => Ok(Some(provider).filter(|it| has_other(it) != Some(false))),
-            Some(NotThrough::Required(provider)) if has_other(&provider) == Some(false) => {
+            Some(ProviderExclusion::IfPossible(provider)) => {
+                Ok(Some(provider).filter(|it| has_other(it) == Some(true)))
+            }
+            Some(ProviderExclusion::Inherited(provider)) => {
+                Ok(Some(provider).filter(|it| has_other(it) != Some(false)))
+            }
+            Some(ProviderExclusion::Required(provider)) if has_other(&provider) == Some(false) => {
                 let cause = format!("names the only provider of chain {} that can carry the email", copy.chain);
                 Err(Violations::one("not_through", cause))
             }
-            Some(NotThrough::Required(provider)) => Ok(Some(provider)),
+            Some(ProviderExclusion::Required(provider)) => Ok(Some(provider)),
         }
     }
 

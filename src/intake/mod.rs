@@ -43,7 +43,7 @@ pub use assigned::RefusalCode;
 pub use call_results::{CallResults, OpenCall};
 use commit_queue::IdOrigin;
 pub use commit_queue::{CommitQueue, Receipt};
-pub(crate) use copy::{CopyOptions, CopyRecipients, NotThrough, copy_key};
+pub(crate) use copy::{CopyOptions, CopyRecipients, ProviderExclusion, copy_key};
 use fingerprint::{fingerprint, redacted};
 pub(crate) use mime::DERIVED_KEY_PREFIX;
 use recipient_counts::RecipientCounts;

@@ -50,7 +50,7 @@ pub(crate) use problems::database_problem;
 pub(crate) use provider_tests::ProviderTest;
 pub(crate) use providers::ProviderSummary;
 pub(crate) use resend::{
-    BulkResendPage, BulkResendRequest, ResendPlan, ResendRefusal, ResendRequest, Resent, resending_clients,
+    BulkResendPage, BulkResendRequest, ResendPlan, ResendRefusal, ResendRequest, ResendResult, resending_clients,
 };
 pub(crate) use suppressed_recipients::SuppressedOnRetry;
 pub(crate) use suppressions::{AddressRemoval, EntryRemoval, ImportRequest, RemovedAddress};

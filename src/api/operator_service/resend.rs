@@ -7,7 +7,7 @@ use crate::{
     api::{context::read_id, errors},
     delivery::ProviderName,
     message::EmailAddress,
-    operator::{BulkResendPage, BulkResendRequest, ResendRequest, Resent, input},
+    operator::{BulkResendPage, BulkResendRequest, ResendRequest, ResendResult, input},
     proto::v1 as pb,
 };
 
@@ -57,7 +57,9 @@ fn read_provider(name: &str) -> Option<ProviderName> {
     (!name.is_empty()).then(|| ProviderName::new(name))
 }
 
-pub(super) fn response(Resent { copy, is_duplicate, plan, suppressions, .. }: Resent) -> pb::ResendMessageResponse {
+pub(super) fn response(
+    ResendResult { copy, is_duplicate, plan, suppressions, .. }: ResendResult,
+) -> pb::ResendMessageResponse {
     let texts = |addresses: &[EmailAddress]| addresses.iter().map(|address| address.as_str().to_owned()).collect();
     pb::ResendMessageResponse {
         message_id: copy.map(|id| id.to_string()).unwrap_or_default(),

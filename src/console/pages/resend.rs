@@ -18,7 +18,7 @@ use crate::{
     },
     delivery::{DeliveryEventKind, ProviderName, RecipientState, Status, SuppressionEntry, text_after_code},
     message::{EmailAddress, MessageId},
-    operator::{self, ResendPlan, ResendRefusal, ResendRequest, Resent, input},
+    operator::{self, ResendPlan, ResendRefusal, ResendRequest, ResendResult, input},
     status::{self, Recipient},
     store::MessageStatus,
 };
@@ -174,7 +174,7 @@ fn sentence(text: &str) -> String {
 }
 
 /// Redirects to the copy, with a flash message about the result.
-fn notice(resent: &Resent) -> Reply {
+fn notice(resent: &ResendResult) -> Reply {
     let mut text = "The email is being sent again. This is the copy.".to_owned();
     if !resent.suppressions.is_empty() {
         text += &format!(" Removed {}.", format::count(resent.suppressions.len() as u64, "suppression"));

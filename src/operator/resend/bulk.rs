@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::{
     avoided,
-    exclusive::{Candidate, CopyTerms, ResendSkip, SentCopy},
+    exclusive::{Candidate, ResendOptions, ResendSkip, SentCopy},
 };
 use crate::{
     config::Settings,
@@ -146,7 +146,7 @@ impl Operator {
         let candidates: Vec<Candidate<'_>> =
             firsts.iter().filter_map(|first| candidate(first, &request.filter)).collect();
         let (not_through, dry_run) = (request.not_through.as_ref(), request.dry_run);
-        let terms = CopyTerms { not_through, priority: Some(Priority::Bulk), dry_run };
+        let terms = ResendOptions { not_through, priority: Some(Priority::Bulk), dry_run };
         let (settings, providers) = (self.settings(), self.store.cluster.provider_states().await?);
         let results = Box::pin(self.send_copies(&candidates, terms)).await?;
         for (candidate, result) in candidates.iter().zip(results) {

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{ResendRefusal, refusal};
 use crate::{
     delivery::{DeliveryEventKind, ProviderName, RecipientState},
-    intake::{CopyOptions, CopyRecipients, NotThrough, copy_key},
+    intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_key},
     message::{ClientId, EmailAddress, Message, MessageId, Priority, RecipientIndex},
     operator::{Error, Operator, PAGE_LIMIT},
     status::{self, Recipient},
@@ -29,7 +29,7 @@ pub(super) struct Candidate<'a> {
 
 /// The options that apply to all copies of a call.
 #[derive(Clone, Copy)]
-pub(super) struct CopyTerms<'a> {
+pub(super) struct ResendOptions<'a> {
     /// `None` avoids the provider that has accepted the first message, if the chain has another.
     pub not_through: Option<&'a ProviderName>,
     /// `None` keeps the priority of the first message.
@@ -83,7 +83,7 @@ impl Operator {
         not_through: Option<&ProviderName>,
     ) -> Result<Result<MessageId, ResendSkip>, Error> {
         let candidates = [Candidate { first, recipients: recipients.to_vec() }];
-        let terms = CopyTerms { not_through, priority: None, dry_run: false };
+        let terms = ResendOptions { not_through, priority: None, dry_run: false };
         let result = Box::pin(self.send_copies(&candidates, terms)).await?.pop().ok_or_else(Error::panicked)?;
         Ok(result.map(|copy| copy.id))
     }
@@ -93,7 +93,7 @@ impl Operator {
     pub(super) async fn send_copies(
         &self,
         candidates: &[Candidate<'_>],
-        terms: CopyTerms<'_>,
+        terms: ResendOptions<'_>,
     ) -> Result<Vec<Result<SentCopy, ResendSkip>>, Error> {
         let mut results = BTreeMap::new();
         let mut open = candidates.to_vec();
@@ -150,7 +150,7 @@ impl Operator {
     async fn send_chosen(
         &self,
         chosen: &[Candidate<'_>],
-        terms: CopyTerms<'_>,
+        terms: ResendOptions<'_>,
         results: &mut BTreeMap<MessageId, Result<SentCopy, ResendSkip>>,
     ) -> Result<(), Error> {
         let ids: Vec<MessageId> = chosen.iter().map(|candidate| candidate.first.id).collect();
@@ -195,7 +195,7 @@ impl Operator {
         &self,
         candidate: &Candidate<'_>,
         content: Result<Message, StoreError>,
-        terms: CopyTerms<'_>,
+        terms: ResendOptions<'_>,
     ) -> Result<Result<NewMessage, ResendSkip>, Error> {
         let message = match content {
             Ok(message) => message,
@@ -217,8 +217,8 @@ impl Operator {
                 CopyRecipients::Among(candidate.recipients.clone())
             },
             not_through: match terms.not_through {
-                Some(provider) => Some(NotThrough::Required(provider.clone())),
-                None => candidate.accepted_by().map(NotThrough::IfPossible),
+                Some(provider) => Some(ProviderExclusion::Required(provider.clone())),
+                None => candidate.accepted_by().map(ProviderExclusion::IfPossible),
             },
             priority: terms.priority.unwrap_or(message.priority),
             expire_at: message.expire_at,

@@ -14,7 +14,7 @@ use super::{Error, Operator, audit::target};
 use crate::{
     config::ClientScope,
     delivery::{ProviderName, Status, SuppressionEntry},
-    intake::{CopyOptions, CopyRecipients, NotThrough, copy_key},
+    intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_key},
     message::{ClientId, EmailAddress, Message, MessageId},
     policy::request::{MAX_IDEMPOTENCY_KEY, is_idempotency_key},
     store::{
@@ -44,7 +44,7 @@ pub(crate) struct ResendRequest {
 }
 
 /// What a request has done, or would do.
-pub(crate) struct Resent {
+pub(crate) struct ResendResult {
     /// The ID of the copy. `None` in a dry run, unless an earlier request with the same key has sent one.
     pub copy: Option<MessageId>,
     /// Whether an earlier request with the same key has sent the copy.
@@ -65,7 +65,7 @@ struct PreparedCopy {
 
 impl Operator {
     /// Sends a copy of a message that is finished or has failed.
-    pub(crate) async fn resend(&self, actor: &Actor, request: ResendRequest) -> Result<Resent, Error> {
+    pub(crate) async fn resend(&self, actor: &Actor, request: ResendRequest) -> Result<ResendResult, Error> {
         if !is_idempotency_key(&request.idempotency_key) {
             let cause = format!("is not one line of at most {MAX_IDEMPOTENCY_KEY} bytes");
             return Err(Error::invalid("idempotency_key", cause));
@@ -83,7 +83,7 @@ impl Operator {
         task.await.map_err(|_| Error::panicked())?
     }
 
-    async fn resend_once(&self, actor: &Actor, request: &ResendRequest) -> Result<Resent, Error> {
+    async fn resend_once(&self, actor: &Actor, request: &ResendRequest) -> Result<ResendResult, Error> {
         let first = self.message(request.id).await?;
         let plan = ResendPlan::new(&first, request.to.as_ref());
         if !request.may_operate && (plan.is_to_another_address || request.remove_suppression) {
@@ -98,10 +98,10 @@ impl Operator {
             let plan = ResendPlan { warnings: Vec::new(), ..plan };
             let plan = if request.dry_run { plan } else { self.cancel_replaced(first.id, plan).await };
             let (subject, suppressions) = Default::default();
-            return Ok(Resent { copy: Some(copy), is_duplicate: true, plan, subject, suppressions });
+            return Ok(ResendResult { copy: Some(copy), is_duplicate: true, plan, subject, suppressions });
         }
         let PreparedCopy { copy, subject, suppressions } = prepared?;
-        let mut resent = Resent { copy: None, is_duplicate: false, plan, subject, suppressions };
+        let mut resent = ResendResult { copy: None, is_duplicate: false, plan, subject, suppressions };
         if request.dry_run {
             return Ok(resent);
         }
@@ -135,13 +135,13 @@ impl Operator {
             return Err(ResendRefusal::Sensitive.into());
         }
         if first.status.is_queued() {
-            return Err(ResendRefusal::OnItsWay.into());
+            return Err(ResendRefusal::StillQueued.into());
         }
         let subject = message.email.subject.clone();
-        let inherited = message.not_through.as_deref().map(ProviderName::new).map(NotThrough::Inherited);
+        let inherited = message.not_through.as_deref().map(ProviderName::new).map(ProviderExclusion::Inherited);
         let options = CopyOptions {
             recipients: request.to.clone().map_or(CopyRecipients::All, CopyRecipients::Only),
-            not_through: request.not_through.clone().map(NotThrough::Required).or(inherited),
+            not_through: request.not_through.clone().map(ProviderExclusion::Required).or(inherited),
             priority: message.priority,
             expire_at: None,
         };
@@ -186,8 +186,8 @@ impl Operator {
     }
 
     /// Takes the suppressed recipients off the list, and adds warnings about the lists of providers.
-    async fn remove_entries(&self, actor: &Actor, client: &ClientId, resent: &mut Resent) -> Result<(), Error> {
-        let Resent { plan: ResendPlan { recipients, warnings, .. }, suppressions, .. } = resent;
+    async fn remove_entries(&self, actor: &Actor, client: &ClientId, resent: &mut ResendResult) -> Result<(), Error> {
+        let ResendResult { plan: ResendPlan { recipients, warnings, .. }, suppressions, .. } = resent;
         for address in recipients.iter() {
             if suppressions.iter().any(|entry| entry.address == address.key()) {
                 let removed = self.remove_suppression_for(actor, client, address, false).await?;
@@ -207,8 +207,8 @@ impl Operator {
         target: AuditTarget,
         first: &MessageStatus,
         copy: NewCopy,
-        resent: Resent,
-    ) -> Result<Resent, Error> {
+        resent: ResendResult,
+    ) -> Result<ResendResult, Error> {
         let entry = self.begin_audit(actor, AuditAction::ResendMessage, target).await?;
         let stored: Result<(MessageId, bool), Error> = match self.intake.submit_copies(vec![copy]).await.pop() {
             Some(Ok(CopyResult::Stored { id, .. })) => Ok((id, false)),
@@ -223,7 +223,7 @@ impl Operator {
             Err(error) => return entry.close(Err(error), describe).await,
         };
         let plan = self.cancel_replaced(first.id, resent.plan).await;
-        let resent = Resent { copy: Some(copy), is_duplicate, plan, ..resent };
+        let resent = ResendResult { copy: Some(copy), is_duplicate, plan, ..resent };
         if is_duplicate {
             // The request that has stored the copy has its own entry.
             entry.discard().await;
@@ -271,6 +271,6 @@ fn avoided(provider: Option<&ProviderName>) -> String {
     provider.map(|provider| format!(", not through {provider}")).unwrap_or_default()
 }
 
-fn describe(resent: &Resent) -> String {
+fn describe(resent: &ResendResult) -> String {
     if resent.plan.cancels_first { "copy accepted, first message canceled" } else { "copy accepted" }.to_owned()
 }

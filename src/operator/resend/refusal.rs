@@ -22,7 +22,7 @@ pub(crate) enum ResendRefusal {
     #[error("the email is marked as sensitive; only its application can send another one")]
     Sensitive,
     #[error("the message is still on its way, so a copy would arrive as well; wait for it, or cancel it first")]
-    OnItsWay,
+    StillQueued,
     #[error("a recipient has a copy already, from a bulk resend or an automatic one{}", earlier(*.0))]
     AlreadySent(Option<MessageId>),
     #[error("client {0}, which the message belongs to, is not in the settings or lacks the scope send")]
