@@ -28,6 +28,7 @@
 //! | [`blocking`] | moves work on large inputs to a blocking thread | |
 //! | [`file_watch`] | decides when watched files have changed | |
 //! | [`byte_budget`] | limits the bytes that concurrent tasks hold together | |
+//! | [`backoff`] | delays that double with each retry | |
 //! | [`config`] | the settings: structs with defaults, reading and validation | plural, sha256 |
 //! | [`message`] | the message with its id, addresses and attachments; parsing; rendering as MIME | |
 //! | [`delivery`] | status, outcome, retry policy, the transition function; pure | message |
@@ -39,32 +40,32 @@
 //! | [`provider_health`] | the health of providers, shared between processes, and the division of account limits | delivery, rfc3339 |
 //! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | eml, message, delivery, rfc3339, sha256, blocking |
 //! | [`content_store`] | the object store for the bodies of emails: encryption, uploads, reads, its check | provider, delivery, message, problem |
-//! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | content_store, message, delivery, provider_health, problem, rfc3339, sha256, blocking |
+//! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | content_store, message, delivery, provider_health, problem, rfc3339, sha256, blocking, backoff |
 //! | [`suppression_csv`] | the suppression list as CSV | provider, delivery, message, rfc3339, sha256 |
-//! | [`chain`] | failover between providers, circuit breakers, rate and concurrency limits | provider, eml, delivery, message, provider_health, rfc3339, sha256 |
-//! | [`checks`] | checks providers and sends test emails, regularly and on request; reports the results | store, chain, provider, policy, delivery, message, provider_health |
-//! | [`dispatcher`] | the claim loop, sending, settling, leases, draining | store, chain, provider, policy, delivery, message, provider_health, problem |
-//! | [`webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, provider, delivery, message, rfc3339 |
+//! | [`chain`] | failover between providers, circuit breakers, rate and concurrency limits | provider, eml, delivery, message, provider_health, rfc3339, sha256, backoff |
+//! | [`checks`] | checks providers and sends test emails, regularly and on request; reports the results | store, chain, provider, policy, delivery, message, provider_health, backoff |
+//! | [`dispatcher`] | the claim loop, sending, settling, leases, draining | store, chain, provider, policy, delivery, message, provider_health, problem, backoff |
+//! | [`webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, provider, delivery, message, rfc3339, backoff |
 //! | [`notice`] | sends notices about problems by email and to a webhook | checks, webhooks, problem, chain, store, provider, provider_health, delivery, message, rfc3339 |
 //! | [`clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
-//! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message, problem, plural, sha256, blocking, byte_budget |
+//! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message, problem, plural, sha256, blocking, byte_budget, backoff |
 //! | [`status`] | finds a message by its ID or an alias; its history, its recipients, what it waits for | intake, store, delivery, message, provider_health, rfc3339, plural |
 //! | [`net`] | parts of servers: the accept loop, TLS certificates that are reloaded, the memory of requests and answers, HTTP/1.1, the wire format of SMTP | problem, sha256, file_watch, byte_budget |
 //! | [`readiness`] | what the readiness of a process depends on, and its problems in words | |
 //! | [`operator`] | what operators can do: retry, cancel, erase, modes, suppressions, webhooks; the audit rule; the list of problems | notice, net, checks, status, intake, provider, suppression_csv, store, eml, policy, delivery, message, provider_health, problem, readiness, wording, rfc3339, plural, blocking |
-//! | [`alerts`] | decides when a notice is due; one process sends them for all | operator, notice, readiness, store, problem, message |
+//! | [`alerts`] | decides when a notice is due; one process sends them for all | operator, notice, readiness, store, problem, message, backoff |
 //! | [`contract`] | conversion between protobuf and domain types; requests as JSON | status, intake, store, policy, delivery, message, provider_health, problem |
 //! | [`refusal`] | why a request to send is refused: the reasons and messages that all ways in share | operator, net, intake, clients, policy, message, plural |
-//! | [`api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | refusal, operator, status, contract, readiness, net, intake, clients, provider, suppression_csv, store, policy, delivery, message, provider_health, problem, sha256, blocking |
+//! | [`api`] | the server for gRPC and JSON over HTTP: connections, authentication, services, status codes | refusal, operator, status, contract, readiness, net, intake, clients, provider, suppression_csv, store, policy, delivery, message, provider_health, problem, sha256, blocking, backoff |
 //! | [`submission`] | the SMTP server: sessions, logins, limits, replies | refusal, net, intake, clients, policy, message |
 //! | [`sql_intake`] | accepts emails that callers send by a SQL function in their own databases | contract, intake, store, message, problem, sha256 |
 //! | [`console`] | the operator's web pages: sessions, charts, the preview of emails | operator, net, status, clients, policy, readiness, store, provider_health, delivery, message, problem, wording, rfc3339, sha256 |
 //! | [`web`] | the HTTP port for metrics, health checks, the list of problems and the console | net, readiness, console, operator, problem, rfc3339 |
 //! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery, byte_budget |
-//! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net, rfc3339, plural |
-//! | [`app`] | assembles the service; startup and shutdown order | alerts, notice, content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver, problem, sha256, file_watch |
+//! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net, rfc3339, plural, backoff |
+//! | [`app`] | assembles the service; startup and shutdown order | alerts, notice, content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver, problem, sha256, file_watch, backoff |
 //! | [`bench`] | load tests, baselines with SQL of their own, the table of results | app, sql_intake, sandbox, message, delivery, store, provider, provider_health, rfc3339, plural |
-//! | [`cli`] | the commands and their output | contract, app, sql_intake, web, sandbox, bench, suppression_csv, provider, provider_health, eml, policy, delivery, message, problem, rfc3339, plural |
+//! | [`cli`] | the commands and their output | contract, app, sql_intake, web, sandbox, bench, suppression_csv, provider, provider_health, eml, policy, delivery, message, problem, rfc3339, plural, backoff |
 //!
 //! [`bench`]: mod@bench
 
@@ -78,6 +79,7 @@ use mimalloc as _;
 pub mod alerts;
 pub mod api;
 pub mod app;
+pub mod backoff;
 pub mod bench;
 pub mod blocking;
 pub mod byte_budget;

@@ -37,7 +37,7 @@ pub(super) struct Observation {
 pub(super) struct Ledger {
     open: BTreeMap<String, OpenProblem>,
     ended: BTreeMap<String, EndedProblem>,
-    backoffs: BTreeMap<String, Backoff>,
+    backoffs: BTreeMap<String, ChannelBackoff>,
 }
 
 /// A problem that is not over.
@@ -92,7 +92,7 @@ struct LastReport {
 
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
-struct Backoff {
+struct ChannelBackoff {
     failures: u32,
     retry_at: i64,
 }

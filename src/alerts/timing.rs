@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use crate::backoff::doubled;
+
 /// How often a lasting problem is reported again.
 pub(super) const REMINDER_INTERVAL: Duration = Duration::from_hours(24);
 
@@ -40,7 +42,7 @@ impl Timing {
 
     /// The delay before a channel is tried again after this many failures in a row.
     pub(super) fn backoff(self, failures: u32) -> Duration {
-        self.interval().saturating_mul(2_u32.saturating_pow(failures.saturating_sub(1))).min(self.max_delay())
+        doubled(self.interval(), failures.saturating_sub(1)).min(self.max_delay())
     }
 
     /// The upper limit of `end_after` and `backoff`: an hour. A problem that begins again within this time after its

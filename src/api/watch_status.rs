@@ -27,6 +27,7 @@ use super::{
     errors,
 };
 use crate::{
+    backoff::doubled,
     message::{ClientId, MessageId},
     proto::v1 as pb,
     store::{MessageStatus, Outbox, StatusSnapshot, StatusVersion, StoreError},
@@ -233,13 +234,14 @@ impl StatusPoller {
     /// Polls while there are watches, until stopped.
     pub(super) async fn run(&self) {
         let work = async {
-            let mut delay = POLL_INTERVAL;
+            let mut failures: u32 = 0;
             loop {
                 while self.watched.lock().messages.is_empty() {
                     self.began.notified().await;
                 }
                 let began = Instant::now();
-                delay = if self.poll().await { POLL_INTERVAL } else { (delay * 2).min(LONGEST_DELAY) };
+                failures = if self.poll().await { 0 } else { failures.saturating_add(1) };
+                let delay = doubled(POLL_INTERVAL, failures).min(LONGEST_DELAY);
                 sleep_until(began + delay).await;
             }
         };

@@ -21,6 +21,7 @@ use super::{
 };
 use crate::{
     api::ApiContext,
+    backoff::Backoff,
     checks::Checker,
     config::{Role, Settings},
     content_store::ContentStore,
@@ -63,13 +64,13 @@ pub(super) struct Cell<'a> {
 /// Connects to the database, and retries for a while if it is not available yet.
 pub(super) async fn connect(settings: &Settings) -> Result<Store, StartError> {
     let url: &SecretString = settings.database.url.as_ref().ok_or(StartError::NoDatabase)?;
-    let mut delay = Duration::from_millis(200);
+    let mut backoff = Backoff::new(Duration::from_millis(200), Duration::MAX);
     loop {
+        let delay = backoff.next_delay();
         match Store::connect(&settings.database, url).await {
             Err(StoreError::Unavailable(reason)) if delay < Duration::from_secs(10) => {
                 tracing::warn!(%reason, "the database is not available yet; trying again");
                 tokio::time::sleep(delay).await;
-                delay *= 2;
             }
             answer => return Ok(answer?),
         }

@@ -18,6 +18,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::{
+    backoff::Backoff,
     chain::ManagedProviders,
     config::Reloadable,
     delivery::ProviderName,
@@ -343,19 +344,18 @@ impl ClusterMember {
         if self.providers.is_none() {
             return;
         }
-        let mut delay = SHORTEST_DELAY;
+        let mut backoff = Backoff::new(SHORTEST_DELAY, LONGEST_DELAY);
         loop {
             let received = match self.cluster.listener().await {
                 Ok(Some(listener)) => {
-                    delay = SHORTEST_DELAY;
+                    backoff.reset();
                     listener.forward_to(&self.notifier).await
                 }
                 Ok(None) => return,
                 Err(error) => Err(error),
             };
             log_and_continue("listen for notifications", received);
-            sleep(delay).await;
-            delay = (delay * 2).min(LONGEST_DELAY);
+            sleep(backoff.next_delay()).await;
         }
     }
 }

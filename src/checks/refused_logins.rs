@@ -8,7 +8,10 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::due::{SOONER, happened_within, is_check_running};
-use crate::store::{ProviderRecord, RefusedLogins};
+use crate::{
+    backoff::doubled,
+    store::{ProviderRecord, RefusedLogins},
+};
 
 /// After this many refusals in a series, the backoff is at its maximum.
 const MAX_PER_HOUR: u32 = 4;
@@ -70,7 +73,7 @@ fn delay(account_rest: Duration, refusals: u32) -> Duration {
     if refusals >= MAX_PER_HOUR {
         return longest_delay(account_rest);
     }
-    (account_rest * 2_u32.pow(refusals.saturating_sub(1))).min(longest_delay(account_rest))
+    doubled(account_rest, refusals.saturating_sub(1)).min(longest_delay(account_rest))
 }
 
 fn longest_delay(account_rest: Duration) -> Duration {

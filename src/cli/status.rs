@@ -13,6 +13,7 @@ use super::{
     output::{self, Format},
 };
 use crate::{
+    backoff::Backoff,
     proto::v1::{self, GetStatusRequest, GetStatusResponse, WatchStatusRequest},
     rfc3339,
 };
@@ -54,7 +55,7 @@ pub(super) async fn wait(
     longest: Duration,
 ) -> Result<GetStatusResponse, CommandError> {
     let (deadline, quiet_until) = (Instant::now() + longest, Instant::now() + USUAL_WAIT);
-    let mut delay = Duration::from_millis(50);
+    let mut backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
     let mut shown = Vec::new();
     loop {
         let answer = get(service, client, message_id).await;
@@ -62,6 +63,7 @@ pub(super) async fn wait(
             Ok(response) => exit(response.status()) == ExitStatus::Waiting,
             Err(failure) => matches!(failure, CommandError::Unavailable(_)),
         };
+        let delay = backoff.next_delay();
         if !goes_on || Instant::now() + delay > deadline {
             return answer;
         }
@@ -73,7 +75,6 @@ pub(super) async fn wait(
             }
         }
         tokio::time::sleep(delay).await;
-        delay = (delay * 2).min(Duration::from_secs(1));
     }
 }
 

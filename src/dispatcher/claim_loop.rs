@@ -18,6 +18,7 @@ use super::{
     send::{SendJob, Sender},
 };
 use crate::{
+    backoff::Backoff,
     chain::{Chain, Chains},
     message::Priority,
     store::{ClaimRequest, ClaimResult, DueWork, StoreError, UnblockedLane},
@@ -81,25 +82,23 @@ impl<'a> ClaimLoop<'a> {
     }
 
     pub(super) async fn run(mut self, stop: &CancellationToken) {
-        let shortest = self.dispatcher.settings.poll_shortest;
-        let mut delay = shortest;
+        let mut backoff = Backoff::new(self.dispatcher.settings.poll_shortest, MAX_RETRY_DELAY);
         while !stop.is_cancelled() {
             // Never cancel a step halfway: its messages would stay leased until the lease expires.
             let step = self.step().await;
             self.report(&step);
             match step {
-                Ok(LoopStep::FoundWork) => delay = shortest,
+                Ok(LoopStep::FoundWork) => backoff.reset(),
                 Ok(LoopStep::IdleUntil(until)) => {
-                    delay = shortest;
+                    backoff.reset();
                     self.wait(until, stop).await;
                 }
                 Err(error) => {
                     self.outage.report(&error);
                     tokio::select! {
-                        () = sleep(delay) => {}
+                        () = sleep(backoff.next_delay()) => {}
                         () = stop.cancelled() => {}
                     }
-                    delay = (delay * 2).min(MAX_RETRY_DELAY);
                 }
             }
         }

@@ -20,6 +20,7 @@ use super::{
     obstacles::ObstacleTracker,
 };
 use crate::{
+    backoff::Backoff,
     config,
     delivery::{Next, Status},
     message::Priority,
@@ -254,7 +255,7 @@ impl Worker {
     where
         F: Future<Output = Result<T, StoreError>>,
     {
-        let mut delay = Duration::from_millis(50);
+        let mut backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(2));
         loop {
             let answer = call().await;
             // Also retries if an operator must fix the database: the messages have been sent, so their results must not
@@ -262,8 +263,7 @@ impl Worker {
             let Err(error @ (StoreError::Unavailable(_) | StoreError::NotSetUp(_))) = answer else { return answer };
             self.outage.report(&error);
             tracing::warn!(what, %error, "outcomes are kept until the database is back");
-            tokio::time::sleep(delay).await;
-            delay = (delay * 2).min(Duration::from_secs(2));
+            tokio::time::sleep(backoff.next_delay()).await;
         }
     }
 }

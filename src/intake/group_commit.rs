@@ -9,6 +9,7 @@ use uuid::Uuid;
 
 use super::commit_queue::{IdOrigin, PendingCommit, Receipt, Shared};
 use crate::{
+    backoff::Backoff,
     delivery::{DeliveryState, ProviderName, SuppressedRecipients},
     dispatcher::{ExpressPath, ExpressSlot},
     message::{MessageId, UnknownOutcome},
@@ -116,7 +117,9 @@ impl Shared {
     /// stored.
     async fn store_with_retries(&self, members: &[GroupMember]) -> Result<StoredMessages, CommitError> {
         let rows: Vec<NewRow<'_>> = members.iter().map(GroupMember::row).collect();
-        let (began, mut delay, mut is_in_doubt) = (Instant::now(), SHORTEST_DELAY, false);
+        let began = Instant::now();
+        let mut backoff = Backoff::new(SHORTEST_DELAY, LONGEST_DELAY);
+        let mut is_in_doubt = false;
         loop {
             let failure = match self.outbox.store(&rows, self.lease()).await {
                 Ok(fresh) => return Ok(fresh),
@@ -129,8 +132,7 @@ impl Shared {
                 return Err(CommitError { may_be_stored: is_in_doubt, ..failure });
             }
             tracing::debug!(error = %failure.error, messages = members.len(), "storing messages failed; will retry");
-            tokio::time::sleep(delay.mul_f64(rand::random_range(0.5..1.0))).await;
-            delay = (delay * 2).min(LONGEST_DELAY);
+            tokio::time::sleep(backoff.next_delay().mul_f64(rand::random_range(0.5..1.0))).await;
         }
     }
 

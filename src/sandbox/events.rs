@@ -13,7 +13,7 @@ use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
 use super::{SandboxError, inbox::Mail};
-use crate::{config::WebhookSecret, rfc3339};
+use crate::{backoff::doubled, config::WebhookSecret, rfc3339};
 
 /// The capacity of the event queue. Events that do not fit are dropped.
 const MAX_WAITING: usize = 20_000;
@@ -67,7 +67,7 @@ impl EventEndpoint {
             if self.post_once(&id, body.clone()).await.is_ok() {
                 return Ok(());
             }
-            sleep(FIRST_DELAY * 2_u32.pow(retry)).await;
+            sleep(doubled(FIRST_DELAY, retry)).await;
         }
         self.post_once(&id, body).await.map_err(not_posted)
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::endpoint::FailureKind;
-use crate::config;
+use crate::{backoff::doubled, config};
 
 /// After this many failures in a row, an endpoint counts as failing.
 const FAILURES_IN_A_ROW: u32 = 5;
@@ -17,10 +17,6 @@ const LONGEST_PROBE_DELAY: Duration = Duration::from_secs(60);
 /// way.
 pub(super) fn retry_delay(settings: &config::Webhook, attempts: u32, random: f64) -> Duration {
     doubled(settings.pause, attempts.saturating_sub(1)).min(settings.ceiling).mul_f64(0.9 + 0.2 * random)
-}
-
-fn doubled(delay: Duration, times: u32) -> Duration {
-    delay.saturating_mul(2_u32.saturating_pow(times))
 }
 
 /// Limits this process's requests to one endpoint. A failing endpoint gets one probe at a time, with exponential

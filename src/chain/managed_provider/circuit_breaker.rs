@@ -18,6 +18,7 @@ use tokio::time::Instant;
 
 use super::cooldown::{Unavailable, usable_retry_after};
 use crate::{
+    backoff::doubled,
     config,
     delivery::ProviderSignal,
     provider_health::{CircuitState, OpenCircuit, UnavailableReason},
@@ -288,8 +289,7 @@ impl CircuitBreaker {
     }
 
     fn back_off(&self) -> Duration {
-        let factor = 2_u32.saturating_pow(self.reopened);
-        self.settings.open_for.saturating_mul(factor).min(self.settings.open_longest)
+        doubled(self.settings.open_for, self.reopened).min(self.settings.open_longest)
     }
 
     /// The number of probes that must succeed. It is at least one, or an open circuit would never close.

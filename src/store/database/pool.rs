@@ -27,6 +27,7 @@ use super::{
 };
 use crate::store::error::ConnectError;
 use crate::{
+    backoff::Backoff,
     store::error::{is_lost_connection, needs_another_connection},
     telemetry::Connections,
 };
@@ -72,7 +73,7 @@ impl Manager for Connector {
 
     /// Retries transient failures until a connection is open. The callers apply their own timeouts.
     async fn create(&self) -> sqlx::Result<Open> {
-        let mut delay = SHORTEST_DELAY;
+        let mut backoff = Backoff::new(SHORTEST_DELAY, LONGEST_DELAY);
         loop {
             match self.servers.connect(&self.setup_sql).await {
                 Ok(ServerConnection { connection, server }) => {
@@ -83,8 +84,7 @@ impl Manager for Connector {
                 Err(error) if error.may_succeed_soon() => *self.failed.lock() = Some(error),
                 Err(error) => return Err(error.into()),
             }
-            sleep(delay).await;
-            delay = (delay * 2).min(LONGEST_DELAY);
+            sleep(backoff.next_delay()).await;
         }
     }
 
