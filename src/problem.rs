@@ -4,6 +4,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use parking_lot::RwLock;
+use serde_json::{Map, Value, json};
 use time::OffsetDateTime;
 
 use crate::{delivery::named_enum, message::MessageId};
@@ -290,6 +291,14 @@ impl Problem {
             (Code::NoPartition, Code::FewPartitions | Code::CallsFailing) | (Code::DatabaseUnavailable, _) => true,
             _ => false,
         }
+    }
+
+    /// Returns a JSON object with the code, the severity and the subject. `subject_text` writes each value of the subject.
+    /// Callers add the start and the texts that their readers may see.
+    pub(crate) fn to_json(&self, subject_text: impl Fn(&str) -> String) -> Value {
+        let subject: Map<String, Value> =
+            self.subject.fields().map(|(name, value)| (name.to_owned(), subject_text(value).into())).collect();
+        json!({ "code": self.code.as_str(), "severity": self.severity.as_str(), "subject": subject })
     }
 
     /// The detail, followed by the reply if there is one.

@@ -4,7 +4,7 @@
 //! that could be markup is put in one. Both translate `<!channel>` and `<URL|label>`, and Mattermost always links
 //! `@name` (docs.mattermost.com, "Slack compatibility"), so these characters are replaced even inside code spans.
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::{
     Notice,
@@ -34,18 +34,13 @@ pub(super) fn payload(notice: &Notice, installation: &Installation) -> Value {
 
 fn fields(entry: &Entry<'_>) -> Value {
     let problem = entry.problem;
-    let subject: Map<String, Value> =
-        problem.subject.fields().map(|(name, value)| (name.to_owned(), clean(value).into())).collect();
-    json!({
-        "state": entry.state.as_str(),
-        "code": problem.code.as_str(),
-        "severity": problem.severity.as_str(),
-        "subject": subject,
-        "since": problem.since.and_then(|since| rfc3339::exact(since).ok()),
-        "summary": entry.summary,
-        "detail": entry.detail,
-        "next_step": entry.next_step,
-    })
+    let mut json = problem.to_json(clean);
+    json["state"] = json!(entry.state.as_str());
+    json["since"] = json!(problem.since.and_then(|since| rfc3339::exact(since).ok()));
+    json["summary"] = json!(entry.summary);
+    json["detail"] = json!(entry.detail);
+    json["next_step"] = json!(entry.next_step);
+    json
 }
 
 fn text(notice: &Notice, entries: &[Entry<'_>], installation: &Installation) -> String {

@@ -14,7 +14,7 @@ use axum::{
 };
 use bytes::Bytes;
 use futures_util::{FutureExt as _, future::BoxFuture};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use tokio::{sync::Mutex, time::Instant};
 
 use crate::{
@@ -83,15 +83,10 @@ impl Answer {
 }
 
 fn public_json(problem: &Problem) -> Value {
-    let subject: Map<String, Value> =
-        problem.subject.fields().map(|(name, value)| (name.to_owned(), value.into())).collect();
-    json!({
-        "code": problem.code.as_str(),
-        "severity": problem.severity.as_str(),
-        "subject": subject,
-        "since": problem.since.and_then(|since| rfc3339::seconds(since).ok()),
-        "summary": problem.summary,
-    })
+    let mut json = problem.to_json(str::to_owned);
+    json["since"] = json!(problem.since.and_then(|since| rfc3339::seconds(since).ok()));
+    json["summary"] = json!(problem.summary);
+    json
 }
 
 #[cfg(test)]
