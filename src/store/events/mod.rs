@@ -4,6 +4,7 @@ pub(super) mod blocked;
 pub(super) mod bounces;
 pub(super) mod client_event;
 pub(super) mod demotion_check;
+mod newest_position;
 mod provider_ids;
 pub(super) mod record;
 pub(super) mod remove;

@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use super::EventLog;
+use super::{EventLog, newest_position::query_with_newest_position};
 use crate::{
     message::{MessageId, RecipientIndex},
     store::{
@@ -64,16 +64,11 @@ impl EventLog {
     /// newest event. One statement.
     pub(crate) async fn claim_resend_run(&self, period: Duration) -> Result<bool, StoreError> {
         let statement = || {
-            sqlx::query!(
+            query_with_newest_position!(
                 "
                 insert into resend_cursor as known (position, due_at)
-                select coalesce(max(newest.position), 0), now() + $1::interval
-                from (select distinct client from lane) as clients
-                cross join lateral (
-                    select max(position) as position
-                    from delivery_event
-                    where delivery_event.client = clients.client
-                ) as newest
+                select coalesce(newest.position, 0), now() + $1::interval
+                from newest
                 on conflict (is_only) do update
                 set due_at = excluded.due_at
                 where known.due_at <= now()

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::EventLog;
+use super::{EventLog, newest_position::query_with_newest_position};
 use crate::{
     delivery::{DeliveryEventKind, EventCause},
     message::address_key,
@@ -128,18 +128,10 @@ impl DemotionCheck {
 
     /// Reads the input of the decision, and returns it with the position up to which events were read.
     async fn read_input(&self, tx: &mut Tx, position: i64, now: OffsetDateTime) -> sqlx::Result<(DecisionInput, i64)> {
-        let known = sqlx::query!(
+        let known = query_with_newest_position!(
             r#"
             select
-                (
-                    select greatest($2::bigint, max(of_client.position))
-                    from (select distinct client from lane) as clients
-                    cross join lateral (
-                        select max(position) as position
-                        from delivery_event
-                        where delivery_event.client = clients.client
-                    ) as of_client
-                ) as "last_position!",
+                (select greatest($2::bigint, position) from newest) as "last_position!",
                 (select suspended_at from provider_traffic where provider = $1) as "suspended_at?",
                 (select demotions from provider_state where provider = $1) as "demotions?"
             "#,

@@ -1,0 +1,27 @@
+//! The SQL that finds the position of the newest delivery event of all clients.
+
+/// Like `sqlx::query!`, for a statement that reads the table `newest`. Its one row has the column `position`, which is
+/// null if there are no events. This is a macro because sqlx checks only literal SQL.
+///
+/// The index of positions begins with the client, so it is read once for each client. Each client that has sent a
+/// message has a lane.
+macro_rules! query_with_newest_position {
+    ($statement:literal, $($argument:tt)*) => {
+        sqlx::query!(
+            "
+            with newest as (
+                select max(of_client.position) as position
+                from (select distinct client from lane) as clients
+                cross join lateral (
+                    select max(position) as position
+                    from delivery_event
+                    where delivery_event.client = clients.client
+                ) as of_client
+            )
+            " + $statement,
+            $($argument)*
+        )
+    };
+}
+
+pub(super) use query_with_newest_position;
