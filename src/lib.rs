@@ -36,7 +36,7 @@
 //! | [`wording`] | numbers, durations and the words of the API, written for people | delivery, plural |
 //! | [`problem`] | what needs an operator's attention, as one type: code, severity, subject, next step | delivery, message |
 //! | [`policy`] | validation: what may be sent | message |
-//! | [`eml`] | reads emails of RFC 5322: .eml files and submitted emails, with their repairs and their conversion to fields | policy, message |
+//! | [`eml`] | reads emails of RFC 5322: .eml files and MIME emails, with their repairs and their conversion to fields | policy, message |
 //! | [`provider_health`] | the health of providers, shared between processes, and the division of account limits | delivery, rfc3339 |
 //! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | eml, message, delivery, rfc3339, sha256, blocking |
 //! | [`content_store`] | the object store for the bodies of emails: encryption, uploads, reads, its check | provider, delivery, message, problem |

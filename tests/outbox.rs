@@ -13,6 +13,7 @@ pub mod intake;
 mod lease;
 mod load;
 mod membership;
+mod mime_email;
 mod obstacles;
 mod overview;
 mod partitions;
@@ -26,7 +27,6 @@ mod retirement;
 mod settle;
 mod statistics;
 mod status_events;
-mod submitted;
 mod tally;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};

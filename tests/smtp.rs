@@ -3,6 +3,7 @@
 mod checks;
 mod disconnects;
 mod encryption;
+mod mime_email;
 mod odd_servers;
 mod other_server;
 mod pipelining;
@@ -14,7 +15,6 @@ mod refused_connections;
 mod reuse;
 mod signing;
 mod smuggling;
-mod submitted;
 mod tokens;
 mod verdicts;
 
@@ -26,7 +26,7 @@ use postrider::{
     config,
     delivery::{Outcome, OutcomeClass, ProviderName},
     message::{ClientId, Email, EmailAddress, Mailbox, Message, RecipientIndex},
-    provider::{Provider, Submission, smtp::SmtpProvider},
+    provider::{Provider, SendRequest, smtp::SmtpProvider},
 };
 use secrecy::SecretString;
 use time::OffsetDateTime;
@@ -70,20 +70,20 @@ pub fn provider(settings: &config::SmtpProvider) -> SmtpProvider {
 }
 
 /// A message from `from@sender.example` to those local parts at `there.example`.
-fn message_to(locals: &[&str], text: &str) -> Submission {
+fn message_to(locals: &[&str], text: &str) -> SendRequest {
     let to: Vec<String> = locals.iter().map(|local| format!("{local}@there.example")).collect();
     let to: Vec<&str> = to.iter().map(String::as_str).collect();
     with_text(message_from_to("from@sender.example", &to), text)
 }
 
 /// The same message with that text.
-fn with_text(mut submission: Submission, text: &str) -> Submission {
-    Arc::make_mut(&mut submission.message).email.text = Some(text.to_owned());
-    submission
+fn with_text(mut request: SendRequest, text: &str) -> SendRequest {
+    Arc::make_mut(&mut request.message).email.text = Some(text.to_owned());
+    request
 }
 
 /// A message between those addresses.
-fn message_from_to(from: &str, to: &[&str]) -> Submission {
+fn message_from_to(from: &str, to: &[&str]) -> SendRequest {
     let mailbox = |address: &str| Mailbox { name: None, address: EmailAddress::parse(address).expect("an address") };
     let email = Email {
         subject: "A test".to_owned(),
@@ -92,7 +92,7 @@ fn message_from_to(from: &str, to: &[&str]) -> Submission {
     };
     let recipients = email.recipients().map(|(index, _)| index).collect();
     let message = Message::new(ClientId::new("default"), OffsetDateTime::now_utc(), email);
-    Submission {
+    SendRequest {
         message: Arc::new(message),
         conversion: Default::default(),
         mime: Default::default(),
@@ -102,7 +102,7 @@ fn message_from_to(from: &str, to: &[&str]) -> Submission {
     }
 }
 
-fn message() -> Submission {
+fn message() -> SendRequest {
     message_to(&["one"], "Hello\r\n")
 }
 
@@ -124,6 +124,6 @@ fn verdict(outcome: &Outcome) -> (OutcomeClass, String) {
     (outcome.verdicts[0].1.class, outcome.verdicts[0].1.code.clone())
 }
 
-async fn send(settings: &config::SmtpProvider, submission: Submission) -> Outcome {
-    provider(settings).send(submission).await
+async fn send(settings: &config::SmtpProvider, request: SendRequest) -> Outcome {
+    provider(settings).send(request).await
 }

@@ -46,9 +46,9 @@ impl EmailService for EmailApi {
         }
         idempotency_header::apply(metadata.as_ref(), &mut request)?;
         let size_bytes = request.encoded_len();
-        let mut answers = self.submit(context::caller(metadata.as_ref())?, vec![request], size_bytes).await?;
+        let mut answers = self.accept(context::caller(metadata.as_ref())?, vec![request], size_bytes).await?;
         let answer = answers.pop().unwrap_or(Err(intake::Error::Panicked));
-        Ok(Response::new(to_proto::submitted(answer?)))
+        Ok(Response::new(to_proto::intake_result(answer?)))
     }
 
     async fn get_status(&self, request: Request<pb::GetStatusRequest>) -> Reply<pb::GetStatusResponse> {
@@ -69,11 +69,11 @@ impl EmailService for EmailApi {
         let client = caller.client.clone();
         let protocol = if extensions.get::<ConnectCall>().is_some() { Protocol::Http } else { Protocol::Grpc };
         let validate_only: Vec<bool> = request.requests.iter().map(|request| request.validate_only).collect();
-        let answers = self.submit(caller, request.requests, size_bytes).await?;
+        let answers = self.accept(caller, request.requests, size_bytes).await?;
         let mut response = pb::SendEmailBatchResponse::default();
         for (answer, validate_only) in answers.into_iter().zip(validate_only) {
             let result = match answer.map_err(Status::from) {
-                Ok(submitted) => ItemResult::Response(to_proto::submitted(submitted)),
+                Ok(result) => ItemResult::Response(to_proto::intake_result(result)),
                 Err(error) => {
                     if !validate_only {
                         let (from, reason) = (caller_ip(&extensions), errors::reason_of(&error));
@@ -145,14 +145,14 @@ impl EmailService for EmailApi {
 
 impl EmailApi {
     /// Accepts emails, and returns the answer to each.
-    async fn submit(
+    async fn accept(
         &self,
         caller: Caller,
         requests: Vec<pb::SendEmailRequest>,
         size_bytes: usize,
     ) -> Result<Vec<intake::Answer>, Status> {
         let requests = requests.into_iter().map(from_proto::email_request);
-        Ok(self.context.intake.submit(caller, requests, size_bytes).await?)
+        Ok(self.context.intake.accept(caller, requests, size_bytes).await?)
     }
 }
 

@@ -22,7 +22,7 @@ use crate::{
     config::WhenBusy,
     delivery::{Attempt, HealthCause, OutcomeClass, ProviderName, ProviderSignal, Round, Skip, SkipEnd},
     message::{RecipientIndex, mime::MimeCache},
-    provider::{ConversionCache, OtherRecipients, Submission},
+    provider::{ConversionCache, OtherRecipients, SendRequest},
     provider_health::UnavailableReason,
     telemetry,
 };
@@ -191,7 +191,7 @@ impl FailoverRound {
             self.skip(provider.name(), "the round was ended", SkipEnd::Unknown);
             return NextStep::EndRound;
         };
-        let submission = Submission {
+        let request = SendRequest {
             message: self.offer.message.clone(),
             conversion: self.conversion.clone(),
             mime: self.mime.clone(),
@@ -199,7 +199,7 @@ impl FailoverRound {
             deadline: self.offer.deadline,
             traceparent: String::new(),
         };
-        let attempt = provider.send(permits, submission, skipped).await;
+        let attempt = provider.send(permits, request, skipped).await;
         let is_crowded = matches!(attempt.outcome.signal, ProviderSignal::Crowded { .. });
         if is_crowded && self.attempts_by(provider.name()) < TRIES_AT_CONNECTION_LIMIT {
             self.busy.push(provider.clone());

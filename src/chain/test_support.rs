@@ -30,7 +30,7 @@ use crate::{
         Attachment, ClientId, Clock, Email, EmailAddress, Mailbox, Message, Origin, Original, RecipientIndex,
         Requirement,
     },
-    provider::{Capabilities, Provider, Submission},
+    provider::{Capabilities, Provider, SendRequest},
     provider_health::{
         CircuitState, DemotionScope, ProviderHealth, ProviderMode, ProviderStatus, registry::ProviderRegistry,
         with_cause,
@@ -79,7 +79,7 @@ pub(super) struct MockProvider {
     name: ProviderName,
     capabilities: Capabilities,
     answers: Mutex<VecDeque<MockAnswer>>,
-    calls: Mutex<Vec<Submission>>,
+    calls: Mutex<Vec<SendRequest>>,
     /// The answers to checks. Further checks are inconclusive.
     account_answers: Mutex<VecDeque<ProviderSignal>>,
     account_checks: AtomicUsize,
@@ -126,7 +126,7 @@ impl MockProvider {
         self.calls.lock().iter().map(|call| call.recipients.iter().map(|r| r.0).collect()).collect()
     }
 
-    pub(super) fn last_call(&self) -> Option<Submission> {
+    pub(super) fn last_call(&self) -> Option<SendRequest> {
         self.calls.lock().last().cloned()
     }
 
@@ -157,10 +157,10 @@ impl Provider for MockProvider {
         })
     }
 
-    fn send(&self, submission: Submission) -> BoxFuture<'_, Outcome> {
+    fn send(&self, request: SendRequest) -> BoxFuture<'_, Outcome> {
         let answer = self.answers.lock().pop_front().unwrap_or_else(accept);
-        let recipients = submission.recipients.clone();
-        self.calls.lock().push(submission);
+        let recipients = request.recipients.clone();
+        self.calls.lock().push(request);
         Box::pin(async move {
             match answer {
                 MockAnswer::Answer(class, signal, after) => {
@@ -366,12 +366,12 @@ pub(super) fn message(recipients: u16) -> Message {
     Message { correlation_id: "order-1".into(), ..message }
 }
 
-/// A submitted email to one recipient, with an original in ASCII.
-pub(super) fn submitted(mime: &'static [u8]) -> Message {
+/// A MIME email to one recipient, with an original in ASCII.
+pub(super) fn mime_message(mime: &'static [u8]) -> Message {
     let (mime, requirement) = (Bytes::from_static(mime), Requirement::SevenBit);
     let original = Original { mime, requirement, mail_from: None, other_addresses: Vec::new() };
     let mut message = message(1);
-    (message.email.text, message.email.origin) = (None, Origin::Submitted(Box::new(original)));
+    (message.email.text, message.email.origin) = (None, Origin::Mime(Box::new(original)));
     message
 }
 

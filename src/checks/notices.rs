@@ -14,7 +14,7 @@ use crate::{
     delivery::{CheckStep, NoticeEmail, OutcomeClass, StepResult},
     message::{Message, MessageId, RecipientIndex, mime::MimeCache},
     policy::{Draft, DraftHeader, DraftMailbox, Violations},
-    provider::{ConversionCache, OtherRecipients, Provider, Submission},
+    provider::{ConversionCache, OtherRecipients, Provider, SendRequest},
 };
 
 /// The name of each step that [`send_notice`] returns.
@@ -53,7 +53,7 @@ pub async fn send_notice(
     if let Some(missing) = adapter.capabilities().missing(&message.email, &recipients, OtherRecipients::Refused) {
         return vec![failed(missing.to_string())];
     }
-    let submission = Submission {
+    let request = SendRequest {
         message: Arc::new(message),
         conversion: ConversionCache::default(),
         mime: MimeCache::default(),
@@ -61,7 +61,7 @@ pub async fn send_notice(
         deadline: Instant::now() + TEST_TIMEOUT,
         traceparent: String::new(),
     };
-    let Ok(outcome) = AssertUnwindSafe(async { adapter.send(submission).await }).catch_unwind().await else {
+    let Ok(outcome) = AssertUnwindSafe(async { adapter.send(request).await }).catch_unwind().await else {
         return vec![failed("the adapter panicked".to_owned())];
     };
     let step = |recipient: &RecipientIndex| match outcome.verdicts.iter().find(|(index, _)| index == recipient) {

@@ -14,7 +14,7 @@ use crate::{
     delivery::{Check, CheckStep, HealthCause, Outcome, OutcomeClass, ProviderSignal, StepResult, TestAddresses},
     message::{ClientId, Message, RecipientIndex, mime::MimeCache},
     policy::{Draft, DraftMailbox, Policy, Violations},
-    provider::{CHECK_TIMEOUT, ConversionCache, OtherRecipients, Provider, Submission},
+    provider::{CHECK_TIMEOUT, ConversionCache, OtherRecipients, Provider, SendRequest},
     provider_health::FailureKind,
     store::{StoreError, TestEmailAnswer},
 };
@@ -150,7 +150,7 @@ pub(super) async fn send(
     if let Some(missing) = adapter.capabilities().missing(&message.email, &recipients, OtherRecipients::Refused) {
         return refused(&missing.to_string());
     }
-    let submission = Submission {
+    let request = SendRequest {
         message: Arc::new(message),
         conversion: ConversionCache::default(),
         mime: MimeCache::default(),
@@ -158,7 +158,7 @@ pub(super) async fn send(
         deadline,
         traceparent: String::new(),
     };
-    match AssertUnwindSafe(async { adapter.send(submission).await }).catch_unwind().await {
+    match AssertUnwindSafe(async { adapter.send(request).await }).catch_unwind().await {
         Ok(outcome) => result_of(outcome),
         Err(_) => TestEmailResult::failed(FailureKind::Outage, "panic", "the adapter panicked"),
     }

@@ -10,7 +10,7 @@ use crate::{
         BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, OutcomeClass, OutcomeScope, ProviderName,
         RecipientResult, RecipientState, RecordedEvent, Skip, Status, StatusEvent, StatusEventKind, SuppressionReason,
     },
-    intake::Submitted,
+    intake::IntakeResult,
     message::{Priority, UnknownOutcome},
     proto::v1 as pb,
     provider_health::{CircuitState, ProviderMode},
@@ -19,11 +19,13 @@ use crate::{
 };
 
 /// Builds the response to an accepted request.
-pub(crate) fn submitted(submitted: Submitted) -> pb::SendEmailResponse {
-    let (id, status, deduplicated) = match submitted {
-        Submitted::Valid => (None, pb::Status::NotYetSent, false),
-        Submitted::New(id) => (Some(id), pb::Status::NotYetSent, false),
-        Submitted::Duplicate { id, status } => (Some(id), status.map_or(pb::Status::Unspecified, self::status), true),
+pub(crate) fn intake_result(result: IntakeResult) -> pb::SendEmailResponse {
+    let (id, status, deduplicated) = match result {
+        IntakeResult::Valid => (None, pb::Status::NotYetSent, false),
+        IntakeResult::New(id) => (Some(id), pb::Status::NotYetSent, false),
+        IntakeResult::Duplicate { id, status } => {
+            (Some(id), status.map_or(pb::Status::Unspecified, self::status), true)
+        }
     };
     let message_id = id.map(|id| id.to_string()).unwrap_or_default();
     pb::SendEmailResponse { message_id, status: status.into(), deduplicated }

@@ -1,4 +1,4 @@
-//! Reads the lists of addresses in the headers of a submitted email (RFC 5322, section 3.4).
+//! Reads the lists of addresses in the headers of a MIME email (RFC 5322, section 3.4).
 //!
 //! The parser of .eml files guesses at a malformed list: it joins `<a@b><.c>` into one address, and takes an encoded
 //! word for an address. An original is sent unchanged, so here an address counts only if every program would read it

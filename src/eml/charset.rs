@@ -1,6 +1,6 @@
 //! Decodes text by its declared charset.
 //!
-//! In an .eml file, text that cannot be decoded is an error. A submitted email is decoded leniently, as by a mail
+//! In an .eml file, text that cannot be decoded is an error. A MIME email is decoded leniently, as by a mail
 //! client.
 
 use mail_parser::decoders::charsets::map::charset_decoder;

@@ -1,4 +1,4 @@
-//! Converts a submitted email to fields, for a provider that cannot send its original, and for previews.
+//! Converts a MIME email to fields, for a provider that cannot send its original, and for previews.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -8,9 +8,9 @@ use super::{
     content::{self, Content},
     fields::{Field, HeaderSection, OtherLine},
     headers::Decoder,
+    mime_email::{MAX_SUBJECT_BYTES, REPAIRED, reply_to, subject},
     on_one_line,
     structure::{Part, Reader, SMIME},
-    submitted::{MAX_SUBJECT_BYTES, REPAIRED, reply_to, subject},
 };
 use crate::{
     message::{
@@ -23,7 +23,7 @@ use crate::{
 /// The maximum size of a header that is decoded, in bytes. `SendEmail` refuses a larger one, however it was encoded.
 const MAX_ENCODED_BYTES: usize = 40 * 1024;
 
-/// The converted form of a submitted email, with [`Origin::Converted`]. It has the same mailboxes in the same order. It
+/// The converted form of a MIME email, with [`Origin::Converted`]. It has the same mailboxes in the same order. It
 /// does not depend on the settings, so an email that could be converted when it was accepted always can.
 ///
 /// Fails if the email is signed or encrypted. An email that was not submitted as MIME is returned unchanged.
@@ -37,7 +37,7 @@ pub fn convert(email: &Email) -> Result<Email, ConversionError> {
     Ok(converted)
 }
 
-/// Converts as much of a submitted email as possible to fields, for display. It also reads an email that `convert`
+/// Converts as much of a MIME email as possible to fields, for display. It also reads an email that `convert`
 /// refuses: signatures and encrypted parts become attachments.
 pub fn preview(email: &Email) -> Email {
     let Some(original) = email.original() else { return email.clone() };

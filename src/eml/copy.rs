@@ -1,10 +1,10 @@
-//! Changes the headers of a stored original, so that it can be submitted again as a separate email.
+//! Changes the headers of a stored original, so that it can be accepted again as a separate email.
 //!
 //! The body stays as it is, so S/MIME and PGP signatures stay valid.
 
 use super::{
     fields::{Field, HeaderSection, OtherLine},
-    submitted::format_mailbox,
+    mime_email::format_mailbox,
 };
 use crate::{message::Mailbox, policy::own_headers};
 

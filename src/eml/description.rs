@@ -1,4 +1,4 @@
-//! Parses the `Content-` headers of a part of a submitted email. If mail clients read a header in different ways, it is
+//! Parses the `Content-` headers of a part of a MIME email. If mail clients read a header in different ways, it is
 //! refused, or all its readings are kept for the policy to check.
 
 use mail_parser::{ContentType, Encoding, Header, HeaderName, HeaderValue, parsers::MessageStream};

@@ -1,4 +1,4 @@
-//! Splits the headers of a submitted email, or of one of its parts, into fields, without changing a byte.
+//! Splits the headers of a MIME email, or of one of its parts, into fields, without changing a byte.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! Finds where the headers of a submitted email end. A program that writes a line break into a value ends them early.
+//! Finds where the headers of a MIME email end. A program that writes a line break into a value ends them early.
 
 use memchr::memmem;
 

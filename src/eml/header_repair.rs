@@ -7,9 +7,9 @@ use super::{
     addresses::entries,
     fields::{Field, HeaderSection, OtherLine},
     headers::Decoder,
+    mime_email::{MAX_LINE, requirement},
     on_one_line,
     structure::Reader,
-    submitted::{MAX_LINE, requirement},
 };
 use crate::message::{Email, Mailbox, Original, Repair, Repairs, Requirement, mime};
 
@@ -21,7 +21,7 @@ const ADDRESS_LISTS: [&str; 9] =
 const NOT_ENCODABLE: [&str; 5] =
     ["Content-Type", "Content-Disposition", "Content-Transfer-Encoding", "Date", "Message-ID"];
 
-/// Rewrites the headers of a submitted email's original so that it requires no more than `supported`, and returns it
+/// Rewrites the headers of a MIME email's original so that it requires no more than `supported`, and returns it
 /// with the repairs made. `may_repeat` gets a header name in lowercase and says whether the provider allows duplicates
 /// of it. Returns `None` if rewriting the headers is not enough.
 pub fn repair_headers(
@@ -160,7 +160,7 @@ mod tests {
     use super::*;
     use crate::{
         config,
-        eml::submitted::tests::{checked, request},
+        eml::mime_email::tests::{checked, request},
     };
 
     const TOP: &str = "Date: Mon, 5 Jan 2026 10:00:00 +0100\r\nMessage-ID: <1@shop>\r\nFrom: a@shop.example\r\n";

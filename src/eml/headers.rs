@@ -1,4 +1,4 @@
-//! Rewrites the headers of an .eml file in UTF-8, and decodes those of a submitted email.
+//! Rewrites the headers of an .eml file in UTF-8, and decodes those of a MIME email.
 //!
 //! Mail programs split long text into encoded words (RFC 2047) and long file names into sections (RFC 2231), sometimes
 //! in the middle of a character. The parser decodes each piece alone, so the pieces are joined first.
@@ -28,7 +28,7 @@ const MAX_CHARSETS: usize = 8;
 /// A function that decodes bytes in the charset that a header declares. Its error is the name of that charset.
 type Read = fn(&[u8], &str) -> Result<String, String>;
 
-/// Decodes the headers of a submitted email. It never fails: see [`charset::decode_lossy`].
+/// Decodes the headers of a MIME email. It never fails: see [`charset::decode_lossy`].
 pub(super) struct Decoder<'a> {
     email: &'a [u8],
     charsets: OnceCell<Vec<String>>,

@@ -1,6 +1,6 @@
 //! Reads emails of RFC 5322: an .eml file as a [`Draft`], and an email that was submitted by SMTP.
 //!
-//! [`read_submitted`] repairs a submitted email and finds its parts; [`repair_headers`] adapts it to a provider that
+//! [`read_mime`] repairs a MIME email and finds its parts; [`repair_headers`] adapts it to a provider that
 //! takes MIME, and [`convert`] turns it into fields. Reading a file and converting share the code that decodes headers
 //! and builds bodies and attachments.
 
@@ -18,11 +18,11 @@ mod head_end;
 mod header_repair;
 mod headers;
 mod images;
+mod mime_email;
 mod parts;
 mod returned;
 mod source;
 mod structure;
-mod submitted;
 
 use std::panic;
 
@@ -36,7 +36,7 @@ pub use self::{
     conversion::{convert, preview},
     copy::copy_of_original,
     header_repair::{file_names, repair_headers},
-    submitted::{read_submitted, repairs_at_intake},
+    mime_email::{read_mime, repairs_at_intake},
 };
 use crate::{
     message::{

@@ -1,4 +1,4 @@
-//! Finds the parts of a submitted email, without decoding them. The policy and the conversion both read these parts, so
+//! Finds the parts of a MIME email, without decoding them. The policy and the conversion both read these parts, so
 //! a converted email cannot contain anything that the policy has not checked.
 //!
 //! The parser of .eml files is not used for this: it decodes every part, and also takes a boundary in the middle of a

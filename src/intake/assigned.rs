@@ -5,7 +5,7 @@
 
 use std::collections::HashSet;
 
-use super::{Caller, Error, IdOrigin, Intake, ParsedRequest, Protocol, RequestParser, Submitted, parse_requests};
+use super::{Caller, Error, IdOrigin, Intake, IntakeResult, ParsedRequest, Protocol, RequestParser, parse_requests};
 use crate::{
     message::{ClientId, EmailAddress, MessageId, TraceContext},
     policy::{DraftMailbox, EmailRequest, ListLimits, Violations, request::is_correlation_id},
@@ -76,7 +76,7 @@ impl Intake {
     /// processes concurrently.
     ///
     /// The content of a request never causes an error. After an error, some of the answers may already be stored.
-    pub async fn submit_assigned<T: AsRef<[u8]> + Send + 'static>(
+    pub async fn accept_assigned<T: AsRef<[u8]> + Send + 'static>(
         &self,
         client: &ClientId,
         mut requests: Vec<(MessageId, T)>,
@@ -98,8 +98,8 @@ impl Intake {
         let mut aliases = Vec::new();
         for (record, answer) in records.into_iter().zip(answers) {
             let original = match answer {
-                Ok(Submitted::Duplicate { id, .. }) => Some(id),
-                Ok(Submitted::New(_) | Submitted::Valid) => None,
+                Ok(IntakeResult::Duplicate { id, .. }) => Some(id),
+                Ok(IntakeResult::New(_) | IntakeResult::Valid) => None,
                 Err(error) => self.refuse(client, &record, error, &on_refusal).await?,
             };
             aliases.extend(original.filter(|&original| original != record.id).map(|original| (record.id, original)));

@@ -70,7 +70,7 @@ impl Intake {
 
     /// Stores checked copies of different messages in one commit, each under a key from [`copy_key`]. Returns the
     /// result of each, in their order.
-    pub(crate) async fn submit_copies(&self, copies: Vec<NewCopy>) -> Vec<Result<CopyResult, Error>> {
+    pub(crate) async fn accept_copies(&self, copies: Vec<NewCopy>) -> Vec<Result<CopyResult, Error>> {
         let quotas = self.rules.get().quotas.clone();
         let mut results = vec![Err(Error::Panicked); copies.len()];
         let (mut indexes, mut counted) = (Vec::new(), Vec::new());
@@ -105,7 +105,7 @@ impl RequestParser {
         let request = EmailRequest { priority, unknown_outcome, correlation_id, ..EmailRequest::default() };
         let to = set_recipients(&mut email, options.recipients);
         let mut new = match email.original() {
-            Some(original) => self.copy_submitted(request, &email, original, to.as_ref())?,
+            Some(original) => self.copy_mime(request, &email, original, to.as_ref())?,
             None => self.message(EmailRequest { email: Some(draft(email)), ..request }, None)?,
         };
         let not_through = self.provider_to_avoid(&new, options.not_through)?;
@@ -140,22 +140,22 @@ impl RequestParser {
         }
     }
 
-    fn copy_submitted(
+    fn copy_mime(
         &self,
         request: EmailRequest,
         email: &Email,
         original: &Original,
         to: Option<&Mailbox>,
     ) -> Result<NewMessage, Violations> {
-        let submitted = MimeRequest {
+        let mime_request = MimeRequest {
             mail_from: original.mail_from.as_ref().map_or("", EmailAddress::as_str).to_owned(),
             recipients: email.recipients().map(|(_, mailbox)| mailbox.address.clone()).collect(),
             data: eml::copy_of_original(&original.mime, to)
                 .ok_or_else(|| Violations::one("email", "has too many headers"))?,
         };
         let id = MessageId::new_at(self.now);
-        let mut draft = eml::read_submitted(&submitted, id, self.now, &self.policy)?;
-        drop(submitted);
+        let mut draft = eml::read_mime(&mime_request, id, self.now, &self.policy)?;
+        drop(mime_request);
         // Tags and document type came in headers that the stored original does not have.
         draft.email.tags.clone_from(&email.tags);
         draft.email.document_type.clone_from(&email.document_type);

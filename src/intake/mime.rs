@@ -1,4 +1,4 @@
-//! Accepts an email that was submitted as MIME, and recognizes its duplicates.
+//! Accepts a MIME email, and recognizes its duplicates.
 
 use std::{iter, time::Duration};
 
@@ -14,7 +14,7 @@ use crate::{
     store::IdempotencyKey,
 };
 
-/// The prefix of an idempotency key that Postrider derives from the data of a submitted email. The statement
+/// The prefix of an idempotency key that Postrider derives from the data of a MIME email. The statement
 /// `store/outbox/retention/sensitive_keys.sql` depends on this format too.
 pub(crate) const DERIVED_KEY_PREFIX: &str = "smtp:";
 
@@ -22,7 +22,7 @@ pub(crate) const DERIVED_KEY_PREFIX: &str = "smtp:";
 /// 4.5.4.1). Equal data after that is more likely another email, from a device whose Message-ID and Date never change.
 const DERIVED_KEY_LIFETIME: Duration = Duration::from_secs(60 * 60);
 
-/// A submitted email after its checks.
+/// A MIME email after its checks.
 struct ParsedMime {
     request: ParsedRequest,
     /// Whether Postrider made its idempotency key, not the client.
@@ -30,10 +30,10 @@ struct ParsedMime {
 }
 
 impl Intake {
-    /// Accepts an email that was submitted as MIME. Its violations name headers and parts, not fields of the API.
+    /// Accepts a MIME email. Its violations name headers and parts, not fields of the API.
     ///
     /// A commit that has begun is finished even if the future is dropped.
-    pub async fn submit_mime(&self, caller: Caller, request: MimeRequest) -> Answer {
+    pub async fn accept_mime(&self, caller: Caller, request: MimeRequest) -> Answer {
         let (client, size_bytes) = (caller.client.clone(), request.data.len());
         let parser = self.parser_of_known(caller)?;
         let parsed = parse_requests(iter::once_with(move || parser.parse_mime(request)), size_bytes).await?;
@@ -43,7 +43,7 @@ impl Intake {
         match (answer.ok_or(Error::Panicked)?, without_key) {
             // The client happens to have used the derived key for another request. Accept the email without a key.
             (Err(Error::KeyReused(_)), Some(message)) => {
-                Box::pin(self.accept(message, IdOrigin::Generated, &tracing::Span::current())).await
+                Box::pin(self.commit(message, IdOrigin::Generated, &tracing::Span::current())).await
             }
             (answer, _) => answer,
         }
@@ -53,7 +53,7 @@ impl Intake {
 impl RequestParser {
     fn parse_mime(&self, request: MimeRequest) -> ParsedMime {
         let id = MessageId::new_at(self.now);
-        let draft = eml::read_submitted(&request, id, self.now, &self.policy);
+        let draft = eml::read_mime(&request, id, self.now, &self.policy);
         let key = draft.as_ref().ok().and_then(|draft| key(draft, &request.data));
         drop(request);
         let is_key_derived = key.is_some() && draft.as_ref().is_ok_and(|it| it.request.idempotency_key.is_empty());
@@ -106,13 +106,9 @@ mod tests {
         let recipients = recipients.split(' ').map(|text| EmailAddress::parse(text).expect("an address")).collect();
         let request = MimeRequest { mail_from: "a@shop.example".to_owned(), recipients, data: data.into() };
         let now = OffsetDateTime::now_utc();
-        let draft = eml::read_submitted(
-            &request,
-            MessageId::new_at(now),
-            now,
-            &crate::policy::Policy::new(&Default::default()),
-        )
-        .expect("it can be read");
+        let draft =
+            eml::read_mime(&request, MessageId::new_at(now), now, &crate::policy::Policy::new(&Default::default()))
+                .expect("it can be read");
         key(&draft, &request.data).map(|key| (key.key, key.fingerprint))
     }
 

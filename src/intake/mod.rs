@@ -3,7 +3,7 @@
 //!
 //! A duplicate request gets the answer of the first one, even if it would be refused today.
 //!
-//! A server calls [`Intake::submit`] with fields, or [`Intake::submit_mime`] with MIME. The server itself checks the
+//! A server calls [`Intake::accept`] with fields, or [`Intake::accept_mime`] with MIME. The server itself checks the
 //! client's rate limit, and records each refusal in [`Intake::refusals`]. `copy.rs` accepts copies of stored messages.
 
 mod assigned;
@@ -72,7 +72,7 @@ pub struct Intake {
     longest_wait: time::Duration,
 }
 
-/// The client that submits requests, and the ids by which its messages can be traced.
+/// The client that makes requests, and the ids by which its messages can be traced.
 #[derive(Clone, Debug)]
 pub struct Caller {
     /// The client that the messages belong to.
@@ -85,7 +85,7 @@ pub struct Caller {
 
 /// The result of a valid request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Submitted {
+pub enum IntakeResult {
     /// The request is valid. Nothing was stored, because it set `validate_only`.
     Valid,
     /// The message with this id was committed.
@@ -137,9 +137,9 @@ pub enum Error {
 }
 
 /// The answer to one request.
-pub type Answer = Result<Submitted, Error>;
+pub type Answer = Result<IntakeResult, Error>;
 
-/// Some of the requests that were submitted together, each with its index.
+/// Some of the requests that arrived together, each with its index.
 type Numbered<T> = Vec<(usize, T)>;
 
 impl Intake {
@@ -164,11 +164,11 @@ impl Intake {
         }
     }
 
-    /// Accepts all valid requests. Returns one answer per request, in order, as if each had been submitted alone.
+    /// Accepts all valid requests. Returns one answer per request, in order, as if each had arrived alone.
     /// `size_bytes` is their total size.
     ///
     /// A commit that has begun is finished even if the future is dropped.
-    pub async fn submit(
+    pub async fn accept(
         &self,
         caller: Caller,
         requests: impl Iterator<Item = EmailRequest> + Send + 'static,
@@ -229,39 +229,39 @@ impl Intake {
     async fn answer_all(&self, client: &ClientId, requests: Vec<ParsedRequest>, origin: IdOrigin) -> Vec<Answer> {
         let mut answers: Vec<Option<Answer>> = requests.iter().map(|_| None).collect();
         let (first, rest) = split_duplicates(requests);
-        self.accept_all(first, origin, &mut answers).await;
+        self.commit_all(first, origin, &mut answers).await;
         let again = self.answer_duplicates(client, rest, &mut answers).await;
-        self.accept_all(again, origin, &mut answers).await;
+        self.commit_all(again, origin, &mut answers).await;
         answers.into_iter().map(|answer| answer.unwrap_or(Err(Error::Panicked))).collect()
     }
 
-    async fn accept_all(&self, messages: Numbered<NewMessage>, origin: IdOrigin, answers: &mut [Option<Answer>]) {
+    async fn commit_all(&self, messages: Numbered<NewMessage>, origin: IdOrigin, answers: &mut [Option<Answer>]) {
         // The span records the message's ids only if the call has a single email.
         let span = if answers.len() == 1 { Span::current() } else { Span::none() };
         let accept = |(index, message)| {
             let span = &span;
-            async move { (index, self.accept(message, origin, span).await) }
+            async move { (index, self.commit(message, origin, span).await) }
         };
         for (index, answer) in join_all(messages.into_iter().map(accept)).await {
             answers[index] = Some(answer);
         }
     }
 
-    async fn accept(&self, message: NewMessage, origin: IdOrigin, span: &Span) -> Answer {
+    async fn commit(&self, message: NewMessage, origin: IdOrigin, span: &Span) -> Answer {
         span.record("postrider.correlation_id", message.message.correlation_id.as_str());
         let client = message.message.client.clone();
         let receipt = self.commit_within_limits(message, origin).await?;
         let (id, answer) = match receipt.accepted {
             AcceptResult::New => {
                 self.refusals.record_accepted(&client);
-                (receipt.id, Ok(Submitted::New(receipt.id)))
+                (receipt.id, Ok(IntakeResult::New(receipt.id)))
             }
             AcceptResult::Duplicate { id, status } => {
                 // An SQL request that is read a second time finds its own message. That does not count as a duplicate.
                 if id != receipt.id {
                     telemetry::count_duplicate(client.as_str());
                 }
-                (id, Ok(Submitted::Duplicate { id, status }))
+                (id, Ok(IntakeResult::Duplicate { id, status }))
             }
             AcceptResult::KeyReused { id } => (id, Err(Error::KeyReused(id))),
         };
@@ -327,11 +327,11 @@ impl Intake {
                     if !validate_only {
                         telemetry::count_duplicate(client.as_str());
                     }
-                    Ok(Submitted::Duplicate { id, status })
+                    Ok(IntakeResult::Duplicate { id, status })
                 }
                 (_, Err(refusal)) => Err(refusal),
                 (Some(AcceptResult::KeyReused { id }), Ok(_)) => Err(Error::KeyReused(id)),
-                (Some(AcceptResult::New) | None, Ok(_)) if validate_only => Ok(Submitted::Valid),
+                (Some(AcceptResult::New) | None, Ok(_)) if validate_only => Ok(IntakeResult::Valid),
                 (Some(AcceptResult::New) | None, Ok(message)) => {
                     again.push((index, NewMessage { idempotency: key, ..message }));
                     continue;

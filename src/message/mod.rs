@@ -43,7 +43,7 @@ pub struct Message {
     pub accepted_at: OffsetDateTime,
     /// The caller's id for the work that this message belongs to.
     pub correlation_id: String,
-    /// The trace context of the call that submitted it.
+    /// The trace context of the call that created it.
     pub trace: TraceContext,
     /// The priority, which decides its share of the sending capacity.
     pub priority: Priority,
@@ -151,7 +151,7 @@ pub enum UnknownOutcome {
     Hold,
 }
 
-/// The W3C trace context of the call that submitted a message. It is stored with the message, so that attempts days
+/// The W3C trace context of the call that created a message. It is stored with the message, so that attempts days
 /// later belong to the caller's trace. Both parts are empty if there was none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TraceContext {
@@ -216,10 +216,10 @@ impl Email {
     }
 
     /// Keeps only what people may see of a sensitive email: its mailboxes, subject, tags and document type. The
-    /// original MIME of a submitted email is replaced by an empty line.
+    /// original of a MIME email is replaced by an empty line.
     pub fn without_body(self) -> Self {
         let Self { from, to, cc, bcc, reply_to, subject, tags, document_type, mut origin, .. } = self;
-        if let Origin::Submitted(original) = &mut origin {
+        if let Origin::Mime(original) = &mut origin {
             original.mime = Bytes::from_static(b"\r\n");
         }
         Self { cc, bcc, reply_to, subject, tags, document_type, origin, ..Self::new(from, to) }

@@ -11,7 +11,7 @@ pub enum Origin {
     #[default]
     Fields,
     /// It was submitted as MIME by SMTP. Its bodies, attachments and headers are in the original, not in the fields.
-    Submitted(Box<Original>),
+    Mime(Box<Original>),
     /// It was submitted as MIME and converted to fields, for a provider that cannot send the original. This form is
     /// never stored.
     Converted(Box<Converted>),
@@ -21,7 +21,7 @@ impl Email {
     /// Its original, if it was submitted as MIME and is not converted.
     pub fn original(&self) -> Option<&Original> {
         match &self.origin {
-            Origin::Submitted(original) => Some(original),
+            Origin::Mime(original) => Some(original),
             Origin::Fields | Origin::Converted(_) => None,
         }
     }
@@ -30,7 +30,7 @@ impl Email {
     pub fn converted(&self) -> Option<&Converted> {
         match &self.origin {
             Origin::Converted(converted) => Some(converted),
-            Origin::Fields | Origin::Submitted(_) => None,
+            Origin::Fields | Origin::Mime(_) => None,
         }
     }
 
@@ -40,7 +40,7 @@ impl Email {
     pub fn envelope_sender(&self) -> &EmailAddress {
         let mail_from = match &self.origin {
             Origin::Fields => None,
-            Origin::Submitted(original) => original.mail_from.as_ref(),
+            Origin::Mime(original) => original.mail_from.as_ref(),
             Origin::Converted(converted) => converted.mail_from.as_ref(),
         };
         let is_of_sender = |address: &&EmailAddress| {

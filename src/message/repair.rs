@@ -1,11 +1,11 @@
-//! The repairs that make a submitted email deliverable. The history of a message lists them.
+//! The repairs that make a MIME email deliverable. The history of a message lists them.
 
 use std::collections::BTreeSet;
 
 /// The repairs made to one form of an email: the original, or its conversion to fields.
 pub type Repairs = BTreeSet<Repair>;
 
-/// A change made to a submitted email. The doc of each variant says what made it necessary.
+/// A change made to a MIME email. The doc of each variant says what made it necessary.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Repair {
     /// A line break in a header had ended the headers early.

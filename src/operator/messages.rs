@@ -68,7 +68,7 @@ impl Operator {
         let found = self.store.outbox.acceptance(message.id).await?;
         let mut found = found.ok_or_else(|| self.statuses.not_found(message.id, OWNER))?;
         // Return only keys that the client chose. Postrider generates the key of a copy, and may derive the key of a
-        // submitted email. A derived key is a hash of the email, so it could confirm guesses of a sensitive body.
+        // MIME email. A derived key is a hash of the email, so it could confirm guesses of a sensitive body.
         let is_derived = |key: &str| found.is_submitted && key.starts_with(DERIVED_KEY_PREFIX);
         found.idempotency_key.take_if(|key| message.copy_of.is_some() || is_derived(key));
         Ok(found)

@@ -7,9 +7,9 @@ use super::{
         AllowedTypes, DOMAIN_EXTENSIONS, MediaTypeCheck, OCTET_STREAM, ProgramExtension, check, check_exempt,
         is_executable, parameters::parameters_of, refused_extension,
     },
+    mime_email::{DraftPart, PartRole},
     non_empty,
     request::{DraftAttachment, Violations, check_bytes},
-    submitted::{DraftPart, PartRole},
 };
 use crate::message::{Attachment, EMAIL_TYPE, MAX_CONTENT_ID, MediaType, is_content_id};
 
@@ -70,7 +70,7 @@ pub(super) fn parse(
     attachments
 }
 
-/// Checks a part of a submitted email.
+/// Checks a part of a MIME email.
 pub(super) fn check_part(part: &DraftPart, rules: &AttachmentRules, violations: &mut Violations) {
     let DraftPart { label, role, content, .. } = part;
     // An external body is empty, but a mail client fetches the file that it names.

@@ -7,8 +7,8 @@ mod attachments;
 mod content;
 mod mailboxes;
 mod media_type;
+mod mime_email;
 pub mod request;
-mod submitted;
 #[cfg(test)]
 mod tests;
 
@@ -19,8 +19,8 @@ use std::{
 
 use time::OffsetDateTime;
 
+pub use self::mime_email::{DraftPart, MAX_OTHER_ADDRESSES, MimeDraft, MimeRequest, PartRole};
 pub use self::request::{Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, Violation, Violations};
-pub use self::submitted::{DraftPart, MAX_OTHER_ADDRESSES, MimeDraft, MimeRequest, PartRole};
 use self::{attachments::AttachmentRules, mailboxes::RecipientAllowlist, media_type::AllowedTypes};
 pub(crate) use self::{
     content::{
@@ -28,7 +28,7 @@ pub(crate) use self::{
         is_provider_instruction,
     },
     mailboxes::{DomainPatterns, MAX_DISPLAY_NAME, MAX_REPLY_TO},
-    submitted::{content_type_of, own_headers},
+    mime_email::{content_type_of, own_headers},
 };
 use crate::{
     config,

@@ -162,7 +162,7 @@ const SUMMARY_BYTES: usize = 500;
 /// A problem in a request. It contains no content of the email, so it may be logged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The path of the field in the API, for example `email.to[2].address`. For a submitted email it is a header or
+    /// The path of the field in the API, for example `email.to[2].address`. For a MIME email it is a header or
     /// a part, such as `From` or `part 2.1`.
     pub field: String,
     /// The problem, as a phrase that follows the field's name: "has no \"@\"".

@@ -1,4 +1,4 @@
-//! Repairs the converted form of a submitted email where it exceeds a provider's limits. Emails from `SendEmail` are
+//! Repairs the converted form of a MIME email where it exceeds a provider's limits. Emails from `SendEmail` are
 //! never changed, since their callers can handle a refusal.
 
 use std::collections::HashMap;

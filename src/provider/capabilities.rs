@@ -20,7 +20,7 @@ pub struct Capabilities {
     pub separate_envelope: bool,
     /// Whether it supports images inside the HTML.
     pub inline_images: bool,
-    /// Whether it accepts empty attachments, which only submitted emails have.
+    /// Whether it accepts empty attachments, which only MIME emails have.
     pub empty_files: bool,
     /// Which attachments it accepts.
     pub attachments: AttachmentNames,
@@ -131,7 +131,7 @@ pub enum MissingCapability {
     /// There is no subject.
     #[error("does not carry a message without a subject")]
     NoSubject,
-    /// The provider needs the converted form of a submitted email, and there is none.
+    /// The provider needs the converted form of a MIME email, and there is none.
     #[error("does not take the original, which cannot be converted: {0}")]
     Conversion(ConversionError),
 }
@@ -245,7 +245,7 @@ impl Capabilities {
     }
 
     /// Whether each offered recipient gets a separate request that names it in To. This happens if the provider
-    /// requires To, and the headers of a submitted email name none of the offered recipients.
+    /// requires To, and the headers of a MIME email name none of the offered recipients.
     pub(super) fn sends_separately(&self, email: &Email, offered: &[RecipientIndex]) -> bool {
         let is_blind = |recipient: &RecipientIndex| usize::from(recipient.0) >= email.to.len() + email.cc.len();
         !self.without_to && email.converted().is_some() && offered.iter().all(is_blind)

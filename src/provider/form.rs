@@ -1,4 +1,4 @@
-//! Chooses the form in which a provider gets a submitted email. In order of preference: the original, the original with
+//! Chooses the form in which a provider gets a MIME email. In order of preference: the original, the original with
 //! repaired headers, or the converted form with the repairs that this provider needs. Emails from the API have only one
 //! form.
 
@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use time::OffsetDateTime;
 
 use super::{
-    AttachmentNames, Capabilities, MissingCapability, OtherRecipients, RepeatedHeaders, Submission,
+    AttachmentNames, Capabilities, MissingCapability, OtherRecipients, RepeatedHeaders, SendRequest,
     adapt::adapt_to_limits,
 };
 use crate::{
@@ -28,14 +28,14 @@ pub struct ConversionCache(Arc<Forms>);
 
 #[derive(Default)]
 struct Forms {
-    /// The submitted message that the forms are made from.
-    submitted: OnceLock<Arc<Message>>,
+    /// The message that the forms are made from.
+    source: OnceLock<Arc<Message>>,
     /// The converted form without the repairs for any provider.
     converted: OnceLock<Result<Form, ConversionError>>,
     by_capabilities: Mutex<Vec<(Capabilities, Result<Form, ConversionError>)>>,
 }
 
-/// A submitted email as a provider gets it.
+/// A MIME email as a provider gets it.
 #[derive(Clone)]
 struct Form {
     message: Arc<Message>,
@@ -78,7 +78,7 @@ impl ConversionCache {
         if let Some(form) = self.get(can) {
             return form;
         }
-        let message = self.0.submitted.get_or_init(|| message.clone());
+        let message = self.0.source.get_or_init(|| message.clone());
         let is_large = message.email.content_bytes() > LARGE_BYTES;
         let make = {
             let (forms, message, can) = (self.0.clone(), message.clone(), can.clone());
@@ -112,16 +112,16 @@ impl Forms {
 }
 
 impl Form {
-    fn new(submitted: &Message, email: Email, repairs: Repairs) -> Self {
-        Self { message: Arc::new(Message { email, ..submitted.clone() }), mime: MimeCache::default(), repairs }
+    fn new(source: &Message, email: Email, repairs: Repairs) -> Self {
+        Self { message: Arc::new(Message { email, ..source.clone() }), mime: MimeCache::default(), repairs }
     }
 }
 
-impl Submission {
-    /// Replaces a submitted email with its form for a provider with these capabilities, and returns the repairs of that
+impl SendRequest {
+    /// Replaces a MIME email with its form for a provider with these capabilities, and returns the repairs of that
     /// form. Every adapter calls this before it reads the email, and again if it learns that the server supports less.
     pub(super) async fn choose_form(&mut self, can: &Capabilities) -> Result<Repairs, ConversionError> {
-        let message = self.conversion.0.submitted.get().unwrap_or(&self.message).clone();
+        let message = self.conversion.0.source.get().unwrap_or(&self.message).clone();
         let mut repairs = message.email.original().map(eml::repairs_at_intake).unwrap_or_default();
         if needs_form(&message.email, can) {
             // Boxed, so that the futures of all other messages stay small.
@@ -172,7 +172,7 @@ pub fn missing_for_all_providers<'a>(
     providers.map(missing_for_its_form).collect()
 }
 
-/// Whether this is a submitted email whose original may need repair or conversion for the provider.
+/// Whether this is a MIME email whose original may need repair or conversion for the provider.
 pub(super) fn needs_form(email: &Email, can: &Capabilities) -> bool {
     let has_rules = can.repeated_headers != RepeatedHeaders::Any || can.attachments != AttachmentNames::Any;
     email.original().is_some_and(|original| has_rules || can.originals.is_none_or(|max| original.requirement > max))
@@ -186,7 +186,7 @@ fn repaired_original(message: &Message, can: &Capabilities) -> Option<Form> {
     if can.attachments != AttachmentNames::Any && !takes_files() {
         return None;
     }
-    let mut email = Email { origin: Origin::Submitted(Box::new(original)), ..message.email.clone() };
+    let mut email = Email { origin: Origin::Mime(Box::new(original)), ..message.email.clone() };
     // The repair removed these addresses from the Reply-To header.
     email.reply_to.retain(|mailbox| can.smtputf8 || mailbox.address.is_ascii());
     Some(Form::new(message, email, repairs))

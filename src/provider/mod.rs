@@ -56,8 +56,8 @@ pub trait Provider: Send + Sync {
     /// The provider's limits and features.
     fn capabilities(&self) -> &Capabilities;
 
-    /// Sends the message to `submission.recipients` only.
-    fn send(&self, submission: Submission) -> BoxFuture<'_, Outcome>;
+    /// Sends the message to `request.recipients` only.
+    fn send(&self, request: SendRequest) -> BoxFuture<'_, Outcome>;
 
     /// Checks whether the provider works, without sending an email and on a connection of its own. Gives up after 15
     /// seconds, whatever the server does.
@@ -92,10 +92,10 @@ impl SettingsError {
 
 /// The input of one send attempt: a message, the recipients to send it to, and a deadline.
 #[derive(Clone)]
-pub struct Submission {
-    /// The message. A submitted email has no bodies or attachments until `choose_form` has converted it.
+pub struct SendRequest {
+    /// The message. A MIME email has no bodies or attachments until `choose_form` has converted it.
     pub message: Arc<Message>,
-    /// The forms of a submitted email, which the attempts of a round share.
+    /// The forms of a MIME email, which the attempts of a round share.
     pub conversion: ConversionCache,
     /// The rendered MIME of the message, which the attempts of a round share.
     pub mime: MimeCache,

@@ -80,6 +80,6 @@ impl Acceptor {
             tracing::warn!(source = self.source, message_id = %id, code, "an SQL request was refused");
             telemetry::count_intake_refusal(&self.source, code);
         };
-        Box::pin(self.intake.submit_assigned(&self.client, chunk, json_request::email_request, report)).await
+        Box::pin(self.intake.accept_assigned(&self.client, chunk, json_request::email_request, report)).await
     }
 }

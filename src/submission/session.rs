@@ -15,7 +15,7 @@ use super::{
     wait::{SessionEnd, Timer},
 };
 use crate::{
-    intake::{self, Caller, Protocol, Submitted, with_call_limit},
+    intake::{self, Caller, IntakeResult, Protocol, with_call_limit},
     message::MessageId,
     net::{
         UnauthenticatedConnection,
@@ -372,7 +372,7 @@ impl Session {
         self.timer.for_client(self.server.idle_timeout, data).await?;
         let span = telemetry::submission_span(&transaction.client);
         // Boxed, so that an idle session does not hold the memory of this future.
-        let answer = Box::pin(self.submit(transaction)).instrument(span.clone()).await;
+        let answer = Box::pin(self.pass_to_intake(transaction)).instrument(span.clone()).await;
         record_answer(&span, &answer);
         let id = answer?;
         reply::count_accepted();
@@ -381,7 +381,7 @@ impl Session {
         Ok(())
     }
 
-    async fn submit(&mut self, transaction: Transaction) -> Result<MessageId, ErrorReply> {
+    async fn pass_to_intake(&mut self, transaction: Transaction) -> Result<MessageId, ErrorReply> {
         let client = transaction.client.clone();
         self.identity.confirm(&client, &self.server.clients.get())?;
         let ReceivedEmail { request, memory } = transaction.finish()?;
@@ -389,12 +389,12 @@ impl Session {
         let caller = Caller { client, correlation_id: telemetry::trace_id(&trace).map(str::to_owned), trace };
         let limit = self.server.call_timeout;
         let answer =
-            self.timer.within(limit, with_call_limit(limit, self.server.intake.submit_mime(caller, request))).await;
+            self.timer.within(limit, with_call_limit(limit, self.server.intake.accept_mime(caller, request))).await;
         drop(memory);
         match answer.ok_or(Refusal::DeadlinePassed)? {
-            Ok(Submitted::New(id) | Submitted::Duplicate { id, .. }) => Ok(id),
+            Ok(IntakeResult::New(id) | IntakeResult::Duplicate { id, .. }) => Ok(id),
             // This cannot happen: SMTP has no `validate_only`.
-            Ok(Submitted::Valid) => Err(Refusal::Internal("the email was only checked".to_owned()).into()),
+            Ok(IntakeResult::Valid) => Err(Refusal::Internal("the email was only checked".to_owned()).into()),
             // A reload has removed the client since it was confirmed.
             Err(intake::Error::ScopeMissing(_)) => Err(ErrorReply::login_revoked()),
             Err(error) => Err(Refusal::from(error).into()),

@@ -37,7 +37,7 @@ async fn the_deadline_can_end_a_send_before_the_configured_timeout() {
     let peer = HttpPeer::start(&[Behaviour::Silent]).await;
     let provider = provider(&peer.url());
     let started = Instant::now();
-    let soon = Submission { deadline: started + Duration::from_secs(1), ..submission(message(), &[0]) };
+    let soon = SendRequest { deadline: started + Duration::from_secs(1), ..send_request(message(), &[0]) };
     let outcome = provider.send(soon).await;
     assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, "timeout", FAILING);
     assert!(started.elapsed() < Duration::from_secs(5), "took {:?}", started.elapsed());
@@ -49,10 +49,10 @@ async fn after_the_deadline_no_request_is_sent() {
     let provider = provider(&peer.url());
     let [first, late, next] = [message(), message(), message()];
     let keys = [first.id.to_string(), next.id.to_string()];
-    provider.send(submission(first, &[0])).await;
-    let outcome = provider.send(Submission { deadline: Instant::now(), ..submission(late, &[0]) }).await;
+    provider.send(send_request(first, &[0])).await;
+    let outcome = provider.send(SendRequest { deadline: Instant::now(), ..send_request(late, &[0]) }).await;
     assert_outcome(&outcome, OutcomeClass::Unavailable, OutcomeScope::Provider, "deadline", ProviderSignal::Neutral);
-    provider.send(submission(next, &[0])).await;
+    provider.send(send_request(next, &[0])).await;
 
     for (key, connection) in keys.iter().zip([0, 0]) {
         let request = peer.request().await;
@@ -68,7 +68,7 @@ async fn without_a_connection_the_email_was_definitely_not_sent() {
     while tokio::net::TcpStream::connect(gone[7..].split_once('/').unwrap().0).await.is_ok() {
         tokio::task::yield_now().await;
     }
-    let hold = || submission(bare(UnknownOutcome::Hold), &[0]);
+    let hold = || send_request(bare(UnknownOutcome::Hold), &[0]);
     let outcome = provider(&gone).send(hold()).await;
     assert_outcome(&outcome, OutcomeClass::Unavailable, OutcomeScope::Provider, "connect", FAILING);
 
@@ -83,13 +83,13 @@ async fn a_connection_that_the_gateway_closed_while_idle_is_replaced() {
     let ok = response(200, "", "");
     let mut peer = HttpPeer::start(&[Behaviour::AnswerAndClose(ok.clone()), Behaviour::Answer(ok)]).await;
     let provider = provider(&peer.url());
-    provider.send(submission(message(), &[0])).await;
+    provider.send(send_request(message(), &[0])).await;
     peer.closed().await;
     // The socket has received the close; each yield lets the runtime poll its sockets once.
     for _ in 0..10 {
         tokio::task::yield_now().await;
     }
-    let outcome = provider.send(submission(message(), &[0])).await;
+    let outcome = provider.send(send_request(message(), &[0])).await;
     assert_outcome(&outcome, OutcomeClass::Accepted, OutcomeScope::Recipient, "200", ProviderSignal::Healthy);
     assert_eq!(peer.request().await.connection, 1);
 }

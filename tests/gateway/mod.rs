@@ -15,13 +15,13 @@ use postrider::{
     config,
     delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal},
     message::{Email, Message, UnknownOutcome},
-    provider::{HttpApiProvider, Provider, Submission, gateway},
+    provider::{HttpApiProvider, Provider, SendRequest, gateway},
 };
 use tokio::time::Instant;
 
 use crate::support::{
     http_peer::{Behaviour, HttpPeer, response},
-    specimen::{TRACEPARENT, mailbox, message, submission},
+    specimen::{TRACEPARENT, mailbox, message, send_request},
 };
 
 const FAILING: ProviderSignal = ProviderSignal::Failing { retry_after: None };
@@ -50,13 +50,13 @@ fn provider_with(url: &str, change: impl FnOnce(&mut config::HttpProvider)) -> H
 
 async fn outcome_of(behaviour: Behaviour, message: Message) -> Outcome {
     let peer = HttpPeer::start(&[behaviour]).await;
-    provider(&peer.url()).send(submission(message, &[0])).await
+    provider(&peer.url()).send(send_request(message, &[0])).await
 }
 
 /// The outcome with a gateway that does not finish in time.
 async fn outcome_at_the_timeout(behaviour: Behaviour) -> Outcome {
     let peer = HttpPeer::start(&[behaviour]).await;
-    provider_with(&peer.url(), |s| s.timeout = Duration::from_millis(500)).send(submission(message(), &[0])).await
+    provider_with(&peer.url(), |s| s.timeout = Duration::from_millis(500)).send(send_request(message(), &[0])).await
 }
 
 #[track_caller]

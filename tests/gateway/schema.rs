@@ -27,7 +27,7 @@ async fn requests_conform_to_the_published_schema() {
     };
     let mut documents = Vec::new();
     for message in [message(), minimal] {
-        provider.send(submission(message, &[0])).await;
+        provider.send(send_request(message, &[0])).await;
         documents.extend(peer.request().await.body);
         documents.push(b'\n');
     }

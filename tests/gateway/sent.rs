@@ -8,7 +8,7 @@ use super::*;
 async fn an_email_arrives_as_the_contract_describes_it() {
     let mut peer = HttpPeer::start(&[Behaviour::Answer(response(202, "", r#"{"id":"gw-1"}"#))]).await;
     let message = message();
-    let outcome = provider(&peer.url()).send(submission(message.clone(), &[0, 1, 2, 3])).await;
+    let outcome = provider(&peer.url()).send(send_request(message.clone(), &[0, 1, 2, 3])).await;
     assert_eq!(outcome.provider_message_id.as_deref(), Some("gw-1"));
     assert_eq!(outcome.signal, ProviderSignal::Healthy);
     assert_eq!(outcome.verdicts.iter().map(|(index, _)| index.0).collect::<Vec<_>>(), [0, 1, 2, 3]);
@@ -64,8 +64,8 @@ async fn the_headers_contain_the_key_the_trace_and_the_token() {
     let mut peer = HttpPeer::start(&[Behaviour::Answer(response(200, "", ""))]).await;
     let message = message();
     let provider = provider_with(&peer.url(), |s| s.token = Some("s3cret".to_owned().into()));
-    provider.send(submission(message.clone(), &[0])).await;
-    provider.send(submission(message.clone(), &[1])).await;
+    provider.send(send_request(message.clone(), &[0])).await;
+    provider.send(send_request(message.clone(), &[1])).await;
 
     let id = message.id.to_string();
     for connection in [0, 0] {
@@ -89,8 +89,8 @@ async fn the_headers_contain_the_key_the_trace_and_the_token() {
 async fn missing_and_invalid_header_values_are_left_out() {
     let mut peer = HttpPeer::start(&[Behaviour::Answer(response(200, "", ""))]).await;
     let message = Message { correlation_id: "a\r\nX-Evil: b".to_owned(), ..message() };
-    let submission = Submission { traceparent: String::new(), ..submission(message, &[0]) };
-    let outcome = provider(&peer.url()).send(submission).await;
+    let request = SendRequest { traceparent: String::new(), ..send_request(message, &[0]) };
+    let outcome = provider(&peer.url()).send(request).await;
     assert_outcome(&outcome, OutcomeClass::Accepted, OutcomeScope::Recipient, "200", ProviderSignal::Healthy);
     let request = peer.request().await;
     for name in ["authorization", "traceparent", "tracestate", "x-correlation-id", "x-evil"] {
@@ -103,8 +103,8 @@ async fn a_retry_differs_only_in_the_recipients_of_its_envelope() {
     let mut peer = HttpPeer::start(&[Behaviour::Answer(response(200, "", ""))]).await;
     let provider = provider(&peer.url());
     let message = message();
-    provider.send(submission(message.clone(), &[0, 1, 2, 3])).await;
-    let outcome = provider.send(submission(message, &[3, 1])).await;
+    provider.send(send_request(message.clone(), &[0, 1, 2, 3])).await;
+    let outcome = provider.send(send_request(message, &[3, 1])).await;
     let verdicts: Vec<u16> = outcome.verdicts.iter().map(|(index, _)| index.0).collect();
     assert_eq!(verdicts, [1, 3]);
 
@@ -123,15 +123,15 @@ async fn a_retry_differs_only_in_the_recipients_of_its_envelope() {
 #[tokio::test]
 async fn messages_above_the_size_limit_are_not_offered() {
     let mut peer = HttpPeer::start(&[Behaviour::Answer(response(200, "", ""))]).await;
-    provider(&peer.url()).send(submission(message(), &[0])).await;
+    provider(&peer.url()).send(send_request(message(), &[0])).await;
     let length = peer.request().await.body.len();
 
     let limited = |limit: usize| provider_with(&peer.url(), |s| s.max_bytes = Some(limit as u64));
     let [fits, too_large] = [limited(length), limited(length - 1)];
-    let outcome = fits.send(submission(message(), &[0])).await;
+    let outcome = fits.send(send_request(message(), &[0])).await;
     assert_outcome(&outcome, OutcomeClass::Accepted, OutcomeScope::Recipient, "200", ProviderSignal::Healthy);
     peer.request().await;
-    let outcome = too_large.send(submission(message(), &[0])).await;
+    let outcome = too_large.send(send_request(message(), &[0])).await;
     assert_outcome(&outcome, OutcomeClass::Declined, OutcomeScope::MessageAtProvider, "size", ProviderSignal::Neutral);
     assert!(peer.is_quiet());
 }

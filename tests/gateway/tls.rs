@@ -9,7 +9,7 @@ async fn outcome_with(certified: &str, trusted: bool) -> Outcome {
     std::fs::write(file.path(), authority).unwrap();
     let peer = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], config).await;
     let ca_file = trusted.then(|| file.path().to_owned());
-    provider_with(&peer.url(), |s| s.ca_file = ca_file).send(submission(message(), &[0])).await
+    provider_with(&peer.url(), |s| s.ca_file = ca_file).send(send_request(message(), &[0])).await
 }
 
 #[tokio::test]
@@ -47,7 +47,7 @@ async fn problems_with_a_certificate_are_reported_to_operators() {
     ] {
         let peer = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], shown.serving()).await;
         let provider = provider_with(&peer.url(), |s| s.ca_file = Some(file.path().to_owned()));
-        let outcome = provider.send(submission(message(), &[0])).await;
+        let outcome = provider.send(send_request(message(), &[0])).await;
         assert_eq!(outcome.why().as_ref().map(|cause| cause.as_str()), Some(cause));
     }
 }
@@ -74,7 +74,7 @@ async fn a_self_signed_certificate_in_the_file_is_trusted_for_its_name_and_time(
         std::fs::write(file.path(), Authority::new().pem() + &shown.certificate).unwrap();
         let peer = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], shown.serving()).await;
         let provider = provider_with(&peer.url(), |s| s.ca_file = Some(file.path().to_owned()));
-        let outcome = provider.send(submission(message(), &[0])).await;
+        let outcome = provider.send(send_request(message(), &[0])).await;
         assert_eq!(outcome.cause.as_ref().map(|cause| cause.as_str()), cause, "row {index}");
         assert_eq!(outcome.signal == ProviderSignal::Healthy, cause.is_none(), "row {index}");
     }
@@ -87,7 +87,7 @@ async fn another_self_signed_certificate_with_the_same_name_is_refused_with_advi
     std::fs::write(file.path(), trusted.certificate).unwrap();
     let peer = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], shown.serving()).await;
     let provider = provider_with(&peer.url(), |s| s.ca_file = Some(file.path().to_owned()));
-    let (_, verdict) = provider.send(submission(message(), &[0])).await.verdicts.remove(0);
+    let (_, verdict) = provider.send(send_request(message(), &[0])).await.verdicts.remove(0);
     assert_eq!(verdict.class, OutcomeClass::Misconfigured);
     assert!(verdict.detail.contains("name this very certificate in ca_file"), "{}", verdict.detail);
 }
@@ -98,7 +98,7 @@ async fn nothing_is_sent_before_the_handshake_is_finished() {
         let peer = HttpPeer::start(&[behaviour]).await;
         let url = peer.url().replace("http:", "https:");
         let outcome = provider_with(&url, |s| s.connect_timeout = Duration::from_millis(300))
-            .send(submission(bare(UnknownOutcome::Hold), &[0]))
+            .send(send_request(bare(UnknownOutcome::Hold), &[0]))
             .await;
         assert_outcome(&outcome, OutcomeClass::Unavailable, OutcomeScope::Provider, code, FAILING);
     }

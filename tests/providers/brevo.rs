@@ -5,7 +5,7 @@ use postrider::config::ApiService;
 use serde_json::{Value, json};
 
 use super::{
-    Behaviour, HttpPeer, JSON, Subject, Way, api, build, carried_by_all, response, sent, submission, summary, take,
+    Behaviour, HttpPeer, JSON, Subject, Way, api, build, carried_by_all, response, send_request, sent, summary, take,
     to_one,
     verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
 };
@@ -121,7 +121,7 @@ async fn unsupported_emails_are_not_offered() {
     let mut header = to_one();
     header.email.headers[0].value = "zwei €".to_owned();
     for message in [program, answers, name, header] {
-        let outcome = account.send(submission(message, &[0])).await;
+        let outcome = account.send(send_request(message, &[0])).await;
         assert_eq!(summary(&outcome), "UNFIT_HERE MESSAGE_AT_PROVIDER capability / neutral");
     }
     assert!(peer.is_quiet());

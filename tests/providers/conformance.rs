@@ -2,8 +2,8 @@
 
 mod checks;
 mod damaged;
+mod mime_email;
 mod rows;
-mod submitted;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use postrider::{
@@ -14,7 +14,7 @@ use postrider::{
 use tokio::task::JoinSet;
 
 use self::rows::ROWS;
-use super::{Behaviour, HttpPeer, Way, build, carried_by_all, health, subject::SUBJECTS, submission};
+use super::{Behaviour, HttpPeer, Way, build, carried_by_all, health, send_request, subject::SUBJECTS};
 
 #[tokio::test]
 async fn every_adapter_passes_every_row() {
@@ -67,7 +67,7 @@ async fn the_content_of_an_email_cannot_add_headers() {
         for (what, change) in changes {
             let mut message = message(UnknownOutcome::Resend);
             change(&mut message);
-            let found = uniform(&account.send(submission(message, &[0, 1, 2, 3])).await);
+            let found = uniform(&account.send(send_request(message, &[0, 1, 2, 3])).await);
             assert_eq!(found, "UNFIT_HERE MESSAGE_AT_PROVIDER encoding / neutral", "{}: {what}", subject.kind);
         }
         assert!(peer.is_quiet(), "{}", subject.kind);
@@ -82,7 +82,7 @@ async fn emails_above_the_size_limit_are_not_offered() {
         let Some(limit) = account.capabilities().max_bytes else { continue };
         let mut message = message(UnknownOutcome::Resend);
         message.email.attachments[0].content = vec![0; usize::try_from(limit).unwrap() / 4 * 3].into();
-        let found = uniform(&account.send(submission(message, &[0, 1, 2, 3])).await);
+        let found = uniform(&account.send(send_request(message, &[0, 1, 2, 3])).await);
         assert_eq!(found, "UNFIT_HERE MESSAGE_AT_PROVIDER size / neutral", "{}", subject.kind);
         assert!(peer.is_quiet(), "{}", subject.kind);
     }
@@ -97,7 +97,7 @@ async fn without_a_separate_envelope_only_the_offered_recipients_are_named() {
             continue;
         }
         let message = message(UnknownOutcome::Resend);
-        let outcome = account.send(submission(message.clone(), &[1, 3])).await;
+        let outcome = account.send(send_request(message.clone(), &[1, 3])).await;
         assert_eq!(outcome.verdicts.len(), 2, "{}", subject.kind);
         let request = peer.request().await;
         let body = BASE64_STANDARD.decode(&request.body).unwrap_or(request.body);
@@ -113,7 +113,7 @@ fn message(unknown_outcome: UnknownOutcome) -> Message {
 }
 
 async fn send(account: &dyn Provider, unknown_outcome: UnknownOutcome) -> Outcome {
-    account.send(submission(message(unknown_outcome), &[0, 1, 2, 3])).await
+    account.send(send_request(message(unknown_outcome), &[0, 1, 2, 3])).await
 }
 
 /// One line for an outcome that is the same for all recipients.

@@ -20,8 +20,8 @@ use postrider::{
 use serde_json::{Value, json};
 
 use super::{
-    Behaviour, HttpPeer, JSON, Received, Subject, Way, api, build, carried_by_all, response, sent, submission, summary,
-    to_one, verdicts::assert_verdicts_for,
+    Behaviour, HttpPeer, JSON, Received, Subject, Way, api, build, carried_by_all, response, send_request, sent,
+    summary, to_one, verdicts::assert_verdicts_for,
 };
 use crate::support::{
     specimen::mailbox,
@@ -118,7 +118,7 @@ async fn each_recipient_stays_in_its_list_if_others_are_left_out() {
         (&[2], ["", "vera@example.com", ""]),
         (&[3], ["", "", "archive@shop.example"]),
     ] {
-        account.send(submission(carried_by_all(), offered)).await;
+        account.send(send_request(carried_by_all(), offered)).await;
         assert_eq!(recipients(&graph.request().await), expected);
     }
 }
@@ -134,7 +134,7 @@ async fn the_mailbox_is_one_escaped_segment_below_the_url() {
         let way = Way::to(&format!("{}{base}", graph.base()));
         let mut message = to_one();
         message.email.from = mailbox(None, sender);
-        build(&account(&way, &SHARED_TOKEN_URL, setting, Some(SCOPE))).send(submission(message, &[0])).await;
+        build(&account(&way, &SHARED_TOKEN_URL, setting, Some(SCOPE))).send(send_request(message, &[0])).await;
         assert_eq!(graph.request().await.line, format!("POST {path}/sendMail HTTP/1.1"));
     }
 }
@@ -151,7 +151,7 @@ async fn a_token_is_for_the_cloud_of_the_url_is_shared_and_is_replaced_once_if_i
         (&["one", "two"], accepted),
         (&["two", "three"], "MISCONFIGURED ACCOUNT 401 InvalidAuthenticationToken / misconfigured"),
     ] {
-        assert_eq!(summary(&account.send(submission(to_one(), &[0])).await), expected);
+        assert_eq!(summary(&account.send(send_request(to_one(), &[0])).await), expected);
         for token in tokens {
             assert_eq!(graph.request().await.header("authorization"), Some(&*format!("Bearer {token}")));
         }
@@ -167,7 +167,7 @@ async fn meaning(token: &str, mailbox: Option<&str>, (status, code, text): (u16,
     let entra = HttpPeer::start(&[issued(token)]).await;
     let graph = HttpPeer::start(&[Behaviour::Answer(refusal(status, code, text))]).await;
     let account = build(&account(&Way::to(&graph.base()), &entra.base(), mailbox, None));
-    summary(&account.send(submission(to_one(), &[0])).await).replace(&format!(" {status} {code}"), "")
+    summary(&account.send(send_request(to_one(), &[0])).await).replace(&format!(" {status} {code}"), "")
 }
 
 #[tokio::test]

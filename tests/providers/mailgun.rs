@@ -8,8 +8,8 @@ use postrider::{
 use serde_json::{Value, json};
 
 use super::{
-    Behaviour, HttpPeer, JSON, Received, Subject, Way, all_recipients, api, build, carried_by_all, response, sent,
-    submission, summary, to_one,
+    Behaviour, HttpPeer, JSON, Received, Subject, Way, all_recipients, api, build, carried_by_all, response,
+    send_request, sent, summary, to_one,
     verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
 };
 use crate::{
@@ -115,7 +115,8 @@ async fn an_email_is_sent_as_the_api_documents_it() {
 #[tokio::test]
 async fn only_unfinished_recipients_are_in_the_envelope() {
     let mut peer = HttpPeer::start(&[Behaviour::Answer((SUBJECT.accept)())]).await;
-    let outcome = build(&(SUBJECT.settings)(&Way::to(&peer.base()))).send(submission(carried_by_all(), &[3, 1])).await;
+    let outcome =
+        build(&(SUBJECT.settings)(&Way::to(&peer.base()))).send(send_request(carried_by_all(), &[3, 1])).await;
     assert_eq!(summary(&outcome), "ACCEPTED ACCEPTED / healthy");
     assert_eq!(of(&fields(&peer.request().await), "to"), ["boris@example.com", "archive@shop.example"]);
 }
@@ -125,7 +126,7 @@ async fn the_domain_is_configured_or_that_of_the_sender() {
     let mut peer = HttpPeer::start(&[Behaviour::Answer((SUBJECT.accept)())]).await;
     let service = ApiService::Mailgun { region: MailgunRegion::Eu, domain: Some("mg.shop.example".to_owned()) };
     let account = build(&api(service, &Way::to(&format!("{}/relay/", peer.base()))));
-    account.send(submission(to_one(), &[0])).await;
+    account.send(send_request(to_one(), &[0])).await;
     assert_eq!(peer.request().await.line, "POST /relay/v3/mg.shop.example/messages.mime HTTP/1.1");
 }
 

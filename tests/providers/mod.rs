@@ -34,7 +34,7 @@ use serde_json::Value;
 use self::subject::Subject;
 use crate::support::{
     http_peer::{Behaviour, HttpPeer, Received, response},
-    specimen::{mailbox, message, submission},
+    specimen::{mailbox, message, send_request},
 };
 
 /// The key of every account.
@@ -96,7 +96,7 @@ async fn sent(subject: &Subject, message: Message) -> (Received, Outcome) {
     let mut peer = HttpPeer::start(&[Behaviour::Answer((subject.accept)())]).await;
     let account = build(&(subject.settings)(&Way::to(&peer.base())));
     let recipients = all_recipients(&message);
-    let outcome = account.send(submission(message, &recipients)).await;
+    let outcome = account.send(send_request(message, &recipients)).await;
     assert!(!outcome.verdicts.is_empty() && outcome.signal == ProviderSignal::Healthy, "{}", summary(&outcome));
     (peer.request().await, outcome)
 }

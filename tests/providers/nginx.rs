@@ -1,6 +1,6 @@
 //! A real nginx between the service and the provider, which answers with its own pages when the provider is gone.
 
-use super::{Way, build, carried_by_all, subject::SUBJECTS, submission};
+use super::{Way, build, carried_by_all, send_request, subject::SUBJECTS};
 use crate::support::nginx::Nginx;
 
 /// The outcome of each adapter, with that path before the provider's own.
@@ -9,7 +9,7 @@ async fn outcomes(nginx: &Nginx, path: &str) -> Vec<String> {
     let mut outcomes = Vec::new();
     for subject in SUBJECTS {
         let account = build(&(subject.settings)(&way));
-        let outcome = account.send(submission(carried_by_all(), &[0, 1, 2, 3])).await;
+        let outcome = account.send(send_request(carried_by_all(), &[0, 1, 2, 3])).await;
         let (_, verdict) = &outcome.verdicts[0];
         outcomes.push(format!("{} {} {}", verdict.class.as_str(), verdict.code, super::health(outcome.signal)));
     }

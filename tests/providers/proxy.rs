@@ -13,7 +13,7 @@ use tempfile::NamedTempFile;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use tokio_rustls::{TlsAcceptor, rustls::ServerConfig};
 
-use super::{Behaviour, HttpPeer, Subject, Way, build, response, submission, summary, to_one};
+use super::{Behaviour, HttpPeer, Subject, Way, build, response, send_request, summary, to_one};
 use crate::support::{
     app::TestApp,
     aws::{Aws, IDENTITY},
@@ -70,7 +70,7 @@ async fn send_within(connect_timeout: Duration, mut settings: config::Provider, 
         ProviderKind::Api(api) => (api.proxy, api.connect_timeout) = (proxy, connect_timeout),
         ProviderKind::Smtp(smtp) => (smtp.proxy, smtp.connect_timeout) = (proxy, connect_timeout),
     }
-    build(&settings).send(submission(Message { unknown_outcome: UnknownOutcome::Hold, ..to_one() }, &[0])).await
+    build(&settings).send(send_request(Message { unknown_outcome: UnknownOutcome::Hold, ..to_one() }, &[0])).await
 }
 
 fn target(peer: &HttpPeer) -> String {

@@ -5,7 +5,7 @@ use postrider::config::ApiService;
 use serde_json::{Value, json};
 
 use super::{
-    Behaviour, HttpPeer, JSON, Subject, Way, all_recipients, api, build, carried_by_all, response, sent, submission,
+    Behaviour, HttpPeer, JSON, Subject, Way, all_recipients, api, build, carried_by_all, response, send_request, sent,
     take, to_one,
     verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
 };
@@ -120,7 +120,7 @@ async fn a_retry_is_the_same_request_with_the_same_key() {
     let account = build(&(SUBJECT.settings)(&Way::to(&peer.base())));
     let message = carried_by_all();
     for _ in 0..2 {
-        account.send(submission(message.clone(), &all_recipients(&message))).await;
+        account.send(send_request(message.clone(), &all_recipients(&message))).await;
     }
     let (first, second) = (peer.request().await, peer.request().await);
     assert_eq!(first.header("idempotency-key"), second.header("idempotency-key"));

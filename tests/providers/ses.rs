@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::{
-    Behaviour, HttpPeer, JSON, KEY, Received, Subject, Way, api, build, carried_by_all, response, sent, submission,
+    Behaviour, HttpPeer, JSON, KEY, Received, Subject, Way, api, build, carried_by_all, response, send_request, sent,
     verdicts::{assert_verdicts, assert_verdicts_for, assert_verdicts_under_hold},
 };
 use crate::{
@@ -176,7 +176,7 @@ async fn only_unfinished_recipients_are_in_the_envelope_and_the_configuration_se
         configuration_set: Some("events".to_owned()),
         ..SesAccount::default()
     });
-    build(&api(service, &Way::to(&peer.base()))).send(submission(carried_by_all(), &[3])).await;
+    build(&api(service, &Way::to(&peer.base()))).send(send_request(carried_by_all(), &[3])).await;
     let request = peer.request().await;
     assert_signed(&request);
     let json = request.json();
@@ -193,7 +193,7 @@ async fn a_temporary_key_is_sent_with_its_session_token() {
         session_token: Some("FwoGZXIvYXdz//8=".to_owned().into()),
         ..SesAccount::default()
     };
-    build(&api(ApiService::Ses(account), &Way::to(&peer.base()))).send(submission(carried_by_all(), &[0])).await;
+    build(&api(ApiService::Ses(account), &Way::to(&peer.base()))).send(send_request(carried_by_all(), &[0])).await;
     assert_signed_by(&peer.request().await, "ASIDEXAMPLE", KEY, Some("FwoGZXIvYXdz//8="));
 }
 

@@ -2,7 +2,7 @@
 
 use postrider::message::{Message, UnknownOutcome};
 
-use super::{Behaviour, HttpPeer, Subject, Way, all_recipients, build, response, submission, summary, to_one};
+use super::{Behaviour, HttpPeer, Subject, Way, all_recipients, build, response, send_request, summary, to_one};
 
 /// A response (status, headers, body) and the summary of the expected outcome.
 pub type Row<'a> = (u16, &'a str, &'a str, &'a str);
@@ -25,7 +25,7 @@ pub async fn assert_verdicts_for(subject: &Subject, message: &Message, rows: &[R
     let recipients = all_recipients(message);
     let mut wrong = Vec::new();
     for (status, _, body, expected) in rows {
-        let outcome = account.send(submission(message.clone(), &recipients)).await;
+        let outcome = account.send(send_request(message.clone(), &recipients)).await;
         let found = summary(&outcome);
         if found != *expected {
             wrong.push(format!("{status} {body}\n  expected {expected}\n  found    {found}"));

@@ -145,9 +145,9 @@ async fn a_blocked_address_is_misconfigured() {
 async fn the_deadline_can_end_a_stage_before_its_timeout() {
     for (moment, class) in [("MAIL", OutcomeClass::Unavailable), (".", OutcomeClass::OutcomeUnknown)] {
         let peer = SmtpPeer::start([Script::default().on(moment, Act::Silence)]).await;
-        let mut submission = message();
-        submission.deadline = Instant::now() + Duration::from_millis(300);
-        let outcome = send(&settings(peer.address), submission).await;
+        let mut request = message();
+        request.deadline = Instant::now() + Duration::from_millis(300);
+        let outcome = send(&settings(peer.address), request).await;
         assert_eq!(verdict(&outcome), (class, "timeout".to_owned()), "{moment}");
     }
 }
@@ -155,9 +155,9 @@ async fn the_deadline_can_end_a_stage_before_its_timeout() {
 #[tokio::test]
 async fn after_the_deadline_the_server_is_not_called_and_not_blamed() {
     let peer = SmtpPeer::start([]).await;
-    let mut submission = message();
-    submission.deadline = Instant::now();
-    let outcome = send(&settings(peer.address), submission).await;
+    let mut request = message();
+    request.deadline = Instant::now();
+    let outcome = send(&settings(peer.address), request).await;
     assert_eq!((verdict(&outcome).0, outcome.signal), (OutcomeClass::Unavailable, ProviderSignal::Neutral));
     assert_eq!(peer.seen().commands.len(), 0);
 }

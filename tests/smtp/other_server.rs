@@ -43,12 +43,12 @@ async fn takes_messages(mut server: Aiosmtpd, tls: SmtpTls) {
     let (plain, login) = (relay(Some(SmtpAuth::Plain), CREDENTIALS.1), relay(Some(SmtpAuth::Login), CREDENTIALS.1));
     let wrong = relay(None, "guess");
     for relay in [&plain, &login, &plain] {
-        let submission = message_to(&["one", "unknown", "three"], "Hello\r\n.\r\n..dots\r\n.");
-        let mut expected = mime::render(&submission.message).unwrap();
+        let request = message_to(&["one", "unknown", "three"], "Hello\r\n.\r\n..dots\r\n.");
+        let mut expected = mime::render(&request.message).unwrap();
         if !expected.ends_with(b"\r\n") {
             expected.extend(b"\r\n");
         }
-        let outcome = relay.send(submission).await;
+        let outcome = relay.send(request).await;
         assert_eq!(
             classes(&outcome),
             [OutcomeClass::Accepted, OutcomeClass::RecipientRejected, OutcomeClass::Accepted]

@@ -130,13 +130,13 @@ async fn a_greylisted_recipient_is_deferred_alone_and_accepted_the_next_time() {
     let restrictions = format!("smtpd_recipient_restrictions = check_policy_service inet:127.0.0.1:{}\n", policy.port);
     let postfix = Postfix::start(&restrictions);
     let relay = provider(&secured(&postfix));
-    let mut submission = message_from_to("from@sender.example", &["a@example.com", "grey@example.com"]);
-    let outcome = relay.send(submission.clone()).await;
+    let mut request = message_from_to("from@sender.example", &["a@example.com", "grey@example.com"]);
+    let outcome = relay.send(request.clone()).await;
     assert_eq!(classes(&outcome), [OutcomeClass::Accepted, OutcomeClass::Deferred], "{}", postfix.log());
     assert_eq!(outcome.signal, ProviderSignal::Healthy);
 
-    submission.recipients.remove(0);
-    assert_eq!(relay.send(submission).await.verdicts[0].1.class, OutcomeClass::Accepted);
+    request.recipients.remove(0);
+    assert_eq!(relay.send(request).await.verdicts[0].1.class, OutcomeClass::Accepted);
     assert_eq!(postfix.delivered(2).await.len(), 2);
 }
 

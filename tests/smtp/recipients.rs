@@ -30,10 +30,10 @@ async fn each_recipient_has_its_own_outcome() {
 #[tokio::test]
 async fn only_unfinished_recipients_are_offered() {
     let peer = SmtpPeer::start([]).await;
-    let mut submission = message_to(&["one", "two", "three"], "Hello\r\n");
-    submission.recipients.remove(0);
-    submission.recipients.remove(0);
-    let outcome = send(&settings(peer.address), submission).await;
+    let mut request = message_to(&["one", "two", "three"], "Hello\r\n");
+    request.recipients.remove(0);
+    request.recipients.remove(0);
+    let outcome = send(&settings(peer.address), request).await;
     assert_eq!(outcome.verdicts.len(), 1);
     let seen = peer.seen();
     let rcpt: Vec<_> = seen.commands[0].iter().filter(|command| command.starts_with("RCPT")).collect();
@@ -111,12 +111,12 @@ async fn lines_that_begin_with_a_dot_arrive_unchanged() {
     let long = format!("{}\r\n.\r\n", "x".repeat(64 * 1024 - 100));
     for text in texts.into_iter().chain([long.as_str()]) {
         let peer = SmtpPeer::start([]).await;
-        let submission = message_to(&["one"], text);
-        let mut expected = mime::render(&submission.message).unwrap();
+        let request = message_to(&["one"], text);
+        let mut expected = mime::render(&request.message).unwrap();
         if !expected.ends_with(b"\r\n") {
             expected.extend(b"\r\n");
         }
-        assert_eq!(verdict(&send(&settings(peer.address), submission).await).0, OutcomeClass::Accepted);
+        assert_eq!(verdict(&send(&settings(peer.address), request).await).0, OutcomeClass::Accepted);
         let stored = String::from_utf8(peer.seen().stored.remove(0)).unwrap();
         let unstuffed: String = stored
             .split_inclusive("\r\n")
@@ -136,9 +136,9 @@ async fn lines_that_begin_with_a_dot_arrive_unchanged() {
 async fn the_size_is_announced_and_the_limit_of_the_server_observed() {
     let offers = |limit| Script::default().on("EHLO", Act::Say(format!("250-peer\r\n250 SIZE {limit}")));
     let peer = SmtpPeer::start([offers(1_000_000)]).await;
-    let submission = message();
-    let size = mime::render(&submission.message).unwrap().len();
-    assert_eq!(verdict(&send(&settings(peer.address), submission).await).0, OutcomeClass::Accepted);
+    let request = message();
+    let size = mime::render(&request.message).unwrap().len();
+    assert_eq!(verdict(&send(&settings(peer.address), request).await).0, OutcomeClass::Accepted);
     assert!(peer.seen().commands[0].contains(&format!("MAIL FROM:<from@sender.example> SIZE={size}")));
 
     let peer = SmtpPeer::start([offers(10)]).await;
@@ -172,10 +172,10 @@ async fn a_non_ascii_address_needs_smtputf8() {
 #[tokio::test]
 async fn a_non_ascii_sender_is_unfit_for_a_server_without_smtputf8() {
     let peer = SmtpPeer::start([]).await;
-    let mut submission = message();
-    let message = Arc::make_mut(&mut submission.message);
+    let mut request = message();
+    let message = Arc::make_mut(&mut request.message);
     message.email.from.address = EmailAddress::parse("пошта@sender.example").unwrap();
-    let outcome = send(&settings(peer.address), submission).await;
+    let outcome = send(&settings(peer.address), request).await;
     assert_eq!(verdict(&outcome), (OutcomeClass::Declined, "smtputf8".to_owned()));
     assert_eq!(outcome.signal, ProviderSignal::Healthy);
 }

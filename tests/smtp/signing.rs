@@ -7,18 +7,18 @@ use postrider::{
     config::{Dkim, SmtpProvider as Settings, SmtpTls},
     delivery::{OutcomeClass, ProviderName},
     message::{Attachment, EmailHeader, Mailbox, Requirement},
-    provider::{Provider, Submission, smtp::SmtpProvider},
+    provider::{Provider, SendRequest, smtp::SmtpProvider},
 };
 
-use super::{message_from_to, provider, settings, smtp_peer::SmtpPeer, submitted::relay_with, verdict};
-use crate::support::{dkim::Keys, original, postfix::Postfix, specimen::submission};
+use super::{message_from_to, mime_email::relay_with, provider, settings, smtp_peer::SmtpPeer, verdict};
+use crate::support::{dkim::Keys, original, postfix::Postfix, specimen::send_request};
 
 fn both_hold() -> Vec<(String, bool)> {
     vec![("ed".to_owned(), true), ("rsa".to_owned(), true)]
 }
 
 /// Messages that test canonicalization: spaces, empty lines, folds, dots, several fields of one name.
-fn messages() -> Vec<Submission> {
+fn messages() -> Vec<SendRequest> {
     let plain = |text: &str| super::with_text(message_from_to("from@shop.example", &["a@example.com"]), text);
     let mut rich = plain("Two  spaces\tand a tab \r\n\r\n.\r\n..\r\nno end");
     let email = &mut Arc::make_mut(&mut rich.message).email;
@@ -53,8 +53,8 @@ async fn both_kinds_of_signatures_are_valid_only_for_the_unchanged_message() {
     let keys = Keys::new().await;
     let peer = SmtpPeer::start([]).await;
     let relay = provider(&Settings { dkim: keys.settings(), ..settings(peer.address) });
-    for submission in messages() {
-        assert_eq!(verdict(&relay.send(submission).await).0, OutcomeClass::Accepted);
+    for request in messages() {
+        assert_eq!(verdict(&relay.send(request).await).0, OutcomeClass::Accepted);
         let content = unstuffed(&peer.seen().stored.pop().unwrap());
         assert_eq!(keys.verify(&content).await, both_hold(), "{}", String::from_utf8_lossy(&content));
 
@@ -71,7 +71,7 @@ async fn both_kinds_of_signatures_are_valid_only_for_the_unchanged_message() {
 
 #[tokio::test]
 #[ignore = "needs python"]
-async fn the_signature_covers_the_form_of_a_submitted_email_that_is_sent() {
+async fn the_signature_covers_the_form_of_a_mime_email_that_is_sent() {
     let keys = Keys::new().await;
     let head = "subject:one\r\nTo:\r\n\tanna@example.com ,\r\n \r\n  b@example.com\r\nSUBJECT: two \t words \r\nCc:\r\n\
                 References: <a@b>\r\nFrom: billing@shop.example\r\nReferences: <c@d>\r\n";
@@ -87,7 +87,7 @@ async fn the_signature_covers_the_form_of_a_submitted_email_that_is_sent() {
     for (extensions, message) in odd.into_iter().chain(usual).chain([converted]) {
         let peer = relay_with(extensions).await;
         let relay = provider(&Settings { dkim: keys.settings(), ..settings(peer.address) });
-        assert_eq!(verdict(&relay.send(submission(message, &[0])).await).0, OutcomeClass::Accepted);
+        assert_eq!(verdict(&relay.send(send_request(message, &[0])).await).0, OutcomeClass::Accepted);
         let content = unstuffed(&peer.seen().stored[0]);
         assert_eq!(keys.verify(&content).await, both_hold(), "{}", String::from_utf8_lossy(&content));
     }
@@ -97,10 +97,10 @@ async fn the_signature_covers_the_form_of_a_submitted_email_that_is_sent() {
 async fn each_attempt_sends_the_same_bytes() {
     let keys = Keys::new().await;
     let peer = SmtpPeer::start([]).await;
-    let submission = messages().pop().unwrap();
+    let request = messages().pop().unwrap();
     for _ in 0..2 {
         let relay = provider(&Settings { dkim: keys.settings(), ..settings(peer.address) });
-        assert_eq!(verdict(&relay.send(submission.clone()).await).0, OutcomeClass::Accepted);
+        assert_eq!(verdict(&relay.send(request.clone()).await).0, OutcomeClass::Accepted);
     }
     let seen = peer.seen();
     assert_eq!(seen.stored[0], seen.stored[1]);
@@ -133,8 +133,8 @@ async fn signatures_are_valid_after_postfix_delivered_the_message() {
     });
     let messages = messages();
     let count = messages.len();
-    for submission in messages {
-        assert_eq!(verdict(&relay.send(submission).await).0, OutcomeClass::Accepted);
+    for request in messages {
+        assert_eq!(verdict(&relay.send(request).await).0, OutcomeClass::Accepted);
     }
     for copy in postfix.delivered(count).await {
         // A mailbox has line ends of its own.

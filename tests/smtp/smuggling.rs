@@ -9,7 +9,7 @@ use postrider::{
     config::{SmtpProvider as Settings, SmtpTls},
     delivery::OutcomeClass,
     message::Attachment,
-    provider::{Provider, Submission},
+    provider::{Provider, SendRequest},
 };
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
@@ -38,9 +38,9 @@ async fn no_text_in_a_message_becomes_a_second_message() {
     for end in ENDS {
         for place in [in_text, in_html, in_attachment] {
             let payload = format!("Hello{end}{SMUGGLED}Bye{end}");
-            let mut submission = message_from_to("from@sender.example", &["a@example.com"]);
-            place(&mut submission, payload);
-            let outcome = relay.send(submission).await;
+            let mut request = message_from_to("from@sender.example", &["a@example.com"]);
+            place(&mut request, payload);
+            let outcome = relay.send(request).await;
             assert_eq!(verdict(&outcome).0, OutcomeClass::Accepted, "{end:?}");
             sent += 1;
         }
@@ -64,16 +64,16 @@ async fn unescaped_data_becomes_two_messages_if_the_server_takes_bare_line_feeds
     assert_eq!(delivered.len(), expected, "{}", postfix.log());
 }
 
-fn in_text(submission: &mut Submission, payload: String) {
-    email(submission).text = Some(payload);
+fn in_text(request: &mut SendRequest, payload: String) {
+    email(request).text = Some(payload);
 }
 
-fn in_html(submission: &mut Submission, payload: String) {
-    email(submission).html = Some(format!("<p>{payload}</p>"));
+fn in_html(request: &mut SendRequest, payload: String) {
+    email(request).html = Some(format!("<p>{payload}</p>"));
 }
 
-fn in_attachment(submission: &mut Submission, payload: String) {
-    email(submission).attachments.push(Attachment {
+fn in_attachment(request: &mut SendRequest, payload: String) {
+    email(request).attachments.push(Attachment {
         filename: "note.txt".to_owned(),
         content_type: "text/plain".to_owned(),
         content: Bytes::from(payload),
@@ -81,8 +81,8 @@ fn in_attachment(submission: &mut Submission, payload: String) {
     });
 }
 
-fn email(submission: &mut Submission) -> &mut postrider::message::Email {
-    &mut std::sync::Arc::make_mut(&mut submission.message).email
+fn email(request: &mut SendRequest) -> &mut postrider::message::Email {
+    &mut std::sync::Arc::make_mut(&mut request.message).email
 }
 
 /// Whether this postfix has the newer setting, and it is on by default.

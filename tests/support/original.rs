@@ -72,7 +72,7 @@ pub fn message_of(mime: &[u8], requirement: Requirement) -> Message {
     let fields = Email::new(mailbox(Some("Shop"), "billing@shop.example"), to);
     let email = Email { cc, bcc, subject: subject(requirement).to_owned(), ..fields };
     let mut message = Message::new(ClientId::new("shop"), OffsetDateTime::now_utc(), email);
-    message.email.origin = Origin::Submitted(Box::new(Original {
+    message.email.origin = Origin::Mime(Box::new(Original {
         mime: [format!("X-Postrider-Id: {}\r\n", message.id).as_bytes(), mime].concat().into(),
         requirement,
         mail_from: EmailAddress::parse(MAIL_FROM).ok(),
@@ -83,7 +83,7 @@ pub fn message_of(mime: &[u8], requirement: Requirement) -> Message {
 
 /// The original of a message, to change it.
 pub fn of(message: &mut Message) -> &mut Original {
-    let Origin::Submitted(original) = &mut message.email.origin else { panic!("it was not submitted") };
+    let Origin::Mime(original) = &mut message.email.origin else { panic!("it is not a MIME email") };
     original
 }
 

@@ -1,4 +1,4 @@
-//! An email that uses every feature, and its submission.
+//! An email that uses every feature, and its send request.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -8,12 +8,12 @@ use postrider::{
         Attachment, ClientId, Email, EmailAddress, EmailHeader, Mailbox, Message, MessageId, Priority, RecipientIndex,
         TraceContext, UnknownOutcome,
     },
-    provider::Submission,
+    provider::SendRequest,
 };
 use time::macros::datetime;
 use tokio::time::Instant;
 
-/// The `traceparent` of every submission.
+/// The `traceparent` of every send request.
 pub const TRACEPARENT: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 
 /// A mailbox.
@@ -72,9 +72,9 @@ pub fn attachment(filename: &str, content_type: &str, content_id: Option<&str>, 
     }
 }
 
-/// Its submission to those recipients.
-pub fn submission(message: Message, recipients: &[u16]) -> Submission {
-    Submission {
+/// A request to send it to those recipients.
+pub fn send_request(message: Message, recipients: &[u16]) -> SendRequest {
+    SendRequest {
         message: Arc::new(message),
         conversion: Default::default(),
         mime: Default::default(),

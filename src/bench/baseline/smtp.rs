@@ -19,7 +19,7 @@ use crate::{
     },
     delivery::OutcomeClass,
     message::{RecipientIndex, mime},
-    provider::{Provider, Submission, registry},
+    provider::{Provider, SendRequest, registry},
 };
 
 /// The adapter for a provider, as the service builds it.
@@ -38,7 +38,7 @@ pub(in crate::bench) async fn send(
 }
 
 async fn send_one(adapter: Arc<dyn Provider>, number: u64) -> Result<(), BenchError> {
-    let submission = Submission {
+    let request = SendRequest {
         message: Arc::new(mail::message(number, OffsetDateTime::now_utc())),
         conversion: Default::default(),
         mime: Default::default(),
@@ -46,7 +46,7 @@ async fn send_one(adapter: Arc<dyn Provider>, number: u64) -> Result<(), BenchEr
         deadline: Instant::now() + Duration::from_secs(60),
         traceparent: String::new(),
     };
-    let outcome = adapter.send(submission).await;
+    let outcome = adapter.send(request).await;
     match outcome.overall_verdict() {
         Some(verdict) if verdict.class == OutcomeClass::Accepted => Ok(()),
         verdict => {

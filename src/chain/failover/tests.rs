@@ -10,7 +10,7 @@ use crate::{
         ChainCapacity, ObstacleState, ReadyChain,
         test_support::{
             MockAnswer, MockAttemptLog, MockProvider, TestChain, accept, answer, attachment, down, first_ready,
-            message, offer, offer_of, settings, submitted, summary, verdict,
+            message, mime_message, offer, offer_of, settings, summary, verdict,
         },
     },
     config,
@@ -86,11 +86,11 @@ async fn missing_capabilities_are_listed_unless_one_provider_can_carry_the_messa
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_submitted_email_is_converted_only_when_a_provider_needs_it_and_must_then_fit() {
+async fn a_mime_email_is_converted_only_when_a_provider_needs_it_and_must_then_fit() {
     let relay = MockProvider::new("relay").with(|can| can.originals = Some(Requirement::SevenBit));
     let small = MockProvider::new("small").with(|can| can.max_bytes = Some(15));
     let test = TestChain::new([relay, small, MockProvider::new("large")]);
-    let offer = || offer_of(submitted(b"Subject: Your order\r\n\r\nIt is on its way.\r\n"));
+    let offer = || offer_of(mime_message(b"Subject: Your order\r\n\r\nIt is on its way.\r\n"));
     let was_converted = |provider: &str| {
         let (call, tiny) = (
             test.mock(provider).last_call().unwrap(),

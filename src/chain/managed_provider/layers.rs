@@ -21,7 +21,7 @@ use super::{admission::Permits, concurrency_limit::ConcurrencyPermit};
 use crate::{
     delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Skip, Verdict},
     message::RecipientIndex,
-    provider::{Provider, Submission},
+    provider::{Provider, SendRequest},
     telemetry,
 };
 
@@ -30,7 +30,7 @@ const NO_SLOT_DELAY: Duration = Duration::from_secs(2);
 
 pub(super) struct Call {
     pub(super) permits: Permits,
-    pub(super) submission: Submission,
+    pub(super) request: SendRequest,
     /// The providers skipped before it, for the trace.
     pub(super) skipped: Vec<Skip>,
 }
@@ -50,7 +50,7 @@ pub(super) fn stack(
         .layer_fn(move |inner| TraceService { provider: name.clone(), inner })
         // Around the adapter, so that it holds the permits exactly while the adapter is busy.
         .layer_fn(|inner| CircuitBreakerService { inner })
-        .service_fn(move |submission| call_adapter(provider.clone(), submission).map(Ok).boxed())
+        .service_fn(move |request| call_adapter(provider.clone(), request).map(Ok).boxed())
 }
 
 /// Runs each call in the span of its attempt, which continues the trace of the client's request. The span has the
@@ -74,9 +74,9 @@ where
     }
 
     fn call(&mut self, mut call: Call) -> OutcomeFuture {
-        let span = telemetry::attempt_span(&call.submission.message, &self.provider);
+        let span = telemetry::attempt_span(&call.request.message, &self.provider);
         telemetry::record_skips(&span, &call.skipped);
-        call.submission.traceparent = telemetry::traceparent(&span, &call.submission.message);
+        call.request.traceparent = telemetry::traceparent(&span, &call.request.message);
         let outcome = span.in_scope(|| self.inner.call(call));
         let attempt = span.clone();
         let traced = async move {
@@ -97,7 +97,7 @@ struct CircuitBreakerService<S> {
 
 impl<S> Service<Call> for CircuitBreakerService<S>
 where
-    S: Service<Submission, Response = Outcome, Error = Infallible, Future = OutcomeFuture>,
+    S: Service<SendRequest, Response = Outcome, Error = Infallible, Future = OutcomeFuture>,
 {
     type Response = Outcome;
     type Error = Infallible;
@@ -107,11 +107,11 @@ where
         self.inner.poll_ready(cx)
     }
 
-    fn call(&mut self, Call { permits, submission, .. }: Call) -> OutcomeFuture {
+    fn call(&mut self, Call { permits, request, .. }: Call) -> OutcomeFuture {
         let Permits { mut health, concurrency } = permits;
         let slow = sleep(health.slow_after());
-        let message = submission.message.clone();
-        let mut running = self.inner.call(submission);
+        let message = request.message.clone();
+        let mut running = self.inner.call(request);
         Box::pin(async move {
             let mut outcome = tokio::select! {
                 biased;
@@ -142,10 +142,10 @@ fn return_slot(slot: ConcurrencyPermit, signal: ProviderSignal) -> ProviderSigna
 }
 
 /// Always returns an outcome with one verdict for each recipient.
-async fn call_adapter(provider: Arc<dyn Provider>, submission: Submission) -> Outcome {
-    let recipients = submission.recipients.clone();
+async fn call_adapter(provider: Arc<dyn Provider>, request: SendRequest) -> Outcome {
+    let recipients = request.recipients.clone();
     // Unwind safe: the adapter owns all that it gets, and that is gone after a panic.
-    match AssertUnwindSafe(async { provider.send(submission).await }).catch_unwind().await {
+    match AssertUnwindSafe(async { provider.send(request).await }).catch_unwind().await {
         Ok(outcome) => with_every_recipient(outcome, &recipients),
         Err(_) => {
             let provider = provider.name().as_str();

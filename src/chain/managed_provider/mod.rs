@@ -37,7 +37,7 @@ use crate::{
     config::{self, Reloadable, WhenBusy},
     delivery::{Attempt, Outcome, ProviderName, Skip},
     message::Clock,
-    provider::{Capabilities, Provider, Submission},
+    provider::{Capabilities, Provider, SendRequest},
     provider_health::registry::ProviderRegistry,
     telemetry,
 };
@@ -192,12 +192,12 @@ impl ManagedProvider {
     }
 
     /// Asks the provider. `skipped` are the providers skipped since the last attempt.
-    pub(super) async fn send(&self, permits: Permits, submission: Submission, skipped: Vec<Skip>) -> Attempt {
+    pub(super) async fn send(&self, permits: Permits, request: SendRequest, skipped: Vec<Skip>) -> Attempt {
         let started_at = self.clock.now();
         let start = Instant::now();
         self.calls.fetch_add(1, Ordering::Relaxed);
-        let message = submission.message.clone();
-        let call = Call { permits, submission, skipped: skipped.clone() };
+        let message = request.message.clone();
+        let call = Call { permits, request, skipped: skipped.clone() };
         let Ok(outcome): Result<Outcome, _> = self.stack.clone().oneshot(call).await;
         telemetry::record_attempt(self.name(), &outcome, start.elapsed());
         self.refusals.record(self.name(), &message, &outcome);

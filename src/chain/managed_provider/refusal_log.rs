@@ -144,7 +144,7 @@ mod tests {
     #[test]
     fn content_of_an_original_is_hidden() {
         let mime = b"Received: by Host-7\r\nContent-Transfer-Encoding: base64\r\n\r\nVGhlIGNvZGUgaXMgNDcxMS4=\r\n";
-        let email = test_support::submitted(mime).email;
+        let email = test_support::mime_message(mime).email;
         assert_eq!(without_content("bad hop Host-7 or number 4711 here", &email), "bad hop … or number … here");
     }
 

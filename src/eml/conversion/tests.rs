@@ -4,26 +4,26 @@ use super::*;
 use crate::{
     config,
     eml::{
+        mime_email::tests::{checked, request},
         structure::tests::{encoded, multipart, pgp_encrypted, report, signed, smime},
-        submitted::tests::{checked, request},
     },
 };
 
 const TEXT: &str = "Content-Type: text/plain\n\nHello";
 const HTML: &str = "Content-Type: text/html\n\n<p>Hi</p>";
 
-fn submitted_to(recipients: &[&str], data: impl AsRef<[u8]>) -> Email {
+fn mime_email_to(recipients: &[&str], data: impl AsRef<[u8]>) -> Email {
     let types = ["application/pgp-encrypted", "application/pkcs7-mime", "application/octet-stream", "text/html"];
     let settings = config::Policy { extra_attachment_types: types.map(str::to_owned).into(), ..Default::default() };
     checked(&settings, &request(recipients, data)).expect("it is accepted").email
 }
 
-fn submitted(data: impl AsRef<[u8]>) -> Email {
-    submitted_to(&["ada@example.com"], data)
+fn mime_email(data: impl AsRef<[u8]>) -> Email {
+    mime_email_to(&["ada@example.com"], data)
 }
 
 fn converted(data: impl AsRef<[u8]>) -> Email {
-    convert(&submitted(data)).expect("it can be converted")
+    convert(&mime_email(data)).expect("it can be converted")
 }
 
 fn kept(email: &Email) -> &Converted {
@@ -95,18 +95,18 @@ fn a_file_keeps_its_bytes() {
 }
 
 #[test]
-fn mailboxes_and_labels_are_those_of_the_submitted_email() {
-    let submitted = submitted_to(
+fn mailboxes_and_labels_are_those_of_the_mime_email() {
+    let original = mime_email_to(
         &["cy@example.com", "bob@example.com", "ada@example.com"],
         "From: Shop <a@shop.example>\nTo: eve@example.com, Ada <ada@example.com>, root\nCc: bob@example.com\n\
          Bcc: dan@example.com\nReply-To: help@shop.example\nSubject: Hi\nX-Postrider-Tags: a, b\n\
          X-Postrider-Document-Type: INVOICE\n\nHello",
     );
-    let email = convert(&submitted).expect("it can be converted");
+    let email = convert(&original).expect("it can be converted");
     let recipients: Vec<_> = email.recipients().map(|(_, mailbox)| mailbox.address.local()).collect();
     assert_eq!((recipients, email.tags.len()), (vec!["ada", "bob", "cy"], 2));
     assert_eq!(kept(&email).mail_from.as_ref().map(|address| address.local()), Some("bounce"));
-    assert_eq!(Email { text: None, origin: submitted.origin.clone(), ..email }, submitted);
+    assert_eq!(Email { text: None, origin: original.origin.clone(), ..email }, original);
 }
 
 #[test]
@@ -156,7 +156,7 @@ fn what_cannot_be_converted_has_a_reason_and_a_preview() {
         (smime("enveloped-data"), "a part is encrypted", ""),
         (pgp_encrypted(), "a part is encrypted", ""),
     ] {
-        let email = submitted(&data);
+        let email = mime_email(&data);
         assert_eq!(convert(&email).expect_err(reason).to_string(), reason, "{data}");
         let shown = preview(&email);
         assert!(matches!(shown.origin, Origin::Converted(_)), "{data}");
@@ -228,7 +228,7 @@ fn a_report_loses_only_the_returned_parts_that_the_policy_refuses() {
     let with_program = multipart("mixed", &["\nYour file", PROGRAM]);
     let unclear = format!("Content-Type: text/plain\n{with_program}");
     for (returned, remains) in [(&*with_program, "Your file"), (PROGRAM, "Subject: Order"), (&*unclear, "failed")] {
-        let email = submitted(report(&format!("Content-Type: message/rfc822\n\nSubject: Order\n{returned}")));
+        let email = mime_email(report(&format!("Content-Type: message/rfc822\n\nSubject: Order\n{returned}")));
         let original = email.original().expect("an original");
         let mime = String::from_utf8_lossy(&original.mime);
         assert!(mime.contains(remains) && mime.contains("was left out") && !mime.contains("TVqQ"), "{mime}");

@@ -4,7 +4,7 @@ use base64::{Engine as _, prelude::BASE64_STANDARD};
 
 use crate::{
     config,
-    eml::submitted::tests::{checked, refusal, request},
+    eml::mime_email::tests::{checked, refusal, request},
 };
 
 const TEXT: &str = "Content-Type: text/plain\n\nHello";

@@ -43,7 +43,7 @@ pub enum MimeError {
     /// The time of acceptance does not fit into a Date header.
     #[error("the time of acceptance does not fit into a Date header")]
     Date,
-    /// A submitted email has no fields to render until it is converted.
+    /// A MIME email has no fields to render until it is converted.
     #[error("the email is not converted")]
     NotConverted,
 }

@@ -180,7 +180,7 @@ impl Operator {
                 firsts.push(candidate.first);
             }
         }
-        let stored = self.intake.submit_copies(copies).await;
+        let stored = self.intake.accept_copies(copies).await;
         for (first, stored) in firsts.into_iter().zip(stored) {
             match stored {
                 Ok(CopyResult::Stored { .. }) => None,

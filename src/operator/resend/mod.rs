@@ -210,7 +210,7 @@ impl Operator {
         resent: ResendResult,
     ) -> Result<ResendResult, Error> {
         let entry = self.begin_audit(actor, AuditAction::ResendMessage, target).await?;
-        let stored: Result<(MessageId, bool), Error> = match self.intake.submit_copies(vec![copy]).await.pop() {
+        let stored: Result<(MessageId, bool), Error> = match self.intake.accept_copies(vec![copy]).await.pop() {
             Some(Ok(CopyResult::Stored { id, .. })) => Ok((id, false)),
             Some(Ok(CopyResult::Duplicate(id))) => Ok((id, true)),
             Some(Ok(CopyResult::KeyReused(id))) => Err(ResendRefusal::KeyReused(id).into()),

@@ -10,7 +10,7 @@ use reqwest::header::HeaderName;
 use serde_json::Value;
 
 use super::{
-    AttachmentNames, Capabilities, Encoding, RepeatedHeaders, SettingsError, Submission,
+    AttachmentNames, Capabilities, Encoding, RepeatedHeaders, SendRequest, SettingsError,
     check::CheckFinding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
@@ -69,8 +69,8 @@ impl Api for Brevo {
         }
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
-        let (message, email) = (&submission.message, &submission.message.email);
+    fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
+        let (message, email) = (&request.message, &request.message.email);
         let mut contents = JsonAttachments::new();
         let attachments: Vec<Value> = email.attachments.iter().map(|each| file(each, &mut contents)).collect();
         let json = fields::object([

@@ -8,7 +8,7 @@ mod response;
 use reqwest::{Url, header::HeaderMap};
 
 use super::{
-    Capabilities, SettingsError, Submission,
+    Capabilities, SendRequest, SettingsError,
     check::CheckFinding,
     http_api::{
         Api, ApiResponse, Classification, ClientOptions, HttpApiProvider, Request, RequestContext, UnsupportedMessage,
@@ -57,12 +57,12 @@ impl Api for MailGateway {
         self.capabilities.clone()
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
-        let message = &submission.message;
+    fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
+        let message = &request.message;
         let mut headers = self.headers.clone();
         fields::insert_text(&mut headers, "idempotency-key", &message.id.to_string());
         fields::insert_text(&mut headers, "x-correlation-id", &message.correlation_id);
-        fields::insert_text(&mut headers, "traceparent", &submission.traceparent);
+        fields::insert_text(&mut headers, "traceparent", &request.traceparent);
         // `tracestate` is only valid with `traceparent` (W3C Trace Context, section 3.3).
         if headers.contains_key("traceparent") {
             fields::insert_text(&mut headers, "tracestate", &message.trace.tracestate);

@@ -1,7 +1,7 @@
 //! The adapter of kind `graph`: `sendMail` of Microsoft Graph, with raw MIME
 //! (<https://learn.microsoft.com/graph/api/user-sendmail>).
 //!
-//! Exchange takes the recipients from the headers, so there is no separate envelope, and a submitted email is always
+//! Exchange takes the recipients from the headers, so there is no separate envelope, and a MIME email is always
 //! converted. The response has no ID.
 
 mod refusal;
@@ -20,7 +20,7 @@ use url::form_urlencoded;
 
 use self::refusal::{GraphError, MailboxAccess, TOKEN_ACCEPTED};
 use super::{
-    Capabilities, Encoding, SettingsError, Submission,
+    Capabilities, Encoding, SendRequest, SettingsError,
     check::CheckFinding,
     http_api::{
         Api, ApiResponse, Classification, Request, RequestBody, RequestContext, UnsupportedMessage, body::Piece, fields,
@@ -94,12 +94,12 @@ impl Api for Graph {
         }
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
-        let content = mime::render_for(&submission.message, &submission.recipients)?;
+    fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
+        let content = mime::render_for(&request.message, &request.recipients)?;
         let size = content.len() as u64;
-        let mut request =
+        let mut http_request =
             self.send_mail(self.mailbox.as_deref().unwrap_or(context.sender), Piece::Base64(content.into()));
-        request.headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/plain"));
+        http_request.headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/plain"));
         Ok(Request { size, ..request })
     }
 

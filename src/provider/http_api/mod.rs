@@ -35,7 +35,7 @@ pub(super) use self::{
     response::ApiResponse,
 };
 use super::{
-    Capabilities, MissingCapability, OtherRecipients, Provider, SettingsError, Submission, check::CheckFinding,
+    Capabilities, MissingCapability, OtherRecipients, Provider, SendRequest, SettingsError, check::CheckFinding,
     form::with_repairs, temporary_credentials::CredentialError,
 };
 use crate::{
@@ -50,7 +50,7 @@ pub(super) trait Api: Send + Sync {
     fn capabilities(&self) -> Capabilities;
 
     /// The request that sends the message to the recipients in `context`.
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage>;
+    fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage>;
 
     /// Adds credentials that differ from request to request.
     fn authorize(&self, request: Request) -> BoxFuture<'_, Result<Request, CredentialError>> {
@@ -222,29 +222,29 @@ impl HttpApiProvider {
         Ok(Self { name, capabilities: api.capabilities(), api, client, check_client })
     }
 
-    async fn deliver(&self, mut submission: Submission) -> Outcome {
-        let mut repairs = match submission.choose_form(&self.capabilities).await {
+    async fn deliver(&self, mut request: SendRequest) -> Outcome {
+        let mut repairs = match request.choose_form(&self.capabilities).await {
             Ok(repairs) => repairs,
             Err(error) => {
-                return UnsupportedMessage::from(MissingCapability::from(error)).outcome(&submission.recipients);
+                return UnsupportedMessage::from(MissingCapability::from(error)).outcome(&request.recipients);
             }
         };
-        if self.capabilities.sends_separately(&submission.message.email, &submission.recipients) {
+        if self.capabilities.sends_separately(&request.message.email, &request.recipients) {
             repairs.insert(Repair::SentSeparately);
-            return with_repairs(Box::pin(self.send_separately(submission)).await, &repairs);
+            return with_repairs(Box::pin(self.send_separately(request)).await, &repairs);
         }
-        with_repairs(self.send_together(&submission).await, &repairs)
+        with_repairs(self.send_together(&request).await, &repairs)
     }
 
     /// Sends the message to all offered recipients in one request.
-    async fn send_together(&self, submission: &Submission) -> Outcome {
-        let recipients = &submission.recipients;
-        let end_of_to = self.capabilities.end_of_to(&submission.message.email, recipients);
-        let context = RequestContext::new(&submission.message, recipients).with_end_of_to(end_of_to);
-        let mut response = self.post(&context, submission).await;
+    async fn send_together(&self, request: &SendRequest) -> Outcome {
+        let recipients = &request.recipients;
+        let end_of_to = self.capabilities.end_of_to(&request.message.email, recipients);
+        let context = RequestContext::new(&request.message, recipients).with_end_of_to(end_of_to);
+        let mut response = self.post(&context, request).await;
         if response.as_ref().is_ok_and(|response| self.api.needs_other_credentials(response)) {
             self.api.forget_credentials();
-            response = self.post(&context, submission).await;
+            response = self.post(&context, request).await;
         }
         let outcome = match response {
             Ok(response) => self.api.outcome(&context, &response),
@@ -257,38 +257,38 @@ impl HttpApiProvider {
     }
 
     /// Sends one request. If there is no response, the error is the outcome of the attempt.
-    async fn post(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<ApiResponse, Outcome> {
-        let recipients = &submission.recipients;
-        let request = self.prepare(context, submission).map_err(|unsupported| unsupported.outcome(recipients))?;
+    async fn post(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<ApiResponse, Outcome> {
+        let recipients = &request.recipients;
+        let http_request = self.prepare(context, request).map_err(|unsupported| unsupported.outcome(recipients))?;
         let by_settings = Instant::now() + self.client.timeout;
-        let end = by_settings.min(submission.deadline);
+        let end = by_settings.min(request.deadline);
         let late = if end < by_settings { RequestFailure::Deadline } else { RequestFailure::Timeout };
         if end <= Instant::now() {
             return Err(late.outcome(recipients, BodyProgress::Nothing));
         }
-        let request = match timeout_at(end, self.api.authorize(request)).await {
+        let http_request = match timeout_at(end, self.api.authorize(http_request)).await {
             Ok(authorized) => authorized.map_err(|reason| reason.outcome(recipients))?,
             Err(_) => return Err(late.outcome(recipients, BodyProgress::Nothing)),
         };
-        let body_started = request.body.body_started();
-        self.client.exchange(request, end).await.map_err(|failure| match failure {
+        let body_started = http_request.body.body_started();
+        self.client.exchange(http_request, end).await.map_err(|failure| match failure {
             RequestFailure::Timeout => late.outcome(recipients, body_started.progress()),
             failure => failure.outcome(recipients, body_started.progress()),
         })
     }
 
-    fn prepare(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
-        let (can, email) = (&self.capabilities, &submission.message.email);
-        if let Some(missing) = can.missing(email, &submission.recipients, OtherRecipients::Refused) {
+    fn prepare(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
+        let (can, email) = (&self.capabilities, &request.message.email);
+        if let Some(missing) = can.missing(email, &request.recipients, OtherRecipients::Refused) {
             return Err(missing.into());
         }
         if fields::has_control_in_a_line(email) {
             return Err(UnsupportedMessage::new("encoding", "contains a control character in a text for a header"));
         }
-        let request = self.api.request(context, submission)?;
+        let http_request = self.api.request(context, request)?;
         match can.max_bytes {
-            Some(limit) if request.size > limit => Err(MissingCapability::Size(limit).into()),
-            _ => Ok(request),
+            Some(limit) if http_request.size > limit => Err(MissingCapability::Size(limit).into()),
+            _ => Ok(http_request),
         }
     }
 }
@@ -302,8 +302,8 @@ impl Provider for HttpApiProvider {
         &self.capabilities
     }
 
-    fn send(&self, submission: Submission) -> BoxFuture<'_, Outcome> {
-        Box::pin(self.deliver(submission))
+    fn send(&self, request: SendRequest) -> BoxFuture<'_, Outcome> {
+        Box::pin(self.deliver(request))
     }
 
     fn check(&self) -> BoxFuture<'_, Check> {

@@ -4,19 +4,19 @@
 use super::HttpApiProvider;
 use crate::{
     delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
-    provider::Submission,
+    provider::SendRequest,
 };
 
 impl HttpApiProvider {
     /// Sends one request for each recipient, and stops at the first failure that is not specific to its recipient. The
     /// outcome has the first message ID that the provider returned.
-    pub(super) async fn send_separately(&self, mut submission: Submission) -> Outcome {
+    pub(super) async fn send_separately(&self, mut request: SendRequest) -> Outcome {
         let mut outcome =
             Outcome { verdicts: Vec::new(), provider_message_id: None, signal: ProviderSignal::Neutral, cause: None };
-        let mut left = std::mem::take(&mut submission.recipients).into_iter();
+        let mut left = std::mem::take(&mut request.recipients).into_iter();
         while let Some(recipient) = left.next() {
-            submission.recipients = vec![recipient];
-            let part = self.send_together(&submission).await;
+            request.recipients = vec![recipient];
+            let part = self.send_together(&request).await;
             let of_others = part.overall_verdict().and_then(verdict_of_others);
             outcome.verdicts.extend(part.verdicts);
             outcome.provider_message_id = outcome.provider_message_id.or(part.provider_message_id);

@@ -13,7 +13,7 @@ use reqwest::header::CONTENT_TYPE;
 use secrecy::{ExposeSecret, SecretString};
 
 use super::{
-    Capabilities, Encoding, SettingsError, Submission,
+    Capabilities, Encoding, SendRequest, SettingsError,
     check::CheckFinding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, RemovalRequests, Request, RequestContext, UnsupportedMessage,
@@ -79,9 +79,9 @@ impl Api for Mailgun {
         }
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
-        let (message, email) = (&submission.message, &submission.message.email);
-        let content = submission.mime.get_or_render(message)?;
+    fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
+        let (message, email) = (&request.message, &request.message.email);
+        let content = request.mime.get_or_render(message)?;
         let size = content.len() as u64;
         // The caller learns the ID only after it has submitted the content, so the content cannot contain this
         // boundary.

@@ -7,7 +7,7 @@ use reqwest::header::HeaderName;
 use serde_json::{Value, json};
 
 use super::{
-    AttachmentNames, Capabilities, SettingsError, Submission,
+    AttachmentNames, Capabilities, SendRequest, SettingsError,
     check::CheckFinding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, Removal, RemovalRequests, Request,
@@ -59,8 +59,8 @@ impl Api for Postmark {
         }
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
-        let (message, email) = (&submission.message, &submission.message.email);
+    fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
+        let (message, email) = (&request.message, &request.message.email);
         let mut contents = JsonAttachments::new();
         let attachments: Vec<Value> = email.attachments.iter().map(|each| file(each, &mut contents)).collect();
         let non_empty = |text: String| Some(text).filter(|text| !text.is_empty());

@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::{
-    AttachmentNames, Capabilities, RepeatedHeaders, SettingsError, Submission,
+    AttachmentNames, Capabilities, RepeatedHeaders, SendRequest, SettingsError,
     check::CheckFinding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
@@ -61,8 +61,8 @@ impl Api for Resend {
         }
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
-        let (message, email) = (&submission.message, &submission.message.email);
+    fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
+        let (message, email) = (&request.message, &request.message.email);
         let mut contents = JsonAttachments::new();
         let attachments: Vec<Value> = email.attachments.iter().map(|each| file(each, &mut contents)).collect();
         let tag = |(name, value)| json!({"name": name, "value": value});
@@ -82,9 +82,9 @@ impl Api for Resend {
             ("tags", fields::labels(message).into_iter().chain(copies).map(tag).collect()),
             ("attachments", attachments.into()),
         ]);
-        let mut request = self.0.post(&["emails"], contents.put_into(&json)?);
-        fields::insert_text(&mut request.headers, "idempotency-key", &context.key(message).to_string());
-        Ok(request)
+        let mut http_request = self.0.post(&["emails"], contents.put_into(&json)?);
+        fields::insert_text(&mut http_request.headers, "idempotency-key", &context.key(message).to_string());
+        Ok(http_request)
     }
 
     /// Classifies a response by the name of Resend's error, whatever its status.

@@ -9,7 +9,7 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 use serde_json::{Value, json};
 
 use super::{
-    Capabilities, RepeatedHeaders, SettingsError, Submission,
+    Capabilities, RepeatedHeaders, SendRequest, SettingsError,
     check::CheckFinding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
@@ -51,8 +51,8 @@ impl Api for Sendgrid {
         }
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
-        let (message, email) = (&submission.message, &submission.message.email);
+    fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
+        let (message, email) = (&request.message, &request.message.email);
         let mut contents = JsonAttachments::new();
         let attachments: Result<Vec<Value>, UnsupportedMessage> =
             email.attachments.iter().map(|attachment| file(attachment, &mut contents)).collect();

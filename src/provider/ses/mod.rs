@@ -27,7 +27,7 @@ use self::{
     identity::RefusedIdentity,
 };
 use super::{
-    AttachmentNames, Capabilities, Encoding, RepeatedHeaders, SettingsError, Submission,
+    AttachmentNames, Capabilities, Encoding, RepeatedHeaders, SendRequest, SettingsError,
     check::CheckFinding,
     http_api::{
         Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
@@ -211,9 +211,9 @@ impl Api for Ses {
         }
     }
 
-    fn request(&self, context: &RequestContext<'_>, submission: &Submission) -> Result<Request, UnsupportedMessage> {
-        let message = &submission.message;
-        let content = submission.mime.get_or_render(message)?;
+    fn request(&self, context: &RequestContext<'_>, request: &SendRequest) -> Result<Request, UnsupportedMessage> {
+        let message = &request.message;
+        let content = request.mime.get_or_render(message)?;
         let size = content.len() as u64;
         let mut contents = JsonAttachments::new();
         let tag = |(name, value)| json!({"Name": name, "Value": value});

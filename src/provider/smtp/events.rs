@@ -68,7 +68,7 @@ fn return_path(email: &ReportEmail) -> Option<ReturnPath> {
     sent_to.into_iter().flatten().chain(quoted).find_map(ReturnPath::find)
 }
 
-/// Finds our message ID in the returned email. A submitted email has it in X-Postrider-Id, since the client chose its
+/// Finds our message ID in the returned email. A MIME email has it in X-Postrider-Id, since the client chose its
 /// Message-ID.
 fn returned_id(email: &ReportEmail) -> Option<MessageId> {
     // Lines of a notice that follow the header may have been read as a part of it.

@@ -94,7 +94,7 @@ pub(super) enum LocalRefusal {
     Proxy(ProxyFailure),
     TooLarge,
     NeedsSmtpUtf8,
-    /// The server cannot carry the original of a submitted email, and there is no converted form.
+    /// The server cannot carry the original of a MIME email, and there is no converted form.
     Conversion(ConversionError),
     UnsafeAddress,
     /// The message cannot be rendered or signed, or has a line end other than CRLF.

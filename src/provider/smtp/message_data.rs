@@ -9,7 +9,7 @@ use memchr::memmem;
 use super::{dkim::Keys, failure::LocalRefusal};
 use crate::{
     message::{EmailAddress, Message, RecipientIndex, Repairs, Requirement},
-    provider::{Submission, ses::identity::RefusedIdentity},
+    provider::{SendRequest, ses::identity::RefusedIdentity},
 };
 
 pub(super) struct MessageData {
@@ -25,16 +25,16 @@ pub(super) struct MessageData {
     content: Bytes,
     /// Whether SMTPUTF8 is needed for every recipient.
     pub(super) needs_smtputf8: bool,
-    /// The repairs of a submitted email.
+    /// The repairs of a MIME email.
     pub(super) repairs: Repairs,
     message: Arc<Message>,
 }
 
 impl MessageData {
     /// Renders the message or takes its original, and signs it with the keys for its sender.
-    pub(super) fn new(submission: &Submission, keys: &Keys) -> Result<Self, LocalRefusal> {
-        let message = &submission.message;
-        let content = submission.mime.get_or_render(message).map_err(|_| LocalRefusal::UnsafeContent)?;
+    pub(super) fn new(request: &SendRequest, keys: &Keys) -> Result<Self, LocalRefusal> {
+        let message = &request.message;
+        let content = request.mime.get_or_render(message).map_err(|_| LocalRefusal::UnsafeContent)?;
         // Sign with the time of acceptance, so that each attempt sends the same bytes.
         let signatures = keys.sign(&message.email.from.address, message.accepted_at, &content);
         Self::of(message.clone(), signatures.map_err(|_| LocalRefusal::UnsafeContent)?, content)

@@ -45,7 +45,7 @@ use self::{
     verp::Verp,
 };
 use super::{
-    Capabilities, LoginGate, Provider, SettingsError, Submission,
+    Capabilities, LoginGate, Provider, SendRequest, SettingsError,
     form::{needs_form, with_repairs},
 };
 use crate::{
@@ -108,8 +108,8 @@ impl Provider for SmtpProvider {
         &self.capabilities
     }
 
-    fn send(&self, submission: Submission) -> BoxFuture<'_, Outcome> {
-        Box::pin(self.prepare_and_deliver(submission))
+    fn send(&self, request: SendRequest) -> BoxFuture<'_, Outcome> {
+        Box::pin(self.prepare_and_deliver(request))
     }
 
     fn check(&self) -> BoxFuture<'_, Check> {
@@ -126,38 +126,38 @@ impl Provider for SmtpProvider {
 }
 
 impl SmtpProvider {
-    async fn prepare_and_deliver(&self, mut submission: Submission) -> Outcome {
-        let message = match self.prepare(&mut submission, &self.capabilities).await {
+    async fn prepare_and_deliver(&self, mut request: SendRequest) -> Outcome {
+        let message = match self.prepare(&mut request, &self.capabilities).await {
             Ok(message) => message,
-            Err(meaning) => return outcome_of(&submission.recipients, &meaning),
+            Err(meaning) => return outcome_of(&request.recipients, &meaning),
         };
         let SmtpTimeouts { connect, command, data } = self.timeouts;
-        let limits = StageTimeouts { connect, command, data, deadline: submission.deadline };
-        self.deliver(&mut submission, message, &limits).await
+        let limits = StageTimeouts { connect, command, data, deadline: request.deadline };
+        self.deliver(&mut request, message, &limits).await
     }
 
     /// The message in the form for a server with these capabilities.
-    async fn prepare(&self, submission: &mut Submission, can: &Capabilities) -> Result<MessageData, ClassifiedReply> {
+    async fn prepare(&self, request: &mut SendRequest, can: &Capabilities) -> Result<MessageData, ClassifiedReply> {
         let refused = |refusal| classify(&SmtpFailure::local(Stage::Connect, refusal));
-        if submission.deadline <= Instant::now() {
+        if request.deadline <= Instant::now() {
             return Err(refused(LocalRefusal::TooLate));
         }
-        let repairs = submission.choose_form(can).await.map_err(|error| refused(LocalRefusal::Conversion(error)))?;
-        let mut message = MessageData::new(submission, &self.keys).map_err(refused)?;
+        let repairs = request.choose_form(can).await.map_err(|error| refused(LocalRefusal::Conversion(error)))?;
+        let mut message = MessageData::new(request, &self.keys).map_err(refused)?;
         message.repairs = repairs;
-        if let Some(sender) = self.verp.as_ref().and_then(|verp| verp.sender(&submission.message)) {
+        if let Some(sender) = self.verp.as_ref().and_then(|verp| verp.sender(&request.message)) {
             message.from = sender;
         }
         Ok(message)
     }
 
     /// Sends the message in as many envelopes as needed.
-    async fn deliver(&self, submission: &mut Submission, mut message: MessageData, limits: &StageTimeouts) -> Outcome {
+    async fn deliver(&self, request: &mut SendRequest, mut message: MessageData, limits: &StageTimeouts) -> Outcome {
         let mut outcome =
             Outcome { verdicts: Vec::new(), provider_message_id: None, signal: ProviderSignal::Neutral, cause: None };
-        let mut left = submission.recipients.clone();
+        let mut left = request.recipients.clone();
         while !left.is_empty() {
-            let part = match self.deliver_part(submission, &mut message, &left, limits).await {
+            let part = match self.deliver_part(request, &mut message, &left, limits).await {
                 Ok(transaction) => {
                     left = transaction.left;
                     transaction.outcome
@@ -174,10 +174,10 @@ impl SmtpProvider {
     }
 
     /// Sends one envelope. If a connection from the pool turns out to be closed, nothing was sent, and another one is
-    /// used. If the server cannot carry this form of a submitted email, `message` becomes one that it can.
+    /// used. If the server cannot carry this form of a MIME email, `message` becomes one that it can.
     async fn deliver_part(
         &self,
-        submission: &mut Submission,
+        request: &mut SendRequest,
         message: &mut MessageData,
         left: &[RecipientIndex],
         limits: &StageTimeouts,
@@ -190,9 +190,9 @@ impl SmtpProvider {
                 None => self.open(limits).await?,
             };
             let (originals, smtputf8) = (Some(session.extensions.originals()), session.extensions.smtputf8);
-            let (can, email) = (Capabilities { originals, smtputf8, ..self.capabilities }, &submission.message.email);
+            let (can, email) = (Capabilities { originals, smtputf8, ..self.capabilities }, &request.message.email);
             if needs_form(email, &can) || (email.converted().is_some() && message.needs_smtputf8 && !smtputf8) {
-                match self.prepare(submission, &can).await {
+                match self.prepare(request, &can).await {
                     Ok(form) => *message = form,
                     Err(meaning) => {
                         self.pool.give_back(session);

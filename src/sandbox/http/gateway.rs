@@ -36,7 +36,7 @@ pub(super) struct Gateway {
 
 /// The fields of an email that the gateway reads.
 #[derive(Deserialize)]
-struct Submitted {
+struct PostedEmail {
     message_id: String,
     #[serde(default)]
     internet_message_id: String,
@@ -82,7 +82,7 @@ impl Gateway {
     /// Decides the answer for each recipient, and stores the email for the accepted ones. A recipient that already has
     /// a final answer under this idempotency key gets that answer again.
     fn receive(&self, headers: &HeaderMap, body: Bytes, fault: &Fault) -> Answer {
-        let email: Submitted = match serde_json::from_slice(&body) {
+        let email: PostedEmail = match serde_json::from_slice(&body) {
             Ok(email) => email,
             Err(error) => return refusal(StatusCode::BAD_REQUEST, "MALFORMED", &error.to_string()),
         };
@@ -111,7 +111,7 @@ impl Gateway {
     /// Stores the email for the accepted recipients, and returns the provider's ID for it.
     fn keep(
         &self,
-        email: &Submitted,
+        email: &PostedEmail,
         answers: &[RecipientAnswer],
         key: &str,
         headers: &HeaderMap,

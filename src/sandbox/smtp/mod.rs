@@ -93,7 +93,7 @@ impl SmtpServer {
     }
 }
 
-/// The header with the ID of a submitted email.
+/// The header with the ID of a MIME email.
 const POSTRIDER_ID: &str = "X-Postrider-Id";
 
 /// What the sessions share.

@@ -8,7 +8,7 @@ use tokio::net::{TcpListener, TcpSocket};
 
 use crate::{
     providers::{
-        Behaviour, HttpPeer, JSON, KEY, Subject, Way, build, health, response, subject::SUBJECTS, submission, to_one,
+        Behaviour, HttpPeer, JSON, KEY, Subject, Way, build, health, response, send_request, subject::SUBJECTS, to_one,
     },
     support::{
         certificates::Authority,
@@ -106,7 +106,7 @@ async fn a_check_has_no_recipient_and_shares_no_connection_with_emails() {
     for subject in SUBJECTS {
         let mut peer = HttpPeer::start(&[Behaviour::Answer((subject.accept)())]).await.scripting_checks();
         let account = build(&(subject.settings)(&Way::to(&peer.base())));
-        account.send(submission(to_one(), &[0])).await;
+        account.send(send_request(to_one(), &[0])).await;
         account.check().await;
         account.check().await;
         let requests = [peer.request().await, peer.request().await, peer.request().await];

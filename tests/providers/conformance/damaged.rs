@@ -18,7 +18,7 @@ use postrider::{
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
 use time::OffsetDateTime;
 
-use super::submitted::{addressing, mime, texts};
+use super::mime_email::{addressing, mime, texts};
 use crate::{
     providers::{
         Way, all_recipients, build,
@@ -28,7 +28,7 @@ use crate::{
     support::{
         http_peer::{Behaviour, HttpPeer, Received},
         smtp_peer::{Script, SmtpPeer, say},
-        specimen::submission,
+        specimen::send_request,
     },
 };
 
@@ -97,7 +97,7 @@ impl Specimen {
         let recipients = self.recipients.iter().map(|address| EmailAddress::parse(address).unwrap()).collect();
         let request = MimeRequest { mail_from: self.mail_from.to_owned(), recipients, data: self.data() };
         let (policy, now) = (Policy::new(&config::Policy::default()), OffsetDateTime::now_utc());
-        let draft = eml::read_submitted(&request, MessageId::new_at(now), now, &policy);
+        let draft = eml::read_mime(&request, MessageId::new_at(now), now, &policy);
         match draft.and_then(|draft| policy.check_mime(&draft, now).map(|()| draft)) {
             Ok(draft) => Ok(Message::new(ClientId::new("shop"), now, draft.email)),
             Err(violations) => Err(violations.listed()[0].description.clone()),
@@ -237,7 +237,7 @@ async fn a_damaged_email_is_refused_for_a_good_reason_or_sent_by_every_kind_of_p
                 assert!(is_signed && matches!(missing[..], [MissingCapability::Conversion(_)]), "{missing:?}, {shown}");
                 continue;
             }
-            assert_accepted(&account.send(submission(message.clone(), &all_recipients(&message))).await, &shown);
+            assert_accepted(&account.send(send_request(message.clone(), &all_recipients(&message))).await, &shown);
             let mut addressed = String::new();
             while !specimen.recipients.iter().all(|address| addressed.contains(address)) {
                 let request = peer.request().await;
@@ -247,7 +247,7 @@ async fn a_damaged_email_is_refused_for_a_good_reason_or_sent_by_every_kind_of_p
             assert!(peer.is_quiet(), "{shown}");
         }
         // What a relay carries is known only once connected.
-        let outcome = relay.send(submission(message.clone(), &all_recipients(&message))).await;
+        let outcome = relay.send(send_request(message.clone(), &all_recipients(&message))).await;
         if !(is_signed && outcome.verdicts[0].1.detail.ends_with("a part is signed")) {
             assert_accepted(&outcome, &shown);
             assert_is_plain_mime(server.seen().stored.last().unwrap(), &shown);

@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::{DENIED, SUBJECT, account, issued, jwt, permitted, refusal};
 use crate::{
-    providers::{Behaviour, HttpPeer, JSON, Way, build, health, response, submission, summary, to_one},
+    providers::{Behaviour, HttpPeer, JSON, Way, build, health, response, send_request, summary, to_one},
     support::{
         checks::{detail, steps},
         token_server::MAILBOX,
@@ -51,10 +51,10 @@ async fn an_expired_secret_is_found_while_the_last_token_still_sends() {
     let check = running.check().await;
     assert_eq!(in_short(&check), "token failed / neutral");
     assert_eq!(detail(&check), "the token server refused the client secret, invalid_client AADSTS7000222");
-    assert_eq!(summary(&running.send(submission(to_one(), &[0])).await), "ACCEPTED RECIPIENT 202 / healthy");
+    assert_eq!(summary(&running.send(send_request(to_one(), &[0])).await), "ACCEPTED RECIPIENT 202 / healthy");
 
     let restarted = build(&settings);
     assert_eq!(in_short(&restarted.check().await), "token failed / misconfigured");
-    let outcome = restarted.send(submission(to_one(), &[0])).await;
+    let outcome = restarted.send(send_request(to_one(), &[0])).await;
     assert_eq!(summary(&outcome), "MISCONFIGURED ACCOUNT credentials / misconfigured");
 }

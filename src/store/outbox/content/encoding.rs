@@ -70,7 +70,7 @@ pub(super) fn encode(email: &Email, flags: stored::Content) -> PlainContent {
     let text_bytes: usize = texts.clone().map(|(_, text)| 1 + length_delimiter_len(text.len()) + text.len()).sum();
     let (head_bytes, body_bytes) = (head.encoded_len(), body.encoded_len() + text_bytes);
     let (kind, mut bytes) = match email.original() {
-        Some(_) => (ContentKind::Submitted, with_head_length(head_bytes, body_bytes)),
+        Some(_) => (ContentKind::Mime, with_head_length(head_bytes, body_bytes)),
         None => (ContentKind::Fields, Vec::with_capacity(head_bytes + body_bytes)),
     };
     let start = bytes.len();
@@ -147,7 +147,7 @@ pub(super) fn into_email_without_body(
     kind: ContentKind,
     document_type: Option<String>,
 ) -> Result<Email, StoreError> {
-    if kind == ContentKind::Submitted {
+    if kind == ContentKind::Mime {
         content.original = Bytes::from_static(b"\r\n");
     }
     into_email(content, document_type).map(Email::without_body)
@@ -158,7 +158,7 @@ fn take_origin(content: &mut stored::Content) -> Result<Origin, StoreError> {
         return Ok(Origin::Fields);
     }
     let into_address = |mailbox| into_mailbox(mailbox).map(|mailbox| mailbox.address);
-    Ok(Origin::Submitted(Box::new(Original {
+    Ok(Origin::Mime(Box::new(Original {
         requirement: into_requirement(content.requirement())?,
         mime: std::mem::take(&mut content.original),
         mail_from: content.mail_from.take().map(into_address).transpose()?,

@@ -37,7 +37,7 @@ pub(crate) use packing::{RowContent, with_call_limit};
 
 /// The newest content version that this build can read. Fields may be added within a version. A row gets a later
 /// version only if an older reader would send something other than what was accepted.
-pub(in crate::store) const NEWEST_VERSION: i16 = ContentKind::Submitted.packed_version();
+pub(in crate::store) const NEWEST_VERSION: i16 = ContentKind::Mime.packed_version();
 
 /// The maximum size of an encoded mailbox in bytes: a 254-byte address, a 256-character name, and their protobuf tags.
 pub(super) const MAX_MAILBOX_BYTES: i32 = 1_500;
@@ -49,14 +49,14 @@ pub(super) const MAX_OTHER_MAILBOXES: i32 = 30;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ContentKind {
     Fields,
-    Submitted,
+    Mime,
 }
 
 impl ContentKind {
     pub(super) const fn plain_version(self) -> i16 {
         match self {
             Self::Fields => 1,
-            Self::Submitted => 2,
+            Self::Mime => 2,
         }
     }
 
@@ -65,8 +65,8 @@ impl ContentKind {
     }
 
     pub(super) fn of_version(version: i16) -> Self {
-        let of_submitted = [Self::Submitted.plain_version(), Self::Submitted.packed_version()];
-        if of_submitted.contains(&version) { Self::Submitted } else { Self::Fields }
+        let of_mime = [Self::Mime.plain_version(), Self::Mime.packed_version()];
+        if of_mime.contains(&version) { Self::Mime } else { Self::Fields }
     }
 }
 
@@ -267,7 +267,7 @@ impl ContentRow {
         let kind = ContentKind::of_version(self.content_version);
         let email = match body {
             Body::NotWanted => encoding::into_email_without_body(content, kind, self.document_type)?,
-            _ if kind == ContentKind::Submitted && content.original.is_empty() => {
+            _ if kind == ContentKind::Mime && content.original.is_empty() => {
                 return Err(unreadable("it has no original"));
             }
             _ => encoding::into_email(content, self.document_type)?,

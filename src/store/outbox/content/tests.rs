@@ -28,13 +28,13 @@ async fn read(content: &RowContent, reader: Reader) -> Result<Message, StoreErro
     Ok(row.parse(reader)?.complete(MessageId::new_at(OffsetDateTime::UNIX_EPOCH), None).await?.0)
 }
 
-/// An email that compresses well, as fields and as a submitted one, each with its packed content.
+/// An email that compresses well, as fields and as MIME, each with its packed content.
 fn packed_emails() -> [(Email, RowContent); 2] {
     let text = "Ihre Bestellung ist unterwegs. ".repeat(200);
     let (requirement, other_addresses) = (Requirement::SevenBit, vec![mailbox(None, "other@example.org").address]);
     let original = Original { mime: text.clone().into(), requirement, mail_from: None, other_addresses };
-    let submitted = Email { origin: Origin::Submitted(original.into()), ..email().without_body() };
-    [Email { html: Some(text), ..email() }, submitted].map(|email| {
+    let mime_email = Email { origin: Origin::Mime(original.into()), ..email().without_body() };
+    [Email { html: Some(text), ..email() }, mime_email].map(|email| {
         let content = encoding::encode(&email, stored::Content::default()).compressed();
         (email, content)
     })
@@ -79,7 +79,7 @@ fn an_email_is_read_back_as_it_was_written() {
 }
 
 #[test]
-fn a_submitted_email_is_read_back_and_says_where_its_original_begins() {
+fn a_mime_email_is_read_back_and_says_where_its_original_begins() {
     use Requirement::{Conversion, EightBitBody, SevenBit, Utf8Headers};
     for requirement in [SevenBit, EightBitBody, Utf8Headers, Conversion] {
         let original = Original {
@@ -88,10 +88,10 @@ fn a_submitted_email_is_read_back_and_says_where_its_original_begins() {
             mail_from: Some(mailbox(None, "bounces@example.com").address),
             other_addresses: vec![mailbox(None, "other@example.org").address; 20],
         };
-        let (origin, attachments, headers) = (Origin::Submitted(original.clone().into()), Vec::new(), Vec::new());
-        let submitted = Email { text: None, attachments, headers, origin, ..email() };
-        let bytes = Bytes::from(encode(&submitted));
-        assert!(decode(bytes.clone(), Some("INVOICE".into())).unwrap() == submitted);
+        let (origin, attachments, headers) = (Origin::Mime(original.clone().into()), Vec::new(), Vec::new());
+        let mime_email = Email { text: None, attachments, headers, origin, ..email() };
+        let bytes = Bytes::from(encode(&mime_email));
+        assert!(decode(bytes.clone(), Some("INVOICE".into())).unwrap() == mime_email);
 
         assert_eq!(parse(bytes.clone()).unwrap().head_length, bytes[2..6]);
         let rest = bytes.slice(u32::from_be_bytes(bytes[2..6].try_into().unwrap()) as usize..);

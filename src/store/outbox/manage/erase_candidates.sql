@@ -2,7 +2,7 @@
 -- index on their ids, however few of them match.
 --
 -- The address may be the sender, a recipient, or in the header Reply-To. That header is only in the content, in the part
--- before the subject, as a field of its own: a longer address does not match. A submitted email has such fields for its
+-- before the subject, as a field of its own: a longer address does not match. A MIME email has such fields for its
 -- envelope sender and for all other addresses in its headers too. Its content, like all packed content,
 -- begins with the length of that part.
 --

@@ -2,7 +2,7 @@
 -- guesses of a short code. The statement is idempotent.
 --
 -- A client's key stays, with the fingerprint that leaves the body out; an older version has stored none. A key that was
--- derived from a submitted email is itself such a hash, so it is removed.
+-- derived from a MIME email is itself such a hash, so it is removed.
 --
 --  $1      the messages
 --  $2, $3  the lowest and the highest id, so that only the partitions between them are read

@@ -27,7 +27,7 @@ pub(in crate::eml) fn request(recipients: &[&str], data: impl AsRef<[u8]>) -> Mi
 /// The draft if the policy accepts it, else the violations.
 pub(in crate::eml) fn checked(settings: &config::Policy, request: &MimeRequest) -> Result<MimeDraft, Violations> {
     let policy = Policy::new(settings);
-    let draft = read_submitted(request, MessageId::new_at(NOW), NOW, &policy)?;
+    let draft = read_mime(request, MessageId::new_at(NOW), NOW, &policy)?;
     policy.check_mime(&draft, NOW).map(|()| draft)
 }
 
@@ -46,7 +46,7 @@ fn accepted(request: &MimeRequest) -> MimeDraft {
 }
 
 fn original(email: &Email) -> &Original {
-    let Origin::Submitted(original) = &email.origin else { panic!("it has no original") };
+    let Origin::Mime(original) = &email.origin else { panic!("it has no original") };
     original
 }
 
@@ -63,14 +63,14 @@ fn listed(mailboxes: &[Mailbox]) -> String {
 
 #[test]
 fn line_ends_and_the_end_of_the_headers_are_repaired() {
-    for (submitted, expected) in [
+    for (input, expected) in [
         ("A:  b \r\n\tc\r\n\r\n.d \r\n\r\n", "A:  b \r\n\tc\r\n\r\n.d \r\n\r\n"),
         ("A: b\n c\n\nd\re\n\r\r\nf", "A: b\r\n c\r\n\r\nd\r\ne\r\n\r\n\r\nf\r\n"),
         ("A : b\r\nHello Ada: hi\r\nCc: c\r\n", "A : b\r\n\r\nHello Ada: hi\r\nCc: c\r\n"),
         ("A: b\r\n \r\nB: c", "A: b\r\n \r\nB: c\r\n\r\n"),
         ("", "\r\n"),
     ] {
-        assert_eq!(repaired_text(&format!("{COMPLETE}{submitted}")), format!("{COMPLETE}{expected}"), "{submitted:?}");
+        assert_eq!(repaired_text(&format!("{COMPLETE}{input}")), format!("{COMPLETE}{expected}"), "{input:?}");
     }
 }
 
@@ -152,7 +152,7 @@ fn a_senders_name_needs_no_quotation_marks() {
 #[test]
 fn missing_headers_are_added_on_top() {
     let added = "Date: Tue, 01 Dec 2026 12:00:00 +0000\r\nMessage-ID: <ID@shop.example>\r\n";
-    for (submitted, expected) in [
+    for (input, expected) in [
         ("Disk full", "From: bounce@shop.example\r\n\r\nDisk full\r\n"),
         (" Disk: full\r\n", "From: bounce@shop.example\r\n\r\n Disk: full\r\n"),
         ("\r\nDisk: full\r\n", "From: bounce@shop.example\r\n\r\nDisk: full\r\n"),
@@ -169,8 +169,8 @@ fn missing_headers_are_added_on_top() {
         ("from: \"A, B\" <a@shop.example>\n\na\n", "from: \"A, B\" <a@shop.example>\r\n\r\na\r\n"),
         ("From: Jörg <root>\n\na\n", "From: =?utf-8?b?SsO2cmc=?= <bounce@shop.example>\r\n\r\na\r\n"),
     ] {
-        let note = if submitted.starts_with("From:") { "X-Repaired-By-Postrider: From rewritten\r\n" } else { "" };
-        assert_eq!(repaired_text(submitted), format!("{note}{added}{expected}"), "{submitted:?}");
+        let note = if input.starts_with("From:") { "X-Repaired-By-Postrider: From rewritten\r\n" } else { "" };
+        assert_eq!(repaired_text(input), format!("{note}{added}{expected}"), "{input:?}");
     }
 }
 

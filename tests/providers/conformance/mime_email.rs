@@ -1,4 +1,4 @@
-//! The form in which each adapter sends an email that was submitted as MIME.
+//! The form in which each adapter sends a MIME email.
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use memchr::memmem;
@@ -18,7 +18,7 @@ use crate::{
     support::{
         http_peer::{Behaviour, HttpPeer, Received, response},
         original::{self, ENVELOPE, MESSAGE_ID, PDF, REQUIREMENTS, STRANGER},
-        specimen::submission,
+        specimen::send_request,
     },
 };
 
@@ -107,7 +107,7 @@ async fn only_the_offered_recipients_of_the_envelope_get_it_and_events_can_name_
         let mut peer = HttpPeer::start(&[Behaviour::Answer((subject.accept)())]).await;
         let account = build(&(subject.settings)(&Way::to(&peer.base())));
         let message = original::message(Requirement::SevenBit);
-        account.send(submission(message.clone(), &[0, 2])).await;
+        account.send(send_request(message.clone(), &[0, 2])).await;
         let request = peer.request().await;
         let addressing = addressing(subject, &request);
         let named = [ENVELOPE[0], ENVELOPE[1], ENVELOPE[2], STRANGER].map(|address| addressing.contains(address));
@@ -130,7 +130,7 @@ async fn the_body_of_a_signed_email_is_sent_as_it_is_or_not_at_all() {
         let account = build(&(subject.settings)(&Way::to(&peer.base())));
         for requirement in REQUIREMENTS {
             let message = original::message_of(original::signed(requirement).as_bytes(), requirement);
-            let (_, verdict) = account.send(submission(message.clone(), &[0])).await.verdicts.remove(0);
+            let (_, verdict) = account.send(send_request(message.clone(), &[0])).await.verdicts.remove(0);
             if gets_original(subject, requirement) {
                 assert_eq!(verdict.class, OutcomeClass::Accepted, "{}", subject.kind);
                 assert_eq!(mime(subject, &peer.request().await).unwrap(), message.email.original().unwrap().mime);
@@ -206,7 +206,7 @@ async fn hidden_recipients_get_a_request_each_until_the_provider_fails() {
     let mut peer = HttpPeer::start(&answers.map(Behaviour::Answer)).await;
     let account = build(&(subject.settings)(&Way::to(&peer.base())));
     let classes = async || {
-        let verdicts = account.send(submission(message.clone(), &[0, 1])).await.verdicts;
+        let verdicts = account.send(send_request(message.clone(), &[0, 1])).await.verdicts;
         verdicts.iter().map(|(_, verdict)| verdict.class).collect::<Vec<_>>()
     };
     assert_eq!(classes().await, [OutcomeClass::Accepted, OutcomeClass::Throttled]);
@@ -235,7 +235,7 @@ async fn graph_sends_the_largest_email_that_is_not_refused_at_intake() {
     assert_eq!(missing(2_300 * 1024), Some(vec![MissingCapability::Size(3 * 1024 * 1024)]));
     let sizes: Vec<usize> = (2_200 * 1024..2_300 * 1024).collect();
     let largest = sizes[sizes.partition_point(|bytes| missing(*bytes).is_none()) - 1];
-    let outcome = account.send(submission(with_pdf(largest), &[0, 1, 2, 3])).await;
+    let outcome = account.send(send_request(with_pdf(largest), &[0, 1, 2, 3])).await;
     assert_eq!(outcome.verdicts[0].1.class, OutcomeClass::Accepted);
     assert!((4 * 1024 * 1024 - 8..=4 * 1024 * 1024).contains(&peer.request().await.body.len()));
 }

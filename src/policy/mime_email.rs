@@ -1,4 +1,4 @@
-//! Checks an email that was submitted as MIME. Its violations name the header or the part at fault.
+//! Checks a MIME email. Its violations name the header or the part at fault.
 
 use bytes::Bytes;
 use time::OffsetDateTime;
@@ -9,7 +9,7 @@ use super::{
 };
 use crate::message::{Email, EmailAddress};
 
-/// The maximum number of addresses that occur only in the headers of a submitted email. They are stored, so that
+/// The maximum number of addresses that occur only in the headers of a MIME email. They are stored, so that
 /// erasure finds them.
 pub const MAX_OTHER_ADDRESSES: usize = 1_000;
 
@@ -38,7 +38,7 @@ pub struct MimeRequest {
     pub data: Vec<u8>,
 }
 
-/// A submitted email that is repaired and read, but not checked.
+/// A MIME email that is repaired and read, but not checked.
 pub struct MimeDraft {
     /// The email to store, with its original.
     pub email: Email,
@@ -52,7 +52,7 @@ pub struct MimeDraft {
     pub has_id_and_date: bool,
 }
 
-/// A part of a submitted email.
+/// A part of a MIME email.
 pub struct DraftPart {
     /// The name of the part in a violation, such as `part 2.1`.
     pub label: String,
@@ -85,7 +85,7 @@ pub enum PartRole {
 }
 
 impl Policy {
-    /// Checks a submitted email, and returns all problems; `now` is the database's time.
+    /// Checks a MIME email, and returns all problems; `now` is the database's time.
     pub fn check_mime(&self, draft: &MimeDraft, now: OffsetDateTime) -> Result<(), Violations> {
         let mut violations = draft.request.unreadable.clone();
         self.check_addresses(draft, &mut violations);
@@ -102,7 +102,7 @@ impl Policy {
         if violations.is_empty() { Ok(()) } else { Err(violations) }
     }
 
-    /// Whether a part of a submitted email may be sent.
+    /// Whether a part of a MIME email may be sent.
     pub(crate) fn allows_part(&self, part: &DraftPart) -> bool {
         let mut violations = Violations::default();
         attachments::check_part(part, &self.attachment_types, &mut violations);

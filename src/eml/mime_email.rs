@@ -51,12 +51,12 @@ pub(super) const REPAIRED: &str = "X-Repaired-By-Postrider";
 const NOTED_REPAIRS: [Repair; 4] =
     [Repair::BrokenHeader, Repair::HeaderLeftOut, Repair::FromRewritten, Repair::ReturnedPart];
 
-/// Repairs a submitted email, and reads it for the policy. `id` and `now` are written into its headers. The bodies are
+/// Repairs a MIME email, and reads it for the policy. `id` and `now` are written into its headers. The bodies are
 /// decoded only for an idempotency key, or if the email is larger than the policy allows and their size matters.
 ///
 /// Fails if the email does not have exactly one sender, or if its MIME structure is ambiguous. A panic of a decoder is
 /// returned as a violation too.
-pub fn read_submitted(
+pub fn read_mime(
     request: &MimeRequest,
     id: MessageId,
     now: OffsetDateTime,
@@ -105,7 +105,7 @@ fn read(request: &MimeRequest, id: MessageId, now: OffsetDateTime, policy: &Poli
     let head_bytes = header_section::of(&mime).len();
     let requirement = if has_only_addresses { requirement(&mime, head_bytes) } else { Requirement::Conversion };
     let (mail_from, other_addresses) = (mail_from.ok(), other_addresses(&head, &email));
-    email.origin = Origin::Submitted(Box::new(Original { mime, requirement, mail_from, other_addresses }));
+    email.origin = Origin::Mime(Box::new(Original { mime, requirement, mail_from, other_addresses }));
     let has_id_and_date = is_written(&head, "Message-ID") && is_written(&head, "Date");
     Ok(MimeDraft { email, request: own, senders: further_senders(&head), parts, has_id_and_date })
 }

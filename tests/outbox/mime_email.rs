@@ -1,4 +1,4 @@
-//! The rows of emails that were submitted as MIME.
+//! The rows of MIME emails.
 
 use std::sync::Arc;
 
@@ -13,16 +13,16 @@ use crate::support::{
     postgres::Database,
 };
 
-fn submitted(db: &Database, message: Message) -> NewMessage {
+fn new_mime_message(db: &Database, message: Message) -> NewMessage {
     let new = Draft::default().new_message(&db.outbox);
     NewMessage { message: Arc::new(Message { email: message.email, ..Message::clone(&new.message) }), ..new }
 }
 
 #[tokio::test]
-async fn only_submitted_emails_have_version_2_whether_alone_or_in_a_batch() {
+async fn only_mime_emails_have_version_2_whether_alone_or_in_a_batch() {
     let db = Database::new().await;
     let with_fields = || Draft::default().new_message(&db.outbox);
-    let [a, b, c, d] = original::REQUIREMENTS.map(|requirement| submitted(&db, original::message(requirement)));
+    let [a, b, c, d] = original::REQUIREMENTS.map(|requirement| new_mime_message(&db, original::message(requirement)));
     let batches = [vec![a], vec![with_fields()], vec![with_fields(), b, c, with_fields(), d]];
     for batch in &batches {
         db.outbox.accept(batch).await.unwrap();
@@ -50,7 +50,7 @@ async fn erasure_finds_the_last_of_any_number_of_addresses_and_none_in_the_text(
         let mut message = original::message_of(mime.as_bytes(), Requirement::SevenBit);
         let others = (0..10_000).map(|n| EmailAddress::parse(&format!("other-{n}@example.org")).unwrap());
         original::of(&mut message).other_addresses.extend(others);
-        let new = submitted(&db, message);
+        let new = new_mime_message(&db, message);
         let id = new.message.id;
         db.outbox.accept(&[new]).await.unwrap();
         db.outbox.cancel(&[id], None).await.unwrap();

@@ -1,4 +1,4 @@
-//! Emails that were submitted as MIME: their form by the server's extensions, and their envelope.
+//! MIME emails: their form by the server's extensions, and their envelope.
 
 use postrider::{
     delivery::OutcomeClass,
@@ -16,7 +16,7 @@ use super::{
 };
 use crate::support::{
     original::{self, MAIL_FROM},
-    specimen::submission,
+    specimen::send_request,
 };
 
 /// A server that offers these extensions on its first connection.
@@ -28,7 +28,7 @@ pub(super) async fn relay_with(extensions: &str) -> SmtpPeer {
 /// Sends to the first and the last recipient. Returns the commands of the envelope, and the content.
 async fn sent(extensions: &str, message: Message) -> (Vec<String>, Vec<u8>) {
     let peer = relay_with(extensions).await;
-    let outcome = send(&settings(peer.address), submission(message, &[0, 2])).await;
+    let outcome = send(&settings(peer.address), send_request(message, &[0, 2])).await;
     assert_eq!(classes(&outcome), [OutcomeClass::Accepted; 2]);
     let seen = peer.seen();
     let envelope = seen.commands.concat().into_iter().skip(1).take_while(|command| command != "DATA");
@@ -89,11 +89,11 @@ async fn a_signed_email_that_the_server_cannot_carry_is_unfit_and_leaves_the_con
     let relay = provider(&settings(peer.address));
     let signed = |requirement| original::message_of(original::signed(requirement).as_bytes(), requirement);
     for requirement in [EightBitBody, Conversion] {
-        let (_, verdict) = relay.send(submission(signed(requirement), &[0])).await.verdicts.remove(0);
+        let (_, verdict) = relay.send(send_request(signed(requirement), &[0])).await.verdicts.remove(0);
         assert_eq!((verdict.class, verdict.code.as_str()), (OutcomeClass::Declined, "capability"));
         assert!(verdict.detail.ends_with("cannot be converted: a part is signed"), "{}", verdict.detail);
     }
-    assert_eq!(classes(&relay.send(submission(signed(SevenBit), &[0])).await), [OutcomeClass::Accepted]);
+    assert_eq!(classes(&relay.send(send_request(signed(SevenBit), &[0])).await), [OutcomeClass::Accepted]);
     let seen = peer.seen();
     assert_eq!((seen.commands.len(), seen.stored.len()), (1, 1));
 }
