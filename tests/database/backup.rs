@@ -22,7 +22,7 @@ use crate::support::{
     caller::{email_to, until},
     documents::blocks,
     intake_source::{ORDER, Shop, reports},
-    own_server::{own_server, program_of},
+    own_server::{own_server, program_of, unrelated_server},
     process::Process,
     program::{CommandOutput, postrider, run},
     setup::Setup,
@@ -39,7 +39,7 @@ struct Site {
 
 impl Site {
     async fn new() -> Self {
-        let (first, second, mut shop) = tokio::join!(own_server(), own_server(), Shop::new("log"));
+        let (first, second, mut shop) = tokio::join!(own_server(), unrelated_server(), Shop::new("log"));
         let gateway = HttpServer::start(HttpOptions::default()).await.unwrap();
         shop.setup = shop.setup.set("providers.nobody.url", gateway.url()).unset("process.roles");
         Self { first, second, shop, gateway, folder: tempfile::tempdir().unwrap() }

@@ -10,14 +10,18 @@ use std::{
 
 use postrider::{
     config,
-    sandbox::postgres::{Mode, Postgres, PostgresOptions},
+    sandbox::postgres::{Mode, Postgres},
     store::Store,
 };
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection, postgres::PgConnectOptions};
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use crate::support::{certificates::Pair, own_server::program_of, program::run};
+use crate::support::{
+    certificates::Pair,
+    own_server::{from_template, program_of},
+    program::run,
+};
 
 /// A server with the role and the database `shop`.
 pub struct Server {
@@ -30,7 +34,7 @@ pub struct Server {
 
 impl Server {
     pub async fn start() -> Self {
-        let options = PostgresOptions { fsync: false, ..Default::default() }.with_logical_replication();
+        let options = from_template().with_logical_replication();
         let postgres = Postgres::start(options).await.unwrap();
         let mut admin = PgConnection::connect(&postgres.url("postgres")).await.unwrap();
         let data: String = sqlx::query_scalar("show data_directory").fetch_one(&mut admin).await.unwrap();

@@ -6,14 +6,14 @@ use postrider::{
     config,
     delivery::OutcomeClass,
     intake::{CommitQueue, Receipt},
-    sandbox::postgres::{Postgres, PostgresOptions},
+    sandbox::postgres::Postgres,
     store::{AcceptResult, FaultKind, LeaseStatus, Notifier, SettleResult, Store, StoreError},
 };
 use secrecy::ExposeSecret;
 use tokio::time::{sleep, timeout};
 
 use super::{Draft, HOUR, attempt, begin, claim, settlement};
-use crate::support::{caller::until, database_relay::DatabaseRelay, postgres::Database};
+use crate::support::{caller::until, database_relay::DatabaseRelay, own_server::from_template, postgres::Database};
 
 /// More than the time limits of a statement, of the check of an idle connection and of a new connection together.
 const IN_TIME: Duration = Duration::from_secs(10);
@@ -126,7 +126,7 @@ async fn a_listener_soon_detects_that_its_connection_is_dead() {
 
 /// A separate server, which can be set read-only, with a database.
 async fn own_server() -> (Postgres, Database) {
-    let postgres = Postgres::start(PostgresOptions { fsync: false, ..Default::default() }).await.unwrap();
+    let postgres = Postgres::start(from_template()).await.unwrap();
     let database = Database::on(&postgres).await;
     (postgres, database)
 }

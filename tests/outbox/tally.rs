@@ -2,15 +2,11 @@
 
 use std::sync::Arc;
 
-use postrider::{
-    delivery::Status,
-    sandbox::postgres::{Postgres, PostgresOptions},
-    store::Outbox,
-};
+use postrider::{delivery::Status, sandbox::postgres::Postgres, store::Outbox};
 use sqlx::Connection;
 
 use super::Draft;
-use crate::support::{app::TestApp, caller::email_to, postgres::Database, setup::Setup};
+use crate::support::{app::TestApp, caller::email_to, own_server::from_template, postgres::Database, setup::Setup};
 
 /// How many pages a count reads, as Postgres reports.
 async fn pages_read(db: &Database) -> i64 {
@@ -69,7 +65,7 @@ async fn counting_a_million_messages_reads_as_little_as_counting_a_few() {
 #[tokio::test]
 #[ignore = "slow"]
 async fn a_held_snapshot_does_not_make_counting_or_folding_slower_and_slower() {
-    let server = Postgres::start(PostgresOptions { fsync: false, ..Default::default() }).await.unwrap();
+    let server = Postgres::start(from_template()).await.unwrap();
     let db = Database::on(&server).await;
     db.execute("insert into tally (day, status, n) values (current_date, 'IN_PROCESS', 20000)").await;
     let mut reader = db.sql.acquire().await.unwrap();

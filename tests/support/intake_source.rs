@@ -2,16 +2,14 @@
 
 use std::process::Stdio;
 
-use postrider::{
-    sandbox::postgres::{Postgres, PostgresOptions},
-    sql_intake,
-};
+use postrider::{sandbox::postgres::Postgres, sql_intake};
 use sqlx::{AssertSqlSafe, PgPool, postgres::PgPoolOptions};
 use tokio::process::Command;
 use uuid::Uuid;
 
 use super::{
     caller::{PATIENCE, until},
+    own_server::from_template,
     postgres::Database,
     process::Process,
     program::{CommandOutput, postrider, run},
@@ -34,7 +32,7 @@ pub struct Shop {
 }
 
 pub async fn logical_server() -> Postgres {
-    Postgres::start(PostgresOptions { fsync: false, ..Default::default() }.with_logical_replication()).await.unwrap()
+    Postgres::start(from_template().with_logical_replication()).await.unwrap()
 }
 
 /// Settings of a process that reads its own database and sends nothing.

@@ -7,7 +7,7 @@ use std::{
     env,
     fs::{self, Permissions},
     os::unix::fs::PermissionsExt,
-    path::Path,
+    path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     str::FromStr,
     sync::{
@@ -189,7 +189,7 @@ struct Server {
 /// A cluster of this run, and what removes it in the end.
 struct Cluster {
     _postgres: Postgres,
-    _watch: Child,
+    _cleanup: Child,
 }
 
 fn server() -> &'static Server {
@@ -200,7 +200,7 @@ fn server() -> &'static Server {
     })
 }
 
-fn runtime() -> tokio::runtime::Runtime {
+pub(super) fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime")
 }
 
@@ -256,14 +256,13 @@ impl Server {
 /// Starts a cluster in a folder of its own. Tests connect through its socket, which only its owner can reach, so that
 /// no password proof has to be computed for each connection.
 async fn start_cluster() -> (PgConnectOptions, Cluster) {
-    let folder = tempfile::Builder::new().prefix("postrider-test-").tempdir().expect("a folder").keep();
-    // Postgres may run as another account, which must be able to enter.
-    fs::set_permissions(&folder, Permissions::from_mode(0o711)).expect("the folder is ours");
+    let folder = cluster_folder();
     let access = folder.join("access.conf");
     fs::write(&access, "local all all trust\n").expect("the folder is ours");
     let setting = |name: &str, value: &str| (name.to_owned(), value.to_owned());
     let options = PostgresOptions {
         dir: Some(folder.join("cluster")),
+        template: None,
         preferred_port: None,
         fsync: false,
         settings: vec![
@@ -277,18 +276,29 @@ async fn start_cluster() -> (PgConnectOptions, Cluster) {
         .port(postgres.port())
         .username("postgres")
         .database("postgres");
-    let watch = watch(&folder, postgres.pid().expect("Postgres runs"));
-    (options, Cluster { _postgres: postgres, _watch: watch })
+    let cleanup = remove_at_exit(&folder, postgres.pid());
+    (options, Cluster { _postgres: postgres, _cleanup: cleanup })
 }
 
-/// Stops the server and removes the folder when this program ends, however it ends: nothing static is dropped, but
-/// `cat` ends when this program's end of the pipe is closed.
-fn watch(folder: &Path, server: u32) -> Child {
-    let script = r#"trap "" INT; cat >/dev/null; while kill -QUIT "$1" 2>/dev/null; do sleep 0.1; done; rm -rf "$0""#;
+/// Creates a temporary folder that Postgres can enter, also if it runs as another account.
+pub(super) fn cluster_folder() -> PathBuf {
+    let folder = tempfile::Builder::new().prefix("postrider-test-").tempdir().expect("a folder").keep();
+    fs::set_permissions(&folder, Permissions::from_mode(0o711)).expect("the folder is ours");
+    folder
+}
+
+/// Stops the server, if any, and removes the folder when this program ends, however it ends. Nothing static is dropped,
+/// but `cat` ends when this program's end of the pipe is closed.
+pub(super) fn remove_at_exit(folder: &Path, server: Option<u32>) -> Child {
+    let script = r#"
+        trap "" INT
+        cat >/dev/null
+        while [ -n "$1" ] && kill -QUIT "$1" 2>/dev/null; do sleep 0.1; done
+        rm -rf "$0""#;
     Command::new("sh")
         .args(["-c", script])
         .arg(folder)
-        .arg(server.to_string())
+        .args(server.map(|pid| pid.to_string()))
         .stdin(Stdio::piped())
         .stdout(Stdio::null())
         .stderr(Stdio::null())

@@ -16,6 +16,8 @@ use crate::sandbox::SandboxError;
 /// The prefix of temporary folders.
 const PREFIX: &str = "postrider-postgres-";
 
+const PASSWORD_FILE: &str = "password";
+
 /// Another program may still be creating a temporary folder whose lock is younger than this.
 const BEING_MADE: Duration = Duration::from_secs(60);
 
@@ -67,7 +69,7 @@ impl DataDir {
     }
 
     pub(super) fn password_file(&self) -> PathBuf {
-        self.path.join("password")
+        self.path.join(PASSWORD_FILE)
     }
 
     /// The major version that created the data, if there is data.
@@ -89,6 +91,13 @@ impl DataDir {
         };
         write().map_err(failed(&path))?;
         Ok(password)
+    }
+
+    /// Takes the password of the cluster in another folder.
+    pub(super) fn copy_password(&self, other: &Path) -> Result<(), SandboxError> {
+        let source = other.join(PASSWORD_FILE);
+        fs::copy(&source, self.password_file()).map_err(failed(&source))?;
+        Ok(())
     }
 
     /// Creates an empty folder for a new cluster, owned by the account.

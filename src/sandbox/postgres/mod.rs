@@ -15,6 +15,9 @@ pub struct PostgresOptions {
     /// The folder for the cluster, kept between runs and created if missing. Without one the cluster is in a temporary
     /// folder, which is removed when it stops.
     pub dir: Option<PathBuf>,
+    /// The folder of a stopped cluster to copy instead of running `initdb`, which takes several times as long. The copy
+    /// has the same password and system identifier.
+    pub template: Option<PathBuf>,
     /// The port to use if it is free. Otherwise any free one is used.
     pub preferred_port: Option<u16>,
     /// Whether commits are flushed to disk. Otherwise a crash of the machine (not of Postgres) can corrupt the data.
@@ -25,7 +28,7 @@ pub struct PostgresOptions {
 
 impl Default for PostgresOptions {
     fn default() -> Self {
-        Self { dir: None, preferred_port: None, fsync: true, settings: Vec::new() }
+        Self { dir: None, template: None, preferred_port: None, fsync: true, settings: Vec::new() }
     }
 }
 

@@ -55,6 +55,11 @@ impl Server {
         let account = Account::choose()?;
         let newest = Binaries::find(None)?;
         let folder = DataDir::open(options.dir.as_deref(), account.as_ref())?;
+        if let Some(template) = &options.template
+            && folder.major_version().is_none()
+        {
+            copy_cluster(template, &folder, account.as_ref())?;
+        }
         let binaries = match folder.major_version() {
             Some(major_version) if major_version != newest.major.to_string() => {
                 let wanted = major_version.parse().ok().and_then(|major| Binaries::find(Some(major)).ok());
@@ -262,6 +267,16 @@ impl Drop for Server {
             tracing::warn!(%error, "the sandbox's Postgres could not be stopped and may still run");
         }
     }
+}
+
+/// Copies the data and the password of the stopped cluster in `template`.
+fn copy_cluster(template: &Path, folder: &DataDir, account: Option<&Account>) -> Result<(), SandboxError> {
+    folder.copy_password(template)?;
+    folder.clear_unfinished(account)?;
+    let mut copy = prepare(Command::new("cp"), account, &folder.path);
+    copy.arg("-R").arg(template.join("data/.")).arg(folder.unfinished());
+    run("cp", copy)?;
+    folder.finish()
 }
 
 /// The server's settings. Those of the options come last, since the last value counts.
