@@ -75,7 +75,7 @@ impl Page {
 }
 
 /// A handler's response, before the layout is applied.
-pub(super) struct Reply {
+pub(super) struct PageReply {
     body: ReplyBody,
     cookies: Vec<(Cookie, String)>,
     memory: Option<AnswerMemory>,
@@ -87,7 +87,7 @@ enum ReplyBody {
     Complete(Response),
 }
 
-impl Reply {
+impl PageReply {
     /// Redirects to a relative URL.
     pub fn redirect(to: &str) -> Self {
         Redirect::to(to).into_response().into()
@@ -110,13 +110,13 @@ impl Reply {
     }
 }
 
-impl From<Page> for Reply {
+impl From<Page> for PageReply {
     fn from(page: Page) -> Self {
         Self { body: ReplyBody::Page(page), cookies: Vec::new(), memory: None }
     }
 }
 
-impl From<Response> for Reply {
+impl From<Response> for PageReply {
     fn from(response: Response) -> Self {
         Self { body: ReplyBody::Complete(response), cookies: Vec::new(), memory: None }
     }
@@ -137,8 +137,8 @@ impl Layout {
         Self { session: None, now, page, method, request_headers: request.headers().clone() }
     }
 
-    pub fn render(&self, reply: Reply) -> Response {
-        let Reply { body, mut cookies, memory } = reply;
+    pub fn render(&self, reply: PageReply) -> Response {
+        let PageReply { body, mut cookies, memory } = reply;
         let mut response = match body {
             ReplyBody::Complete(response) => response,
             ReplyBody::Page(page) => {

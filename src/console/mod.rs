@@ -40,9 +40,9 @@ use crate::{
 };
 use error::PageError;
 use format::Severity;
-use layout::{Layout, Reply};
+use layout::{Layout, PageReply};
 use pages::{bulk::BulkAction, sign_in};
-use request::{Input, PageContext};
+use request::{PageContext, ParsedRequest};
 pub(crate) use revocation::Revocations;
 use session::{Access, Sessions};
 
@@ -98,8 +98,8 @@ impl Console {
         request: Request,
         process: ProcessState,
         layout: &mut Layout,
-    ) -> Result<Reply, PageError> {
-        let input = Input::read(request).await?;
+    ) -> Result<PageReply, PageError> {
+        let input = ParsedRequest::read(request).await?;
         if input.page == "sign-out" && input.method == Method::POST {
             return sign_in::sign_out(&self, &input).await;
         }
@@ -122,7 +122,7 @@ impl Console {
         // In a task of its own, so that closing the browser does not abort the action halfway.
         match timeout(PAGE_TIMEOUT, tokio::spawn(async move { change(&context).await })).await {
             Ok(ended) => ended.map_err(|_| PageError::Internal)?,
-            Err(_) => Ok(Reply::notice("audit", Severity::Warning, STILL_RUNNING)),
+            Err(_) => Ok(PageReply::notice("audit", Severity::Warning, STILL_RUNNING)),
         }
     }
 
@@ -136,7 +136,7 @@ impl Console {
 }
 
 /// Answers a GET. For an action, this is the confirmation page: it shows the effect, and has the form to post.
-async fn show(context: &PageContext) -> Result<Reply, PageError> {
+async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let _permit = match context.input.page.as_str() {
         // These pages take `count_permit` themselves if they need it.
         "retry" | "cancel" | "resend-all" => None,
@@ -187,7 +187,7 @@ fn access_to_change(context: &PageContext) -> Access {
 }
 
 /// Answers a POST, whose form token has been checked.
-async fn change(context: &PageContext) -> Result<Reply, PageError> {
+async fn change(context: &PageContext) -> Result<PageReply, PageError> {
     context.require(access_to_change(context))?;
     let reply = match context.input.page.as_str() {
         "retry" => pages::bulk::run(context, BulkAction::Retry).await,

@@ -27,7 +27,7 @@ const FORM_BYTES: usize = 48 * 1024;
 const FORM_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A parsed HTTP request.
-pub(super) struct Input {
+pub(super) struct ParsedRequest {
     pub method: Method,
     /// The path after `/console/`.
     pub page: String,
@@ -36,7 +36,7 @@ pub(super) struct Input {
     pub headers: HeaderMap,
 }
 
-impl Input {
+impl ParsedRequest {
     pub async fn read(request: Request) -> Result<Self, PageError> {
         let page = page_name(&request).to_owned();
         let (head, body) = request.into_parts();
@@ -64,7 +64,7 @@ pub(super) struct PageContext {
     pub console: Arc<Console>,
     /// The settings as they were when the request began.
     pub settings: Arc<Settings>,
-    pub input: Input,
+    pub input: ParsedRequest,
     pub session: Session,
     /// When the request began, by the database's clock.
     pub now: OffsetDateTime,

@@ -10,7 +10,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::{net::TcpListener, time::timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::{AcceptedConnection, Connections, Protocol, UnauthenticatedConnection};
+use super::{AcceptedConnection, OpenConnections, Protocol, UnauthenticatedConnection};
 
 /// The longest wait for the headers of the next request. Common proxies keep an idle connection for 60 s, and a request
 /// fails if we close it first.
@@ -48,7 +48,7 @@ pub(crate) async fn serve_http(
     limits: HttpLimits,
     stop: CancellationToken,
 ) {
-    let connections = Connections::new(limits.connections);
+    let connections = OpenConnections::new(limits.connections);
     let port = Arc::new(HttpPort { handler, limits, stop });
     port.stop.run_until_cancelled(connections.accept_all(socket, &port)).await;
     connections.closed().await;

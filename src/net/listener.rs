@@ -42,14 +42,14 @@ pub(crate) struct AcceptedConnection {
 /// At the limit, the oldest unauthenticated connection is evicted to make room. If there is none, the incoming
 /// connection is refused.
 #[derive(Clone)]
-pub(crate) struct Connections {
+pub(crate) struct OpenConnections {
     max: usize,
     permits: Arc<Semaphore>,
     unauthenticated: UnauthenticatedConnections,
     tasks: TaskTracker,
 }
 
-impl Connections {
+impl OpenConnections {
     pub(crate) fn new(max: usize) -> Self {
         let permits = Arc::new(Semaphore::new(max));
         Self { max, permits, unauthenticated: UnauthenticatedConnections::default(), tasks: TaskTracker::new() }

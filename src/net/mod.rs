@@ -12,7 +12,7 @@ mod unauthenticated;
 
 pub(crate) use self::http::{HttpHandler, HttpLimits, serve_http};
 pub(crate) use answer::AnswerMemory;
-pub(crate) use listener::{AcceptedConnection, Connections, Protocol};
+pub(crate) use listener::{AcceptedConnection, OpenConnections, Protocol};
 pub use memory::MemoryBudget;
 pub(crate) use memory::{MemoryFull, ReservedMemory};
 pub(crate) use tls::Tls;

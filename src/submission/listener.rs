@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     config::{Role, Settings},
-    net::{AcceptedConnection, Connections, Protocol},
+    net::{AcceptedConnection, OpenConnections, Protocol},
     telemetry,
 };
 
@@ -88,7 +88,7 @@ impl SubmissionServer {
     /// has begun is finished first, within `server.call_timeout`.
     pub async fn serve(self, ports: SubmissionPorts, stop: CancellationToken) {
         let sessions = Sessions {
-            connections: Connections::new(self.max_connections),
+            connections: OpenConnections::new(self.max_connections),
             refused_handshakes: Arc::new(Semaphore::new(REFUSED_HANDSHAKES)),
             server: Arc::new(self),
             overdue: CancellationToken::new(),
@@ -109,7 +109,7 @@ impl SubmissionServer {
 /// The sessions of both ports.
 struct Sessions {
     server: Arc<SubmissionServer>,
-    connections: Connections,
+    connections: OpenConnections,
     refused_handshakes: Arc<Semaphore>,
     stop: CancellationToken,
     /// Canceled when the shutdown timeout has passed.

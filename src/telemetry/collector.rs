@@ -23,7 +23,7 @@ use crate::config::{self, ServerVerifier};
 
 /// How a signal is sent to the collector.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Protocol {
+pub(super) enum OtlpProtocol {
     Grpc,
     HttpProtobuf,
 }
@@ -73,11 +73,11 @@ impl Signal {
 }
 
 /// Creates the exporter of spans; opens no connection.
-pub(super) fn span_exporter(protocol: Protocol, warnings: &mut Vec<String>) -> Result<SpanExporter, String> {
+pub(super) fn span_exporter(protocol: OtlpProtocol, warnings: &mut Vec<String>) -> Result<SpanExporter, String> {
     let (tls, builder) = (Tls::read(Signal::TRACES, warnings)?, SpanExporter::builder());
     let exporter = match protocol {
-        Protocol::Grpc => tls.secure(Signal::TRACES, builder.with_tonic())?.build(),
-        Protocol::HttpProtobuf => {
+        OtlpProtocol::Grpc => tls.secure(Signal::TRACES, builder.with_tonic())?.build(),
+        OtlpProtocol::HttpProtobuf => {
             builder.with_http().with_protocol(HttpBinary).with_http_client(Http::new(Signal::TRACES, tls)?).build()
         }
     };
@@ -85,11 +85,11 @@ pub(super) fn span_exporter(protocol: Protocol, warnings: &mut Vec<String>) -> R
 }
 
 /// Creates the exporter of metrics; opens no connection.
-pub(super) fn metric_exporter(protocol: Protocol, warnings: &mut Vec<String>) -> Result<MetricExporter, String> {
+pub(super) fn metric_exporter(protocol: OtlpProtocol, warnings: &mut Vec<String>) -> Result<MetricExporter, String> {
     let (tls, builder) = (Tls::read(Signal::METRICS, warnings)?, MetricExporter::builder());
     let exporter = match protocol {
-        Protocol::Grpc => tls.secure(Signal::METRICS, builder.with_tonic())?.build(),
-        Protocol::HttpProtobuf => {
+        OtlpProtocol::Grpc => tls.secure(Signal::METRICS, builder.with_tonic())?.build(),
+        OtlpProtocol::HttpProtobuf => {
             builder.with_http().with_protocol(HttpBinary).with_http_client(Http::new(Signal::METRICS, tls)?).build()
         }
     };

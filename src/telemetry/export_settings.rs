@@ -1,14 +1,14 @@
 //! Reads what OpenTelemetry's variables ask for: which signals are exported, and by which protocol.
 
-use super::collector::{Protocol, Signal};
+use super::collector::{OtlpProtocol, Signal};
 use crate::config;
 
 /// What OpenTelemetry's variables ask for.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ExportSettings {
     /// How spans are exported, if at all.
-    pub(super) spans: Option<Protocol>,
-    pub(super) metrics: Option<Protocol>,
+    pub(super) spans: Option<OtlpProtocol>,
+    pub(super) metrics: Option<OtlpProtocol>,
     /// Whether metrics are kept for scraping.
     pub(super) scraped: bool,
     /// Whether trace headers are read and written.
@@ -52,7 +52,7 @@ fn protocol(
     signal: Signal,
     variable: &impl Fn(&str) -> Option<String>,
     warnings: &mut Vec<String>,
-) -> Option<Protocol> {
+) -> Option<OtlpProtocol> {
     if is_disabled(variable) {
         return None;
     }
@@ -67,10 +67,10 @@ fn protocol(
         return None;
     }
     // The default is gRPC. The specification prefers HTTP, except where that would break existing setups.
-    let Some((name, value)) = signal.option("PROTOCOL", variable) else { return Some(Protocol::Grpc) };
+    let Some((name, value)) = signal.option("PROTOCOL", variable) else { return Some(OtlpProtocol::Grpc) };
     match value.as_str() {
-        "grpc" => Some(Protocol::Grpc),
-        "http/protobuf" => Some(Protocol::HttpProtobuf),
+        "grpc" => Some(OtlpProtocol::Grpc),
+        "http/protobuf" => Some(OtlpProtocol::HttpProtobuf),
         _ => {
             let what = signal.items;
             warnings.push(format!("{name}={value}: expected grpc or http/protobuf, so no {what} are exported"));
@@ -163,7 +163,7 @@ mod tests {
 
     #[test]
     fn the_protocol_is_grpc_unless_a_variable_of_the_signal_or_of_all_names_another() {
-        let (grpc, http) = (Some(Protocol::Grpc), Some(Protocol::HttpProtobuf));
+        let (grpc, http) = (Some(OtlpProtocol::Grpc), Some(OtlpProtocol::HttpProtobuf));
         let of_all = ("OTEL_EXPORTER_OTLP_PROTOCOL", "HTTP/protobuf");
         for (variables, expected) in [
             (&[ENDPOINT][..], (grpc, grpc)),

@@ -50,7 +50,7 @@ use self::{
 use crate::config::{self, LogFormat};
 pub use export::{TelemetryGuard, has_readers};
 pub use metrics::{
-    CallTimer, Connections, OutboxGauges, ProviderGauges, TEXT_FORMAT, UnreportedMessages, count_circuit_change,
+    CallTimer, OutboxGauges, PoolUsage, ProviderGauges, TEXT_FORMAT, UnreportedMessages, count_circuit_change,
     count_claim, count_delivery_events, count_event_requests, count_failover, count_flush, count_late_outcome,
     count_lease_lost, count_sent, count_settle, metrics_text, observe_connections, observe_database, observe_providers,
     observe_send_slots, record_attempt, record_statement,

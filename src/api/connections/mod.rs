@@ -22,7 +22,7 @@ use self::{
 };
 use crate::{
     config::{self, CertificateError},
-    net::{AcceptedConnection, Connections, Protocol, Tls},
+    net::{AcceptedConnection, OpenConnections, Protocol, Tls},
     problem::ProblemSources,
 };
 
@@ -72,7 +72,7 @@ impl Listener {
         S::Future: Send + 'static,
     {
         let Self { socket, handshake } = self;
-        let connections = Connections::new(handshake.settings.max_connections);
+        let connections = OpenConnections::new(handshake.settings.max_connections);
         let port = ApiPort { handshake, service };
         tokio::select! {
             () = connections.accept_all(socket, &port) => {}

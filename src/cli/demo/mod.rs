@@ -9,7 +9,7 @@ use clap::Args;
 use tokio::{task::JoinSet, time::Instant};
 use tonic::transport::Channel;
 
-use self::report::{Accepted, DemoReport, Note};
+use self::report::{AcceptedEmail, DemoReport, Note};
 use super::{
     CommandError, ExitStatus,
     dev::{LocalSystem, PRIMARY, SPARE},
@@ -300,17 +300,17 @@ async fn send(
     index: u32,
     domains: &'static [&'static str],
     start: Instant,
-) -> Result<(String, Accepted), tonic::Status> {
+) -> Result<(String, AcceptedEmail), tonic::Status> {
     let recipient = format!("customer-{index}@{}", domains[index as usize % domains.len()]);
     let message_id = client.send_email(request(index, &recipient)).await?.into_inner().message_id;
-    Ok((recipient, Accepted { message_id, at: start.elapsed() }))
+    Ok((recipient, AcceptedEmail { message_id, at: start.elapsed() }))
 }
 
 /// Counts the messages that are not sent by the deadline. It polls, because a message is settled shortly after it
 /// arrives.
 async fn count_unsent(mut client: EmailServiceClient<Channel>, report: &DemoReport) -> Result<usize, CommandError> {
     let (deadline, mut unsent) = (Instant::now() + LONGEST, 0);
-    for Accepted { message_id, .. } in report.accepted.values() {
+    for AcceptedEmail { message_id, .. } in report.accepted.values() {
         let request = GetStatusRequest { message_id: message_id.clone() };
         while client.get_status(request.clone()).await?.into_inner().status() != v1::Status::SuccessSent {
             if Instant::now() > deadline {

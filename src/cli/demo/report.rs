@@ -18,7 +18,7 @@ pub(super) type Note = (Duration, String);
 #[derive(Default)]
 pub(super) struct DemoReport {
     /// The accepted emails, keyed by recipient because a resent copy arrives with a different message ID.
-    pub(super) accepted: HashMap<String, Accepted>,
+    pub(super) accepted: HashMap<String, AcceptedEmail>,
     pub(super) unsent: usize,
     pub(super) notes: Vec<Note>,
     /// Whether something that the demo waited for did not happen.
@@ -29,7 +29,7 @@ pub(super) struct DemoReport {
 }
 
 /// An email that Postrider has accepted.
-pub(super) struct Accepted {
+pub(super) struct AcceptedEmail {
     pub(super) message_id: String,
     pub(super) at: Duration,
 }

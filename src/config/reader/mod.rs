@@ -80,7 +80,7 @@ impl<'a> SettingsReader<'a> {
     /// Resolves two mutually exclusive settings: if only one comes from the environment, the one from the file is
     /// dropped.
     fn override_by_environment(&mut self, one: &str, other: &str) {
-        let is_variable = |key| self.table.get(key).map(|node| matches!(node.origin, Origin::Variable(_)));
+        let is_variable = |key| self.table.get(key).map(|node| matches!(node.origin, ValueOrigin::Variable(_)));
         match (is_variable(one), is_variable(other)) {
             (Some(true), Some(false)) => drop(self.table.remove(other)),
             (Some(false), Some(true)) => drop(self.table.remove(one)),

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::value::{Origin, Value};
+use super::value::{Value, ValueOrigin};
 use crate::plural::counted;
 
 pub const DOMAIN_PATTERN: &str =
@@ -79,7 +79,7 @@ impl fmt::Display for SettingsErrors {
 #[derive(Default)]
 pub struct Problems {
     found: Vec<Problem>,
-    origins: BTreeMap<String, Origin>,
+    origins: BTreeMap<String, ValueOrigin>,
     /// For each setting with a relative path, the full paths at which its file was looked for.
     tried: BTreeMap<String, Vec<PathBuf>>,
     files: BTreeSet<PathBuf>,
@@ -94,7 +94,7 @@ struct Problem {
 
 impl Problems {
     /// Remembers the source of a setting, for later problem messages.
-    pub fn set_origin(&mut self, path: &str, origin: &Origin) {
+    pub fn set_origin(&mut self, path: &str, origin: &ValueOrigin) {
         self.origins.insert(path.to_owned(), origin.clone());
     }
 

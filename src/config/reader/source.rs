@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use secrecy::SecretString;
 use toml::de::{DeTable, DeValue};
 
-use super::{Node, Origin, Problems, RawValue, Table, same_name, section::SettingEntry};
+use super::{Node, Problems, RawValue, Table, ValueOrigin, same_name, section::SettingEntry};
 use crate::config::text_file::{find_typographic, read_text};
 
 const FILE_VARIABLE: &str = "POSTRIDER_CONFIG";
@@ -135,7 +135,7 @@ fn table_warning(table: &str) -> Option<String> {
 
 fn insert(table: &mut Table, path: &[String], above: &str, variable: &str, value: &str, problems: &mut Problems) {
     let [first, rest @ ..] = path else { return };
-    let origin = Origin::Variable(variable.to_owned());
+    let origin = ValueOrigin::Variable(variable.to_owned());
     if rest.is_empty() {
         table.insert(first.clone(), Node { origin, value: RawValue::Word(value.to_owned()) });
         return;
@@ -203,7 +203,7 @@ impl TomlReader<'_> {
     }
 
     fn table(&self, table: &DeTable<'_>) -> Table {
-        let node = |offset, value| Node { origin: Origin::Line(self.at(offset)), value: self.raw(value) };
+        let node = |offset, value| Node { origin: ValueOrigin::Line(self.at(offset)), value: self.raw(value) };
         table.iter().map(|(key, value)| (key.get_ref().to_string(), node(key.span().start, value.get_ref()))).collect()
     }
 

@@ -319,18 +319,18 @@ impl<T: EnumValue + Ord> Value for BTreeSet<T> {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Origin {
+pub enum ValueOrigin {
     /// A line of the file, counted from 1.
     Line(usize),
     /// An environment variable.
     Variable(String),
 }
 
-impl fmt::Display for Origin {
+impl fmt::Display for ValueOrigin {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Origin::Line(line) => write!(f, "line {line}"),
-            Origin::Variable(name) => f.write_str(name),
+            ValueOrigin::Line(line) => write!(f, "line {line}"),
+            ValueOrigin::Variable(name) => f.write_str(name),
         }
     }
 }
@@ -340,7 +340,7 @@ pub type Table = BTreeMap<String, Node>;
 
 #[derive(Clone)]
 pub struct Node {
-    pub origin: Origin,
+    pub origin: ValueOrigin,
     pub value: RawValue,
 }
 

@@ -11,7 +11,7 @@ use crate::{
     console::{
         error::PageError,
         format::Severity,
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         parameters::{Parameters, link},
         request::PageContext,
         session::Access,
@@ -22,7 +22,7 @@ use crate::{
     store::{ERASED_ADDRESS, Filter, ListQuery, SuppressionFilter},
 };
 
-pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["address", "page"])?;
     let address = input::address("address", context.parameters().get("address"))?;
     let (entries, text) = (entries(context, &address).await?, address.as_str());

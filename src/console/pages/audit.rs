@@ -9,7 +9,7 @@ use crate::{
         error::PageError,
         format::{self, Severity},
         forms::{self, Fields},
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         request::PageContext,
     },
     store::{AuditAction, AuditEntry, AuditFilter, AuditSource},
@@ -20,7 +20,7 @@ const LINKED: usize = 3;
 
 const LABELS: [(&str, &str); 3] = [("client", "Who"), ("action", "Action"), ("message", "Message ID")];
 
-pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     Ok(match results(context).await {
         Ok(results) => {
             let fields = Fields { values: context.parameters(), invalid: None };

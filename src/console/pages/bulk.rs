@@ -17,7 +17,7 @@ use crate::{
         error::PageError,
         format::{self, Severity},
         forms,
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         parameters::{Parameters, link, safe_return_url},
         request::PageContext,
     },
@@ -61,7 +61,7 @@ enum Mode {
     Change { limit: Option<u64> },
 }
 
-pub async fn confirm(context: &PageContext, action: BulkAction) -> Result<Reply, PageError> {
+pub async fn confirm(context: &PageContext, action: BulkAction) -> Result<PageReply, PageError> {
     let plan = Plan::read(context, action).await?;
     let counts = plan.count(context).await?;
     let notice = match action == BulkAction::Retry && counts.messages > 0 {
@@ -71,7 +71,7 @@ pub async fn confirm(context: &PageContext, action: BulkAction) -> Result<Reply,
     Ok(plan.confirmation_page(context, counts, None, notice).into())
 }
 
-pub async fn run(context: &PageContext, action: BulkAction) -> Result<Reply, PageError> {
+pub async fn run(context: &PageContext, action: BulkAction) -> Result<PageReply, PageError> {
     let (plan, given) = (Plan::read(context, action).await?, context.parameters());
     let shown: u64 = given.get("count").parse().map_err(|_| PageError::invalid("count", "is not a number"))?;
     let (sessions, form_key) = (&context.console.sessions, plan.parameters.link(action.verb()));
@@ -100,7 +100,7 @@ pub async fn run(context: &PageContext, action: BulkAction) -> Result<Reply, Pag
         text += &format!(" The status of {} had changed meanwhile.", format::count(shown - done.messages, "message"));
     }
     let is_complete = done.messages >= shown && done.may_have_been_sent == 0;
-    Ok(Reply::notice(&plan.back, if is_complete { Severity::Good } else { Severity::Warning }, &text))
+    Ok(PageReply::notice(&plan.back, if is_complete { Severity::Good } else { Severity::Warning }, &text))
 }
 
 impl Plan {

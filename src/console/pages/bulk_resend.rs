@@ -15,7 +15,7 @@ use crate::{
         error::PageError,
         format::{self, Severity},
         forms,
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         parameters::Parameters,
         request::PageContext,
         session::Access,
@@ -64,7 +64,7 @@ pub fn button(context: &PageContext, filter: &Parameters, text: &str) -> Markup 
     html! { @if context.may(Access::Operate) { a.button href=(filter.link(PAGE)) { (text) } } }
 }
 
-pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     let selection = Selection::read(context, context.parameters().clone(), context.now).await?;
     let _permit = context.console.count_permit.acquire().await.ok();
     let (filter, not_through) = (selection.filter.clone(), None);
@@ -75,7 +75,7 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
 }
 
 /// Runs one step of the resend, and shows the progress or the final result.
-pub async fn send(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn send(context: &PageContext) -> Result<PageReply, PageError> {
     let form = context.parameters();
     let counted_at = filter::time(form, "counted_at")?.unwrap_or(context.now);
     let selection = Selection::read(context, form.without(&FORM_FIELDS).without(&SKIP_FIELDS), counted_at).await?;

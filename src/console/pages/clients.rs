@@ -9,7 +9,7 @@ use crate::{
         charts,
         error::PageError,
         format,
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         parameters::{Parameters, link},
         request::PageContext,
     },
@@ -29,7 +29,7 @@ pub struct ClientsView {
 }
 
 /// Shows all clients, or the one in the parameter `client`.
-pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let (hours, name) = (period::hours(context)?, context.parameters().get("client"));
     let events_are_set_up = context.operator().deliveries().await?.events_are_set_up;
     let view = ClientsView::read(context, hours, events_are_set_up).await?;

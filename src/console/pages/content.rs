@@ -9,7 +9,7 @@ use crate::{
         error::PageError,
         format::{self, dl_item},
         headers::{self, PREVIEW_HEADERS},
-        layout::Reply,
+        layout::PageReply,
         parameters::link,
         preview,
         request::PageContext,
@@ -48,32 +48,32 @@ pub fn section(context: &PageContext, id: &str, content: &Result<Content, PageEr
 }
 
 /// Serves the HTML document for the preview's iframe.
-pub async fn preview(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn preview(context: &PageContext) -> Result<PageReply, PageError> {
     let Content { message, memory, .. } = read_body(context, message_id(context)?).await?;
     let Email { html, attachments, .. } = message.email;
     // The task owns the memory reservation, since it keeps running after the page has timed out.
     let rewrite = move || (preview::document(&html.unwrap_or_default(), &attachments), memory);
     let (document, memory) = tokio::task::spawn_blocking(rewrite).await.map_err(|_| PageError::Internal)?;
-    Ok(Reply::from((PREVIEW_HEADERS, Html(document)).into_response()).with_memory(Some(memory)))
+    Ok(PageReply::from((PREVIEW_HEADERS, Html(document)).into_response()).with_memory(Some(memory)))
 }
 
 /// Serves the email as an `.eml` file.
-pub async fn download(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn download(context: &PageContext) -> Result<PageReply, PageError> {
     let id = message_id(context)?;
     let Content { mime, memory, .. } = read_body(context, id).await?;
     let disposition = format!("attachment; filename=\"{id}.eml\"");
     let file = ([(CONTENT_TYPE, "message/rfc822"), (CONTENT_DISPOSITION, &disposition)], mime).into_response();
-    Ok(Reply::from(file).with_memory(Some(memory)))
+    Ok(PageReply::from(file).with_memory(Some(memory)))
 }
 
 /// One attachment as a file. The parameter `index` counts from 0.
-pub async fn attachment(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn attachment(context: &PageContext) -> Result<PageReply, PageError> {
     let index =
         context.parameters().get("index").parse().map_err(|_| PageError::invalid("index", "is not a number"))?;
     let Content { message, memory, .. } = read_body(context, message_id(context)?).await?;
     let file = message.email.attachments.into_iter().nth(index);
     let file = file.ok_or_else(|| PageError::NotFound("the email has no such attachment".to_owned()))?;
-    Ok(Reply::from(headers::attachment(&file.filename, file.content)).with_memory(Some(memory)))
+    Ok(PageReply::from(headers::attachment(&file.filename, file.content)).with_memory(Some(memory)))
 }
 
 async fn read_body(context: &PageContext, id: MessageId) -> Result<Content, PageError> {

@@ -9,7 +9,7 @@ use crate::{
         error::PageError,
         format::{self, Severity, dl_item},
         forms,
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         parameters::Parameters,
         request::PageContext,
         session::Access,
@@ -58,7 +58,7 @@ pub fn count_time(context: &PageContext, backlog: &Backlog) -> Markup {
     }
 }
 
-pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let (lanes, backlog) = (list(context).await?, context.operator().backlog.get().await?);
     let body = html! {
         h1 { "Lanes" }
@@ -130,7 +130,7 @@ async fn read(context: &PageContext) -> Result<(Lane, LaneMode), PageError> {
     Ok((lane.ok_or_else(|| PageError::NotFound("no lane has this client, chain and priority".to_owned()))?, mode))
 }
 
-pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     let ((lane, mode), backlog) = (read(context).await?, context.operator().backlog.get().await?);
     let action = format!("{} the lane", format::capitalized(verb(mode)));
     let (class, effect) = match mode {
@@ -152,10 +152,10 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
     Ok(Page::dialog(&format!("{action}?"), body).into())
 }
 
-pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn set_mode(context: &PageContext) -> Result<PageReply, PageError> {
     let (lane, mode) = read(context).await?;
     let named = LaneName { chain: lane.chain.clone(), priority: lane.priority, client: lane.client.clone() };
     context.operator().set_lane_mode(&context.session.actor(), named, mode).await?;
     let state = if mode == LaneMode::Paused { "paused" } else { "active" };
-    Ok(Reply::notice("lanes", Severity::Good, &format!("The lane of {lane} is {state}.")))
+    Ok(PageReply::notice("lanes", Severity::Good, &format!("The lane of {lane} is {state}.")))
 }

@@ -8,7 +8,7 @@ use crate::{
         error::PageError,
         format::{self, Severity, dl_item},
         headers,
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         parameters::link,
         request::PageContext,
         session::Access,
@@ -20,7 +20,7 @@ use crate::{
     store::{Acceptance, ERASED_ADDRESS, HistoryEntry, HistoryKind, MessageStatus},
 };
 
-pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let message = context.operator().message(content::message_id(context)?).await?;
     let acceptance = context.operator().acceptance(&message).await?;
     let (id, addressees) = (message.id.to_string(), status::recipients(&message));
@@ -57,7 +57,7 @@ pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
     };
     let memory = content.and_then(Result::ok).map(|content| content.memory);
     // The title leaves out the subject: browsers keep titles in their history, where erasure cannot reach them.
-    Ok(Reply::from(Page::live("Message", body)).with_memory(memory))
+    Ok(PageReply::from(Page::live("Message", body)).with_memory(memory))
 }
 
 /// The subject and the first recipient, as far as they are stored and may be shown.

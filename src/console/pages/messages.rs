@@ -11,7 +11,7 @@ use crate::{
     console::{
         error::PageError,
         forms::Fields,
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         parameters::{Parameters, link},
         request::PageContext,
         session::Access,
@@ -32,9 +32,9 @@ const STATES: [(&str, &str, &str); 6] = [
     ("Complained", "", "COMPLAINED"),
 ];
 
-pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     if let Some(id) = named_message(context).await? {
-        return Ok(Reply::redirect(&link("message", &[("id", &id.to_string())])));
+        return Ok(PageReply::redirect(&link("message", &[("id", &id.to_string())])));
     }
     let (status, invalid, results) = match results(context).await {
         Ok(results) => (StatusCode::OK, None, results),

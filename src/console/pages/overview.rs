@@ -9,7 +9,7 @@ use crate::{
         charts,
         error::PageError,
         format::{self, Severity},
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         parameters::{Parameters, link},
         request::PageContext,
     },
@@ -20,7 +20,7 @@ use crate::{
 /// The statuses that have a tile even without messages.
 const ALWAYS_SHOWN: [Status; 2] = [Status::NotYetSent, Status::SuccessSent];
 
-pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let hours = period::hours(context)?;
     let backlog = context.operator().backlog.get().await?;
     let providers = context.operator().provider_views().await?;

@@ -8,7 +8,7 @@ use crate::{
         error::PageError,
         format::{self, Severity},
         forms::{self, Fields},
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         parameters::{InvalidField, Parameters},
         request::PageContext,
     },
@@ -92,7 +92,7 @@ pub fn test_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page 
     Page::dialog(&title, forms::post(&context.session, "test-provider", &hidden, controls))
 }
 
-pub async fn test(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn test(context: &PageContext) -> Result<PageReply, PageError> {
     let [provider, from, to] = ["provider", "from", "to"].map(|name| context.parameters().get(name));
     match context.operator().test_providers(&context.session.actor(), provider, from, to).await {
         Ok(tests) => {

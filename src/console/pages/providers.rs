@@ -10,7 +10,7 @@ use crate::{
         error::PageError,
         format::{self, Severity, dl_item},
         forms,
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         parameters::{Parameters, link},
         request::PageContext,
         session::Access,
@@ -20,7 +20,7 @@ use crate::{
     store::{FailedAttempt, ProviderTotals},
 };
 
-pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let hours = period::hours(context)?;
     let providers = context.operator().provider_views().await?;
     let statistics = context.store().statistics.read(1).await?;
@@ -195,13 +195,13 @@ fn read_mode(context: &PageContext) -> Result<(&str, ProviderMode), PageError> {
 }
 
 /// Shows which providers would be left in each chain.
-pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     let ((name, mode), all) = (read_mode(context)?, context.operator().provider_views().await?);
     if !all.iter().any(|view| view.provider.name == name) {
         return Err(PageError::invalid("provider", "is not a provider of any process"));
     }
     let (verb, effect) = match mode {
-        ProviderMode::On => return Ok(Reply::redirect("providers")),
+        ProviderMode::On => return Ok(PageReply::redirect("providers")),
         ProviderMode::Off => ("Turn off", "It gets no further calls. Calls in progress are completed."),
         ProviderMode::Drain => {
             ("Drain", "It gets no new messages, only those that it has deferred or may have accepted.")
@@ -228,7 +228,7 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
     Ok(Page::dialog(&format!("{action}?"), body).into())
 }
 
-pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn set_mode(context: &PageContext) -> Result<PageReply, PageError> {
     let (name, mode) = read_mode(context)?;
     // These buttons set the mode `on` to end a cooldown. On a stale page, that must not undo another operator's `off`
     // or `drain`.
@@ -236,7 +236,7 @@ pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
     let is_switched = |view: &ProviderView| view.provider.name == name && view.provider.mode != ProviderMode::On;
     if ends_cooldown && context.operator().provider_views().await?.iter().any(is_switched) {
         let text = format!("Nothing was changed: somebody has turned off or drained provider {name} meanwhile.");
-        return Ok(Reply::notice("providers", Severity::Warning, &text));
+        return Ok(PageReply::notice("providers", Severity::Warning, &text));
     }
     context.operator().set_provider_mode(&context.session.actor(), name, mode).await?;
     if ends_cooldown {
@@ -244,8 +244,8 @@ pub async fn set_mode(context: &PageContext) -> Result<Reply, PageError> {
             "The problems of provider {name} are cleared. The next emails test it. Until they succeed, others may \
              still go to the next provider."
         );
-        return Ok(Reply::notice("providers", Severity::Neutral, &text));
+        return Ok(PageReply::notice("providers", Severity::Neutral, &text));
     }
     let state = if mode == ProviderMode::Drain { "draining" } else { mode.as_str() };
-    Ok(Reply::notice("providers", Severity::Good, &format!("Provider {name} is {state}.")))
+    Ok(PageReply::notice("providers", Severity::Good, &format!("Provider {name} is {state}.")))
 }

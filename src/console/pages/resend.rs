@@ -11,7 +11,7 @@ use crate::{
         error::PageError,
         format::{self, Severity, dl_item},
         forms::{self, Fields},
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         parameters::{InvalidField, Parameters, link},
         request::PageContext,
         session::{Access, random_token},
@@ -49,12 +49,12 @@ enum Problem {
     Refused(ResendRefusal),
 }
 
-pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["id"])?;
     Ok(page(context, None).await?.into())
 }
 
-pub async fn send(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn send(context: &PageContext) -> Result<PageReply, PageError> {
     let given = context.parameters();
     given.allow_only(&["token", "id", "key", "recipient", "to", "not_through", "remove"])?;
     if !given.has("key") {
@@ -174,7 +174,7 @@ fn sentence(text: &str) -> String {
 }
 
 /// Redirects to the copy, with a flash message about the result.
-fn notice(resent: &ResendResult) -> Reply {
+fn notice(resent: &ResendResult) -> PageReply {
     let mut text = "The email is being sent again. This is the copy.".to_owned();
     if !resent.suppressions.is_empty() {
         text += &format!(" Removed {}.", format::count(resent.suppressions.len() as u64, "suppression"));
@@ -184,7 +184,7 @@ fn notice(resent: &ResendResult) -> Reply {
     }
     text.extend(resent.plan.warnings.iter().map(|warning| format!(" {}", sentence(warning))));
     let severity = if resent.plan.warnings.is_empty() { Severity::Good } else { Severity::Neutral };
-    Reply::notice(&resent.copy.map_or_else(|| "messages".to_owned(), message_page), severity, &text)
+    PageReply::notice(&resent.copy.map_or_else(|| "messages".to_owned(), message_page), severity, &text)
 }
 
 fn impossible(id: MessageId, refusal: &ResendRefusal) -> Page {

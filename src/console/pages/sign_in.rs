@@ -8,28 +8,28 @@ use crate::console::{
     error::PageError,
     format::Severity,
     headers::{self, Cookie},
-    layout::{Page, Reply},
+    layout::{Page, PageReply},
     parameters::{link, safe_return_url},
-    request::Input,
+    request::ParsedRequest,
     session::{LONGEST_USER, is_from_proxy, random_token},
 };
 
 /// Redirects a user without a session to the sign-in form, which returns to the requested page afterwards.
-pub fn redirect(input: &Input) -> Reply {
+pub fn redirect(input: &ParsedRequest) -> PageReply {
     match (&input.method, input.page.as_str()) {
-        (_, "sign-out") => Reply::redirect("sign-in"),
+        (_, "sign-out") => PageReply::redirect("sign-in"),
         (&Method::POST, _) => {
-            Reply::notice("sign-in", Severity::Warning, "Your session has ended. Nothing was changed.")
+            PageReply::notice("sign-in", Severity::Warning, "Your session has ended. Nothing was changed.")
         }
         (_, page) => {
-            Reply::redirect(&link("sign-in", &[("next", input.parameters.link(page).trim_start_matches("./"))]))
+            PageReply::redirect(&link("sign-in", &[("next", input.parameters.link(page).trim_start_matches("./"))]))
         }
     }
 }
 
 /// Shows the form, or checks the key. The user of a proxy needs no form.
-pub async fn answer(console: &Console, input: &Input) -> Result<Reply, PageError> {
-    let next = Reply::redirect(&safe_return_url(input.parameters.get("next")));
+pub async fn answer(console: &Console, input: &ParsedRequest) -> Result<PageReply, PageError> {
+    let next = PageReply::redirect(&safe_return_url(input.parameters.get("next")));
     let has_key_in_link = console.settings.get().console.allows_key_in_link && input.parameters.has("key");
     if input.method == Method::POST {
         input.check_form_token(Cookie::SignIn.read(&input.headers).ok_or(PageError::CsrfCheckFailed)?)?;
@@ -46,17 +46,17 @@ pub async fn answer(console: &Console, input: &Input) -> Result<Reply, PageError
 }
 
 /// Ends the session. The cookie is removed even if the database cannot record that.
-pub async fn sign_out(console: &Console, input: &Input) -> Result<Reply, PageError> {
-    let Some(session) = console.sessions.verify(&input.headers) else { return Ok(Reply::redirect("sign-in")) };
+pub async fn sign_out(console: &Console, input: &ParsedRequest) -> Result<PageReply, PageError> {
+    let Some(session) = console.sessions.verify(&input.headers) else { return Ok(PageReply::redirect("sign-in")) };
     input.check_form_token(&session.form_token())?;
     let (severity, text) = match console.sessions.end(&session).await {
         Ok(()) => (Severity::Good, "You are signed out."),
         Err(_) => (Severity::Warning, "This browser is signed out, but the database could not record that."),
     };
-    Ok(Reply::notice("sign-in", severity, text).with_cookie(Cookie::Session, String::new()))
+    Ok(PageReply::notice("sign-in", severity, text).with_cookie(Cookie::Session, String::new()))
 }
 
-fn proxy_refusal() -> Reply {
+fn proxy_refusal() -> PageReply {
     let body = html! {
         p.notice.bad role="alert" { "The proxy could not sign you in." }
         p {
@@ -67,7 +67,7 @@ fn proxy_refusal() -> Reply {
     Page::dialog("Sign in", body).with_status(StatusCode::FORBIDDEN).into()
 }
 
-fn form(console: &Console, input: &Input, status: StatusCode) -> Reply {
+fn form(console: &Console, input: &ParsedRequest, status: StatusCode) -> PageReply {
     // Forms in several tabs share one token.
     let token = Cookie::SignIn.read(&input.headers).filter(|token| token.is_ascii());
     let token = token.map_or_else(random_token, str::to_owned);
@@ -101,5 +101,5 @@ fn form(console: &Console, input: &Input, status: StatusCode) -> Reply {
             div.buttons { button.primary { "Sign in" } }
         }
     };
-    Reply::from(Page::dialog("Sign in", body).with_status(status)).with_cookie(Cookie::SignIn, token)
+    PageReply::from(Page::dialog("Sign in", body).with_status(status)).with_cookie(Cookie::SignIn, token)
 }

@@ -10,7 +10,7 @@ use crate::{
         error::PageError,
         format::{self, Severity},
         forms,
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         parameters::{Parameters, link},
         request::PageContext,
         session::Access,
@@ -83,13 +83,13 @@ fn entries(suppressed: &SuppressedOnRetry) -> Markup {
     }
 }
 
-pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["id"])?;
     let (message, suppressed) = find(context).await?;
     Ok(confirmation_page(context, message.id, &suppressed, Markup::default()).into())
 }
 
-pub async fn remove_and_retry(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn remove_and_retry(context: &PageContext) -> Result<PageReply, PageError> {
     let given = context.parameters();
     given.allow_only(&["token", "id", "count", "at_providers"])?;
     let (message, suppressed) = find(context).await?;
@@ -112,7 +112,7 @@ pub async fn remove_and_retry(context: &PageContext) -> Result<Reply, PageError>
     let retried = if is_retried { "Retried the message." } else { "The message's status had changed meanwhile." };
     let text = format!("Removed {}. {retried}{warnings}", format::count(count, "suppression"));
     let severity = if is_retried && warnings.is_empty() { Severity::Good } else { Severity::Warning };
-    Ok(Reply::notice(&link("message", &[("id", &message.id.to_string())]), severity, &text))
+    Ok(PageReply::notice(&link("message", &[("id", &message.id.to_string())]), severity, &text))
 }
 
 /// The message and its suppressed recipients. Fails unless it has some and can be retried, so a form that is submitted

@@ -9,7 +9,7 @@ use crate::{
         error::PageError,
         format::{self, Severity, dl_item},
         forms::{self, Fields},
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         parameters::{InvalidField, Parameters, link, safe_return_url},
         request::PageContext,
         session::Access,
@@ -23,7 +23,7 @@ use crate::{
 const LABELS: [(&str, &str); 5] =
     [("address", "Address"), ("domain", "Domain"), ("client", "Client"), ("reason", "Reason"), ("detail", "Note")];
 
-pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     let (status, invalid, results) = match search(context).await {
         Ok(found) => (StatusCode::OK, None, table(context, found)),
         Err(error) => (StatusCode::BAD_REQUEST, Some(error.into_field()?.labeled(LABELS)), Markup::default()),
@@ -141,11 +141,11 @@ pub fn add_form(context: &PageContext, invalid: Option<&InvalidField>) -> Page {
     )
 }
 
-pub async fn add(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn add(context: &PageContext) -> Result<PageReply, PageError> {
     let list = link("suppressions", &[("address", context.parameters().get("address"))]);
     Ok(match add_entry(context).await {
-        Ok(true) => Reply::notice(&list, Severity::Good, "The address is suppressed."),
-        Ok(false) => Reply::notice(&list, Severity::Neutral, "The address was already suppressed."),
+        Ok(true) => PageReply::notice(&list, Severity::Good, "The address is suppressed."),
+        Ok(false) => PageReply::notice(&list, Severity::Neutral, "The address was already suppressed."),
         Err(error) => {
             add_form(context, Some(&error.into_field()?.labeled(LABELS))).with_status(StatusCode::BAD_REQUEST).into()
         }
@@ -167,7 +167,7 @@ async fn add_entry(context: &PageContext) -> Result<bool, PageError> {
 }
 
 /// Shows the entries that would be removed: that of one client or, without a client, all of the address.
-pub async fn confirm_removal(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn confirm_removal(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["address", "client", "back"])?;
     let (address, only) = (context.parameters().get("address"), context.parameters().get("client"));
     let mut entries = search(context).await?.entries;
@@ -206,7 +206,7 @@ pub(super) fn removal_warnings(removed: &RemovedAddress) -> String {
     failures.chain(others).collect()
 }
 
-pub async fn remove(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn remove(context: &PageContext) -> Result<PageReply, PageError> {
     let given = context.parameters();
     given.allow_only(&["token", "address", "client", "at_providers", "back"])?;
     let request = AddressRemoval {
@@ -220,7 +220,7 @@ pub async fn remove(context: &PageContext) -> Result<Reply, PageError> {
     let severity = if warnings.is_empty() { Severity::Good } else { Severity::Warning };
     let text = format!("Removed {}.{warnings}", format::count(removed.count, "suppression"));
     let list = link("suppressions", &[("address", given.get("address"))]);
-    Ok(Reply::notice(&return_url(given, &list), severity, &text))
+    Ok(PageReply::notice(&return_url(given, &list), severity, &text))
 }
 
 fn return_url(given: &Parameters, default: &str) -> String {

@@ -9,7 +9,7 @@ use crate::{
         error::PageError,
         format::{self, Severity},
         forms::{self, Fields},
-        layout::{Page, Reply},
+        layout::{Page, PageReply},
         parameters::{InvalidField, Parameters, link},
         request::PageContext,
         session::Access,
@@ -21,7 +21,7 @@ use crate::{
 
 const TITLE: &str = "Failed webhooks";
 
-pub async fn show(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
     Ok(match results(context).await {
         Ok(results) => Page::live(TITLE, html! { (form(context, None)) (results) }).into(),
         Err(error) => Page::new(TITLE, form(context, Some(&error.into_field()?.labeled([("client", "Client")]))))
@@ -114,11 +114,15 @@ fn read_client(context: &PageContext) -> Result<ClientId, PageError> {
 }
 
 /// Asks before all failed webhooks of a client are retried.
-pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     context.parameters().allow_only(&["client"])?;
     let client = read_client(context)?;
     let Some(failed) = context.store().webhooks.count_failed(Some(&client)).await? else {
-        return Ok(Reply::notice("webhooks", Severity::Neutral, &format!("Client {client} has no failed webhook.")));
+        return Ok(PageReply::notice(
+            "webhooks",
+            Severity::Neutral,
+            &format!("Client {client} has no failed webhook."),
+        ));
     };
     let action = format!("Retry {}", counted(&failed).to_lowercase());
     let buttons = forms::confirm_buttons("primary", &action, "webhooks");
@@ -132,7 +136,7 @@ pub async fn confirm(context: &PageContext) -> Result<Reply, PageError> {
     Ok(Page::dialog(&format!("{action}?"), body).into())
 }
 
-pub async fn retry(context: &PageContext) -> Result<Reply, PageError> {
+pub async fn retry(context: &PageContext) -> Result<PageReply, PageError> {
     let given = context.parameters();
     given.allow_only(&["token", "client", "event"])?;
     let client = read_client(context)?;
@@ -146,5 +150,5 @@ pub async fn retry(context: &PageContext) -> Result<Reply, PageError> {
             (Severity::Good, format!("Queued {} of client {client} again.", format::count(count as u64, "webhook")))
         }
     };
-    Ok(Reply::notice("webhooks", severity, &text))
+    Ok(PageReply::notice("webhooks", severity, &text))
 }

@@ -13,7 +13,7 @@ use super::{
     AttachmentNames, Capabilities, Encoding, RepeatedHeaders, SendRequest, SettingsError,
     check::CheckFinding,
     http_api::{
-        Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
+        Api, ApiEndpoint, ApiResponse, Classification, JsonAttachments, List, RemovalRequests, Request, RequestContext,
         UnsupportedMessage, classify,
         fields::{self, OUR_ID},
     },
@@ -35,13 +35,13 @@ const ALLOWED: &[&str] = &[
     "mkv", "mpeg", "mpg", "wmv", "pkpass", "xlsm",
 ];
 
-pub(super) struct Brevo(Endpoint);
+pub(super) struct Brevo(ApiEndpoint);
 
 impl Brevo {
     pub(super) fn new(settings: &ApiProvider) -> Result<Self, SettingsError> {
         let key = fields::secret("key", fields::key(settings)?)?;
         let credentials = (HeaderName::from_static("api-key"), key);
-        Ok(Self(Endpoint::new(settings, "https://api.brevo.com", Some(credentials))?))
+        Ok(Self(ApiEndpoint::new(settings, "https://api.brevo.com", Some(credentials))?))
     }
 }
 

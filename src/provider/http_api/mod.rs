@@ -134,12 +134,12 @@ impl Request {
 }
 
 /// The base URL of a provider's API, and the headers of every request.
-pub(super) struct Endpoint {
+pub(super) struct ApiEndpoint {
     url: Url,
     headers: HeaderMap,
 }
 
-impl Endpoint {
+impl ApiEndpoint {
     /// A JSON API at the URL in the settings, or else at the default URL `usual`. `credentials` is the header with the
     /// key.
     pub(super) fn new(

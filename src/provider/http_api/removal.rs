@@ -5,7 +5,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::Method;
 use tokio::time::{Instant, timeout_at};
 
-use super::{ApiResponse, Endpoint, HttpApiProvider, Request, client::RequestFailure};
+use super::{ApiEndpoint, ApiResponse, HttpApiProvider, Request, client::RequestFailure};
 use crate::message::EmailAddress;
 
 /// All but the unreserved characters (RFC 3986, section 2.3). Some servers read a "+" in a path as a space.
@@ -41,7 +41,7 @@ impl Removal {
     }
 }
 
-impl Endpoint {
+impl ApiEndpoint {
     /// A DELETE of the address below that path.
     pub(in crate::provider) fn delete(&self, path: &[&str], address: &EmailAddress) -> Request {
         let mut request = Request { method: Method::DELETE, ..self.get(path) };

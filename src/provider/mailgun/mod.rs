@@ -16,7 +16,7 @@ use super::{
     Capabilities, Encoding, SendRequest, SettingsError,
     check::CheckFinding,
     http_api::{
-        Api, ApiResponse, Classification, Endpoint, RemovalRequests, Request, RequestContext, UnsupportedMessage,
+        Api, ApiEndpoint, ApiResponse, Classification, RemovalRequests, Request, RequestContext, UnsupportedMessage,
         body::MultipartForm,
         classify,
         fields::{self, OUR_ID},
@@ -34,7 +34,7 @@ const WRONG_PATH: HealthCause = HealthCause::new("url has a wrong path");
 const SANDBOX_DOMAIN: &str = "the domain is a sandbox, which sends only to authorized recipients";
 
 pub(super) struct Mailgun {
-    endpoint: Endpoint,
+    endpoint: ApiEndpoint,
     domain: Option<String>,
 }
 
@@ -54,7 +54,7 @@ impl Mailgun {
         }
         let login = SecretString::from(BASE64_STANDARD.encode(format!("api:{key}")));
         let credentials = fields::authorization("Basic", "key", &login)?;
-        let endpoint = Endpoint::new(settings, usual, Some(credentials))?;
+        let endpoint = ApiEndpoint::new(settings, usual, Some(credentials))?;
         Ok(Self { endpoint, domain: domain.map(str::to_owned) })
     }
 

@@ -10,7 +10,7 @@ use super::{
     AttachmentNames, Capabilities, SendRequest, SettingsError,
     check::CheckFinding,
     http_api::{
-        Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, Removal, RemovalRequests, Request,
+        Api, ApiEndpoint, ApiResponse, Classification, JsonAttachments, List, Removal, RemovalRequests, Request,
         RequestBody, RequestContext, UnsupportedMessage,
         body::Piece,
         classify,
@@ -31,7 +31,7 @@ const FORBIDDEN: &[&str] = &[
 
 /// A Postmark "server": the unit within an account that has its own token and sends emails.
 pub(super) struct Postmark {
-    endpoint: Endpoint,
+    endpoint: ApiEndpoint,
     message_stream: Option<String>,
 }
 
@@ -40,7 +40,7 @@ impl Postmark {
         let token = fields::secret("key", fields::key(settings)?)?;
         let credentials = (HeaderName::from_static("x-postmark-server-token"), token);
         Ok(Self {
-            endpoint: Endpoint::new(settings, "https://api.postmarkapp.com", Some(credentials))?,
+            endpoint: ApiEndpoint::new(settings, "https://api.postmarkapp.com", Some(credentials))?,
             message_stream: message_stream.map(str::to_owned),
         })
     }

@@ -11,7 +11,7 @@ use super::{
     AttachmentNames, Capabilities, RepeatedHeaders, SendRequest, SettingsError,
     check::CheckFinding,
     http_api::{
-        Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
+        Api, ApiEndpoint, ApiResponse, Classification, JsonAttachments, List, RemovalRequests, Request, RequestContext,
         UnsupportedMessage, classify, fields,
     },
     ses,
@@ -33,12 +33,12 @@ const HAS_COPIES: &str = "postrider_copies";
 const TEXTS: [(&str, &str); 4] =
     [("csv", "text/csv"), ("ics", "text/calendar"), ("txt", "text/plain"), ("vcf", "text/vcard")];
 
-pub(super) struct Resend(Endpoint);
+pub(super) struct Resend(ApiEndpoint);
 
 impl Resend {
     pub(super) fn new(settings: &ApiProvider) -> Result<Self, SettingsError> {
         let credentials = fields::authorization("Bearer", "key", fields::key(settings)?)?;
-        Ok(Self(Endpoint::new(settings, "https://api.resend.com", Some(credentials))?))
+        Ok(Self(ApiEndpoint::new(settings, "https://api.resend.com", Some(credentials))?))
     }
 }
 

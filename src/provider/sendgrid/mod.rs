@@ -12,7 +12,7 @@ use super::{
     Capabilities, RepeatedHeaders, SendRequest, SettingsError,
     check::CheckFinding,
     http_api::{
-        Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
+        Api, ApiEndpoint, ApiResponse, Classification, JsonAttachments, List, RemovalRequests, Request, RequestContext,
         UnsupportedMessage, classify,
         fields::{self, OUR_ID},
     },
@@ -23,7 +23,7 @@ use crate::{
     message::{Attachment, EmailAddress, Mailbox, MediaType, RecipientIndex, mime},
 };
 
-pub(super) struct Sendgrid(Endpoint);
+pub(super) struct Sendgrid(ApiEndpoint);
 
 impl Sendgrid {
     pub(super) fn new(settings: &ApiProvider, region: SendgridRegion) -> Result<Self, SettingsError> {
@@ -32,7 +32,7 @@ impl Sendgrid {
             SendgridRegion::Eu => "https://api.eu.sendgrid.com",
         };
         let credentials = fields::authorization("Bearer", "key", fields::key(settings)?)?;
-        Ok(Self(Endpoint::new(settings, usual, Some(credentials))?))
+        Ok(Self(ApiEndpoint::new(settings, usual, Some(credentials))?))
     }
 }
 

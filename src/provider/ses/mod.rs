@@ -30,7 +30,7 @@ use super::{
     AttachmentNames, Capabilities, Encoding, RepeatedHeaders, SendRequest, SettingsError,
     check::CheckFinding,
     http_api::{
-        Api, ApiResponse, Classification, Endpoint, JsonAttachments, List, RemovalRequests, Request, RequestContext,
+        Api, ApiEndpoint, ApiResponse, Classification, JsonAttachments, List, RemovalRequests, Request, RequestContext,
         UnsupportedMessage, classify, fields,
     },
     proxy::require_https,
@@ -141,7 +141,7 @@ const SINGLE_HEADERS: &[&str] = &[
 
 /// An account at Amazon SES in one region.
 pub(super) struct Ses {
-    endpoint: Endpoint,
+    endpoint: ApiEndpoint,
     region: String,
     keys: AwsKeys,
     configuration_set: Option<String>,
@@ -161,7 +161,7 @@ impl Ses {
         };
         require_https(&settings.proxy, &url)?;
         Ok(Self {
-            endpoint: Endpoint::new(settings, url.as_str(), None)?,
+            endpoint: ApiEndpoint::new(settings, url.as_str(), None)?,
             region: region.clone(),
             keys,
             configuration_set: account.configuration_set.clone(),

@@ -13,7 +13,7 @@ use super::{
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     login::{Login, LoginSecret},
     session::Session,
-    stream::{SmtpStream, StageTimeouts},
+    stream::{ClientStream, StageTimeouts},
 };
 use crate::{
     config::{self, SmtpAuth, SmtpTls},
@@ -220,7 +220,7 @@ impl Tls {
         Ok(Self { connector: TlsConnector::from(Arc::new(config)), name })
     }
 
-    async fn secure(&self, stream: SmtpStream, limits: &StageTimeouts) -> Result<SmtpStream, SmtpFailure> {
+    async fn secure(&self, stream: ClientStream, limits: &StageTimeouts) -> Result<ClientStream, SmtpFailure> {
         let handshake = stream.secure(&self.connector, self.name.clone());
         let error = match timeout_at(limits.until(Stage::Tls), handshake).await {
             Ok(Ok(stream)) => return Ok(stream),

@@ -12,7 +12,7 @@ use tokio_rustls::TlsConnector;
 
 use super::{
     failure::{ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
-    stream::SmtpStream,
+    stream::ClientStream,
 };
 use crate::{
     config,
@@ -53,7 +53,7 @@ impl Dialer {
     }
 
     /// Opens the connection, and leaves the server's greeting unread.
-    pub(super) async fn dial(&self, until: Instant) -> Result<SmtpStream, SmtpFailure> {
+    pub(super) async fn dial(&self, until: Instant) -> Result<ClientStream, SmtpFailure> {
         let Some(tunnel) = &self.tunnel else {
             return connect(&self.host, self.port, until).await.map_err(|loss| SmtpFailure::lost(Stage::Connect, loss));
         };
@@ -74,7 +74,7 @@ impl Tunnel {
         Ok(Self { proxy, tls: Some((connector, name)) })
     }
 
-    async fn open(&self, host: &str, port: u16, until: Instant) -> Result<SmtpStream, ProxyFailure> {
+    async fn open(&self, host: &str, port: u16, until: Instant) -> Result<ClientStream, ProxyFailure> {
         let url = &self.proxy.url;
         let proxy_host = without_brackets(url.host_str().unwrap_or_default());
         let mut stream =
@@ -102,7 +102,7 @@ impl Tunnel {
 }
 
 /// Reads the proxy's response byte by byte, since what follows it belongs to the server.
-async fn read_status(stream: &mut SmtpStream) -> Result<u16, ProxyFailure> {
+async fn read_status(stream: &mut ClientStream) -> Result<u16, ProxyFailure> {
     let mut head = Vec::new();
     while head.len() < RESPONSE_LIMIT {
         head.push(stream.read_byte().await.map_err(no_answer)?);
@@ -136,7 +136,7 @@ pub(super) fn without_brackets(host: &str) -> &str {
 
 /// Connects to the first of the host's addresses that responds. Each gets an equal share of the time left, so that one
 /// that drops packets does not use it all.
-async fn connect(host: &str, port: u16, until: Instant) -> Result<SmtpStream, ConnectionLoss> {
+async fn connect(host: &str, port: u16, until: Instant) -> Result<ClientStream, ConnectionLoss> {
     let addresses: Vec<_> = match timeout_at(until, lookup_host((host, port))).await {
         Err(_) => return Err(ConnectionLoss::Timeout),
         Ok(Err(_)) => return Err(ConnectionLoss::Resolve),
@@ -149,7 +149,7 @@ async fn connect(host: &str, port: u16, until: Instant) -> Result<SmtpStream, Co
         match timeout_at(now + share, TcpStream::connect(address)).await {
             Err(_) => last = ConnectionLoss::Timeout,
             Ok(Err(error)) => last = ConnectionLoss::Connect(error.kind()),
-            Ok(Ok(socket)) => match socket.set_nodelay(true).and_then(|()| SmtpStream::new(socket)) {
+            Ok(Ok(socket)) => match socket.set_nodelay(true).and_then(|()| ClientStream::new(socket)) {
                 Ok(stream) => return Ok(stream),
                 Err(error) => last = ConnectionLoss::Connect(error.kind()),
             },

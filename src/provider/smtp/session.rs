@@ -15,7 +15,7 @@ use super::{
     connection_count::ConnectionGuard,
     failure::{ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
     reply::Reply,
-    stream::{SmtpStream, StageTimeouts},
+    stream::{ClientStream, StageTimeouts},
 };
 use crate::{config::SmtpAuth, message::Requirement, telemetry};
 
@@ -24,7 +24,7 @@ pub(super) const QUIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A session on one connection.
 pub(super) struct Session {
-    pub(super) stream: SmtpStream,
+    pub(super) stream: ClientStream,
     pub(super) began: Instant,
     /// The extensions in the last reply to EHLO.
     pub(super) extensions: Extensions,
@@ -46,7 +46,7 @@ pub(super) struct Session {
 impl Session {
     /// Reads the greeting and sends EHLO.
     pub(super) async fn greet(
-        stream: SmtpStream,
+        stream: ClientStream,
         name: &ClientId,
         limits: &StageTimeouts,
     ) -> Result<Self, SmtpFailure> {
@@ -307,7 +307,7 @@ mod tests {
             (received, more)
         });
         let socket = TcpStream::connect(address).await.expect("a connection");
-        let stream = SmtpStream::with_fake_peer(([192, 0, 2, 1], 587).into(), socket).expect("a stream");
+        let stream = ClientStream::with_fake_peer(([192, 0, 2, 1], 587).into(), socket).expect("a stream");
         let long = Duration::from_secs(10);
         let limits = StageTimeouts { connect: long, command: long, data: long, deadline: Instant::now() + long };
         let name = ClientId::Domain("client.example".to_owned());

@@ -56,16 +56,16 @@ trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
-pub(super) struct SmtpStream {
+pub(super) struct ClientStream {
     stream: Box<dyn Stream>,
     is_private: bool,
     /// Received bytes that belong to no reply yet.
     received: BytesMut,
-    /// How the connection ended, if [`SmtpStream::is_quiet`] noticed it.
+    /// How the connection ended, if [`ClientStream::is_quiet`] noticed it.
     end: Option<ConnectionLoss>,
 }
 
-impl SmtpStream {
+impl ClientStream {
     /// A connected socket, without TLS.
     pub(super) fn new(socket: TcpStream) -> io::Result<Self> {
         let is_private = is_this_machine(socket.peer_addr()?);
@@ -187,10 +187,10 @@ mod tests {
         assert_eq!(unbounded.until(Stage::FinalDot) - now, 10 * minute);
     }
 
-    async fn connected() -> (SmtpStream, TcpStream) {
+    async fn connected() -> (ClientStream, TcpStream) {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("its address");
-        let stream = SmtpStream::new(TcpStream::connect(address).await.expect("a connection")).expect("a stream");
+        let stream = ClientStream::new(TcpStream::connect(address).await.expect("a connection")).expect("a stream");
         let (server, _) = listener.accept().await.expect("a connection");
         (stream, server)
     }

@@ -44,7 +44,7 @@ use super::{
 use crate::{
     config::{self, Pooling},
     message::Clock,
-    telemetry::{self, Connections},
+    telemetry::{self, PoolUsage},
 };
 
 /// The backoff delays before retrying a statement after a serialization failure or a deadlock.
@@ -185,7 +185,7 @@ impl Runner {
         }
     }
 
-    pub(super) fn connections(&self) -> Connections {
+    pub(super) fn connections(&self) -> PoolUsage {
         self.pool.connections()
     }
 

@@ -29,7 +29,7 @@ use crate::store::error::ConnectError;
 use crate::{
     backoff::Backoff,
     store::error::{is_lost_connection, needs_another_connection},
-    telemetry::Connections,
+    telemetry::PoolUsage,
 };
 
 /// The results of a statement: rows, and how many there were.
@@ -195,9 +195,9 @@ impl Pool {
         self.acquire_timeout
     }
 
-    pub(super) fn connections(&self) -> Connections {
+    pub(super) fn connections(&self) -> PoolUsage {
         let status = self.connections.status();
-        Connections { used: status.size - status.available, idle: status.available, max: status.max_size }
+        PoolUsage { used: status.size - status.available, idle: status.available, max: status.max_size }
     }
 
     pub(super) async fn close(&self) {

@@ -47,7 +47,7 @@ pub use delivery::{
 pub use events::{count_bounce, count_delivery_events, count_event_requests};
 pub use intake::{count_accepted, count_duplicate, count_refusal};
 pub use outbox::{
-    Connections, OutboxGauges, UnreportedMessages, observe_connections, observe_database, record_statement,
+    OutboxGauges, PoolUsage, UnreportedMessages, observe_connections, observe_database, record_statement,
 };
 pub use settings::{count_reload, observe_reloads, record_provider_added, record_provider_removed};
 pub use sources::{

@@ -193,7 +193,7 @@ pub fn observe_database(faults: impl Fn() -> Vec<(&'static str, bool)> + Send + 
 
 /// The connections of a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Connections {
+pub struct PoolUsage {
     /// Connections in use.
     pub used: usize,
     /// Open connections that are not in use.
@@ -203,7 +203,7 @@ pub struct Connections {
 }
 
 /// Exports how many connections each pool has, and how many it can have, by the pool's name.
-pub fn observe_connections(pools: impl Fn() -> [(&'static str, Connections); 2] + Clone + Send + Sync + 'static) {
+pub fn observe_connections(pools: impl Fn() -> [(&'static str, PoolUsage); 2] + Clone + Send + Sync + 'static) {
     let limits = pools.clone();
     let description = "How many connections to the database there can be, by pool.";
     gauge_by("postrider.database.connections.max", description, "{connection}", move || {
@@ -211,7 +211,7 @@ pub fn observe_connections(pools: impl Fn() -> [(&'static str, Connections); 2] 
     });
     let description = "Connections to the database, by pool and state.";
     gauge_by("postrider.database.connections", description, "{connection}", move || {
-        pools().into_iter().flat_map(|(pool, Connections { used, idle, .. })| {
+        pools().into_iter().flat_map(|(pool, PoolUsage { used, idle, .. })| {
             [("used", used), ("idle", idle)]
                 .map(|(state, count)| (count as u64, [KeyValue::new("pool", pool), KeyValue::new("state", state)]))
         })
