@@ -61,7 +61,7 @@ async fn send_specimens(program: &Program, count: usize, metadata: &[&str]) -> V
     client.args([&program.address, stubs(program).to_str().expect("a path in UTF-8"), &count.to_string()]);
     client.args(metadata);
     let output = run(client).await;
-    let ids: Vec<String> = output.well().lines().map(str::to_owned).collect();
+    let ids: Vec<String> = output.expect_success().lines().map(str::to_owned).collect();
     assert_eq!(ids.len(), count, "{output:?}");
     ids
 }
@@ -77,5 +77,5 @@ async fn judge(content: &[u8], message_id: &str, optional_headers: &[&str]) {
     let mut judge = python("judge.py");
     judge.arg(message_id).args(optional_headers);
     let output = run_with_input(judge, content).await;
-    assert_eq!(output.well(), "equal\n");
+    assert_eq!(output.expect_success(), "equal\n");
 }

@@ -80,7 +80,9 @@ async fn assert_hidden(app: &TestApp, visitor: &Visitor, id: &str) {
     assert!(request.sensitive && request.email.unwrap().subject == "Reset");
 
     let shown = command(app, &["show", id]).await;
-    assert!(shown.well().contains("Reset") && shown.out.contains("is sensitive") && !shown.out.contains(SECRET));
+    assert!(
+        shown.expect_success().contains("Reset") && shown.out.contains("is sensitive") && !shown.out.contains(SECRET)
+    );
     let folder = tempfile::tempdir().unwrap();
     for option in ["--eml".to_owned(), format!("--attachments={}", folder.path().display())] {
         let refused = command(app, &["show", id, &option]).await;
@@ -112,7 +114,7 @@ async fn every_way_in_marks_an_email_whose_body_is_sent_and_then_removed() {
     let by_sql = sqlx::query_scalar("select postrider_intake.send_email($1)").bind(&json);
     let by_sql: Uuid = by_sql.fetch_one(&app.database.sql).await.unwrap();
     let send = ["send", "--sensitive", "--from=shop@example.com", "--to", ADA, "--subject=Reset", "--text", SECRET];
-    let by_command = command(&app, &send).await.well().split_whitespace().next().unwrap().to_owned();
+    let by_command = command(&app, &send).await.expect_success().split_whitespace().next().unwrap().to_owned();
     let ids = [submit(&app).await, app.send(request(ADA)).await, by_http, by_sql.to_string(), by_command];
     until("all are sent", || async { app.database.count("outbox where status = 'SUCCESS_SENT'").await == 5 }).await;
     let has_secret = |bytes: &[u8]| String::from_utf8_lossy(bytes).contains(SECRET);
@@ -127,7 +129,11 @@ async fn every_way_in_marks_an_email_whose_body_is_sent_and_then_removed() {
     assert_hidden(&app, &Visitor::signed_in(&app, "k3y").await, &ids[0]).await;
 
     for (text, count) in [("reset", 5), (SECRET, 0)] {
-        assert_eq!(command(&app, &["list", "--json", "--search", text]).await.well().lines().count(), count, "{text}");
+        assert_eq!(
+            command(&app, &["list", "--json", "--search", text]).await.expect_success().lines().count(),
+            count,
+            "{text}"
+        );
     }
     let resent = command(&app, &["resend", &ids[1]]).await;
     assert!(resent.code != 0 && resent.err.contains("sensitive"), "{resent:?}");

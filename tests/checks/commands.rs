@@ -38,7 +38,10 @@ async fn providers_test_prints_each_step_and_fails_if_one_does() {
     let all = call("operate", &["test"]).await;
     assert_eq!((all.code, all.err.trim()), (1, "postrider: the test has failed for: bad"));
     assert_lines(&all.out, &["bad connection passed", "bad login failed", "good login passed"]);
-    assert_lines(call("operate", &["test", "good", "--from", FROM, "--to", TO]).await.well(), &["good email passed"]);
+    assert_lines(
+        call("operate", &["test", "good", "--from", FROM, "--to", TO]).await.expect_success(),
+        &["good email passed"],
+    );
     assert_eq!(relay.inbox().count(), 1);
     assert_eq!(call("operate", &["test", "good", "--to", TO]).await.code, 2);
     // As from a script whose variables are not set.
@@ -47,11 +50,11 @@ async fn providers_test_prints_each_step_and_fails_if_one_does() {
 
     let shown = call("operate", &[]).await;
     assert_lines(
-        shown.well(),
+        shown.expect_success(),
         &["bad smtp on closed failing - not used yet", "bad: the check failed", "default no good"],
     );
     for (key, sees_reply) in [("operate", true), ("monitor", false)] {
-        let json: Value = serde_json::from_str(call(key, &["--json"]).await.well()).unwrap();
+        let json: Value = serde_json::from_str(call(key, &["--json"]).await.expect_success()).unwrap();
         assert_eq!(
             (json[0]["condition"].as_str(), json[0]["problem"]["reply"].is_string()),
             (Some("failing"), sees_reply)

@@ -24,7 +24,7 @@ use crate::support::{
 
 async fn send(program: &Program, options: &[&str]) -> String {
     let output = program.run([&EMAIL[..], options].concat()).await;
-    output.well().split(' ').next().expect("an id").to_owned()
+    output.expect_success().split(' ').next().expect("an id").to_owned()
 }
 
 #[tokio::test]
@@ -38,10 +38,10 @@ async fn waiting_messages_are_canceled_and_each_is_reported() {
     let (one, two) = (send(&program, &later).await, send(&program, &later).await);
     for _ in 0..2 {
         let output = program.run(["cancel", &one, &two]).await;
-        assert_eq!(output.well(), format!("{one}  CANCELED\n{two}  CANCELED\n"));
+        assert_eq!(output.expect_success(), format!("{one}  CANCELED\n{two}  CANCELED\n"));
     }
     let output = program.run(["cancel", "--json", &one]).await;
-    let told: Value = serde_json::from_str(output.well()).expect("JSON");
+    let told: Value = serde_json::from_str(output.expect_success()).expect("JSON");
     assert_eq!(told, json!({"message_id": one, "status": "CANCELED", "may_have_been_sent": false}));
     let output = program.run(["status", &one]).await;
     assert_eq!(output.code, 12, "{output:?}");
@@ -72,7 +72,7 @@ async fn an_operator_cancels_a_message_of_any_client() {
     assert_eq!((output.code, output.out.as_str()), (4, ""), "{output:?}");
     for _ in 0..2 {
         let output = program.run(["cancel", "--api-key", "operator", &id]).await;
-        assert_eq!(output.well(), format!("{id}  CANCELED\n"));
+        assert_eq!(output.expect_success(), format!("{id}  CANCELED\n"));
     }
     program.stop().await;
 }
@@ -91,13 +91,13 @@ async fn all_matching_messages_are_canceled_in_one_call() {
     for wrong in [&["cancel"][..], &["cancel", "--dry-run"], &["cancel", "--all", &ids[0]]] {
         assert_eq!(program.run(wrong).await.code, 2, "{wrong:?}");
     }
-    assert_eq!(program.run(["cancel", "--all", "--dry-run"]).await.well(), "3 would be canceled\n");
-    assert_eq!(program.run(["cancel", "--dry-run", &ids[0]]).await.well(), "1 would be canceled\n");
-    assert_eq!(program.run(["cancel", "--tag", "one"]).await.well(), "2 were canceled\n");
-    assert_eq!(program.run(["cancel", "--since", later]).await.well(), "0 were canceled\n");
-    assert_eq!(program.run(["cancel", "--status", "success_sent"]).await.well(), "0 were canceled\n");
+    assert_eq!(program.run(["cancel", "--all", "--dry-run"]).await.expect_success(), "3 would be canceled\n");
+    assert_eq!(program.run(["cancel", "--dry-run", &ids[0]]).await.expect_success(), "1 would be canceled\n");
+    assert_eq!(program.run(["cancel", "--tag", "one"]).await.expect_success(), "2 were canceled\n");
+    assert_eq!(program.run(["cancel", "--since", later]).await.expect_success(), "0 were canceled\n");
+    assert_eq!(program.run(["cancel", "--status", "success_sent"]).await.expect_success(), "0 were canceled\n");
     let output = program.run(["cancel", "--all", "--json"]).await;
-    let told: Value = serde_json::from_str(output.well()).expect("JSON");
+    let told: Value = serde_json::from_str(output.expect_success()).expect("JSON");
     assert_eq!(told, json!({"count": 1, "may_have_been_sent": 0, "dry_run": false}));
     program.stop().await;
 }
@@ -116,12 +116,12 @@ async fn watch_shows_each_change_until_the_end() {
     };
     let (output, ()) = tokio::join!(watching, healing);
     let told: Vec<Value> =
-        output.well().lines().map(|line| serde_json::from_str(line).expect("a line of JSON")).collect();
+        output.expect_success().lines().map(|line| serde_json::from_str(line).expect("a line of JSON")).collect();
     assert!(told.iter().all(|told| told["message_id"] == json!(id)));
     assert_eq!(told.last().expect("a line")["status"], "SUCCESS_SENT");
 
     let output = program.run(["watch", &id]).await;
-    assert!(output.well().ends_with(&format!("{id}  SUCCESS_SENT\n")), "{output:?}");
+    assert!(output.expect_success().ends_with(&format!("{id}  SUCCESS_SENT\n")), "{output:?}");
     assert!(output.out.contains("ATTEMPT  gateway  ACCEPTED"), "{output:?}");
 
     let output = program.run(["watch", "01a231ab-bfb8-7e39-84bf-7aabb408eade"]).await;

@@ -10,7 +10,7 @@ use crate::support::program::Program;
 /// Runs the command, and returns the email that arrives.
 async fn arriving(gateway: &HttpServer, program: &Program, arguments: &[&str]) -> Value {
     let before = gateway.inbox().count();
-    program.run([&["send", "--wait"], arguments].concat()).await.well();
+    program.run([&["send", "--wait"], arguments].concat()).await.expect_success();
     assert_eq!(gateway.inbox().count(), before + 1, "{arguments:?}");
     let mail = gateway.inbox().all().into_iter().max_by_key(|mail| mail.number).expect("a mail");
     serde_json::from_slice(mail.content.bytes().expect("it is kept")).expect("JSON")

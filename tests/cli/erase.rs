@@ -8,14 +8,14 @@ use super::{EMAIL, service};
 async fn erase_removes_personal_data_and_reports_the_counts() {
     let (_gateway, program) = service().await;
     let output = program.run([&EMAIL[..], &["--subject", "Invoice 7", "--wait"]].concat()).await;
-    let id = output.well().split(' ').next().expect("an id").to_owned();
+    let id = output.expect_success().split(' ').next().expect("an id").to_owned();
     let soon = (time::OffsetDateTime::now_utc() + time::Duration::days(1))
         .format(&time::format_description::well_known::Rfc3339)
         .expect("a time");
-    program.run([&EMAIL[..], &["--send-at", &soon]].concat()).await.well();
+    program.run([&EMAIL[..], &["--send-at", &soon]].concat()).await.expect_success();
 
     let output = program.run(["erase", "--dry-run", "Anna@example.com"]).await;
-    assert_eq!(output.well(), "1 would be erased\n");
+    assert_eq!(output.expect_success(), "1 would be erased\n");
     assert!(!output.err.contains("sender"), "{output:?}");
     let output = program.run(["erase", "--dry-run", "billing@shop.example"]).await;
     assert!(output.err.contains("this address is a sender: the count includes 1 email from it"), "{output:?}");
@@ -24,14 +24,14 @@ async fn erase_removes_personal_data_and_reports_the_counts() {
     let told: Value = serde_json::from_str(&output.out).expect("JSON");
     assert_eq!(told, json!({"count": 1, "as_sender": 0, "still_on_their_way": 1, "dry_run": false}));
     assert!(output.err.contains("1 more is still to be sent: cancel it (postrider cancel --recipient"), "{output:?}");
-    assert_eq!(program.run(["cancel", "--recipient", "anna@example.com"]).await.well(), "1 was canceled\n");
-    assert_eq!(program.run(["erase", "anna@example.com"]).await.well(), "1 was erased\n");
+    assert_eq!(program.run(["cancel", "--recipient", "anna@example.com"]).await.expect_success(), "1 was canceled\n");
+    assert_eq!(program.run(["erase", "anna@example.com"]).await.expect_success(), "1 was erased\n");
 
     let output = program.run(["show", &id]).await;
-    assert!(output.well().contains("the content of the message was erased"), "{output:?}");
+    assert!(output.expect_success().contains("the content of the message was erased"), "{output:?}");
     assert!(output.out.contains("SUCCESS_SENT") && !output.out.contains("Invoice 7"), "{output:?}");
     let output = program.run(["show", "--json", &id]).await;
-    assert!(serde_json::from_str::<Value>(output.well()).expect("JSON")["request"].is_null());
+    assert!(serde_json::from_str::<Value>(output.expect_success()).expect("JSON")["request"].is_null());
     let output = program.run(["show", "--eml", &id]).await;
     assert_eq!((output.code, output.out.as_str()), (4, ""), "{output:?}");
     assert_eq!(program.run(["erase", "nobody"]).await.code, 5);
@@ -48,12 +48,12 @@ async fn content_of_sent_messages_is_removed_if_configured() {
     );
     let program = crate::support::program::Program::serve(&settings).await;
     let output = program.run([&EMAIL[..], &["--subject", "Invoice 7", "--wait"]].concat()).await;
-    let id = output.well().split(' ').next().expect("an id").to_owned();
+    let id = output.expect_success().split(' ').next().expect("an id").to_owned();
     while program.database().count("message where content <> ''").await > 0 {
         tokio::task::yield_now().await;
     }
     let output = program.run(["show", &id]).await;
-    assert!(output.well().contains("anna@example.com  ACCEPTED"), "{output:?}");
+    assert!(output.expect_success().contains("anna@example.com  ACCEPTED"), "{output:?}");
     assert!(output.out.contains("the content of the message was erased"), "{output:?}");
     program.stop().await;
 }

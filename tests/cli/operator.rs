@@ -26,35 +26,35 @@ async fn messages_are_listed_shown_and_retried() {
     let sent = send(&program, &["--wait"]).await;
 
     let output = program.run(["list"]).await;
-    let shown = lines(output.well());
+    let shown = lines(output.expect_success());
     let heads = "MESSAGE STATUS ACCEPTED CLIENT ATTEMPTS PROVIDER OUTCOME CODE DELIVERY TO SUBJECT DETAIL";
     assert_eq!(shown[0].join(" "), heads);
     assert_eq!((shown[1][0], shown[1][1], shown[1][5]), (sent.as_str(), "SUCCESS_SENT", "gateway"));
     assert_eq!((shown[2][0], shown[2][1]), (refused.as_str(), "FAILED_NOT_RETRYABLE"));
     let output = program.run(["list", "--json", "--status", "failed"]).await;
-    let told: Value = serde_json::from_str(output.well().trim()).expect("one line of JSON");
+    let told: Value = serde_json::from_str(output.expect_success().trim()).expect("one line of JSON");
     assert_eq!((&told["message_id"], &told["finished_at"]), (&refused.as_str().into(), &Value::Null));
     let output = program.run(["list", "--limit", "1"]).await;
-    assert_eq!(lines(output.well()).len(), 2);
+    assert_eq!(lines(output.expect_success()).len(), 2);
     assert!(output.err.contains("--limit 1 is reached"), "{output:?}");
 
     let output = program.run(["show", &refused]).await;
-    assert!(output.well().contains("subject     Invoice 7"), "{output:?}");
+    assert!(output.expect_success().contains("subject     Invoice 7"), "{output:?}");
     let output = program.run(["show", "--eml", &refused]).await;
-    assert!(output.well().contains(&format!("Message-ID: <{refused}@shop.example>")), "{output:?}");
+    assert!(output.expect_success().contains(&format!("Message-ID: <{refused}@shop.example>")), "{output:?}");
     let output = program.run(["show", "--json", &refused]).await;
-    let told: Value = serde_json::from_str(output.well()).expect("JSON");
+    let told: Value = serde_json::from_str(output.expect_success()).expect("JSON");
     assert_eq!(told["request"]["email"]["subject"], "Invoice 7");
     assert_eq!(told["status"]["status"], "FAILED_NOT_RETRYABLE");
 
     for options in [&[&*refused][..], &["--status", "failed"], &["--all"]] {
         let output = program.run([&["retry", "--dry-run"], options].concat()).await;
-        assert_eq!(output.well(), "1 would be retried\n");
+        assert_eq!(output.expect_success(), "1 would be retried\n");
     }
     let output = program.run(["retry", "--json", &refused]).await;
-    assert_eq!(output.well(), "{\"count\":1,\"dry_run\":false}\n");
+    assert_eq!(output.expect_success(), "{\"count\":1,\"dry_run\":false}\n");
     let output = program.run(["watch", &refused]).await;
-    assert!(output.well().ends_with(&format!("{refused}  SUCCESS_SENT\n")), "{output:?}");
+    assert!(output.expect_success().ends_with(&format!("{refused}  SUCCESS_SENT\n")), "{output:?}");
     assert_eq!(gateway.inbox().count(), 2);
     program.stop().await;
 }
@@ -74,19 +74,19 @@ async fn list_searches_and_shows_recipient_subject_and_delivery() {
     program.database().execute(&bounce).await;
 
     let output = program.run(["list", "--json", "--search", "Anna invoice #8"]).await;
-    assert_eq!(output.well(), "");
+    assert_eq!(output.expect_success(), "");
     for text in ["found nothing for \"Anna invoice #8\" in subjects, ", "stored messages back to 20"] {
         assert!(output.err.contains(text), "{output:?}");
     }
     let output = program.run(["list", "--search", "Anna INVOICE #7"]).await;
     assert_eq!(output.err, "");
-    let shown = lines(output.well());
+    let shown = lines(output.expect_success());
     assert_eq!((shown.len(), shown[1][0]), (2, sent.as_str()));
     let detail = "BOUNCED (BLOCKED, temporary, cause IP) 550 IP listed";
     let end = format!("BOUNCED anna@example.com +1 Invoice \\u202e7 {}… {detail}", "x".repeat(49));
     assert!(shown[1].join(" ").ends_with(&end), "{output:?}");
     let output = program.run(["list", "--json", "--delivery", "bounced"]).await;
-    let told: Value = serde_json::from_str(output.well().trim()).expect("one line of JSON");
+    let told: Value = serde_json::from_str(output.expect_success().trim()).expect("one line of JSON");
     assert_eq!((&told["subject"], &told["delivery"]), (&subject.into(), &"BOUNCED".into()));
     assert_eq!(told["recipients"], serde_json::json!(["anna@example.com", "bob@example.com"]));
     assert_eq!((&told["delivery_event"]["cause"], &told["has_copy"]), (&"IP".into(), &false.into()));
@@ -106,7 +106,11 @@ async fn list_searches_and_shows_recipient_subject_and_delivery() {
         (["--before", "2020-12-24T18:30"], vec![]),
     ] {
         let output = program.run([&["list"], &options[..]].concat()).await;
-        assert_eq!(lines(output.well())[1..].iter().map(|line| line[0]).collect::<Vec<_>>(), expected, "{options:?}");
+        assert_eq!(
+            lines(output.expect_success())[1..].iter().map(|line| line[0]).collect::<Vec<_>>(),
+            expected,
+            "{options:?}"
+        );
     }
     program.stop().await;
 }

@@ -11,10 +11,10 @@ use crate::support::{
 #[tokio::test]
 async fn problems_are_printed_and_give_exit_code_1() {
     let (_gateway, program) = service().await;
-    assert_eq!(program.run(["problems"]).await.well(), "Nothing needs attention.\n");
-    assert_eq!(program.run(["problems", "--json"]).await.well(), "[]\n");
+    assert_eq!(program.run(["problems"]).await.expect_success(), "Nothing needs attention.\n");
+    assert_eq!(program.run(["problems", "--json"]).await.expect_success(), "[]\n");
 
-    program.run(["lanes", "pause", "default", "bulk", "shop"]).await.well();
+    program.run(["lanes", "pause", "default", "bulk", "shop"]).await.expect_success();
     let shown = program.run(["problems"]).await;
     assert_eq!((shown.code, shown.err.as_str()), (1, "postrider: 1 problem needs attention\n"), "{shown:?}");
     assert!(shown.out.starts_with("WARNING ") && shown.out.contains("postrider lanes resume"), "{shown:?}");
@@ -41,7 +41,7 @@ async fn a_test_notice_reports_each_channel_and_fails_with_it() {
     let program = Program::serve(&format!("{NOBODY}[alerts]\nwebhook_url = {:?}\n", chat.url())).await;
 
     let sent = program.run(["problems", "--test"]).await;
-    assert_eq!(sent.well(), "CHANNEL  RESULT  DETAIL\nwebhook  sent    accepted\n");
+    assert_eq!(sent.expect_success(), "CHANNEL  RESULT  DETAIL\nwebhook  sent    accepted\n");
     assert_eq!(chat.request().await.json()["test"], true);
 
     let failed = program.run(["problems", "--test", "--json"]).await;

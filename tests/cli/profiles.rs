@@ -151,21 +151,21 @@ async fn a_profile_sets_address_and_credentials() {
          [other]\naddress = {address:?}\nca_file = \"../ca.pem\"\napi_key = \"s3cret-2\"\nclient_id = \"orders\"\n"
     );
     workspace.write("postrider/profiles.toml", &profiles);
-    workspace.ask(&[], &[]).await.well();
+    workspace.ask(&[], &[]).await.expect_success();
     assert_eq!(workspace.met(), [caller("s3cret-1", "shop")]);
-    workspace.ask(&["--profile", "other"], &[]).await.well();
-    workspace.ask(&[], &[("POSTRIDER_PROFILE", "other")]).await.well();
+    workspace.ask(&["--profile", "other"], &[]).await.expect_success();
+    workspace.ask(&[], &[("POSTRIDER_PROFILE", "other")]).await.expect_success();
     assert_eq!(workspace.met(), [caller("s3cret-2", "orders"), caller("s3cret-2", "orders")]);
 
     // An option overrides its variable, and that overrides the profile.
     workspace
         .ask(&["--client", "billing"], &[("POSTRIDER_API_KEY", "s3cret-3"), ("POSTRIDER_CLIENT", "x")])
         .await
-        .well();
+        .expect_success();
     assert_eq!(workspace.met(), [caller("s3cret-3", "billing")]);
     workspace.write("elsewhere.toml", "");
     let options = ["--profiles", "elsewhere.toml", "--address", address, "--ca-file", "ca.pem"];
-    workspace.ask(&options, &[("POSTRIDER_API_KEY_FILE", "keys/work")]).await.well();
+    workspace.ask(&options, &[("POSTRIDER_API_KEY_FILE", "keys/work")]).await.expect_success();
     assert_eq!(workspace.met(), [(Some("Bearer s3cret-1".into()), None)]);
 }
 
@@ -189,11 +189,11 @@ async fn a_service_without_a_trusted_certificate_gets_no_credentials() {
         assert!(output.err.contains("--ca-file") || output.err.contains("--server-name"), "{output:?}");
     }
     assert_eq!(workspace.met(), []);
-    workspace.ask(&["--address", &workspace.address, "--ca-file", "ca.pem"], &key).await.well();
+    workspace.ask(&["--address", &workspace.address, "--ca-file", "ca.pem"], &key).await.expect_success();
     // As over a port forward.
     let by_number = ["--address", &by_number, "--ca-file", "ca.pem"];
-    workspace.ask(&[&by_number[..], &["--server-name", "localhost"]].concat(), &key).await.well();
-    workspace.ask(&by_number, &[("POSTRIDER_SERVER_NAME", "localhost")]).await.well();
+    workspace.ask(&[&by_number[..], &["--server-name", "localhost"]].concat(), &key).await.expect_success();
+    workspace.ask(&by_number, &[("POSTRIDER_SERVER_NAME", "localhost")]).await.expect_success();
 }
 
 #[tokio::test]
@@ -209,7 +209,7 @@ async fn a_client_certificate_is_sent_if_required() {
     workspace.write("ca.pem", &format!("\u{feff}{}", authority.0.pem()));
     let to = ["--address", &workspace.address, "--ca-file", "ca.pem"];
     let ours = ["--certificate-file", "ours.pem", "--key-file", "ours.key"];
-    workspace.ask(&[to, ours].concat(), &[]).await.well();
+    workspace.ask(&[to, ours].concat(), &[]).await.expect_success();
     assert_eq!(workspace.met().len(), 1);
     let theirs = ["--certificate-file", "theirs.pem", "--key-file", "theirs.key"];
     for options in [to.to_vec(), [to, theirs].concat()] {

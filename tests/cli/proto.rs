@@ -15,7 +15,7 @@ async fn write_into(folder: &Path) -> CommandOutput {
 async fn the_public_contract_is_written_and_replaces_an_older_one() {
     let project = tempfile::tempdir().unwrap();
     let folder = project.path().join("my project/proto");
-    write_into(&folder).await.well();
+    write_into(&folder).await.expect_success();
     fs::write(folder.join("postrider/v1/email.proto"), "older").unwrap();
     fs::write(folder.join("shop.proto"), "mine").unwrap();
 
@@ -25,7 +25,7 @@ async fn the_public_contract_is_written_and_replaces_an_older_one() {
     for file in &public {
         let written = folder.join(file.strip_prefix("proto").unwrap());
         assert_eq!(read(&written), read(file));
-        assert!(output.well().lines().any(|line| Path::new(line) == written), "{output:?}");
+        assert!(output.expect_success().lines().any(|line| Path::new(line) == written), "{output:?}");
     }
     assert_eq!(read(folder.join("shop.proto")), "mine");
     assert_eq!(files(&folder).len(), public.len() + 1);

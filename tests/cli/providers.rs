@@ -8,14 +8,14 @@ use super::{EMAIL, service};
 async fn providers_are_shown_and_turned_off_and_on() {
     let (gateway, program) = service().await;
     let shown = program.run(["providers"]).await;
-    let lines: Vec<Vec<&str>> = shown.well().lines().map(|line| line.split_whitespace().collect()).collect();
+    let lines: Vec<Vec<&str>> = shown.expect_success().lines().map(|line| line.split_whitespace().collect()).collect();
     assert_eq!(lines[0][..4], ["NAME", "KIND", "MODE", "CIRCUIT"]);
     assert_eq!(lines[1].join(" "), "gateway http on closed unknown - not used yet - -");
 
     let set = program.run(["providers", "set", "gateway", "off"]).await;
-    assert!(set.well().contains("provider gateway is turned off by an operator"), "{set:?}");
+    assert!(set.expect_success().contains("provider gateway is turned off by an operator"), "{set:?}");
     let shown = program.run(["providers", "--json"]).await;
-    let told: Value = serde_json::from_str(shown.well()).expect("JSON");
+    let told: Value = serde_json::from_str(shown.expect_success()).expect("JSON");
     let expected = json!([{
         "name": "gateway", "kind": "http", "mode": "off", "circuit": "closed", "resting_until": null,
         "reason": "provider gateway is turned off by an operator", "condition": "unknown", "worked_at": null,
@@ -28,7 +28,7 @@ async fn providers_are_shown_and_turned_off_and_on() {
     assert_eq!(sent.code, 10, "it waits: {sent:?}");
     assert_eq!(gateway.inbox().count(), 0);
     let set = program.run(["providers", "set", "gateway", "on", "--json"]).await;
-    assert_eq!(serde_json::from_str::<Value>(set.well()).expect("JSON")[0]["mode"], "on");
+    assert_eq!(serde_json::from_str::<Value>(set.expect_success()).expect("JSON")[0]["mode"], "on");
     gateway
         .inbox()
         .wait_until(|inbox| inbox.count() == 1, std::time::Duration::from_secs(10))

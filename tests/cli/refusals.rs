@@ -26,12 +26,12 @@ async fn an_unauthenticated_user_is_told_how_to_authenticate() {
 async fn errors_for_wrong_calls_name_the_right_one() {
     let (_gateway, program) = service().await;
     let sent = program.run([&EMAIL[..], &["--client", "shop"]].concat()).await;
-    let id = sent.well().split(' ').next().expect("an id");
+    let id = sent.expect_success().split(' ').next().expect("an id");
     let output = program.run(["status", id]).await;
     assert!(output.code == 4 && output.err.contains("postrider show ID"), "{output:?}");
 
     let address = program.address.trim_start_matches("http://");
-    program.run(["overview", "--address", address]).await.well();
+    program.run(["overview", "--address", address]).await.expect_success();
     let output = program.run(["overview", "--address", &format!("https://{address}")]).await;
     assert!(output.code == 1 && output.err.contains("begin the address with http://"), "{output:?}");
     let output = program.run(["overview", "--address", &format!("grpc://{address}")]).await;

@@ -89,16 +89,19 @@ async fn the_caller_can_still_be_named_beside_a_filter() {
     for client in ["news", "shop", "billing"] {
         schedule(&program, client).await;
     }
-    assert_eq!(program.run(["cancel", "--client", "news", &own]).await.well(), format!("{own}  CANCELED\n"));
-    assert_eq!(program.run(["cancel", "--client", "ops", "--of-client", "news"]).await.well(), "1 was canceled\n");
+    assert_eq!(program.run(["cancel", "--client", "news", &own]).await.expect_success(), format!("{own}  CANCELED\n"));
+    assert_eq!(
+        program.run(["cancel", "--client", "ops", "--of-client", "news"]).await.expect_success(),
+        "1 was canceled\n"
+    );
 
     program.workspace.write("profiles.toml", "[default]\nclient_id = \"news\"\n");
     let of_profile = program.run(["cancel", "--all", "--dry-run", "--profiles", "profiles.toml"]).await;
-    assert_eq!(of_profile.well(), "2 would be canceled\n");
+    assert_eq!(of_profile.expect_success(), "2 would be canceled\n");
     for (line, result) in [("cancel --all", "2 were canceled\n"), ("suppressions add ada@example.org", "added\n")] {
         let mut command = program.postrider(line.split(' '));
         command.env("POSTRIDER_CLIENT", "news");
-        assert_eq!(run(command).await.well(), result);
+        assert_eq!(run(command).await.expect_success(), result);
     }
     program.stop().await;
 }
@@ -128,7 +131,7 @@ async fn a_terminal_shows_the_count_for_each_client_and_asks() {
         assert!(declined.code == 1 && shown.contains(question), "{line}: {declined:?}");
         assert_eq!(changes().await, before, "{line}");
         let confirmed = answering(&program, line, "y").await;
-        assert!(confirmed.well().contains(result), "{line}: {confirmed:?}");
+        assert!(confirmed.expect_success().contains(result), "{line}: {confirmed:?}");
     }
 
     schedule(&program, "news").await;
@@ -139,7 +142,7 @@ async fn a_terminal_shows_the_count_for_each_client_and_asks() {
     assert!(piped.out.contains("[y/N]") && piped.out.contains("nothing was changed"), "{piped:?}");
     for line in ["cancel --of-client news --yes", "cancel --of-client billing </dev/null"] {
         let output = run(with_a_terminal(&program, line, &[])).await;
-        assert!(output.well().contains("1 was canceled") && !output.out.contains("[y/N]"), "{output:?}");
+        assert!(output.expect_success().contains("1 was canceled") && !output.out.contains("[y/N]"), "{output:?}");
     }
     program.stop().await;
 }
@@ -163,8 +166,8 @@ async fn retry_says_why_it_skips_a_message() {
     }
     assert_eq!(program.run(["retry", "--dry-run", &failed, UNKNOWN]).await.code, 4);
     let told: Value =
-        serde_json::from_str(program.run(["retry", "--json", &failed, &sent]).await.well()).expect("JSON");
+        serde_json::from_str(program.run(["retry", "--json", &failed, &sent]).await.expect_success()).expect("JSON");
     assert_eq!((&told["count"], &told["skipped"][0]["status"]), (&1.into(), &"SUCCESS_SENT".into()));
-    assert_eq!(program.run(["retry", "--tag", "none"]).await.well(), "0 will be retried\n");
+    assert_eq!(program.run(["retry", "--tag", "none"]).await.expect_success(), "0 will be retried\n");
     program.stop().await;
 }

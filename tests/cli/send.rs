@@ -82,7 +82,7 @@ async fn an_email_is_built_from_options() {
         "--inline", "logo=logo.png", "--tag", "invoice", "--document-type", "INVOICE",
         "--correlation-id", "order 4711", "--priority", "HIGH", "--hold", "--client", "shop", "--wait",
     ]).await;
-    let id = output.well().split(' ').next().and_then(|id| Uuid::parse_str(id).ok());
+    let id = output.expect_success().split(' ').next().and_then(|id| Uuid::parse_str(id).ok());
     assert!(id.is_some() && output.out.contains("SUCCESS_SENT"), "{output:?}");
     assert_eq!(arrived(&gateway), invoice());
     let kept: String = program
@@ -113,7 +113,8 @@ async fn an_email_is_read_from_a_json_file() {
     let mut command = program.postrider(["send", "--output", "json", "--wait", "--request"]);
     command.arg(&file).current_dir(elsewhere.path());
     let output = run(command).await;
-    let lines: Vec<Value> = output.well().lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
+    let lines: Vec<Value> =
+        output.expect_success().lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
     assert_eq!(lines.len(), 2, "{output:?}");
     assert_eq!(lines[0]["deduplicated"], false);
     assert_eq!((&lines[1]["message_id"], &lines[1]["status"]), (&lines[0]["message_id"], &json!("SUCCESS_SENT")));
@@ -123,7 +124,7 @@ async fn an_email_is_read_from_a_json_file() {
 
     // The same message from standard input, where paths are relative to the working directory.
     let again = run_with_input(program.postrider(["send", "--json", "-"]), request.to_string().as_bytes()).await;
-    assert!(again.well().ends_with("SUCCESS_SENT (accepted before under this key)\n"), "{again:?}");
+    assert!(again.expect_success().ends_with("SUCCESS_SENT (accepted before under this key)\n"), "{again:?}");
     program.stop().await;
 }
 
@@ -134,13 +135,13 @@ async fn the_recipient_option_replaces_those_of_an_eml_file() {
                 Bcc: vera@example.com\nSubject: Invoice\n\nIt is attached.\n";
     // As a Windows editor saves it.
     program.workspace.write("invoice.eml", format!("\u{feff}{}", text.replace('\n', "\r\n")));
-    program.run(["send", "--eml", "invoice.eml", "--to", "me@shop.example", "--wait"]).await.well();
+    program.run(["send", "--eml", "invoice.eml", "--to", "me@shop.example", "--wait"]).await.expect_success();
     let mail = arrived(&gateway);
     assert_eq!(mail["to"], json!([{ "address": "me@shop.example" }]));
     assert_eq!((&mail["cc"], &mail["bcc"]), (&json!([]), &json!([])));
 
     let output = program.run(["send", "--eml", "invoice.eml", "--wait", "--output-json"]).await;
-    let told: Value = serde_json::from_str(output.well().lines().last().expect("a line")).expect("JSON");
+    let told: Value = serde_json::from_str(output.expect_success().lines().last().expect("a line")).expect("JSON");
     let addresses: Vec<_> =
         told["recipients"].as_array().expect("a list").iter().map(|r| r["address"].clone()).collect();
     assert_eq!(addresses, ["anna@example.com", "boris@example.com", "vera@example.com"], "each once");
@@ -153,7 +154,7 @@ async fn a_duplicate_key_is_the_same_message_and_another_request_is_refused() {
     let keyed = |text: &'static str| [&EMAIL[..], &["--key", "invoice-4711", "--subject", text]].concat();
     let first = program.run(keyed("one")).await;
     let second = program.run(keyed("one")).await;
-    assert_eq!(first.well().split(' ').next(), second.well().split(' ').next());
+    assert_eq!(first.expect_success().split(' ').next(), second.expect_success().split(' ').next());
     assert!(second.out.ends_with(" (accepted before under this key)\n"), "{second:?}");
     let third = program.run(keyed("two")).await;
     assert_eq!((third.code, third.out.as_str()), (5, ""), "{third:?}");
@@ -166,14 +167,14 @@ async fn a_duplicate_key_is_the_same_message_and_another_request_is_refused() {
 async fn a_validated_email_is_not_stored() {
     let (gateway, program) = service().await;
     let output = program.run([&EMAIL[..], &["--validate-only", "--wait"]].concat()).await;
-    assert_eq!(output.well(), "valid; nothing was stored\n");
+    assert_eq!(output.expect_success(), "valid; nothing was stored\n");
     let request = json!({
         "email": { "from": { "address": "a@shop.example" }, "to": [{ "address": "b@example.com" }], "text": "x" },
         "validate_only": true,
     });
     program.workspace.write("request.json", request.to_string());
     let output = program.run(["send", "--json", "request.json", "--wait"]).await;
-    assert_eq!(output.well(), "valid; nothing was stored\n");
+    assert_eq!(output.expect_success(), "valid; nothing was stored\n");
     assert_eq!((program.stored().await, gateway.inbox().count()), ([0; 4], 0));
     program.stop().await;
 }
@@ -241,7 +242,7 @@ async fn waiting_exits_with_the_code_of_the_final_status() {
     assert!(failed.out.contains("FAILED_NOT_RETRYABLE") && failed.out.contains("550 5.1.1"), "{failed:?}");
     gateway.set_fault(Fault::None).expect("no fault");
     let sent = send(&["--wait"]).await;
-    assert!(sent.well().contains("SUCCESS_SENT"), "{sent:?}");
+    assert!(sent.expect_success().contains("SUCCESS_SENT"), "{sent:?}");
     program.stop().await;
 }
 
@@ -265,7 +266,7 @@ async fn an_email_of_60_mb_is_refused_with_the_limit() {
     assert_eq!(output.code, 5, "{output:?}");
     assert!(output.err.contains("larger than the limit of 41943040 bytes"), "{output:?}");
     assert_eq!(program.stored().await, [0; 4]);
-    program.run(EMAIL).await.well();
+    program.run(EMAIL).await.expect_success();
     program.stop().await;
 }
 
@@ -339,7 +340,7 @@ async fn a_refusal_for_a_limit_is_no_acceptance() {
     let settings = format!("{NOBODY}[clients.shop]\nkeys = [\"{hash}\"]\nmessages_per_day = 1\n");
     let program = Program::serve(&settings).await;
     let arguments = [&EMAIL[..], &["--api-key", "k"]].concat();
-    program.run(&arguments).await.well();
+    program.run(&arguments).await.expect_success();
     let output = program.run(&arguments).await;
     assert_eq!(output.code, 3, "{output:?}");
     assert!(output.err.contains("quota") && !output.err.contains("may have been accepted"), "{output:?}");

@@ -68,13 +68,13 @@ async fn a_relative_path_is_tried_in_the_working_directory_and_then_beside_the_s
     write("etc/password", "Hemlig-relay");
     write("etc/ca.pem", &Authority::new().pem());
     let beside = check().await;
-    assert!(beside.well().contains(&format!("ca_file = {:?}", here.join("etc/ca.pem"))), "{beside:?}");
+    assert!(beside.expect_success().contains(&format!("ca_file = {:?}", here.join("etc/ca.pem"))), "{beside:?}");
 
     write("ca.pem", "no certificate");
     let shadowed = check().await;
     assert!(shadowed.err.contains(&format!("in PEM; tried {:?} (line", here.join("ca.pem"))), "{shadowed:?}");
     write("ca.pem", &Authority::new().pem());
-    assert!(check().await.well().contains("ca_file = \"ca.pem\""));
+    assert!(check().await.expect_success().contains("ca_file = \"ca.pem\""));
 
     write("etc/secrets/url", "postgres://postrider@127.0.0.1:1/postrider?sslmode=verify-full&sslrootcert=root.crt");
     let in_url = check().await;
@@ -98,7 +98,7 @@ async fn a_certificate_from_openssl_serves_the_commands_and_the_warning_says_how
 
         let program = workspace.serve().await;
         let address = program.address.replace("http://127.0.0.1", "https://localhost");
-        program.run(["overview", "--address", &address, "--ca-file", "tls.crt"]).await.well();
+        program.run(["overview", "--address", &address, "--ca-file", "tls.crt"]).await.expect_success();
         let untrusted = program.run(["overview", "--address", &address]).await;
         assert!(untrusted.code != 0 && untrusted.err.contains("--ca-file"), "{untrusted:?}");
         program.stop().await;
@@ -117,7 +117,7 @@ async fn effective_settings_are_printed_without_secrets() {
     command.env("POSTRIDER_RETRY__PAUSE", "7s").env("POSTRIDER_PROVIDERS__NOBODY__TOKEN", "Hemlig-token");
     let output = run(command).await;
     for line in ["max_rounds = 3", "pause = \"7s\"", "host = \"mail.example\"", "default = [\"nobody\"]"] {
-        assert!(output.well().contains(line), "{line} is not in {}", output.out);
+        assert!(output.expect_success().contains(line), "{line} is not in {}", output.out);
     }
     for secret in ["Hemlig-relay", "Hemlig-token", DATABASE_PASSWORD] {
         assert!(!output.out.contains(secret) && !output.err.contains(secret), "{secret}: {output:?}");
@@ -129,7 +129,7 @@ async fn effective_settings_are_printed_without_secrets() {
 async fn roles_on_the_command_line_override_the_settings() {
     // Without a provider nothing can be sent.
     let workspace = Workspace::new("[process]\nroles = [\"api\", \"maintain\"]\n").await;
-    run(workspace.postrider(["check-config"])).await.well();
+    run(workspace.postrider(["check-config"])).await.expect_success();
     let output = run(workspace.postrider(["serve", "--roles", "api,dispatch"])).await;
     assert_eq!(output.code, 2, "{output:?}");
     assert!(output.err.contains("chains.default"), "{}", output.err);
@@ -186,14 +186,14 @@ async fn check_config_prints_the_warnings_that_serve_logs_at_start() {
     let mut command = workspace.postrider(["check-config"]);
     command.env("POSTRIDER_DATABASE__URL", &url).env("OTEL_TRACES_EXPORTER", "zipkin");
     let output = run(command).await;
-    output.well();
+    output.expect_success();
     let exporter = "OTEL_TRACES_EXPORTER: zipkin is not supported and is ignored";
     assert_eq!(output.err, format!("postrider: {exporter}\npostrider: {warning}\n"));
 
     let mut command = workspace.postrider(["migrate"]);
     command.env("POSTRIDER_DATABASE__URL", &url);
     let output = run(command).await;
-    output.well();
+    output.expect_success();
     assert_eq!(output.err.lines().count(), 1, "{output:?}");
     assert!(output.err.contains("conect_timeout"), "{output:?}");
 }
@@ -203,7 +203,7 @@ async fn the_variables_of_an_aws_role_may_be_missing_where_settings_are_checked(
     let role = "[providers.ses]\nkind = \"ses\"\nregion = \"eu-central-1\"\nrole = \"web_identity\"\n";
     let workspace = Workspace::new(&format!("{role}{NOBODY}")).await;
     let output = run(workspace.postrider(["check-config"])).await;
-    output.well();
+    output.expect_success();
     assert!(output.err.contains("provider ses: role: AWS_ROLE_ARN is not set"), "{output:?}");
     let output = run(workspace.postrider(["serve"])).await;
     assert_eq!(output.code, 2, "{output:?}");
@@ -238,13 +238,13 @@ async fn a_database_without_tables_is_refused_until_it_is_migrated() {
     for (file, expected) in [("empty.toml", "migrations were applied"), ("postrider.toml", "there was nothing to do")] {
         let output = run(workspace.postrider(["migrate", "--config", file])).await;
         assert!(
-            output.well().starts_with("The tables are up to date; ") && output.out.contains(expected),
+            output.expect_success().starts_with("The tables are up to date; ") && output.out.contains(expected),
             "{output:?}"
         );
         assert_eq!(output.err, "");
     }
     let program = workspace.serve().await;
-    program.run(super::EMAIL).await.well();
+    program.run(super::EMAIL).await.expect_success();
     program.stop().await;
 }
 
@@ -275,7 +275,7 @@ async fn a_variable_without_the_table_of_its_setting_is_pointed_out() {
     let options = cli.find_subcommand("send").unwrap().get_arguments();
     command.envs(options.filter_map(|option| Some((option.get_env()?, "localhost"))));
     let output = run(command).await;
-    output.well();
+    output.expect_success();
     let expected = "postrider: POSTRIDER_LOG_LEVEL: is ignored, did you mean POSTRIDER_TELEMETRY__LOG_LEVEL?\n";
     assert_eq!(output.err, expected);
 }
@@ -343,15 +343,15 @@ async fn the_help_lists_the_exit_codes() {
     let workspace = Workspace::new(NOBODY).await;
     let output = run(workspace.postrider(["--help"])).await;
     for code in ["0", "1", "2", "3", "4", "5", "10", "11", "12", "13"] {
-        assert!(output.well().contains(&format!("\n  {code:<2} ")), "{code} is not in {}", output.out);
+        assert!(output.expect_success().contains(&format!("\n  {code:<2} ")), "{code} is not in {}", output.out);
     }
 }
 
 #[tokio::test]
 async fn a_key_is_printed_to_stdout_and_its_hash_to_stderr() {
     let [one, other] = [run(postrider(["key"])).await, run(postrider(["key"])).await];
-    let key = one.well().trim_end();
-    assert!(key.starts_with("postrider_") && key.len() == 53 && key != other.well().trim_end(), "{one:?}");
+    let key = one.expect_success().trim_end();
+    assert!(key.starts_with("postrider_") && key.len() == 53 && key != other.expect_success().trim_end(), "{one:?}");
     assert!(one.err.ends_with(&format!("\nkeys = [\"{}\"]\n", KeyHash::of(key.as_bytes()))), "{one:?}");
     assert!(!one.err.contains(key));
 }
@@ -374,7 +374,7 @@ async fn an_invalid_log_level_is_reported_wherever_it_is_set() {
     }
     let mut command = workspace.postrider(["check-config"]);
     command.env("POSTRIDER_TELEMETRY__LOG_LEVEL", "warning");
-    run(command).await.well();
+    run(command).await.expect_success();
 }
 
 #[tokio::test]
@@ -401,6 +401,6 @@ async fn log_lines_have_only_the_first_words_of_a_statement() {
     let mut command = workspace.postrider(["migrate"]);
     command.env("RUST_LOG", "debug");
     let output = run(command).await;
-    output.well();
+    output.expect_success();
     assert!(output.err.contains("\"summary\":\"") && !output.err.contains("db.statement"), "{}", output.err);
 }

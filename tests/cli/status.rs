@@ -37,7 +37,7 @@ async fn a_message_is_shown_as_text_and_as_json() {
         tokio::task::yield_now().await;
     }
     let output = program.run(["status", "--json", &id]).await;
-    let told: Value = serde_json::from_str(output.well()).expect("JSON");
+    let told: Value = serde_json::from_str(output.expect_success()).expect("JSON");
     assert_eq!((&told["message_id"], &told["status"]), (&json!(id), &json!("SUCCESS_SENT")));
     assert!(told["finished_at"].is_string() && told["next_attempt_at"].is_null() && told["waiting_for"].is_null());
     let events = told["events"].as_array().expect("a list");
@@ -55,7 +55,7 @@ async fn a_message_is_shown_as_text_and_as_json() {
     assert_eq!(told["recipients"], json!([recipient]));
 
     let people = program.run(["status", &id]).await;
-    let lines: Vec<&str> = people.well().lines().collect();
+    let lines: Vec<&str> = people.expect_success().lines().collect();
     assert_eq!(lines[0], format!("{id}  SUCCESS_SENT"));
     for (name, value) in [("correlation", "order 4711"), ("document type", "INVOICE")] {
         assert!(lines.contains(&format!("  {name:<13} {value}").as_str()), "{lines:?}");
@@ -72,7 +72,7 @@ async fn an_unknown_message_exits_with_4_and_other_clients_see_none() {
     let unknown = program.run(["status", "01a231ab-bfb8-7e39-84bf-7aabb408eade"]).await;
     assert_eq!((unknown.code, unknown.out.as_str()), (4, ""), "{unknown:?}");
     let sent = program.run([&EMAIL[..], &["--client", "shop"]].concat()).await;
-    let id = sent.well().split(' ').next().expect("an id");
+    let id = sent.expect_success().split(' ').next().expect("an id");
     assert_eq!(program.run(["status", id]).await.code, 4);
     assert_ne!(program.run(["status", "--client", "shop", id]).await.code, 4);
     let nonsense = program.run(["status", "nonsense"]).await;
@@ -85,7 +85,7 @@ async fn an_unknown_message_exits_with_4_and_other_clients_see_none() {
 async fn a_closed_output_pipe_is_not_a_failure() {
     let (_gateway, program) = service().await;
     let sent = program.run([&EMAIL[..], &["--wait"]].concat()).await;
-    let id = sent.well().split(' ').next().expect("an id");
+    let id = sent.expect_success().split(' ').next().expect("an id");
     let (reader, writer) = std::io::pipe().expect("a pipe");
     drop(reader);
     let mut command = program.postrider(["status", id]);

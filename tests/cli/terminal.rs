@@ -13,7 +13,7 @@ const OBEYED: &str = "a\u{9b}2J\u{7f}b\u{202e}c\u{200f}\u{2066}d";
 
 /// Runs a command on its own terminal, and returns what appears there.
 async fn on_a_terminal(program: &Program, arguments: &str, environment: &[(&str, &str)]) -> String {
-    run(with_a_terminal(program, arguments, environment)).await.well().to_owned()
+    run(with_a_terminal(program, arguments, environment)).await.expect_success().to_owned()
 }
 
 /// A command with its own terminal, which is typed on with standard input.
@@ -32,7 +32,7 @@ pub(super) fn with_a_terminal(program: &Program, arguments: &str, environment: &
 #[ignore = "needs script"]
 async fn colours_and_progress_appear_only_on_a_terminal() {
     let (_gateway, program) = service().await;
-    program.run([&EMAIL[..], &["--wait"]].concat()).await.well();
+    program.run([&EMAIL[..], &["--wait"]].concat()).await.expect_success();
     let green = "\u{1b}[32mSUCCESS_SENT\u{1b}[0m";
     assert!(on_a_terminal(&program, "list", &[]).await.contains(green));
     for plain in [("NO_COLOR", "1"), ("TERM", "dumb")] {
@@ -40,12 +40,12 @@ async fn colours_and_progress_appear_only_on_a_terminal() {
         assert!(shown.contains("SUCCESS_SENT") && !shown.contains('\u{1b}'), "{plain:?}: {shown:?}");
     }
     assert!(!on_a_terminal(&program, "list --json", &[]).await.contains('\u{1b}'));
-    assert!(!program.run(["list"]).await.well().contains('\u{1b}'));
+    assert!(!program.run(["list"]).await.expect_success().contains('\u{1b}'));
 
     let shown = on_a_terminal(&program, "erase --yes anna@example.com", &[]).await;
     assert!(shown.contains("1 so far …") && shown.ends_with("1 was erased\r\n"), "{shown:?}");
     let output = program.run(["erase", "anna@example.com"]).await;
-    assert_eq!((output.well(), output.err.as_str()), ("0 were erased\n", ""));
+    assert_eq!((output.expect_success(), output.err.as_str()), ("0 were erased\n", ""));
     program.stop().await;
 }
 
@@ -66,18 +66,18 @@ async fn control_characters_in_emails_are_escaped() {
     let (_gateway, program) = service().await;
     let subject = "a\u{202e}b\u{200f}\u{2066}c";
     let sent = program.run([&EMAIL[..], &["--subject", subject, "--wait"]].concat()).await;
-    let id = sent.well().split(' ').next().expect("the id");
+    let id = sent.expect_success().split(' ').next().expect("the id");
     let plain = program.run(["show", id]).await;
-    is_only_shown(plain.well());
+    is_only_shown(plain.expect_success());
     assert!(plain.out.contains(r"a\u202eb\u200f\u2066c"), "{plain:?}");
     let json = program.run(["show", id, "--json"]).await;
-    is_only_shown(json.well());
+    is_only_shown(json.expect_success());
     let told: Value = serde_json::from_str(&json.out).expect("JSON");
     assert_eq!(told["request"]["email"]["subject"], subject);
 
     // The email is written unchanged for programs, and escaped on a terminal.
     let bytes = program.run(["show", id, "--eml"]).await;
-    assert!(bytes.well().contains("\r\n\r\nHello"), "{bytes:?}");
+    assert!(bytes.expect_success().contains("\r\n\r\nHello"), "{bytes:?}");
     let shown = on_a_terminal(&program, &format!("show {id} --eml"), &[]).await;
     is_only_shown(&shown.replace("\r\n", "\n"));
     program.stop().await;
@@ -91,11 +91,14 @@ async fn control_characters_in_settings_and_arguments_are_escaped() {
     );
     let workspace = Workspace::new(&settings).await;
     let printed = run(workspace.postrider(["check-config"])).await;
-    is_only_shown(printed.well());
+    is_only_shown(printed.expect_success());
     let (_, username) = printed.out.split_once("\nusername = ").expect("the setting");
     assert_eq!(serde_json::from_str::<Value>(username.lines().next().expect("its value")).expect("a text"), OBEYED);
     workspace.write("printed.toml", &printed.out);
-    assert_eq!(run(workspace.postrider(["check-config", "--config", "printed.toml"])).await.well(), printed.out);
+    assert_eq!(
+        run(workspace.postrider(["check-config", "--config", "printed.toml"])).await.expect_success(),
+        printed.out
+    );
 
     workspace.write("wrong.toml", format!("[retry]\npause = {quoted}\n{quoted} = 1\n"));
     for (arguments, code) in [
@@ -114,7 +117,7 @@ async fn control_characters_in_settings_and_arguments_are_escaped() {
     }
     let mut help = workspace.postrider(["status", "--help"]);
     help.env("POSTRIDER_ADDRESS", OBEYED);
-    is_only_shown(run(help).await.well());
+    is_only_shown(run(help).await.expect_success());
 }
 
 #[tokio::test]
@@ -123,13 +126,13 @@ async fn a_shell_completes_commands_and_options() {
     let ask = "\nCOMP_WORDS=(postrider era) COMP_CWORD=1\n_postrider postrider era postrider\necho ${COMPREPLY[*]}\n";
     // The script is too long for an argument.
     let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&file, script.well().to_owned() + ask).unwrap();
+    std::fs::write(&file, script.expect_success().to_owned() + ask).unwrap();
     let mut bash = Command::new("bash");
     bash.arg("--norc").arg(file.path());
     bash.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    assert_eq!(run(bash).await.well(), "erase\n");
+    assert_eq!(run(bash).await.expect_success(), "erase\n");
     for shell in ["zsh", "fish"] {
         let output = run(postrider(["completions", shell])).await;
-        assert!(output.well().contains("include-outcome-unknown"), "{shell}");
+        assert!(output.expect_success().contains("include-outcome-unknown"), "{shell}");
     }
 }

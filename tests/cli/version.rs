@@ -12,7 +12,7 @@ fn is_commit(hash: &str) -> bool {
 #[tokio::test]
 async fn the_version_is_followed_by_the_commit_of_the_checkout() {
     let output = run(postrider(["--version"])).await;
-    let rest = output.well().trim_end().strip_prefix(concat!("postrider ", env!("CARGO_PKG_VERSION")));
+    let rest = output.expect_success().trim_end().strip_prefix(concat!("postrider ", env!("CARGO_PKG_VERSION")));
     let rest = rest.expect("the name and the number come first");
     let commit = rest.strip_prefix(" (").and_then(|rest| rest.strip_suffix(')'));
     if Path::new(".git").exists() && is_commit("HEAD") {

@@ -28,7 +28,7 @@ async fn the_documented_commands_of_curl_work() {
         let command = command.replace("http://127.0.0.1:50051", dev.caller.url()).replace("MESSAGE_ID", &id);
         let mut shell = Command::new("sh");
         shell.args(["-c", &command]).env("no_proxy", "*").stdout(Stdio::piped()).stderr(Stdio::piped());
-        let answer: Value = serde_json::from_str(run(shell).await.well()).expect("JSON");
+        let answer: Value = serde_json::from_str(run(shell).await.expect_success()).expect("JSON");
         id = answer["messageId"].as_str().unwrap_or_else(|| panic!("{command}: {answer}")).to_owned();
     }
     assert!(terminate(&mut dev.process).await.success());

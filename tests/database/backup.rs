@@ -58,7 +58,7 @@ impl Site {
     /// Runs the commands of the page that contain `word`, for the outbox on that server.
     async fn follow(&self, word: &str, server: &Postgres, variables: &[(&str, &str)]) {
         let commands = blocks("docs/backup.md", "sh").into_iter().find(|block| block.contains(word)).expect(word);
-        self.run(&commands, server, variables).await.well();
+        self.run(&commands, server, variables).await.expect_success();
     }
 
     async fn run(&self, commands: &str, server: &Postgres, variables: &[(&str, &str)]) -> CommandOutput {
@@ -116,7 +116,7 @@ async fn events(process: &Process, options: &[&str]) -> CommandOutput {
 
 async fn last_cursor(process: &Process) -> String {
     let output = events(process, &[]).await;
-    let last: serde_json::Value = serde_json::from_str(output.well().lines().last().unwrap()).unwrap();
+    let last: serde_json::Value = serde_json::from_str(output.expect_success().lines().last().unwrap()).unwrap();
     last["cursor"].as_str().unwrap().to_owned()
 }
 
@@ -148,10 +148,10 @@ async fn after_the_steps_of_a_restore_only_what_was_not_canceled_is_sent_again()
     site.follow("postrider cancel", &site.second, &variables).await;
     assert_ne!(process.status(&sent).await.recipients[0].address, "ada@example.org");
     reports(&process, "SLOT_ADVANCED").await;
-    site.run("postrider intake resume shop", &site.second, &[]).await.well();
+    site.run("postrider intake resume shop", &site.second, &[]).await.expect_success();
     assert!(events(&process, &["--cursor", &cursor]).await.err.contains("restored from a backup"));
     report(&site.second, &sent, "next").await;
-    assert!(events(&process, &["--cursor", &cursor]).await.well().contains("\"next\""));
+    assert!(events(&process, &["--cursor", &cursor]).await.expect_success().contains("\"next\""));
     process.finish().await;
 
     let process = site.serve(&site.second).await;
@@ -188,6 +188,6 @@ async fn a_move_loses_nothing_and_duplicates_nothing() {
     assert_eq!(site.gateway.inbox().count(), 3);
     report(&site.second, &ids[0], "after").await;
     let output = events(&process, &["--cursor", &cursor]).await;
-    assert!(output.well().contains("\"after\"") && !output.out.contains("\"before\""), "{output:?}");
+    assert!(output.expect_success().contains("\"after\"") && !output.out.contains("\"before\""), "{output:?}");
     process.finish().await;
 }

@@ -12,7 +12,7 @@ use crate::support::{
     own_server::own_server,
     process::Process,
     setup::Setup,
-    smtp_peer::{Act, Script, SmtpPeer},
+    smtp_peer::{Action, Script, SmtpPeer},
 };
 
 /// Creates a database, and returns its URL.
@@ -26,7 +26,7 @@ async fn database_in(server: &Postgres, encoding: &str) -> String {
 /// Sends emails to a relay that answers in Russian, and checks that each goes out once and has that text.
 async fn each_is_sent_once(url: &str, stored: &str) -> Process {
     // The relay writes each character as one byte.
-    let answer = || Act::StoreAndSay("250 2.0.0 принято".bytes().map(char::from).collect());
+    let answer = || Action::StoreAndSay("250 2.0.0 принято".bytes().map(char::from).collect());
     let script = (0..5).fold(Script::default(), |script, _| script.on(".", answer()));
     let relay = SmtpPeer::start(vec![script; 20]).await;
     let process = Process::start_at(url, &Setup::new().smtp("relay", relay.address)).await;

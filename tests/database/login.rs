@@ -58,7 +58,7 @@ async fn a_changed_password_is_read_from_the_file_by_every_kind_of_connection() 
     let setup = reading_by("log").set("process.roles", vec!["api", "dispatch"]).set("intake.shop.url_file", source);
     let (setup, file) = (setup.env("POSTRIDER_DATABASE__URL_FILE", &outbox), server.file("postrider.toml", ""));
     setup.write(&server.url(""), file.as_ref());
-    run(postrider(["intake", "install", "--config", &file])).await.well();
+    run(postrider(["intake", "install", "--config", &file])).await.expect_success();
     let process = Process::start_at(&server.url(""), &setup).await;
     process.wrote("this process reads the log").await;
 

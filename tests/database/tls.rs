@@ -273,7 +273,7 @@ async fn listener_and_log_reader_connect_in_the_same_way_as_the_rest() {
         let (url, file) = (server.url(parameters), server.file("postrider.toml", ""));
         let setup = reading_by("log").set("process.roles", vec!["api", "dispatch"]).set("database.compression", false);
         setup.write(&url, file.as_ref());
-        run(postrider(["intake", "install", "--config", &file])).await.well();
+        run(postrider(["intake", "install", "--config", &file])).await.expect_success();
         let process = Process::start_at(&url, &setup).await;
         process.wrote("this process reads the log").await;
         let listens = "select from pg_stat_activity where application_name = 'postrider listener'";
@@ -287,7 +287,7 @@ async fn listener_and_log_reader_connect_in_the_same_way_as_the_rest() {
         let attachment = Attachment { filename: "large.txt".into(), content, ..Default::default() };
         large.email.as_mut().unwrap().attachments.push(attachment);
         let id = process.send(large).await;
-        run(postrider(["show", "--eml", &id, "--address", process.url()])).await.well();
+        run(postrider(["show", "--eml", &id, "--address", process.url()])).await.expect_success();
         process.finish().await;
     }
 }

@@ -13,7 +13,7 @@ use crate::{
     support::{
         http_peer::{Behaviour, HttpPeer, response},
         setup::Setup,
-        smtp_peer::{Act, Script, SmtpPeer},
+        smtp_peer::{Action, Script, SmtpPeer},
     },
 };
 
@@ -77,7 +77,7 @@ impl Provider {
     pub async fn start(name: String, kind: &'static str, refusals: usize) -> Self {
         let mut answers = vec![Behaviour::Answer(response(503, CLOSE, "")); refusals];
         answers.push((format_of(kind).acceptance)("first"));
-        let closing = Script::default().on("banner", Act::SayAndClose("421 4.3.2 Service not available".to_owned()));
+        let closing = Script::default().on("banner", Action::SayAndClose("421 4.3.2 Service not available".to_owned()));
         let credential = if kind == "ses" { sns_certificate() } else { TOKEN };
         Self {
             name,

@@ -14,7 +14,7 @@ async fn shell(folder: &Path, commands: &str) -> String {
     let mut shell = Command::new("bash");
     shell.args(["-euc", commands]).current_dir(folder).stdout(Stdio::piped()).stderr(Stdio::piped());
     shell.env("PROGRAM", env!("CARGO_BIN_EXE_postrider")).env("BUILD", repository("deploy/packages/build"));
-    run(shell).await.well().to_owned()
+    run(shell).await.expect_success().to_owned()
 }
 
 /// Checks the files that are installed under `prefix`, and were unpacked into `folder`.

@@ -56,7 +56,7 @@ async fn no_request_is_lost_when_the_publication_is_created_again_or_restored() 
             recreate_publication(round, &shop, &committed).await;
             more_are_committed(&committed).await;
             until("the log is used again", || async {
-                shop.command("resume").await.well();
+                shop.command("resume").await.expect_success();
                 shop.execute("checkpoint").await;
                 shop.log_is_used().await
             })

@@ -52,7 +52,7 @@ async fn start_with_console(setup: Setup) -> (TestApp, Visitor) {
 }
 
 async fn printed(app: &TestApp, arguments: &str) -> String {
-    run(command(app.url(), arguments)).await.well().split_whitespace().collect::<Vec<_>>().join(" ")
+    run(command(app.url(), arguments)).await.expect_success().split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 async fn printed_json(app: &TestApp, name: &str) -> Value {

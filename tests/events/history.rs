@@ -78,7 +78,7 @@ fn latest(status: &GetStatusResponse) -> String {
 async fn command(app: &TestApp, arguments: &[&str]) -> String {
     let mut command = postrider(arguments);
     command.env("POSTRIDER_ADDRESS", app.url());
-    run(command).await.well().to_owned()
+    run(command).await.expect_success().to_owned()
 }
 
 #[tokio::test]

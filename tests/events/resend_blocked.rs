@@ -94,7 +94,7 @@ async fn a_blocked_recipient_gets_one_copy_whose_events_name_the_first_message()
     let streamed = read(app.url(), "default", "").await.unwrap();
     assert_eq!(streamed.iter().map(|event| event.copy_of.as_str()).collect::<Vec<_>>(), ["", "", id.as_str()]);
     assert_eq!(streamed[2].delivery.as_ref().unwrap().cause(), v1::EventCause::Ip);
-    let text = run(command(app.url(), &format!("status {id}"))).await.well().to_owned();
+    let text = run(command(app.url(), &format!("status {id}"))).await.expect_success().to_owned();
     assert!(text.contains("BOUNCED (BLOCKED, permanent, cause IP)"), "{text}");
     for app in [one, other] {
         app.finish().await;

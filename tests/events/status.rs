@@ -117,9 +117,9 @@ async fn each_kind_comes_by_stream_and_webhook_and_names_refused_and_suppressed_
     let printed = run(command(app.url(), "events --status-events")).await;
     let sent = "SENT  SUCCESS_SENT  anna@example.net ACCEPTED, bob@bad.example REJECTED 550 5.1.1, gone@example.net \
                 REJECTED SUPPRESSED\n";
-    assert!(printed.well().contains(sent) && printed.well().lines().count() == 5, "{printed:?}");
+    assert!(printed.expect_success().contains(sent) && printed.expect_success().lines().count() == 5, "{printed:?}");
     let printed = run(command(app.url(), "events --status-events --json")).await;
-    let first: Value = serde_json::from_str(printed.well().lines().next().unwrap()).unwrap();
+    let first: Value = serde_json::from_str(printed.expect_success().lines().next().unwrap()).unwrap();
     assert_eq!((&first["kind"], &first["recipients"][2]["code"]), (&json!("SENT"), &json!("SUPPRESSED")));
     queued(&app.database, 0, "true").await;
     assert!(endpoint.is_quiet());
@@ -275,12 +275,15 @@ async fn failed_webhooks_of_both_sorts_are_listed_in_order_counted_and_retried()
         page_token = page.next_page_token;
     }
     assert_eq!(page_token, "");
-    assert_eq!(run(command(url, "webhooks --of-client default")).await.well().matches("given up").count(), 3);
-    assert_eq!(run(command(url, "webhooks --of-client orders")).await.well().matches("given up").count(), 0);
+    assert_eq!(run(command(url, "webhooks --of-client default")).await.expect_success().matches("given up").count(), 3);
+    assert_eq!(run(command(url, "webhooks --of-client orders")).await.expect_success().matches("given up").count(), 0);
 
-    assert_eq!(run(command(url, &format!("webhooks retry default {}", posted[2]))).await.well(), "1 queued again\n");
+    assert_eq!(
+        run(command(url, &format!("webhooks retry default {}", posted[2]))).await.expect_success(),
+        "1 queued again\n"
+    );
     assert_eq!(id_of(&endpoint.request().await), posted[2]);
-    assert_eq!(run(command(url, "webhooks retry default")).await.well(), "2 queued again\n");
+    assert_eq!(run(command(url, "webhooks retry default")).await.expect_success(), "2 queued again\n");
     queued(&app.database, 0, "true").await;
     app.finish().await;
 }

@@ -164,7 +164,10 @@ async fn a_client_reads_its_own_events_from_the_oldest_from_a_cursor_or_from_now
     assert_eq!(codes(&read(url, "billing", &start).await.unwrap()), ["450"]);
 
     let printed = run(command(url, "events --client orders")).await;
-    assert!(printed.well().ends_with(&format!("  {other}  DELAYED  anna@example.net  900  später\n")), "{printed:?}");
+    assert!(
+        printed.expect_success().ends_with(&format!("  {other}  DELAYED  anna@example.net  900  später\n")),
+        "{printed:?}"
+    );
     app.finish().await;
 }
 

@@ -65,7 +65,8 @@ pub(super) async fn queued(database: &Database, count: i64, condition: &str) {
 }
 
 async fn failed(url: &str) -> Vec<Value> {
-    let listed: Value = serde_json::from_str(run(command(url, "webhooks --json")).await.well()).expect("JSON");
+    let listed: Value =
+        serde_json::from_str(run(command(url, "webhooks --json")).await.expect_success()).expect("JSON");
     listed["webhooks"].as_array().expect("a list").clone()
 }
 
@@ -82,7 +83,7 @@ async fn pythons_library_verifies_a_webhook_with_either_secret() {
     python.stdout(Stdio::piped()).stderr(Stdio::piped());
     python.env("PYTHONPATH", library).arg(repository("tests/peers/verify_webhook.py")).args([SECRET, PREVIOUS, WRONG]);
     let verified = run_with_input(python, request.to_string().as_bytes()).await;
-    assert_eq!(verified.well(), "email.delayed\nemail.delayed\nrefused\n");
+    assert_eq!(verified.expect_success(), "email.delayed\nemail.delayed\nrefused\n");
     app.finish().await;
 }
 
@@ -111,7 +112,7 @@ async fn the_chosen_kinds_are_posted_over_tls_as_documented() {
     expected["data"]["event_id"] = json!(id_of(&request));
     expected["data"]["received_at"] = json!(request.json()["data"]["received_at"].as_str().expect("a time"));
     assert_eq!(request.json(), expected);
-    assert!(run(command(app.url(), "events --json")).await.well().contains(&id_of(&request)));
+    assert!(run(command(app.url(), "events --json")).await.expect_success().contains(&id_of(&request)));
     queued(&app.database, 0, "true").await;
     assert!(endpoint.is_quiet());
     app.finish().await;
@@ -148,8 +149,8 @@ async fn what_was_given_up_is_listed_counted_retried_and_removed_with_its_event(
     until("all are given up", || async { web.metrics().await.0.contains(counted) }).await;
     let failures = [("client", "default"), ("outcome", "FAILED")];
     assert_eq!(web.metrics().await.value("postrider_webhook_attempts_total", &failures), 4.0);
-    assert_eq!(run(command(url, "webhooks --of-client default")).await.well().matches("given up").count(), 4);
-    assert_eq!(run(command(url, "webhooks --of-client orders")).await.well().matches("given up").count(), 0);
+    assert_eq!(run(command(url, "webhooks --of-client default")).await.expect_success().matches("given up").count(), 4);
+    assert_eq!(run(command(url, "webhooks --of-client orders")).await.expect_success().matches("given up").count(), 0);
     remove(&database, 3).await;
     queued(&database, 3, "true").await;
 
@@ -169,9 +170,9 @@ async fn what_was_given_up_is_listed_counted_retried_and_removed_with_its_event(
     assert!(retry("default evt_1").await.err.contains("event_id"));
     let of_another = retry(&format!("orders {}", one.event_id)).await;
     assert_eq!((of_another.code, of_another.out.as_str()), (4, "0 queued again\n"));
-    assert_eq!(retry(&format!("default {}", one.event_id)).await.well(), "1 queued again\n");
+    assert_eq!(retry(&format!("default {}", one.event_id)).await.expect_success(), "1 queued again\n");
     assert_eq!(id_of(&endpoint.request().await), one.event_id);
-    assert_eq!(retry("default").await.well(), "2 queued again\n");
+    assert_eq!(retry("default").await.expect_success(), "2 queued again\n");
     queued(&database, 0, "true").await;
     assert!(!service.log().contains("anna") && !service.log().contains("whsec"));
     service.finish().await;
@@ -250,7 +251,7 @@ async fn an_event_is_given_up_if_the_endpoint_is_gone_and_can_be_retried() {
     let app = TestApp::start(&posting_to(&endpoint)).await;
     record(&app.database, delays(&message(app.url(), "default").await, 0..1)).await;
     queued(&app.database, 1, "last_error = 'HTTP 410' and due_at is null and attempts = 1").await;
-    assert_eq!(run(command(app.url(), "webhooks retry default")).await.well(), "1 queued again\n");
+    assert_eq!(run(command(app.url(), "webhooks retry default")).await.expect_success(), "1 queued again\n");
     queued(&app.database, 0, "true").await;
     app.finish().await;
 }

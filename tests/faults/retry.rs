@@ -6,12 +6,12 @@ use crate::support::{
     app::TestApp,
     caller::email_to,
     setup::Setup,
-    smtp_peer::{Act, Script, SmtpPeer},
+    smtp_peer::{Action, Script, SmtpPeer},
 };
 
 #[tokio::test]
 async fn a_retry_by_an_operator_sends_the_same_bytes() {
-    let refusal = Script::default().on(".", Act::StoreAndSay("554 5.6.0 not like that".into()));
+    let refusal = Script::default().on(".", Action::StoreAndSay("554 5.6.0 not like that".into()));
     let relay = SmtpPeer::start([refusal]).await;
     let app = TestApp::start(&Setup::new().smtp("relay", relay.address)).await;
     let id = app.send(email_to("ada@example.net")).await;

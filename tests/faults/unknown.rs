@@ -12,7 +12,7 @@ use crate::support::{
     caller::{email_to, held, history},
     http_peer::{Behaviour, HttpPeer, response},
     setup::Setup,
-    smtp_peer::{Act, Script, SmtpPeer},
+    smtp_peer::{Action, Script, SmtpPeer},
 };
 
 fn accepted() -> Behaviour {
@@ -38,8 +38,8 @@ async fn a_timeout_of_a_gateway_is_retried_with_the_same_key_and_not_failed_over
 
 #[tokio::test]
 async fn a_connection_lost_after_the_final_dot_is_retried_and_not_failed_over() {
-    for act in [Act::StoreAndClose, Act::Silence] {
-        let stores = matches!(act, Act::StoreAndClose);
+    for act in [Action::StoreAndClose, Action::Silence] {
+        let stores = matches!(act, Action::StoreAndClose);
         let first = SmtpPeer::start([Script::default().on(".", act)]).await;
         let second = gateway("second").await;
         let setup = Setup::new().smtp("first", first.address).http("second", &second.url());

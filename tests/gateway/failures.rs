@@ -26,7 +26,7 @@ async fn a_reset_within_the_request_has_an_unknown_outcome() {
 
 #[tokio::test]
 async fn a_timeout_has_an_unknown_outcome() {
-    for behaviour in [Behaviour::Silent, Behaviour::Deaf] {
+    for behaviour in [Behaviour::Silent, Behaviour::StopReading] {
         let outcome = outcome_at_the_timeout(behaviour).await;
         assert_outcome(&outcome, OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, "timeout", FAILING);
     }

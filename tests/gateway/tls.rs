@@ -94,7 +94,7 @@ async fn another_self_signed_certificate_with_the_same_name_is_refused_with_advi
 
 #[tokio::test]
 async fn nothing_is_sent_before_the_handshake_is_finished() {
-    for (behaviour, code) in [(Behaviour::Deaf, "connect_timeout"), (Behaviour::ResetAfter(1), "connect")] {
+    for (behaviour, code) in [(Behaviour::StopReading, "connect_timeout"), (Behaviour::ResetAfter(1), "connect")] {
         let peer = HttpPeer::start(&[behaviour]).await;
         let url = peer.url().replace("http:", "https:");
         let outcome = provider_with(&url, |s| s.connect_timeout = Duration::from_millis(300))

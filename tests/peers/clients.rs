@@ -13,7 +13,7 @@ async fn an_email_from_pythons_client_is_read_by_pythons_email_package() {
     let mut server = Aiosmtpd::start().await;
     let program = Program::serve(&relay(&server, "plain")).await;
     let ids = send_specimens(&program, 1, &[]).await;
-    let handed = server.handed().await;
+    let handed = server.received().await;
     assert_eq!(handed.to, RECIPIENTS);
     judge(&handed.content, &ids[0], &[]).await;
     program.stop().await;
@@ -26,7 +26,7 @@ async fn many_messages_arrive_once_and_complete() {
     let program = Program::serve(&relay(&server, "login")).await;
     let mut ids = send_specimens(&program, 20, &[]).await;
     for _ in 0..20 {
-        let handed = server.handed().await;
+        let handed = server.received().await;
         assert_eq!(handed.to, RECIPIENTS);
         let content = String::from_utf8(handed.content).expect("ASCII");
         let place = ids.iter().position(|id| content.contains(&format!("<{id}@shop.example>")));
@@ -44,9 +44,9 @@ async fn a_second_attempt_sends_the_same_bytes() {
     let program = Program::serve(&relay(&server, "plain")).await;
     let arguments = ["send", "--from", "a@shop.example", "--to", "again@example.com", "--text", "Hello", "--wait"];
     let output = program.run(arguments).await;
-    assert!(output.well().contains("SUCCESS_SENT"), "{output:?}");
+    assert!(output.expect_success().contains("SUCCESS_SENT"), "{output:?}");
     assert!(output.out.contains("451 4.3.0"), "the first attempt is on record: {output:?}");
-    let (first, second) = (server.handed().await, server.handed().await);
+    let (first, second) = (server.received().await, server.received().await);
     assert_eq!(first.to, second.to);
     assert!(first.content == second.content, "the second attempt differs");
     assert!(first.content.starts_with(b"From: "), "{}", String::from_utf8_lossy(&first.content));

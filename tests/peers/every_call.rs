@@ -36,7 +36,7 @@ async fn service() -> (HttpServer, Program) {
 
 async fn makes_every_call(mut client: Command, program: Program) {
     client.arg(program.workspace.path().join("tls.crt")).arg(KEY);
-    run(client).await.well();
+    run(client).await.expect_success();
     program.stop().await;
 }
 

@@ -97,7 +97,7 @@ async fn check(service: &Service, send: impl Fn() -> Command) -> String {
 async fn retries_a_call_whose_reply_is_lost(service: &Service, send: Command) -> String {
     let (address, relay) = service.lose_first_reply().await;
     let sent = run_with(send, &["4711", "anna@example.com"], [&address, &service.ca_file, KEY]).await;
-    let id = sent.well().trim().to_owned();
+    let id = sent.expect_success().trim().to_owned();
     assert!(relay.has_lost_a_reply());
     assert_eq!(service.message_ids().await, [id.as_str()]);
     id
@@ -123,7 +123,7 @@ async fn calls_no_server_that_it_does_not_trust(service: &Service, send: Command
 async fn calls_this_machine_without_tls(send: Command) {
     let (_sink, settings) = gateway().await;
     let program = Program::serve(&settings).await;
-    run_with(send, &["4711", "anna@example.com"], [&program.address, "", ""]).await.well();
+    run_with(send, &["4711", "anna@example.com"], [&program.address, "", ""]).await.expect_success();
     assert_eq!(program.database().count("message").await, 1);
     program.stop().await;
 }

@@ -35,14 +35,17 @@ async fn grpcurl_lists_sends_and_prints_what_is_wrong() {
     let program = Program::serve(NOBODY).await;
     let grpcurl = Grpcurl::new(&program);
     let listed = grpcurl.run(&[], &["list"]).await;
-    let services: Vec<&str> = listed.well().lines().collect();
+    let services: Vec<&str> = listed.expect_success().lines().collect();
     for service in ["postrider.v1.EmailService", "postrider.v1.OperatorService", "grpc.health.v1.Health"] {
         assert!(services.contains(&service), "{services:?}");
     }
     let described = grpcurl.run(&[], &["describe", "postrider.v1.Email.bcc"]).await;
-    assert!(described.well().contains("// Recipients in no header."), "the comments are shown too: {described:?}");
+    assert!(
+        described.expect_success().contains("// Recipients in no header."),
+        "the comments are shown too: {described:?}"
+    );
     let healthy = grpcurl.run(&[], &["grpc.health.v1.Health/Check"]).await;
-    assert!(healthy.well().contains("\"SERVING\""));
+    assert!(healthy.expect_success().contains("\"SERVING\""));
 
     let email = json!({
         "from": { "address": "billing@shop.example", "name": "Магазин" },
@@ -52,7 +55,7 @@ async fn grpcurl_lists_sends_and_prints_what_is_wrong() {
         "attachments": [{ "filename": "Счёт.pdf", "content": "JVBERi0xLjcK" }],
     });
     let sent = grpcurl.send(email.clone()).await;
-    let sent: Value = serde_json::from_str(sent.well()).expect("JSON");
+    let sent: Value = serde_json::from_str(sent.expect_success()).expect("JSON");
     assert_eq!(sent["status"], "STATUS_NOT_YET_SENT");
 
     let mut wrong = email;
@@ -78,14 +81,14 @@ async fn grpcurl_watches_a_message_until_it_is_sent() {
         "from": { "address": "billing@shop.example" }, "to": [{ "address": "anna@example.com" }], "text": "Enclosed.",
     });
     let sent = grpcurl.send(email).await;
-    let sent: Value = serde_json::from_str(sent.well()).expect("JSON");
+    let sent: Value = serde_json::from_str(sent.expect_success()).expect("JSON");
     let which = json!({ "message_id": sent["messageId"] }).to_string();
 
     let watched = grpcurl.run(&["-d", &which], &["postrider.v1.EmailService/WatchStatus"]).await;
-    let changes = serde_json::Deserializer::from_str(watched.well()).into_iter::<Value>();
+    let changes = serde_json::Deserializer::from_str(watched.expect_success()).into_iter::<Value>();
     let last = changes.last().expect("a change").expect("JSON");
     assert_eq!(last["message"]["status"], "STATUS_SUCCESS_SENT");
     let told = grpcurl.run(&["-d", &which], &["postrider.v1.EmailService/GetStatus"]).await;
-    assert_eq!(serde_json::from_str::<Value>(told.well()).expect("JSON"), last["message"]);
+    assert_eq!(serde_json::from_str::<Value>(told.expect_success()).expect("JSON"), last["message"]);
     program.stop().await;
 }

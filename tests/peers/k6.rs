@@ -15,7 +15,7 @@ async fn k6_sends_watches_and_prints_what_is_wrong() {
     k6.args(["run", "--quiet", "--no-usage-report", "--log-format", "raw", "--env"]);
     k6.arg(program.address.replace("http://", "ADDRESS=")).arg(repository("tests/peers/k6.js"));
     let output = run(k6).await;
-    output.well();
+    output.expect_success();
     let lines: Vec<&str> = output.err.lines().collect();
     assert_eq!(lines, ["3 INVALID_REQUEST email.to[0].address", "STATUS_SUCCESS_SENT", "STATUS_SUCCESS_SENT"]);
     program.stop().await;

@@ -25,14 +25,15 @@ async fn an_operator_sends_a_corrected_copy_and_support_follows_it() {
 
     let line = format!("resend {first} --to {OTHER} --idempotency-key ticket-7");
     let sent = run_as(&app, "operate", &line).await;
-    let copy = sent.well().split(' ').next().unwrap();
+    let copy = sent.expect_success().split(' ').next().unwrap();
     assert_eq!(sent.out, format!("{copy}  copy of {first}\n  to            {OTHER}\n  first message canceled\n"));
-    let retried: Value = serde_json::from_str(run_as(&app, "operate", &format!("{line} --json")).await.well()).unwrap();
+    let retried: Value =
+        serde_json::from_str(run_as(&app, "operate", &format!("{line} --json")).await.expect_success()).unwrap();
     assert_eq!((&retried["message_id"], &retried["deduplicated"]), (&json!(copy), &json!(true)));
 
-    assert!(run_as(&app, "support", &format!("watch {copy}")).await.well().contains("SUCCESS_SENT"));
+    assert!(run_as(&app, "support", &format!("watch {copy}")).await.expect_success().contains("SUCCESS_SENT"));
     let status: Value =
-        serde_json::from_str(run_as(&app, "inspect", &format!("status {copy} --json")).await.well()).unwrap();
+        serde_json::from_str(run_as(&app, "inspect", &format!("status {copy} --json")).await.expect_success()).unwrap();
     assert_eq!(status["copy_of"], first);
     let status = run_as(&app, "operate", &format!("status {first}")).await;
     assert!(status.code == 12 && status.out.contains(&format!("sent again as {copy}")), "{status:?}");

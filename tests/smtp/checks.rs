@@ -15,7 +15,7 @@ use tokio_rustls::TlsAcceptor;
 
 use super::{
     message, provider, settings,
-    smtp_peer::{Act, Script, SmtpPeer, say},
+    smtp_peer::{Action, Script, SmtpPeer, say},
     verdict,
 };
 use crate::support::{
@@ -60,7 +60,7 @@ async fn a_refusal_is_shown_with_its_step_and_text() {
         assert_eq!((&*steps(&check), detail(&check)), (expected, reply));
         assert_eq!(check.signal == ProviderSignal::Misconfigured, reply.starts_with('5'), "{reply}");
     }
-    let check = check_with(Script::default().on("QUIT", Act::Close)).await;
+    let check = check_with(Script::default().on("QUIT", Action::Close)).await;
     assert_eq!(steps(&check), "connection, greeting, login passed");
 }
 

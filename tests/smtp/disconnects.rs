@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::{
     impatient, message, message_to, send, settings,
-    smtp_peer::{Act, Script, SmtpPeer, say},
+    smtp_peer::{Action, Script, SmtpPeer, say},
     verdict,
 };
 
@@ -31,32 +31,32 @@ async fn ends(
 #[tokio::test]
 async fn a_timeout_before_the_final_dot_is_unavailable_and_after_it_unknown() {
     for moment in BEFORE_THE_DOT {
-        let end = ends(Script::default().on(moment, Act::Silence), impatient).await;
+        let end = ends(Script::default().on(moment, Action::Silence), impatient).await;
         assert_eq!(end, (OutcomeClass::Unavailable, "timeout".to_owned(), FAILING, 0), "{moment}");
     }
-    let end = ends(Script::default().on(".", Act::Silence), impatient).await;
+    let end = ends(Script::default().on(".", Action::Silence), impatient).await;
     assert_eq!(end, (OutcomeClass::OutcomeUnknown, "timeout".to_owned(), FAILING, 0));
 }
 
 #[tokio::test]
 async fn a_connection_closed_before_the_final_dot_is_unavailable_and_after_it_unknown() {
     for moment in BEFORE_THE_DOT {
-        let end = ends(Script::default().on(moment, Act::Close), settings).await;
+        let end = ends(Script::default().on(moment, Action::Close), settings).await;
         assert_eq!(end, (OutcomeClass::Unavailable, "eof".to_owned(), FAILING, 0), "{moment}");
     }
-    let end = ends(Script::default().on(".", Act::Close), settings).await;
+    let end = ends(Script::default().on(".", Action::Close), settings).await;
     assert_eq!(end, (OutcomeClass::OutcomeUnknown, "eof".to_owned(), FAILING, 0));
-    let end = ends(Script::default().on(".", Act::StoreAndClose), settings).await;
+    let end = ends(Script::default().on(".", Action::StoreAndClose), settings).await;
     assert_eq!(end, (OutcomeClass::OutcomeUnknown, "eof".to_owned(), FAILING, 1));
 }
 
 #[tokio::test]
 async fn a_connection_reset_before_the_final_dot_is_unavailable_and_after_it_unknown() {
     for moment in BEFORE_THE_DOT {
-        let end = ends(Script::default().resetting().on(moment, Act::Close), settings).await;
+        let end = ends(Script::default().resetting().on(moment, Action::Close), settings).await;
         assert_eq!(end, (OutcomeClass::Unavailable, "reset".to_owned(), FAILING, 0), "{moment}");
     }
-    let end = ends(Script::default().resetting().on(".", Act::Close), settings).await;
+    let end = ends(Script::default().resetting().on(".", Action::Close), settings).await;
     assert_eq!(end, (OutcomeClass::OutcomeUnknown, "reset".to_owned(), FAILING, 0));
 }
 
@@ -66,14 +66,14 @@ async fn an_email_whose_connection_is_lost_within_the_content_is_definitely_not_
     let large = "x".repeat(78) + "\r\n";
     let large = large.repeat(200_000);
     let table = [
-        (Script::default().resetting().on("body", Act::Close), "reset", OutcomeClass::Unavailable),
+        (Script::default().resetting().on("body", Action::Close), "reset", OutcomeClass::Unavailable),
         (
-            Script::default().on("body", Act::SayAndClose("421 4.3.2 going down".to_owned())),
+            Script::default().on("body", Action::SayAndClose("421 4.3.2 going down".to_owned())),
             "421 4.3.2",
             OutcomeClass::Unavailable,
         ),
         (
-            Script::default().on("body", Act::SayAndClose("552 5.3.4 too big".to_owned())),
+            Script::default().on("body", Action::SayAndClose("552 5.3.4 too big".to_owned())),
             "552 5.3.4",
             OutcomeClass::Declined,
         ),
@@ -83,7 +83,7 @@ async fn an_email_whose_connection_is_lost_within_the_content_is_definitely_not_
         let outcome = send(&settings(peer.address), message_to(&["one"], &large)).await;
         assert_eq!(verdict(&outcome), (class, code.to_owned()));
     }
-    let peer = SmtpPeer::start([Script::default().on("body", Act::Stall)]).await;
+    let peer = SmtpPeer::start([Script::default().on("body", Action::Stall)]).await;
     let outcome = send(&impatient(peer.address), message_to(&["one"], &large)).await;
     assert_eq!(verdict(&outcome), (OutcomeClass::Unavailable, "timeout".to_owned()));
 }
@@ -144,7 +144,7 @@ async fn a_blocked_address_is_misconfigured() {
 #[tokio::test]
 async fn the_deadline_can_end_a_stage_before_its_timeout() {
     for (moment, class) in [("MAIL", OutcomeClass::Unavailable), (".", OutcomeClass::OutcomeUnknown)] {
-        let peer = SmtpPeer::start([Script::default().on(moment, Act::Silence)]).await;
+        let peer = SmtpPeer::start([Script::default().on(moment, Action::Silence)]).await;
         let mut request = message();
         request.deadline = Instant::now() + Duration::from_millis(300);
         let outcome = send(&settings(peer.address), request).await;
@@ -167,7 +167,7 @@ async fn unusual_replies_are_read_if_possible() {
     let long = format!("250 {}", "x".repeat(3_000));
     let accepted = ["250", "250-2.0.0 first\r\n250 2.0.0 queued as ABC123", &long, "250-gr\u{fc}n\r\n250 gr\u{fc}n"];
     for reply in accepted {
-        let peer = SmtpPeer::start([Script::default().on(".", Act::StoreAndSay(reply.to_owned()))]).await;
+        let peer = SmtpPeer::start([Script::default().on(".", Action::StoreAndSay(reply.to_owned()))]).await;
         let outcome = send(&settings(peer.address), message()).await;
         assert_eq!(verdict(&outcome).0, OutcomeClass::Accepted, "{reply}");
     }
@@ -185,7 +185,7 @@ async fn an_endless_reply_is_cut_off() {
         ("MAIL", OutcomeClass::Unavailable),
         (".", OutcomeClass::OutcomeUnknown),
     ] {
-        let end = ends(Script::default().on(moment, Act::Say(format!("250 {endless}"))), settings).await;
+        let end = ends(Script::default().on(moment, Action::Say(format!("250 {endless}"))), settings).await;
         assert_eq!(end, (class, "garbled".to_owned(), FAILING, 0), "{moment}");
     }
 }
@@ -197,7 +197,7 @@ async fn a_slow_reply_ends_at_the_timeout_of_its_stage() {
         ("MAIL", OutcomeClass::Unavailable),
         (".", OutcomeClass::OutcomeUnknown),
     ] {
-        let end = ends(Script::default().on(moment, Act::Trickle), impatient).await;
+        let end = ends(Script::default().on(moment, Action::Trickle), impatient).await;
         assert_eq!(end, (class, "timeout".to_owned(), FAILING, 0), "{moment}");
     }
 }

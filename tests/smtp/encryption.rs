@@ -16,7 +16,7 @@ use tokio_rustls::TlsAcceptor;
 
 use super::{
     impatient, message, provider, send, settings,
-    smtp_peer::{Act, Script, SmtpPeer, say},
+    smtp_peer::{Action, Script, SmtpPeer, say},
     verdict,
 };
 
@@ -195,7 +195,7 @@ async fn tls_with_a_server_in_clear_text_is_misconfigured_and_with_a_silent_one_
     let outcome = send(&secured(&peer, SmtpTls::Implicit, &certificate), message()).await;
     assert_eq!(verdict(&outcome), (OutcomeClass::Misconfigured, "tls".to_owned()));
 
-    let peer = SmtpPeer::start([Script::default().on("banner", Act::Silence)]).await;
+    let peer = SmtpPeer::start([Script::default().on("banner", Action::Silence)]).await;
     let silent = Settings {
         connect_timeout: impatient(peer.address).connect_timeout,
         ..secured(&peer, SmtpTls::Implicit, &certificate)
@@ -229,7 +229,7 @@ async fn refused_credentials_are_misconfigured() {
     let table = [
         (Script::default().on("AUTH", say("535 5.7.8 no")), "535 5.7.8", OutcomeClass::Misconfigured),
         (Script::default().on("AUTH", say("454 4.7.0 later")), "454 4.7.0", OutcomeClass::Unavailable),
-        (Script::default().on("AUTH", Act::Close), "eof", OutcomeClass::Unavailable),
+        (Script::default().on("AUTH", Action::Close), "eof", OutcomeClass::Unavailable),
         (Script::default().on("EHLO", say("250 peer")), "auth", OutcomeClass::Misconfigured),
     ];
     for (script, code, class) in table {

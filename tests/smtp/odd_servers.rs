@@ -39,7 +39,7 @@ async fn long_and_unusual_texts_of_replies_do_not_change_their_meaning() {
         .on("MAIL", say("250"))
         .on("RCPT", say("251 2.1.5 will forward"))
         .on("DATA", say("354-go\r\n354 on"));
-    let peer = SmtpPeer::start([script.on(".", super::smtp_peer::Act::StoreAndSay(accepted))]).await;
+    let peer = SmtpPeer::start([script.on(".", super::smtp_peer::Action::StoreAndSay(accepted))]).await;
     let outcome = send(&settings(peer.address), message_to(&["one"], "Hello\r\n")).await;
     assert_eq!(verdict(&outcome), (OutcomeClass::Accepted, "250 2.0.0".to_owned()));
     assert_eq!(peer.seen().stored.len(), 1);

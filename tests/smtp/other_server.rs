@@ -54,7 +54,7 @@ async fn takes_messages(mut server: Aiosmtpd, tls: SmtpTls) {
             [OutcomeClass::Accepted, OutcomeClass::RecipientRejected, OutcomeClass::Accepted]
         );
         assert_eq!(outcome.provider_message_id.as_deref(), Some("AIO12345"));
-        let handed = server.handed().await;
+        let handed = server.received().await;
         assert_eq!(handed.to, ["one@there.example", "three@there.example"]);
         assert_eq!(handed.content, expected);
     }

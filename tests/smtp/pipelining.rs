@@ -7,7 +7,7 @@ use postrider::{
 
 use super::{
     classes, impatient, message, message_to, provider, settings,
-    smtp_peer::{Act, Script, SmtpPeer, say},
+    smtp_peer::{Action, Script, SmtpPeer, say},
     verdict,
 };
 
@@ -105,7 +105,7 @@ async fn a_server_that_accepts_data_without_a_recipient_gets_empty_content() {
 
 #[tokio::test]
 async fn an_outcome_does_not_wait_for_replies_that_do_not_change_it() {
-    let (peer, relay) = start(script().on("RCPT", say("550 5.1.1 no")).on("DATA", Act::Close)).await;
+    let (peer, relay) = start(script().on("RCPT", say("550 5.1.1 no")).on("DATA", Action::Close)).await;
     assert_eq!(verdict(&relay.send(message()).await), (OutcomeClass::RecipientRejected, "550 5.1.1".to_owned()));
     assert_eq!(verdict(&relay.send(message()).await).0, OutcomeClass::Accepted);
     assert_eq!(peer.seen().commands.len(), 2);
@@ -143,8 +143,8 @@ async fn a_server_that_takes_no_recipient_defers_and_is_not_asked_for_ever() {
 
 #[tokio::test]
 async fn a_reused_connection_that_ends_at_mail_is_replaced_and_no_message_is_sent_twice() {
-    for stale in [Act::Close, Act::SayAndClose("421 idle".to_owned()), say("503 5.5.1 out of order")] {
-        let (peer, relay) = start(script().on("MAIL", Act::Usual).on("MAIL", stale)).await;
+    for stale in [Action::Close, Action::SayAndClose("421 idle".to_owned()), say("503 5.5.1 out of order")] {
+        let (peer, relay) = start(script().on("MAIL", Action::Usual).on("MAIL", stale)).await;
         for _ in 0..2 {
             assert_eq!(verdict(&relay.send(message()).await).0, OutcomeClass::Accepted);
         }
@@ -171,12 +171,12 @@ async fn if_a_reply_is_missing_no_recipient_is_taken_for_refused() {
     let no_recipients = || say("503 5.5.1 no valid recipients");
     let table = [
         // The refusal of the second comes where that of the first is expected, and all the others move up.
-        script().on("RCPT TO:<one", Act::Swallow).on("RCPT TO:<two", no()).on("DATA", no_recipients()),
-        script().on("RCPT TO:<one", Act::Swallow).on("RCPT TO:<two", no()).on("DATA", say("451 4.3.0 later")),
-        script().on("RCPT TO:<one", no()).on("RCPT TO:<two", Act::Swallow).on("DATA", say("451 4.3.0 later")),
-        script().on("RCPT TO:<one", no()).on("RCPT TO:<two", no()).on("DATA", Act::Swallow),
-        script().on("MAIL", Act::Swallow).on("RCPT TO:<one", no()).on("DATA", say("451 4.3.0 later")),
-        script().on("MAIL", Act::Swallow).on("RCPT TO:<two", no()).on("DATA", say("451 4.3.0 later")),
+        script().on("RCPT TO:<one", Action::Swallow).on("RCPT TO:<two", no()).on("DATA", no_recipients()),
+        script().on("RCPT TO:<one", Action::Swallow).on("RCPT TO:<two", no()).on("DATA", say("451 4.3.0 later")),
+        script().on("RCPT TO:<one", no()).on("RCPT TO:<two", Action::Swallow).on("DATA", say("451 4.3.0 later")),
+        script().on("RCPT TO:<one", no()).on("RCPT TO:<two", no()).on("DATA", Action::Swallow),
+        script().on("MAIL", Action::Swallow).on("RCPT TO:<one", no()).on("DATA", say("451 4.3.0 later")),
+        script().on("MAIL", Action::Swallow).on("RCPT TO:<two", no()).on("DATA", say("451 4.3.0 later")),
     ];
     for (index, script) in table.into_iter().enumerate() {
         let peer = SmtpPeer::start([script]).await;
@@ -191,7 +191,7 @@ async fn if_a_reply_is_missing_no_recipient_is_taken_for_refused() {
 
 #[tokio::test]
 async fn refusals_before_the_connection_ended_are_final() {
-    for end in [Act::Close, Act::SayAndClose("421 4.3.2 going down".to_owned())] {
+    for end in [Action::Close, Action::SayAndClose("421 4.3.2 going down".to_owned())] {
         for script in [script(), script().resetting()] {
             let script = script.on("RCPT TO:<one", say("550 5.1.1 no")).on("RCPT TO:<two", end.clone());
             let (_peer, relay) = start(script).await;
@@ -204,11 +204,11 @@ async fn refusals_before_the_connection_ended_are_final() {
 #[tokio::test]
 async fn a_canceled_send_never_leaves_its_connection_to_the_next_message() {
     for moment in ["MAIL", "RCPT", "DATA", "."] {
-        let first = script().on(moment, Act::Silence);
+        let first = script().on(moment, Action::Silence);
         let second = script().on(".", say("554 5.6.0 not this one"));
         let peer = SmtpPeer::start([first, second]).await;
         let relay = provider(&settings(peer.address));
-        let under_way = |seen: &super::smtp_peer::Seen| {
+        let under_way = |seen: &super::smtp_peer::ServerLog| {
             seen.commands.first().is_some_and(|c| c.iter().any(|command| command.starts_with(moment)))
         };
         tokio::select! {
@@ -230,7 +230,7 @@ async fn a_canceled_send_never_leaves_its_connection_to_the_next_message() {
 #[tokio::test]
 async fn a_server_that_does_not_respond_gets_no_quit() {
     for moment in ["MAIL", "RCPT", "DATA", "."] {
-        let peer = SmtpPeer::start([script().on(moment, Act::Silence)]).await;
+        let peer = SmtpPeer::start([script().on(moment, Action::Silence)]).await;
         let relay = provider(&impatient(peer.address));
         assert_ne!(verdict(&relay.send(message()).await).0, OutcomeClass::Accepted, "{moment}");
         peer.wait(|seen| seen.ended == [0]).await;

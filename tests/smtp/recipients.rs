@@ -10,7 +10,7 @@ use postrider::{
 
 use super::{
     classes, message, message_to, provider, send, settings,
-    smtp_peer::{Act, Script, SmtpPeer, say},
+    smtp_peer::{Action, Script, SmtpPeer, say},
     verdict,
 };
 
@@ -63,7 +63,7 @@ async fn without_a_recipient_no_content_is_sent_and_the_connection_is_reused() {
 
 #[tokio::test]
 async fn a_connection_lost_at_a_recipient_keeps_the_earlier_outcomes() {
-    let script = Script::default().on("RCPT TO:<one", say("550 user unknown")).on("RCPT TO:<three", Act::Close);
+    let script = Script::default().on("RCPT TO:<one", say("550 user unknown")).on("RCPT TO:<three", Action::Close);
     let peer = SmtpPeer::start([script]).await;
     let outcome = send(&settings(peer.address), message_to(&["one", "two", "three", "four"], "Hello\r\n")).await;
     assert_eq!(
@@ -134,7 +134,7 @@ async fn lines_that_begin_with_a_dot_arrive_unchanged() {
 
 #[tokio::test]
 async fn the_size_is_announced_and_the_limit_of_the_server_observed() {
-    let offers = |limit| Script::default().on("EHLO", Act::Say(format!("250-peer\r\n250 SIZE {limit}")));
+    let offers = |limit| Script::default().on("EHLO", Action::Say(format!("250-peer\r\n250 SIZE {limit}")));
     let peer = SmtpPeer::start([offers(1_000_000)]).await;
     let request = message();
     let size = mime::render(&request.message).unwrap().len();

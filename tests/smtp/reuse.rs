@@ -10,7 +10,7 @@ use postrider::{
 
 use super::{
     impatient, message, provider, settings,
-    smtp_peer::{Act, Script, SmtpPeer, say},
+    smtp_peer::{Action, Script, SmtpPeer, say},
     verdict,
 };
 
@@ -53,7 +53,7 @@ async fn an_idle_connection_is_closed_after_its_timeout() {
 
 #[tokio::test]
 async fn an_idle_connection_that_the_server_closed_is_replaced() {
-    for parting in [Act::SayAndClose("250 OK".to_owned()), Act::SayAndClose("250 OK\r\n421 idle".to_owned())] {
+    for parting in [Action::SayAndClose("250 OK".to_owned()), Action::SayAndClose("250 OK\r\n421 idle".to_owned())] {
         let peer = SmtpPeer::start([Script::default().on(".", parting)]).await;
         let relay = provider(&settings(peer.address));
         assert_eq!(class(&relay).await, OutcomeClass::Accepted);
@@ -66,8 +66,8 @@ async fn an_idle_connection_that_the_server_closed_is_replaced() {
 
 #[tokio::test]
 async fn a_reused_connection_that_fails_at_mail_is_replaced_and_a_first_use_is_not() {
-    for stale in [Act::Close, say("421 bye"), say("503 5.5.1 bad sequence"), say("nonsense")] {
-        let script = Script::default().on("MAIL", Act::Usual).on("MAIL", stale.clone());
+    for stale in [Action::Close, say("421 bye"), say("503 5.5.1 bad sequence"), say("nonsense")] {
+        let script = Script::default().on("MAIL", Action::Usual).on("MAIL", stale.clone());
         let peer = SmtpPeer::start([script, Script::default()]).await;
         let relay = provider(&settings(peer.address));
         assert_eq!(class(&relay).await, OutcomeClass::Accepted);
@@ -83,7 +83,7 @@ async fn a_reused_connection_that_fails_at_mail_is_replaced_and_a_first_use_is_n
 #[tokio::test]
 async fn a_reused_connection_that_fails_later_counts_as_an_attempt() {
     for moment in ["RCPT", "DATA"] {
-        let script = Script::default().on(moment, Act::Usual).on(moment, Act::Close);
+        let script = Script::default().on(moment, Action::Usual).on(moment, Action::Close);
         let peer = SmtpPeer::start([script]).await;
         let relay = provider(&settings(peer.address));
         assert_eq!(class(&relay).await, OutcomeClass::Accepted);
@@ -94,7 +94,7 @@ async fn a_reused_connection_that_fails_later_counts_as_an_attempt() {
 
 #[tokio::test]
 async fn a_transaction_left_open_is_reset_or_the_connection_replaced() {
-    let script = Script::default().on("DATA", say("450 later")).on("RSET", Act::Close);
+    let script = Script::default().on("DATA", say("450 later")).on("RSET", Action::Close);
     let peer = SmtpPeer::start([script]).await;
     let relay = provider(&settings(peer.address));
     assert_eq!(class(&relay).await, OutcomeClass::Deferred);
@@ -105,11 +105,11 @@ async fn a_transaction_left_open_is_reset_or_the_connection_replaced() {
 #[tokio::test]
 async fn a_canceled_send_never_leaves_its_connection_to_the_next_message() {
     for (moment, dropped_at) in [("EHLO", "EHLO"), ("MAIL", "MAIL"), ("RCPT", "RCPT"), ("DATA", "DATA"), (".", ".")] {
-        let first = Script::default().on(moment, Act::Silence);
+        let first = Script::default().on(moment, Action::Silence);
         let second = Script::default().on(".", say("554 5.6.0 not this one"));
         let peer = SmtpPeer::start([first, second]).await;
         let relay = provider(&settings(peer.address));
-        let under_way = |seen: &super::smtp_peer::Seen| {
+        let under_way = |seen: &super::smtp_peer::ServerLog| {
             seen.commands.first().is_some_and(|c| c.last().is_some_and(|command| command.starts_with(dropped_at)))
         };
         tokio::select! {
@@ -130,7 +130,7 @@ async fn a_canceled_send_never_leaves_its_connection_to_the_next_message() {
 #[tokio::test]
 async fn a_connection_with_a_reply_outstanding_is_not_used_again() {
     for moment in ["MAIL", "RCPT", "DATA", "."] {
-        let peer = SmtpPeer::start([Script::default().on(moment, Act::Silence)]).await;
+        let peer = SmtpPeer::start([Script::default().on(moment, Action::Silence)]).await;
         let relay = provider(&impatient(peer.address));
         assert_ne!(class(&relay).await, OutcomeClass::Accepted, "{moment}");
         peer.wait(|seen| seen.ended == [0]).await;
@@ -141,7 +141,7 @@ async fn a_connection_with_a_reply_outstanding_is_not_used_again() {
 
 #[tokio::test]
 async fn a_reply_that_is_not_utf_8_does_not_disturb_the_connection() {
-    let script = Script::default().on(".", Act::StoreAndSay("250-gr\u{fc}n\r\n250 gr\u{fc}n".to_owned()));
+    let script = Script::default().on(".", Action::StoreAndSay("250-gr\u{fc}n\r\n250 gr\u{fc}n".to_owned()));
     let peer = SmtpPeer::start([script]).await;
     let relay = provider(&settings(peer.address));
     assert_eq!(class(&relay).await, OutcomeClass::Accepted);

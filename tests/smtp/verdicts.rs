@@ -16,7 +16,7 @@ use postrider::{
 
 use super::{
     impatient, message, message_to, provider, settings,
-    smtp_peer::{Act, Script, SmtpPeer, say},
+    smtp_peer::{Action, Script, SmtpPeer, say},
 };
 
 const HEALTHY: ProviderSignal = ProviderSignal::Healthy;
@@ -260,7 +260,7 @@ async fn a_421_at_a_recipient_is_for_all_recipients_not_refused_before() {
 #[tokio::test]
 async fn a_disconnect_is_definite_before_the_final_dot_and_unknown_after_it() {
     for moment in ["banner", "EHLO", "AUTH", "MAIL", "RCPT", "DATA", "."] {
-        for (act, code) in [(Act::Close, "eof"), (Act::Silence, "timeout"), (say("nonsense"), "garbled")] {
+        for (act, code) in [(Action::Close, "eof"), (Action::Silence, "timeout"), (say("nonsense"), "garbled")] {
             let patience = |address| Settings {
                 username: (moment == "AUTH").then(|| "user".to_owned()),
                 ..if code == "timeout" { impatient(address) } else { settings(address) }
@@ -276,7 +276,7 @@ async fn a_disconnect_is_definite_before_the_final_dot_and_unknown_after_it() {
 
 #[tokio::test]
 async fn an_accepted_message_stays_accepted_whatever_happens_at_quit() {
-    for act in [Act::Close, Act::Silence, say("421 no"), say("nonsense")] {
+    for act in [Action::Close, Action::Silence, say("421 no"), say("nonsense")] {
         let peer = SmtpPeer::start([Script::default().on("QUIT", act)]).await;
         let once = Settings { messages_per_connection: 1, ..settings(peer.address) };
         let outcome = provider(&once).send(message()).await;

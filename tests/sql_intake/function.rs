@@ -195,7 +195,7 @@ async fn each_driver_sends_after_a_commit_and_not_after_a_rollback() {
         command.env("GOPATH", "/usr/share/gocode").env("GO111MODULE", "off");
         command.env("GOCACHE", concat!(env!("CARGO_TARGET_TMPDIR"), "/go"));
         command.stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
-        is_sent(&app, run(command).await.well().lines().last().unwrap()).await;
+        is_sent(&app, run(command).await.expect_success().lines().last().unwrap()).await;
         assert_eq!(gateway.inbox().count(), sent, "{program}");
     }
     app.finish().await;

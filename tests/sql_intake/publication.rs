@@ -21,9 +21,9 @@ async fn is_stuck_until_resumed(shop: &Shop, process: &Process) {
         reports(&shop.start().await, "SLOT_STUCK").await;
         shop.execute(ORDER).await;
         shop.orders_become_messages().await;
-        assert!(shop.command("resume").await.well().contains("Requests committed since 2"));
+        assert!(shop.command("resume").await.expect_success().contains("Requests committed since 2"));
     } else {
-        shop.command("resume").await.well();
+        shop.command("resume").await.expect_success();
     }
     until("the log is used again", || async {
         // A checkpoint lets the slot pass old transactions without delay.

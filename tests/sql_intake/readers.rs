@@ -84,7 +84,7 @@ async fn the_log_reader_lets_the_server_of_its_own_database_shut_down() {
     let server = logical_server().await;
     let (outbox, setup) = (Database::on(&server).await, reading_by("log").unset("database.acquire_timeout"));
     let shop = Shop { sql: outbox.sql.clone(), outbox, setup, server };
-    shop.command("install").await.well();
+    shop.command("install").await.expect_success();
     let _process = shop.start_reading().await;
     shop.execute(&format!("{ORDERS}; {ORDER}; create unlogged table emptied_by_a_crash as select 1")).await;
     shop.slot_catches_up().await;
@@ -101,7 +101,7 @@ async fn a_source_that_is_not_installed_or_does_not_answer_is_reported_and_read_
     let process = Process::start_as_is(&outbox, &setup.set("intake.shop.timeout", "1s")).await;
     reports(&process, "NOT_INSTALLED").await;
     let script = run(postrider(["intake", "sql"])).await;
-    source.execute(&format!("begin; {0} {0} {ORDERS}; commit", script.well())).await;
+    source.execute(&format!("begin; {0} {0} {ORDERS}; commit", script.expect_success())).await;
     reports_nothing(&process).await;
 
     relay.freeze_all();
@@ -115,14 +115,14 @@ async fn a_source_that_is_not_installed_or_does_not_answer_is_reported_and_read_
 async fn requests_wait_while_the_outbox_fails_and_the_reader_can_be_changed() {
     let mut shop = Shop::new("table").await;
     shop.setup = shop.setup.set("intake.shop.reader", "log");
-    shop.command("install").await.well();
+    shop.command("install").await.expect_success();
     let process = shop.start_reading().await;
     shop.outbox.execute("alter table message rename to away").await;
     shop.execute(ORDER).await;
     reports(&process, "NOT_ACCEPTED").await;
 
     shop.setup = shop.setup.set("intake.shop.reader", "table");
-    shop.command("install").await.well();
+    shop.command("install").await.expect_success();
     shop.execute(ORDER).await;
     assert!(shop.has("postrider_intake.request").await);
     shop.outbox.execute("alter table away rename to message").await;

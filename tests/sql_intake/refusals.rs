@@ -84,14 +84,14 @@ async fn an_invalid_request_is_listed_shown_erased_and_canceled_but_not_retried(
     let ids = accept(program.database(), &[called_now(with("", "email.subject", json!("two\nlines")))]).await;
     let id = ids[0].as_str();
     let listed = program.run(["list", "--recipient", "ada@example.org"]).await;
-    assert!(listed.well().contains(id) && listed.out.contains("INVALID_REQUEST"), "{listed:?}");
+    assert!(listed.expect_success().contains(id) && listed.out.contains("INVALID_REQUEST"), "{listed:?}");
     program.run(["retry", id]).await;
     for command in ["status", "show"] {
         let shown = program.run([command, id]).await.out;
         assert!(shown.contains("FAILED_NOT_RETRYABLE") && shown.contains("email.subject: "), "{shown}");
         assert!(!shown.contains("RETRIED"), "{shown}");
     }
-    program.run(["erase", "ada@example.org"]).await.well();
+    program.run(["erase", "ada@example.org"]).await.expect_success();
     assert_eq!(program.database().places_of("ada@example.org").await, [""; 0]);
     program.run(["cancel", id]).await;
     assert_eq!(program.database().count("outbox where status = 'CANCELED'").await, 1);

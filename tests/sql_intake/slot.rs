@@ -29,12 +29,12 @@ async fn waits_for_resume(shop: &Shop, process: &Process, reason: &str) {
     assert_eq!(shop.orders_become_messages().await, 2);
     assert!(!process.log().contains("this process reads the log"));
 
-    assert!(shop.command("resume").await.well().contains("Requests committed since 2"));
+    assert!(shop.command("resume").await.expect_success().contains("Requests committed since 2"));
     process.wrote("this process reads the log").await;
     shop.execute(ORDER).await;
     assert_eq!(shop.orders_become_messages().await, 3);
     reports_nothing(process).await;
-    assert!(shop.command("resume").await.well().contains("nothing was skipped"));
+    assert!(shop.command("resume").await.expect_success().contains("nothing was skipped"));
 }
 
 #[tokio::test]
@@ -44,7 +44,7 @@ async fn a_missing_slot_is_not_created_and_a_recreated_one_is_not_read() {
     let process = shop.start().await;
     reports(&process, "SLOT_MISSING").await;
     assert!(!shop.has("pg_replication_slots").await);
-    shop.command("install").await.well();
+    shop.command("install").await.expect_success();
     waits_for_resume(&shop, &process, "SLOT_ADVANCED").await;
 }
 
@@ -196,7 +196,7 @@ async fn resume_keeps_a_stuck_slot_that_can_be_decoded_again() {
     shop.outbox.execute("update intake_position set failure = 'it has passed'").await;
     let process = shop.start().await;
     reports(&process, "SLOT_STUCK").await;
-    assert!(shop.command("resume").await.well().contains("nothing was skipped"));
+    assert!(shop.command("resume").await.expect_success().contains("nothing was skipped"));
     assert_eq!(shop.orders_become_messages().await, 2);
 }
 

@@ -50,7 +50,7 @@ async fn the_owner_of_the_database_can_dump_it() {
     let settings = shop.setup.clone().set("intake.shop.url", installer).settings(&shop.outbox);
     sql_intake::install(&settings, "shop").await.unwrap();
     for part in ["--schema-only", "--data-only"] {
-        assert!(shop.program("pg_dump", &[part, &owner]).await.well().contains("postrider_intake.request"));
+        assert!(shop.program("pg_dump", &[part, &owner]).await.expect_success().contains("postrider_intake.request"));
     }
 }
 
@@ -69,8 +69,8 @@ async fn installing_repairs_a_source_that_was_loaded_from_a_partial_dump_and_kee
     for (copy, option, shop_may_call) in [("empty", "--schema-only", true), ("open", "--no-privileges", false)] {
         let copy_url = shop.server.url(copy);
         shop.server.create_database(copy).await.unwrap();
-        shop.program("pg_dump", &[option, "--file", dump, &url]).await.well();
-        shop.program("psql", &["-X", "--set=ON_ERROR_STOP=1", "--file", dump, &copy_url]).await.well();
+        shop.program("pg_dump", &[option, "--file", dump, &url]).await.expect_success();
+        shop.program("psql", &["-X", "--set=ON_ERROR_STOP=1", "--file", dump, &copy_url]).await.expect_success();
         let settings = shop.setup.clone().set("intake.shop.url", copy_url.clone()).settings(&shop.outbox);
         sql_intake::install(&settings, "shop").await.unwrap();
 
@@ -103,9 +103,9 @@ async fn reader_and_function_do_not_depend_on_the_settings_of_the_database() {
         shop.execute(&format!("load 'plpgsql'; alter database postgres set {setting}")).await;
     }
     shop.setup = shop.setup.set("intake.shop.reader", "log");
-    shop.command("install").await.well();
+    shop.command("install").await.expect_success();
     let process = shop.start_reading().await;
-    shop.program("psql", &["-X", "--command", ORDER, &shop.server.url("postgres")]).await.well();
+    shop.program("psql", &["-X", "--command", ORDER, &shop.server.url("postgres")]).await.expect_success();
     assert_eq!(shop.orders_become_messages().await, 1);
     assert!(!shop.table_was_used().await);
     reports_nothing(&process).await;
@@ -151,7 +151,7 @@ async fn all_connections_leave_a_former_primary_once_its_requests_are_read() {
     reports(&process, "SLOT_MISSING").await;
     let stay = "select exists (select from pg_stat_activity where application_name like 'postrider%')";
     until("all have left", || async { !sqlx::query_scalar::<_, bool>(stay).fetch_one(&former).await.unwrap() }).await;
-    shop.command("resume").await.well();
+    shop.command("resume").await.expect_success();
     until("the log of the primary is used", || shop.log_is_used()).await;
     shop.execute(ORDER).await;
     assert_eq!(shop.orders_become_messages().await, 2);

@@ -84,7 +84,7 @@ impl Aiosmtpd {
     }
 
     /// The next message.
-    pub async fn handed(&mut self) -> ReceivedMessage {
+    pub async fn received(&mut self) -> ReceivedMessage {
         serde_json::from_str(&self.line().await).expect("a message")
     }
 

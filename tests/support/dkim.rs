@@ -54,7 +54,7 @@ impl Keys {
         python.stdout(Stdio::piped()).stderr(Stdio::piped());
         let input = json!({ "message": BASE64_STANDARD.encode(content), "records": self.records }).to_string();
         let said = run_with_input(python, input.as_bytes()).await;
-        serde_json::from_str(said.well()).unwrap()
+        serde_json::from_str(said.expect_success()).unwrap()
     }
 }
 

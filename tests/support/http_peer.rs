@@ -31,7 +31,7 @@ pub enum Behaviour {
     /// Reads the request and does not answer.
     Silent,
     /// Reads nothing.
-    Deaf,
+    StopReading,
     /// Resets the connection after it read so many bytes.
     ResetAfter(usize),
     /// Reads the request, writes these bytes, then a space every few milliseconds until the client has gone.
@@ -225,7 +225,7 @@ async fn converse(
     connection: usize,
     events: &mpsc::UnboundedSender<Event>,
 ) -> io::Result<Option<Behaviour>> {
-    if matches!(script.current(), Behaviour::Deaf) {
+    if matches!(script.current(), Behaviour::StopReading) {
         return std::future::pending().await;
     }
     let Some(request) = read_request(wire, connection).await? else { return Ok(None) };
@@ -264,7 +264,7 @@ async fn converse(
             // This fails if the client has disconnected.
             wire.write_all(bytes.as_bytes()).await?;
         }
-        Behaviour::Silent | Behaviour::Deaf | Behaviour::ResetAfter(_) => std::future::pending().await,
+        Behaviour::Silent | Behaviour::StopReading | Behaviour::ResetAfter(_) => std::future::pending().await,
     }
     wire.flush().await?;
     Ok(Some(behaviour))

@@ -132,8 +132,8 @@ impl Shop {
     pub async fn dump_and_restore(&self) {
         let (dump, url) = (tempfile::NamedTempFile::new().unwrap(), self.server.url("postgres"));
         let dump = dump.path().to_str().unwrap();
-        self.program("pg_dump", &["--format=custom", "--file", dump, &url]).await.well();
-        self.program("pg_restore", &["--clean", "--if-exists", "--dbname", &url, dump]).await.well();
+        self.program("pg_dump", &["--format=custom", "--file", dump, &url]).await.expect_success();
+        self.program("pg_restore", &["--clean", "--if-exists", "--dbname", &url, dump]).await.expect_success();
     }
 
     pub async fn table_was_used(&self) -> bool {

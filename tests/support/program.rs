@@ -62,7 +62,7 @@ pub struct CommandOutput {
 impl CommandOutput {
     /// The standard output of a command that must have succeeded.
     #[track_caller]
-    pub fn well(&self) -> &str {
+    pub fn expect_success(&self) -> &str {
         assert_eq!(self.code, 0, "{self:?}");
         &self.out
     }

@@ -18,7 +18,7 @@ use tokio_rustls::TlsAcceptor;
 
 /// What the server does at a moment of its script.
 #[derive(Clone)]
-pub enum Act {
+pub enum Action {
     /// Behaves normally.
     Usual,
     /// Answers with that; a CRLF is added.
@@ -41,14 +41,14 @@ pub enum Act {
     Stall,
 }
 
-pub fn say(reply: &str) -> Act {
-    Act::Say(reply.to_owned())
+pub fn say(reply: &str) -> Action {
+    Action::Say(reply.to_owned())
 }
 
 /// What happens on one connection.
 #[derive(Clone, Default)]
 pub struct Script {
-    rules: Vec<(&'static str, Act)>,
+    rules: Vec<(&'static str, Action)>,
     resets: bool,
     tls: Option<TlsAcceptor>,
     implicit_tls: bool,
@@ -80,7 +80,7 @@ impl Script {
 
     /// Follows the script on one connection, for servers that accept connections themselves.
     pub async fn follow(self, socket: TcpStream) -> io::Result<()> {
-        let publish = watch::Sender::new(Seen { commands: vec![Vec::new()], ..Seen::default() });
+        let publish = watch::Sender::new(ServerLog { commands: vec![Vec::new()], ..ServerLog::default() });
         Conversation { index: 0, script: self, publish }.run(socket).await
     }
 
@@ -92,7 +92,7 @@ impl Script {
 
     /// Acts at that moment: `banner`, `body` (the content begins), `.`, or a command that begins so. Each rule applies
     /// once, and rules for the same moment apply one after the other.
-    pub fn on(mut self, moment: &'static str, act: Act) -> Self {
+    pub fn on(mut self, moment: &'static str, act: Action) -> Self {
         self.rules.push((moment, act));
         self
     }
@@ -127,17 +127,17 @@ impl Script {
         self.starttls(acceptor)
     }
 
-    fn act(&mut self, moment: &str) -> Act {
+    fn act(&mut self, moment: &str) -> Action {
         match self.rules.iter().position(|(at, _)| moment.to_ascii_lowercase().starts_with(&at.to_ascii_lowercase())) {
             Some(place) => self.rules.remove(place).1,
-            None => Act::Usual,
+            None => Action::Usual,
         }
     }
 }
 
 /// What the server saw.
 #[derive(Clone, Default)]
-pub struct Seen {
+pub struct ServerLog {
     /// The commands of each connection, a dot for the end of a content.
     pub commands: Vec<Vec<String>>,
     /// Which connections have ended.
@@ -151,7 +151,7 @@ pub struct Seen {
 /// The server. It stops when it is dropped.
 pub struct SmtpPeer {
     pub address: SocketAddr,
-    seen: watch::Receiver<Seen>,
+    seen: watch::Receiver<ServerLog>,
     task: JoinHandle<()>,
 }
 
@@ -169,7 +169,7 @@ impl SmtpPeer {
     pub async fn start(scripts: impl IntoIterator<Item = Script>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port of this machine");
         let address = listener.local_addr().expect("its address");
-        let (publish, seen) = watch::channel(Seen::default());
+        let (publish, seen) = watch::channel(ServerLog::default());
         let mut scripts: Vec<Script> = scripts.into_iter().collect();
         scripts.reverse();
         let scripts = Arc::new(Mutex::new(scripts));
@@ -191,12 +191,12 @@ impl SmtpPeer {
     }
 
     /// What it saw so far.
-    pub fn seen(&self) -> Seen {
+    pub fn seen(&self) -> ServerLog {
         self.seen.borrow().clone()
     }
 
     /// Waits until it has seen something.
-    pub async fn wait(&self, what: impl Fn(&Seen) -> bool) {
+    pub async fn wait(&self, what: impl Fn(&ServerLog) -> bool) {
         let mut seen = self.seen.clone();
         let waited = tokio::time::timeout(Duration::from_secs(10), seen.wait_for(|seen| what(seen))).await;
         waited.expect("the server sees it in time").expect("the server is up");
@@ -206,7 +206,7 @@ impl SmtpPeer {
 struct Conversation {
     index: usize,
     script: Script,
-    publish: watch::Sender<Seen>,
+    publish: watch::Sender<ServerLog>,
 }
 
 impl Conversation {
@@ -270,7 +270,7 @@ impl Conversation {
 
     async fn content(&mut self, stream: &mut BufReader<Box<dyn Stream>>) -> io::Result<()> {
         match self.script.act("body") {
-            Act::Usual => {}
+            Action::Usual => {}
             act => {
                 stream.fill_buf().await?;
                 self.do_it(act, "", stream).await?;
@@ -288,7 +288,7 @@ impl Conversation {
             takes(Delivery { client: self.client(), content: content.clone() }).await;
         }
         let act = self.script.act(".");
-        if matches!(act, Act::Usual | Act::StoreAndSay(_) | Act::StoreAndClose) {
+        if matches!(act, Action::Usual | Action::StoreAndSay(_) | Action::StoreAndClose) {
             self.publish.send_modify(|seen| seen.stored.push(content));
         }
         self.do_it(act, "250 2.0.0 OK: queued as PEER1234", stream).await.map(drop)
@@ -311,24 +311,24 @@ impl Conversation {
     }
 
     /// Acts, and returns the reply.
-    async fn do_it(&mut self, act: Act, usual: &str, stream: &mut BufReader<Box<dyn Stream>>) -> io::Result<String> {
+    async fn do_it(&mut self, act: Action, usual: &str, stream: &mut BufReader<Box<dyn Stream>>) -> io::Result<String> {
         let (reply, closes) = match act {
-            Act::Usual => (usual.to_owned(), false),
-            Act::Say(reply) | Act::StoreAndSay(reply) => (reply, false),
-            Act::SayAndClose(reply) => (reply, true),
-            Act::Close | Act::StoreAndClose => return Err(io::ErrorKind::ConnectionAborted.into()),
-            Act::Swallow => return Ok(String::new()),
+            Action::Usual => (usual.to_owned(), false),
+            Action::Say(reply) | Action::StoreAndSay(reply) => (reply, false),
+            Action::SayAndClose(reply) => (reply, true),
+            Action::Close | Action::StoreAndClose => return Err(io::ErrorKind::ConnectionAborted.into()),
+            Action::Swallow => return Ok(String::new()),
             // From here on the client gets no answers.
-            Act::Silence => {
+            Action::Silence => {
                 tokio::io::copy_buf(stream, &mut tokio::io::sink()).await?;
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
-            Act::Trickle => loop {
+            Action::Trickle => loop {
                 stream.write_all(b"250-wait\r\n").await?;
                 stream.flush().await?;
                 tokio::time::sleep(Duration::from_millis(10)).await;
             },
-            Act::Stall => std::future::pending().await,
+            Action::Stall => std::future::pending().await,
         };
         // In Latin-1, so that a script can hold bytes that are not UTF-8.
         let bytes: Vec<u8> = reply.chars().map(|c| u8::try_from(c).expect("Latin-1")).chain(*b"\r\n").collect();

@@ -42,7 +42,7 @@ async fn a_bounce_that_postfix_writes_is_recorded_for_each_recipient() {
     let international = account.app.send(email_to_all(&["jörg@example.com"])).await;
     account.app.wait_for_all(&[ascii.clone(), international.clone()], Status::SuccessSent).await;
     for email in postfix.delivered(3).await {
-        assert_eq!(pipe(&account, SECRET, &[], &email).await.well(), "");
+        assert_eq!(pipe(&account, SECRET, &[], &email).await.expect_success(), "");
     }
     assert_eq!(account.latest(&ascii).await, ["Bounced MailboxFull", "", "Bounced NoSuchAddress"]);
     assert_eq!(account.latest(&international).await, ["Bounced NoSuchAddress"]);
@@ -107,7 +107,7 @@ async fn the_command_ignores_other_emails_and_exits_with_75_until_a_bounce_is_st
     let options = ["--recipient", sent.custom.as_str().unwrap()];
     let json = json!({"events": [{"id": "1", "kind": "DELAYED", "message_id": sent.id}]}).to_string();
     for other in [&b"Auto-Submitted: auto-replied\n\nI am away. 550 5.1.1"[..], b"", b"\xff\0", json.as_bytes()] {
-        pipe(&account, SECRET, &options, other).await.well();
+        pipe(&account, SECRET, &options, other).await.expect_success();
     }
     assert_eq!(account.history(&sent.id).await, []);
     assert_eq!(account.post(&standard_webhook("webhook", PASSWORD, now(), json)).await.1["accepted"], 1);
@@ -119,7 +119,7 @@ async fn the_command_ignores_other_emails_and_exits_with_75_until_a_bounce_is_st
         assert!(output.code == 75 && output.err.contains(error), "{output:?}");
     }
     let large = bounce + &"the returned attachment\n".repeat(250_000);
-    pipe(&account, SECRET, &options, large.as_bytes()).await.well();
+    pipe(&account, SECRET, &options, large.as_bytes()).await.expect_success();
     assert_eq!(account.latest(&sent.id).await, ["Bounced NoSuchAddress"]);
     account.app.finish().await;
 }
@@ -141,7 +141,7 @@ async fn a_bounce_in_free_text_and_a_complaint_of_outlook_find_their_message_and
         let sent = account.send(&[format!("free-{index}@example.net")]).await;
         let email = email.replace("RECIPIENT", &sent.to[0]).replace("<ID@", &format!("<{}@", sent.id));
         let email = email.replace("RETURN_PATH", sent.custom.as_str().unwrap());
-        pipe(&account, SECRET, &[], email.as_bytes()).await.well();
+        pipe(&account, SECRET, &[], email.as_bytes()).await.expect_success();
         assert_eq!(account.latest(&sent.id).await, [if index < 3 { "Bounced NoSuchAddress" } else { "Complained" }]);
         assert!(account.is_suppressed(&sent.to[0]).await, "{index}");
     }

@@ -23,17 +23,22 @@ fn with_clients() -> Setup {
 async fn an_address_is_added_listed_ignored_and_removed() {
     let (_gateway, app) = service(with_clients()).await;
     let add = "suppressions add Gone@example.net --for-client legal --reason unsubscribe --note phoned";
-    assert_eq!(command(&app, add, "").await.well(), "added\n");
-    assert_eq!(command(&app, add, "").await.well(), "already on the list\n");
+    assert_eq!(command(&app, add, "").await.expect_success(), "added\n");
+    assert_eq!(command(&app, add, "").await.expect_success(), "already on the list\n");
     let listed = command(&app, "suppressions list --domain example.net", "").await;
-    assert!(listed.well().contains("gone@example.net  legal   UNSUBSCRIBE") && listed.out.ends_with("phoned\n"));
+    assert!(
+        listed.expect_success().contains("gone@example.net  legal   UNSUBSCRIBE") && listed.out.ends_with("phoned\n")
+    );
 
     let send = "send --from a@shop.example --to gone@example.net --text Hello --wait 120";
     let failed = command(&app, send, "").await;
     assert!(failed.code == 11 && failed.out.contains("SUPPRESSED"), "{failed:?}");
-    command(&app, &format!("{send} --ignore-suppression"), "").await.well();
-    assert_eq!(command(&app, "suppressions remove gone@example.net", "").await.well(), "entries removed: 1\n");
-    command(&app, send, "").await.well();
+    command(&app, &format!("{send} --ignore-suppression"), "").await.expect_success();
+    assert_eq!(
+        command(&app, "suppressions remove gone@example.net", "").await.expect_success(),
+        "entries removed: 1\n"
+    );
+    command(&app, send, "").await.expect_success();
     app.finish().await;
 }
 
@@ -57,15 +62,15 @@ async fn a_file_of_several_calls_is_imported_and_exported() {
     let file = format!("sep=;\r\nstatus;reason;email;created\r\n{rows}5.2.2;mailbox full;{ADA};\r\n;;nobody;\r\n");
     let refused = command(&app, "suppressions import -", &file).await;
     assert!(refused.code == 2 && refused.err.contains("line 2104, column 3"), "{refused:?}");
-    command(&app, "suppressions import - --skip-invalid --dry-run", &file).await.well();
+    command(&app, "suppressions import - --skip-invalid --dry-run", &file).await.expect_success();
     let imported = command(&app, "suppressions import - --skip-invalid", &file).await;
-    assert_eq!(imported.well(), "2100 found, 2100 added, 1 skipped, 1 invalid\n");
-    assert_eq!(command(&app, "suppressions list --json --limit 1500", "").await.well().lines().count(), 1500);
+    assert_eq!(imported.expect_success(), "2100 found, 2100 added, 1 skipped, 1 invalid\n");
+    assert_eq!(command(&app, "suppressions list --json --limit 1500", "").await.expect_success().lines().count(), 1500);
 
     let export = command(&app, "suppressions export", "").await;
-    assert_eq!(export.well().lines().count(), 2101);
+    assert_eq!(export.expect_success().lines().count(), 2101);
     app.database.execute("delete from suppression").await;
-    command(&app, "suppressions import -", &export.out).await.well();
-    assert_eq!(command(&app, "suppressions export", "").await.well(), export.out);
+    command(&app, "suppressions import -", &export.out).await.expect_success();
+    assert_eq!(command(&app, "suppressions export", "").await.expect_success(), export.out);
     app.finish().await;
 }

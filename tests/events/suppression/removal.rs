@@ -25,8 +25,8 @@ async fn listed(app: &TestApp) -> String {
 #[tokio::test]
 async fn undoing_an_import_keeps_the_entries_from_before_it() {
     let (_gateway, app) = service(Setup::new()).await;
-    command(&app, "import -", "email\nu1@example.net\n").await.well();
-    command(&app, "add u2@example.net --reason complaint --for-client shop --note angry", "").await.well();
+    command(&app, "import -", "email\nu1@example.net\n").await.expect_success();
+    command(&app, "add u2@example.net --reason complaint --for-client shop --note angry", "").await.expect_success();
     let before = entries(&app).await;
     let rows: String = (0..1500).map(|n| format!("Anna,u{n}@example.net,1 Main Street,,2019-03-14\n")).collect();
     let file = format!("Name,Email,Address,Tags,Created\n{rows}");
@@ -34,16 +34,22 @@ async fn undoing_an_import_keeps_the_entries_from_before_it() {
     let refused = command(&app, "import -", &file).await;
     assert!(refused.code == 2 && refused.err.contains("read as a list of addresses"), "{refused:?}");
     let imported = command(&app, "import - --reason manual", &file).await;
-    assert!(imported.well().contains("1499 added"), "{imported:?}");
+    assert!(imported.expect_success().contains("1499 added"), "{imported:?}");
     let undo = imported.err.lines().find_map(|line| line.split_once("to undo it: postrider suppressions ")).unwrap().1;
     let too_much = command(&app, "remove --file -", &file).await;
     assert!(too_much.code == 2 && too_much.err.contains(undo), "{too_much:?}");
     let counted = command(&app, "remove --imported-from - --dry-run", &file).await;
-    assert!(counted.well().ends_with("(all)   MANUAL  1499\nentries that would be removed: 1499\n"), "{counted:?}");
+    assert!(
+        counted.expect_success().ends_with("(all)   MANUAL  1499\nentries that would be removed: 1499\n"),
+        "{counted:?}"
+    );
     let edited = command(&app, "remove --imported-from -", &format!("{file}Ben,ben@example.net,,,\n")).await;
     assert!(edited.code == 4 && edited.err.contains("was changed") && edited.err.contains("--import-id"), "{edited:?}");
-    assert_eq!(command(&app, &format!("{undo} --domain other.example"), "").await.well(), "entries removed: 0\n");
-    assert_eq!(command(&app, undo, "").await.well(), "entries removed: 1499\n");
+    assert_eq!(
+        command(&app, &format!("{undo} --domain other.example"), "").await.expect_success(),
+        "entries removed: 0\n"
+    );
+    assert_eq!(command(&app, undo, "").await.expect_success(), "entries removed: 1499\n");
     assert_eq!(command(&app, undo, "").await.code, 4);
     assert_eq!(entries(&app).await, before);
     app.finish().await;
@@ -61,7 +67,7 @@ async fn filters_remove_only_the_entries_that_they_name() {
     app.database.execute(&format!("insert into suppression ({columns}) values {rows}")).await;
     command(&app, "import - --reason manual", "email,date\nold@a.example,2019-01-01\nahead@a.example,2099-01-01\n")
         .await
-        .well();
+        .expect_success();
     let hour = "--since 2026-03-14T09:00:00Z --before 2026-03-14T10:00:00Z";
     for (line, left) in [
         ("remove --added-since 2026-03-14T10:00:01Z", "early: late: other: wrong: wrong:shop"),
@@ -70,7 +76,7 @@ async fn filters_remove_only_the_entries_that_they_name() {
         ("remove --domain a.example --for-client shop", "early: late: other:"),
         ("remove --added-before 2026-03-14T09:00:00Z", "late: other:"),
     ] {
-        command(&app, line, "").await.well();
+        command(&app, line, "").await.expect_success();
         assert_eq!(listed(&app).await, left, "{line}");
     }
     let target = "suppressions: one domain, only for shop";
@@ -86,7 +92,7 @@ async fn a_file_removes_its_addresses_and_an_export_exactly_its_entries() {
     let all = "address,client,reason\na@x.example,,bounce\na@x.example,shop,complaint\n\
                b@x.example,,bounce\nb@x.example,shop,complaint\nc@x.example,,bounce\nc@x.example,shop,complaint\n";
     assert_eq!(command(&app, "import - --for-client news", all).await.code, 2);
-    command(&app, "import -", all).await.well();
+    command(&app, "import -", all).await.expect_success();
     for (file, code, left) in [
         ("email\nc@x.example\nnobody\n", 2, "a: a:shop b: b:shop c: c:shop"),
         ("email\n", 0, "a: a:shop b: b:shop c: c:shop"),
@@ -143,7 +149,7 @@ async fn an_address_that_was_added_a_second_time_stays_when_its_first_entry_is_r
         let run = async |line: &str| {
             command(&app, line, if line.split(' ').any(|word| word == "-") { "a@x.example\n" } else { "" })
                 .await
-                .well();
+                .expect_success();
         };
         run(first).await;
         let before = entries(&app).await;
@@ -160,8 +166,8 @@ async fn an_address_that_was_added_a_second_time_stays_when_its_first_entry_is_r
 async fn a_complaint_outlasts_a_delivery_and_the_undoing_of_an_import() {
     let (_gateway, app) = service(Setup::new()).await;
     let ids = [send(&app, to(GONE)).await.message_id, send(&app, to(ADA)).await.message_id];
-    command(&app, "add gone@example.net --reason bounce", "").await.well();
-    command(&app, "import -", ADA).await.well();
+    command(&app, "add gone@example.net --reason bounce", "").await.expect_success();
+    command(&app, "import -", ADA).await.expect_success();
     for id in &ids {
         report(&app, id, DeliveryEventKind::Complained, 0).await;
         report(&app, id, DeliveryEventKind::Delivered, 10).await;

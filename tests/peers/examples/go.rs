@@ -12,7 +12,10 @@ async fn the_go_example_sends_one_email_that_can_be_followed() {
 
     let variables = [service.address.as_str(), &service.ca_file, KEY];
     let followed = run_with(example.command(&["./bin/follow"]), &[&id], variables).await;
-    assert_eq!(followed.well(), "STATUS_SUCCESS_SENT STATUS_SUCCESS_SENT INVOICE\nInvalidArgument INVALID_REQUEST\n");
+    assert_eq!(
+        followed.expect_success(),
+        "STATUS_SUCCESS_SENT STATUS_SUCCESS_SENT INVOICE\nInvalidArgument INVALID_REQUEST\n"
+    );
     let refused = run_with(example.command(&["./bin/shop"]), &["4712", "nobody"], variables).await;
     assert_eq!(refused.out, "email.to[0].address: has no \"@\"\n", "{refused:?}");
     service.stop().await;

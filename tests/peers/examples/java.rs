@@ -21,7 +21,10 @@ async fn the_java_example_sends_one_email_that_can_be_followed() {
     let id = check(&service, || java("shop.Send")).await;
 
     let followed = run_with(java("shop.Follow"), &[&id], [&service.address, &service.ca_file, KEY]).await;
-    assert_eq!(followed.well(), "STATUS_SUCCESS_SENT STATUS_SUCCESS_SENT INVOICE\nINVALID_ARGUMENT INVALID_REQUEST\n");
+    assert_eq!(
+        followed.expect_success(),
+        "STATUS_SUCCESS_SENT STATUS_SUCCESS_SENT INVOICE\nINVALID_ARGUMENT INVALID_REQUEST\n"
+    );
     service.stop().await;
 }
 

@@ -24,7 +24,7 @@ async fn the_tests_of_an_application_pass_with_postrider_dev() {
     // Variables of the user could make `postrider dev` export telemetry.
     node.env_clear().env("PATH", path);
     let output = run(node).await;
-    assert!(output.well().contains("\n# pass 4\n"), "{output:?}");
+    assert!(output.expect_success().contains("\n# pass 4\n"), "{output:?}");
 }
 
 async fn with_packages() -> Example {

@@ -78,7 +78,7 @@ async fn jakarta_mail_sends() {
     let class_path = std::env::join_paths(jars.into_iter().chain([classes.file("")])).unwrap();
     let mut javac = script(&classes, "/usr/bin/javac", "WithJakartaMail.java");
     javac.args(["-d", "."]).env("CLASSPATH", &class_path);
-    run(javac).await.well();
+    run(javac).await.expect_success();
     script_sends(BOTH, |folder| {
         let mut java = folder.command("/usr/bin/java");
         java.arg("WithJakartaMail").env("CLASSPATH", &class_path);
@@ -94,7 +94,7 @@ async fn go_sends() {
     let mut go = built.command(installed("/usr/bin/go"));
     go.args(["build", "-o", "send"]).arg(source("with_net_smtp.go"));
     go.env("GO111MODULE", "off").env("GOCACHE", concat!(env!("CARGO_TARGET_TMPDIR"), "/go"));
-    run(go).await.well();
+    run(go).await.expect_success();
     // `SendMail` has no implicit TLS.
     script_sends(&[Security::StartTls], |folder| folder.command(built.file("send"))).await;
 }
@@ -110,7 +110,7 @@ async fn msmtp_sends() {
             Security::StartTls => &["--auth=on", "--tls=on", "--tls-trust-file=server.crt"],
             Security::Implicit => &["--auth=on", "--tls=on", "--tls-trust-file=server.crt", "--tls-starttls=off"],
         });
-        run_with_input(msmtp, eml().as_bytes()).await.well();
+        run_with_input(msmtp, eml().as_bytes()).await.expect_success();
     })
     .await;
 }
@@ -142,7 +142,7 @@ async fn swaks_sends() {
             Security::StartTls => &["--tls", "--tls-verify", "--tls-ca-path", "server.crt"],
             Security::Implicit => &["--tls-on-connect", "--tls-verify", "--tls-ca-path", "server.crt"],
         });
-        run(swaks).await.well();
+        run(swaks).await.expect_success();
     })
     .await;
 }
@@ -151,7 +151,7 @@ async fn swaks_sends() {
 #[ignore = "needs curl"]
 async fn curl_sends() {
     sends(BOTH, async |folder, port, security| {
-        run(curl(folder, port, security, "invoice.eml")).await.well();
+        run(curl(folder, port, security, "invoice.eml")).await.expect_success();
     })
     .await;
 }
@@ -185,7 +185,7 @@ async fn script_sends(with_tls: &[Security], script: impl Fn(&Folder) -> Command
         script.env("PORT", port.to_string()).env("SECURITY", format!("{security:?}").to_lowercase());
         script.envs([("POSTRIDER_API_KEY", KEY), ("SUBJECT", SUBJECT), ("TEXT", TEXT), ("HTML", HTML)]);
         script.env("SSL_CERT_FILE", folder.file("server.crt"));
-        run(script).await.well();
+        run(script).await.expect_success();
     })
     .await;
 }

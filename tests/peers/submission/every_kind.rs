@@ -108,7 +108,7 @@ async fn an_xml_invoice_and_an_empty_csv_file_of_django_arrive() {
     let mut django = folder.command(PYTHON);
     django.arg(repository("tests/peers/submission/with_django_invoice.py")).args(senders());
     django.env("PORT", service.port().to_string()).env("POSTRIDER_API_KEY", KEY);
-    run(django).await.well();
+    run(django).await.expect_success();
     for (kind, email) in service.finish(String::new).await {
         assert_eq!(
             (email.subject.as_str(), email.body.trim()),

@@ -63,7 +63,7 @@ async fn postfix_with_invoice(folder: &Folder, port: u16, security: Security) ->
          queue_run_delay = 1s\nminimal_backoff_time = 1s\nmaximal_backoff_time = 1s\n"
     ));
     folder.write("crlf.eml", eml().replace('\n', "\r\n"));
-    run(curl(folder, postfix.port, Security::None, "crlf.eml")).await.well();
+    run(curl(folder, postfix.port, Security::None, "crlf.eml")).await.expect_success();
     postfix
 }
 

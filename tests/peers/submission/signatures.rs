@@ -97,10 +97,10 @@ async fn pass_signed(folder: &Folder, signed: &str) -> String {
         command.env("POSTRIDER_API_KEY", KEY);
         run(command).await
     };
-    as_shop("watch").await.well();
+    as_shop("watch").await.expect_success();
     let status = as_shop("status").await;
     let skipped = |line: &str| line.contains("gateway") && line.contains("signed");
-    assert!(status.well().lines().any(skipped), "{status:?}");
+    assert!(status.expect_success().lines().any(skipped), "{status:?}");
     program.stop().await;
     content(&mail).to_owned()
 }
@@ -109,17 +109,17 @@ async fn pass_signed(folder: &Folder, signed: &str) -> String {
 async fn with_dkim(folder: &Folder, keys: &Keys, email: &str) -> String {
     let mut sign = folder.command(installed("/usr/bin/dkimsign"));
     sign.args(["--hcanon", "simple", "--bcanon", "simple", "rsa", "shop.example"]).arg(keys.file("rsa"));
-    run_with_input(sign, email.as_bytes()).await.well().to_owned()
+    run_with_input(sign, email.as_bytes()).await.expect_success().to_owned()
 }
 
 async fn send(folder: &Folder, program: &Program, email: &str) {
     folder.write("signed.eml", email);
-    run(curl(folder, port(program, Security::None).await, Security::None, "signed.eml")).await.well();
+    run(curl(folder, port(program, Security::None).await, Security::None, "signed.eml")).await.expect_success();
 }
 
 /// Runs a program in the folder, and returns its output.
 async fn tool(folder: &Folder, program: &str, arguments: &str) -> String {
     let mut command = folder.command(installed(program));
     command.args(arguments.split(' '));
-    run(command).await.well().to_owned()
+    run(command).await.expect_success().to_owned()
 }

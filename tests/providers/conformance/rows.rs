@@ -56,7 +56,7 @@ pub const ROWS: [Row; 33] = [
     row("accept, drop in the body", Resend, Does(cut_short), "OUTCOME_UNKNOWN WIRE {} / failing"),
     row("answer late", Resend, Late, TIMEOUT),
     row("no answer", Resend, Outlasts(|_| Behaviour::Silent), TIMEOUT),
-    row("nothing is read", Hold, Outlasts(|_| Behaviour::Deaf), TIMEOUT),
+    row("nothing is read", Hold, Outlasts(|_| Behaviour::StopReading), TIMEOUT),
     row(
         "refuse for a reason that is not known",
         Resend,

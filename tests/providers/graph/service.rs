@@ -81,7 +81,7 @@ async fn a_bounce_from_the_mailbox_is_matched_by_its_message_id() {
     std::fs::write(&file, SECRET).unwrap();
     let mut command = postrider(["bounce", "--url", &format!("http://{}/events/mail", app.events_address())]);
     command.arg("--secret-file").arg(file.path());
-    run_with_input(command, bounce.as_bytes()).await.well();
+    run_with_input(command, bounce.as_bytes()).await.expect_success();
     let delivery = app.status(&id).await.recipients.remove(0).delivery;
     assert_eq!(delivery.map(|event| event.kind()), Some(DeliveryEventKind::Bounced));
     app.finish().await;

@@ -30,7 +30,7 @@ async fn report(system: &System, email: &str) {
     std::fs::write(&file, SECRET).unwrap();
     let mut command = postrider(["bounce", "--url", &format!("http://{}/events/relay", system.app.events_address())]);
     command.arg("--secret-file").arg(file.path());
-    run_with_input(command, email.as_bytes()).await.well();
+    run_with_input(command, email.as_bytes()).await.expect_success();
 }
 
 fn status_notification(to: &str, recipient: &str, returned: &str) -> String {

@@ -23,7 +23,7 @@ use crate::{
 async fn show(system: &System, arguments: &[&str]) -> String {
     let mut command = postrider([&["show"], arguments].concat());
     command.env("POSTRIDER_ADDRESS", system.app.url());
-    run(command).await.well().to_owned()
+    run(command).await.expect_success().to_owned()
 }
 
 #[tokio::test]
