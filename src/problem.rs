@@ -188,7 +188,7 @@ pub fn merge(problems: impl IntoIterator<Item = Problem>) -> Vec<Problem> {
 
 impl ProblemCode {
     /// Whether a list that contains this code may be incomplete. A problem missing from such a list may not have ended.
-    pub fn hides_others(self) -> bool {
+    pub fn makes_list_incomplete(self) -> bool {
         matches!(self, Self::DatabaseUnavailable | Self::ListIncomplete)
     }
 }

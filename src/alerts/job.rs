@@ -127,7 +127,7 @@ impl AlertJob {
 
     async fn send_due(&mut self, timing: Timing) {
         let mut problems = self.operator.problems().await;
-        let is_complete = !problems.iter().any(|problem| problem.code.hides_others());
+        let is_complete = !problems.iter().any(|problem| problem.code.makes_list_incomplete());
         // Leave database outages to `OutageAlerts`, which runs in each process.
         self.fault = problems.extract_if(.., |problem| problem.code == ProblemCode::DatabaseUnavailable).next();
         let seen = Observation { problems, is_complete };

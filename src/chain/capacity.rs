@@ -69,7 +69,7 @@ impl Chain {
     /// Whether a message beyond the capacity would queue for the first available provider. It would not if that
     /// provider is being probed, or passes messages to the next one while it is busy.
     pub fn queues_messages(&self) -> bool {
-        self.providers().find(|provider| self.claims_for(provider)).is_some_and(|provider| !provider.overflows())
+        self.providers().find(|provider| self.should_claim_for(provider)).is_some_and(|provider| !provider.overflows())
     }
 
     /// Lets providers that answer fast take extra messages, up to `limit` claimed ones. Providers at the same position
@@ -94,7 +94,7 @@ impl Chain {
 
     /// The first available provider for this message.
     pub fn first_for(&self, id: MessageId) -> Option<ProviderName> {
-        self.provider_order(id).find(|provider| self.claims_for(provider)).map(|provider| provider.name().clone())
+        self.provider_order(id).find(|provider| self.should_claim_for(provider)).map(|provider| provider.name().clone())
     }
 
     /// Counts a claimed message for a provider until the reservation is dropped. Drop it when the message is offered,
@@ -121,7 +121,7 @@ impl<'a> PositionCapacity<'a> {
     /// Where messages wait for providers that share a position, the sum is limited by the one that is full first,
     /// according to the weights. Otherwise messages would queue for it while another has free slots.
     fn of(chain: &Chain, position: &'a ChainPosition) -> Self {
-        let ready = position.0.iter().filter(|(provider, _)| chain.claims_for(provider));
+        let ready = position.0.iter().filter(|(provider, _)| chain.should_claim_for(provider));
         let ready: Vec<_> = ready.map(|(provider, weight)| (&**provider, *weight as usize)).collect();
         // A provider without slots in this process is not waited for.
         let has_slots = |provider: &ManagedProvider| provider.admission.has_slots();

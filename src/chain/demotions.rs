@@ -94,7 +94,7 @@ impl FailoverRound {
             return false;
         }
         self.conversion.prepare(&self.offer.message, provider.capabilities()).await;
-        let would_get_it = self.unfit_reason(provider, &self.offered, self.others(&self.offered)).is_none()
+        let would_get_it = self.incapable_reason(provider, &self.offered, self.others(&self.offered)).is_none()
             && !self.chain.excludes(provider)
             && provider.health.admits(self.call_context(provider)).is_ok();
         would_get_it

@@ -162,12 +162,12 @@ impl FailoverRound {
 
     /// Whether a provider can carry the message to the remaining recipients. If not, it is skipped.
     fn can_carry(&mut self, provider: &ManagedProvider) -> bool {
-        let reason = self.unfit_reason(provider, &self.offered, self.others(&self.offered));
+        let reason = self.incapable_reason(provider, &self.offered, self.others(&self.offered));
         reason.map(|reason| self.skip(provider.name(), reason, SkipEnd::Never)).is_none()
     }
 
     /// Why a provider can never carry the message to these recipients.
-    pub(super) fn unfit_reason(
+    pub(super) fn incapable_reason(
         &self,
         provider: &ManagedProvider,
         offered: &[RecipientIndex],
@@ -257,7 +257,9 @@ impl FailoverRound {
             self.round.attempts.iter().filter_map(|attempt| attempt.provider.as_ref()).collect();
         self.provider_order
             .iter()
-            .filter(|provider| !self.chain.excludes(provider) && self.unfit_reason(provider, &open, others).is_none())
+            .filter(|provider| {
+                !self.chain.excludes(provider) && self.incapable_reason(provider, &open, others).is_none()
+            })
             .filter_map(|provider| match provider.health.admits(self.call_context(provider)) {
                 Ok(()) if asked.contains(provider.name()) => None,
                 Ok(()) => Some(provider.database_time(Instant::now())),

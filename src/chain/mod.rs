@@ -119,7 +119,7 @@ impl Chain {
     }
 
     /// Whether a provider besides this one can carry an email to all of its recipients.
-    pub fn can_avoid(&self, provider: &ProviderName, email: &Email) -> bool {
+    pub fn has_alternative_to(&self, provider: &ProviderName, email: &Email) -> bool {
         let others = self.providers().filter(|other| other.name() != provider);
         missing_for_all_providers(email, others.map(|other| other.capabilities())).is_none()
     }

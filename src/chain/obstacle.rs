@@ -78,7 +78,7 @@ impl FailoverRound {
         let declined: Vec<_> = declined.into_iter().filter_map(|attempt| attempt.provider.clone()).collect();
         let (email, others) = (&self.offer.message.email, self.others(&self.offered));
         let can_carry = |provider: &Arc<ManagedProvider>| {
-            !declined.contains(provider.name()) && self.unfit_reason(provider, &self.offered, others).is_none()
+            !declined.contains(provider.name()) && self.incapable_reason(provider, &self.offered, others).is_none()
         };
         let (fit, unfit): (Vec<_>, Vec<_>) = self.provider_order.iter().cloned().partition(can_carry);
         // A provider that is down may already admit another probe, but this message has just failed there.

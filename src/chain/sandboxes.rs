@@ -47,7 +47,7 @@ impl Chain {
 
     /// Whether messages are claimed for this provider. An excluded one counts while no other is available, so that each
     /// message gets a round that records why it waits.
-    pub(super) fn claims_for(&self, provider: &ManagedProvider) -> bool {
+    pub(super) fn should_claim_for(&self, provider: &ManagedProvider) -> bool {
         let has_alternative = || self.providers().any(|other| !other.discards_emails() && other.is_ready());
         provider.is_ready() && !(provider.discards_emails() && has_alternative()) && !self.bypasses(provider)
     }

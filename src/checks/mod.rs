@@ -92,8 +92,8 @@ impl Checker {
             return Ok(());
         }
         let account_rest = self.settings().providers.get(adapter.name().as_str()).map(|provider| provider.account_rest);
-        let series_gap = refused_logins::series_gap(account_rest.unwrap_or_default());
-        let added = self.store.checks.add_refused_logins(adapter.name(), count, series_gap).await;
+        let max_gap_in_series = refused_logins::max_gap_in_series(account_rest.unwrap_or_default());
+        let added = self.store.checks.add_refused_logins(adapter.name(), count, max_gap_in_series).await;
         added.inspect_err(|_| gate.restore_unshared(count))
     }
 

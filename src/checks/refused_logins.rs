@@ -19,7 +19,7 @@ const MAX_PER_HOUR: u32 = 4;
 const HOUR: Duration = Duration::from_secs(60 * 60);
 
 /// A series ends if no login is refused for this long.
-pub(super) fn series_gap(account_rest: Duration) -> Duration {
+pub(super) fn max_gap_in_series(account_rest: Duration) -> Duration {
     longest_delay(account_rest) * 2
 }
 

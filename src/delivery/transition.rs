@@ -320,14 +320,14 @@ impl DeliveryState {
 /// Whether no provider of the chain can ever carry the message to the open recipients: each was permanently skipped or
 /// cannot carry it, or two have rejected its content, after which no other is tried.
 fn no_provider_is_left(round: &Round, open: &[RecipientIndex]) -> bool {
-    let is_unfit = |&recipient: &RecipientIndex| round.last_class(recipient) == Some(OutcomeClass::Declined);
-    if round.attempts.iter().filter(|attempt| attempt.declines_content()).count() > 1 && open.iter().all(is_unfit) {
+    let is_declined = |&recipient: &RecipientIndex| round.last_class(recipient) == Some(OutcomeClass::Declined);
+    if round.attempts.iter().filter(|attempt| attempt.declines_content()).count() > 1 && open.iter().all(is_declined) {
         return true;
     }
     let all_skipped_for_good = round.skipped.iter().all(|skip| skip.until == SkipEnd::Never);
-    let all_unfit = last_attempt(round, open, |_, class| class != OutcomeClass::Declined).is_none();
+    let all_declined = last_attempt(round, open, |_, class| class != OutcomeClass::Declined).is_none();
     let considered_any = !round.skipped.is_empty() || !round.attempts.is_empty();
-    considered_any && all_skipped_for_good && all_unfit
+    considered_any && all_skipped_for_good && all_declined
 }
 
 /// Whether the provider that may have the message will still recognize its idempotency key at the next try.

@@ -119,7 +119,7 @@ fn read_parts<'a>(
 ) -> Result<(Reader<'a>, Vec<Part>), Violation> {
     let mut reader = Reader::new(decoder);
     let mut parts = reader.read(mime)?;
-    if let Some(allowed) = returned::without_refused(mime, &parts, decoder, policy) {
+    if let Some(allowed) = returned::without_refused_parts(mime, &parts, decoder, policy) {
         *mime = noted(&allowed, Repair::ReturnedPart);
         reader = Reader::new(decoder);
         parts = reader.read(mime)?;

@@ -17,7 +17,12 @@ const NOTICE: &str = "Content-Type: text/plain\r\n\r\n[A part of the returned em
 
 /// The email without the returned parts that the policy refuses; `None` if it has none. Signed parts stay as
 /// they are. `parts` are those of `mime`.
-pub(super) fn without_refused(mime: &Bytes, parts: &[Part], decoder: &Decoder<'_>, policy: &Policy) -> Option<Bytes> {
+pub(super) fn without_refused_parts(
+    mime: &Bytes,
+    parts: &[Part],
+    decoder: &Decoder<'_>,
+    policy: &Policy,
+) -> Option<Bytes> {
     let check = Check { decoder, policy };
     let returned = parts.iter().filter(|part| part.role == Some(PartRole::Report) && part.is_email());
     let replacements: Vec<_> = returned

@@ -123,7 +123,8 @@ impl RequestParser {
         copy: &NewMessage,
         not_through: Option<ProviderExclusion>,
     ) -> Result<Option<ProviderName>, Violations> {
-        let has_other = |provider: &ProviderName| self.routes.can_avoid(&copy.chain, provider, &copy.message.email);
+        let has_other =
+            |provider: &ProviderName| self.routes.has_alternative_to(&copy.chain, provider, &copy.message.email);
         match not_through {
             None => Ok(None),
             Some(ProviderExclusion::IfPossible(provider)) => {

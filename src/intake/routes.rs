@@ -68,8 +68,8 @@ impl Routes {
     }
 
     /// Whether a provider of the chain besides this one can carry the email; `None` if this process lacks the chain.
-    pub(super) fn can_avoid(&self, chain: &str, provider: &ProviderName, email: &Email) -> Option<bool> {
-        Some(self.chains.get(chain)?.can_avoid(provider, email))
+    pub(super) fn has_alternative_to(&self, chain: &str, provider: &ProviderName, email: &Email) -> Option<bool> {
+        Some(self.chains.get(chain)?.has_alternative_to(provider, email))
     }
 
     /// The chain of the first matching route, else the default chain.

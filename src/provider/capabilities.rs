@@ -227,14 +227,14 @@ impl Capabilities {
     }
 
     fn names_anybody_in_to(&self, email: &Email, offered: &[RecipientIndex]) -> bool {
-        let end = self.end_of_to(email, offered);
+        let end = self.to_field_end(email, offered);
         if self.separate_envelope { end > 0 } else { offered.iter().any(|recipient| usize::from(recipient.0) < end) }
     }
 
     /// Returns the index below which offered recipients go into To. If all To recipients were rejected and the provider
     /// requires one, the Cc recipients move to To, or else a single Bcc recipient. Several Bcc recipients never move,
     /// since they must not see each other.
-    pub(super) fn end_of_to(&self, email: &Email, offered: &[RecipientIndex]) -> usize {
+    pub(super) fn to_field_end(&self, email: &Email, offered: &[RecipientIndex]) -> usize {
         let keeps_to = offered.iter().any(|recipient| usize::from(recipient.0) < email.to.len());
         match offered {
             _ if self.sends_separately(email, offered) => email.recipient_count(),

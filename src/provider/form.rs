@@ -46,7 +46,7 @@ struct Form {
 impl ConversionCache {
     /// Makes the form of the message for a provider with these capabilities.
     pub async fn prepare(&self, message: &Arc<Message>, capabilities: &Capabilities) {
-        if needs_form(&message.email, capabilities) {
+        if may_need_conversion(&message.email, capabilities) {
             // An error is cached, and `missing` reports it later.
             drop(self.get_or_make(message, capabilities).await);
         }
@@ -61,7 +61,7 @@ impl ConversionCache {
         offered: &[RecipientIndex],
         others: OtherRecipients,
     ) -> Option<MissingCapability> {
-        if !needs_form(&message.email, capabilities) {
+        if !may_need_conversion(&message.email, capabilities) {
             return capabilities.missing(&message.email, offered, others);
         }
         match self.get(capabilities)? {
@@ -123,7 +123,7 @@ impl SendRequest {
     pub(super) async fn choose_form(&mut self, can: &Capabilities) -> Result<Repairs, ConversionError> {
         let message = self.conversion.0.source.get().unwrap_or(&self.message).clone();
         let mut repairs = message.email.original().map(eml::repairs_at_intake).unwrap_or_default();
-        if needs_form(&message.email, can) {
+        if may_need_conversion(&message.email, can) {
             // Boxed, so that the futures of all other messages stay small.
             let form = Box::pin(self.conversion.get_or_make(&message, can)).await?;
             (self.message, self.mime) = (form.message, form.mime);
@@ -155,12 +155,12 @@ pub fn missing_for_all_providers<'a>(
 ) -> Option<Vec<MissingCapability>> {
     let all: Vec<RecipientIndex> = email.recipients().map(|(recipient, _)| recipient).collect();
     let missing = |can: &Capabilities, form: &Email| can.missing(form, &all, OtherRecipients::Refused);
-    if providers.clone().any(|can| !needs_form(email, can) && missing(can, email).is_none()) {
+    if providers.clone().any(|can| !may_need_conversion(email, can) && missing(can, email).is_none()) {
         return None;
     }
     let forms = Forms::default();
     let missing_for_its_form = |can: &Capabilities| {
-        if !needs_form(email, can) {
+        if !may_need_conversion(email, can) {
             return missing(can, email);
         }
         let message = Arc::new(Message::new(ClientId::new(""), OffsetDateTime::UNIX_EPOCH, email.clone()));
@@ -173,7 +173,7 @@ pub fn missing_for_all_providers<'a>(
 }
 
 /// Whether this is a MIME email whose original may need repair or conversion for the provider.
-pub(super) fn needs_form(email: &Email, can: &Capabilities) -> bool {
+pub(super) fn may_need_conversion(email: &Email, can: &Capabilities) -> bool {
     let has_rules = can.repeated_headers != RepeatedHeaders::Any || can.attachments != AttachmentNames::Any;
     email.original().is_some_and(|original| has_rules || can.originals.is_none_or(|max| original.requirement > max))
 }

@@ -131,7 +131,7 @@ async fn unsupported_emails_are_not_offered() {
 async fn each_response_has_its_outcome() {
     let sender = "Sending has been rejected because the sender you used billing@shop.example is not valid.";
     let invalid = |message| refusal("invalid_parameter", message);
-    let unfit = "UNFIT_HERE MESSAGE_AT_PROVIDER 400 invalid_parameter / healthy";
+    let declined = "UNFIT_HERE MESSAGE_AT_PROVIDER 400 invalid_parameter / healthy";
     let duplicate = refusal("duplicate_parameter", "no");
     assert_verdicts(
         &SUBJECT,
@@ -214,9 +214,9 @@ async fn each_response_has_its_outcome() {
                 "MISCONFIGURED PROVIDER 405 method_not_allowed / misconfigured",
             ),
             (406, JSON, &refusal("not_acceptable", "no"), "MISCONFIGURED PROVIDER 406 not_acceptable / misconfigured"),
-            (400, JSON, &invalid("You can have max 70 character in to name"), unfit),
-            (400, JSON, &invalid("You can have max 70 character in sender name"), unfit),
-            (400, JSON, &invalid("Unexpected long headers length, got: 19552 want: less than 4096 chars"), unfit),
+            (400, JSON, &invalid("You can have max 70 character in to name"), declined),
+            (400, JSON, &invalid("You can have max 70 character in sender name"), declined),
+            (400, JSON, &invalid("Unexpected long headers length, got: 19552 want: less than 4096 chars"), declined),
             (400, JSON, &invalid("Insufficient credits"), "QUOTA_USED_UP ACCOUNT 400 invalid_parameter / resting"),
             (
                 400,

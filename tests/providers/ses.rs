@@ -363,6 +363,6 @@ async fn a_refused_recipient_is_identified_by_its_address() {
     )
     .await;
     let sender = refusal("Illegal address <billing@shop.example>");
-    let unfit = "UNFIT_HERE MESSAGE_AT_PROVIDER 400 BadRequestException / healthy";
-    assert_verdicts(&SUBJECT, &[(400, bad_request, &sender, unfit)]).await;
+    let declined = "UNFIT_HERE MESSAGE_AT_PROVIDER 400 BadRequestException / healthy";
+    assert_verdicts(&SUBJECT, &[(400, bad_request, &sender, declined)]).await;
 }

@@ -115,7 +115,7 @@ impl Address {
     fn url(&self, common: &[(&str, String)], parameters: &Parameters) -> SecretString {
         let common = common.iter().map(|(name, value)| (*name, value));
         let own = common.chain(LISTED.into_iter().zip(&self.0)).filter(|(_, value)| !value.is_empty());
-        let given = parameters.passed_on().map(|parameter| (parameter.name.as_str(), &parameter.value));
+        let given = parameters.driver_parameters().map(|parameter| (parameter.name.as_str(), &parameter.value));
         let all = own.chain(given.filter(|(name, _)| !LISTED.contains(name)));
         format!("postgres:///?{}", form_urlencoded::Serializer::new(String::new()).extend_pairs(all).finish()).into()
     }

@@ -111,7 +111,7 @@ impl Parameters {
         self.get(name).filter(|parameter| parameter.value.eq_ignore_ascii_case(word))
     }
 
-    pub fn passed_on(&self) -> impl Iterator<Item = &Parameter> {
+    pub fn driver_parameters(&self) -> impl Iterator<Item = &Parameter> {
         self.0.iter().filter(|parameter| parameter.is_passed_on())
     }
 

@@ -61,7 +61,7 @@ struct Snapshot {
 impl Operator {
     /// All problems of the cluster: the critical ones first, and then causes before their effects.
     ///
-    /// A failure to read the list is reported as a problem too: see [`ProblemCode::hides_others`].
+    /// A failure to read the list is reported as a problem too: see [`ProblemCode::makes_list_incomplete`].
     pub async fn problems(&self) -> Vec<Problem> {
         let mut problems: Vec<Problem> = self.process.get().and_then(process::find).into_iter().collect();
         let read = Box::pin(self.read_problems(&mut problems)).await;

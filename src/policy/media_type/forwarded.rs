@@ -13,7 +13,7 @@ const DEEPEST: usize = 10;
 
 /// Describes the first part of a forwarded email that would be refused as an attachment. Signatures and other
 /// unrecognized data are allowed. `around` is the number of attached emails that enclose this one.
-pub(super) fn refused_inside(content: &[u8], allowed: &AllowedTypes, around: usize) -> Option<String> {
+pub(super) fn first_refused_part(content: &[u8], allowed: &AllowedTypes, around: usize) -> Option<String> {
     if around == DEEPEST {
         return Some(format!("emails attached inside each other more than {DEEPEST} levels deep"));
     }

@@ -19,7 +19,7 @@ use memchr::memmem;
 
 use self::{
     alias::{is_generic, opens_in_same_program, registered},
-    forwarded::refused_inside,
+    forwarded::first_refused_part,
     office::{DOCX, PPTX, XLSX},
     text::read,
 };
@@ -340,7 +340,7 @@ pub(super) fn check<'a>(
         found,
         content_allowed: allowed.covers(found),
         needed,
-        inside: if found == EMAIL_TYPE && !allowed.all { refused_inside(content, allowed, emails) } else { None },
+        inside: if found == EMAIL_TYPE && !allowed.all { first_refused_part(content, allowed, emails) } else { None },
         declared,
         // A file can only be declared as an email if it is one.
         declared_allowed: declared.is_none_or(|it| allowed.covers(it) && (it != EMAIL_TYPE || found == EMAIL_TYPE)),

@@ -88,10 +88,10 @@ impl Classification {
         if all == 1 || named.len() == all {
             return Self::new(OutcomeClass::RecipientRejected);
         }
-        let unfit = Self::new(OutcomeClass::Declined);
+        let declined = Self::new(OutcomeClass::Declined);
         match named.is_empty() {
-            true => unfit,
-            false => unfit.about(OutcomeScope::Recipient).except(named, OutcomeClass::RecipientRejected),
+            true => declined,
+            false => declined.about(OutcomeScope::Recipient).except(named, OutcomeClass::RecipientRejected),
         }
     }
 

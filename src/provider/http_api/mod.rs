@@ -239,8 +239,8 @@ impl HttpApiProvider {
     /// Sends the message to all offered recipients in one request.
     async fn send_together(&self, request: &SendRequest) -> Outcome {
         let recipients = &request.recipients;
-        let end_of_to = self.capabilities.end_of_to(&request.message.email, recipients);
-        let context = RequestContext::new(&request.message, recipients).with_end_of_to(end_of_to);
+        let to_field_end = self.capabilities.to_field_end(&request.message.email, recipients);
+        let context = RequestContext::new(&request.message, recipients).with_to_field_end(to_field_end);
         let mut response = self.post(&context, request).await;
         if response.as_ref().is_ok_and(|response| self.api.needs_other_credentials(response)) {
             self.api.forget_credentials();

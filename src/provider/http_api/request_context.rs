@@ -54,7 +54,7 @@ impl<'a> RequestContext<'a> {
     }
 
     /// Moves the recipients below that index to To.
-    pub(super) fn with_end_of_to(self, end: usize) -> Self {
+    pub(super) fn with_to_field_end(self, end: usize) -> Self {
         Self { to: end, cc: (self.to + self.cc).saturating_sub(end), ..self }
     }
 

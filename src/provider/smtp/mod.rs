@@ -46,7 +46,7 @@ use self::{
 };
 use super::{
     Capabilities, LoginGate, Provider, SendRequest, SettingsError,
-    form::{needs_form, with_repairs},
+    form::{may_need_conversion, with_repairs},
 };
 use crate::{
     config,
@@ -191,7 +191,8 @@ impl SmtpProvider {
             };
             let (originals, smtputf8) = (Some(session.extensions.originals()), session.extensions.smtputf8);
             let (can, email) = (Capabilities { originals, smtputf8, ..self.capabilities }, &request.message.email);
-            if needs_form(email, &can) || (email.converted().is_some() && message.needs_smtputf8 && !smtputf8) {
+            if may_need_conversion(email, &can) || (email.converted().is_some() && message.needs_smtputf8 && !smtputf8)
+            {
                 match self.prepare(request, &can).await {
                     Ok(form) => *message = form,
                     Err(meaning) => {

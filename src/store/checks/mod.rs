@@ -145,13 +145,13 @@ impl CheckStore {
         Ok(())
     }
 
-    /// Adds refused logins to the latest series, or starts another series if no login was refused for `series_gap`. One
+    /// Adds refused logins to the latest series, or starts another series if no login was refused for `max_gap_in_series`. One
     /// statement.
     pub async fn add_refused_logins(
         &self,
         provider: &ProviderName,
         count: u16,
-        series_gap: Duration,
+        max_gap_in_series: Duration,
     ) -> Result<(), StoreError> {
         let now = self.database.clock.now();
         let statement = sqlx::query!(
@@ -170,7 +170,7 @@ impl CheckStore {
             provider.as_str(),
             i32::from(count),
             now,
-            now - series_gap
+            now - max_gap_in_series
         );
         statement.execute(&self.database.general).await?;
         Ok(())
