@@ -240,7 +240,7 @@ fn policy() -> RetryPolicy {
         growth: Growth::Linear,
         ceiling: HOUR,
         jitter: 0.0,
-        asked_again: 2,
+        max_deferral_retries: 2,
     }
 }
 

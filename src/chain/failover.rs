@@ -216,17 +216,17 @@ impl FailoverRound {
         let verdicts = &attempt.outcome.verdicts;
         // After an unknown outcome no other provider is asked, not even for the other recipients: the row in the
         // database can name only one provider that may have the message.
-        let ends = attempt.left_any(OutcomeClass::MessageRejected)
-            || attempt.left_any(OutcomeClass::OutcomeUnknown)
+        let ends = attempt.has_class(OutcomeClass::MessageRejected)
+            || attempt.has_class(OutcomeClass::OutcomeUnknown)
             || (attempt.declines_content() && self.round.attempts.iter().any(Attempt::declines_content));
         self.offered = match ends {
             true => Vec::new(),
-            false => verdicts.iter().filter(|(_, v)| v.class.asks_next()).map(|(recipient, _)| *recipient).collect(),
+            false => verdicts.iter().filter(|(_, v)| v.class.fails_over()).map(|(recipient, _)| *recipient).collect(),
         };
         // This cannot loop forever: each such attempt settles at least one recipient.
-        let asks_again =
-            attempt.left_any(OutcomeClass::RecipientRejected) && verdicts.iter().any(|(_, v)| v.refused_with_another());
-        if attempt.left_any(OutcomeClass::Accepted)
+        let asks_again = attempt.has_class(OutcomeClass::RecipientRejected)
+            && verdicts.iter().any(|(_, v)| v.refused_with_another());
+        if attempt.has_class(OutcomeClass::Accepted)
             && let Some(provider) = &attempt.provider
         {
             self.log_failover(provider);
@@ -242,7 +242,7 @@ impl FailoverRound {
 
     /// What happened to the recipients that are not offered.
     pub(super) fn others(&self, offered: &[RecipientIndex]) -> OtherRecipients {
-        let accepted = self.offer.accepted_before || self.round.left_any(OutcomeClass::Accepted);
+        let accepted = self.offer.accepted_before || self.round.has_class(OutcomeClass::Accepted);
         let is_left_open = self.round.still_open(&self.offer.open).iter().any(|open| !offered.contains(open));
         if accepted || is_left_open { OtherRecipients::Reached } else { OtherRecipients::Refused }
     }
@@ -362,8 +362,8 @@ impl FailoverRound {
 
     /// Whether a provider failed or was skipped in this round, other than for its capabilities or our own limits.
     fn failed(&self, provider: &ProviderName) -> bool {
-        let asks_next = |class: OutcomeClass| class.asks_next() && class != OutcomeClass::Declined;
-        let declined = |attempt: &Attempt| attempt.outcome.verdicts.iter().any(|(_, v)| asks_next(v.class));
+        let fails_over = |class: OutcomeClass| class.fails_over() && class != OutcomeClass::Declined;
+        let declined = |attempt: &Attempt| attempt.outcome.verdicts.iter().any(|(_, v)| fails_over(v.class));
         let was_busy = self.busy.iter().any(|busy| busy.name() == provider);
         self.round.skipped.iter().any(|skip| skip.provider == *provider && skip.until != SkipEnd::Never && !was_busy)
             || self.round.attempts.iter().any(|attempt| attempt.is_at(provider) && declined(attempt))

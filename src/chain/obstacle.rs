@@ -73,8 +73,11 @@ impl FailoverRound {
         if self.offered.is_empty() || !asked.iter().all(|attempt| self.was_held_up(attempt)) {
             return;
         }
-        let down: Vec<_> =
-            asked.iter().filter(|a| a.left_any(OutcomeClass::Unavailable)).filter_map(|a| a.provider.clone()).collect();
+        let down: Vec<_> = asked
+            .iter()
+            .filter(|a| a.has_class(OutcomeClass::Unavailable))
+            .filter_map(|a| a.provider.clone())
+            .collect();
         let declined: Vec<_> = declined.into_iter().filter_map(|attempt| attempt.provider.clone()).collect();
         let (email, others) = (&self.offer.message.email, self.others(&self.offered));
         let can_carry = |provider: &Arc<ManagedProvider>| {

@@ -140,7 +140,7 @@ pub(super) async fn send(
     is_suppressed: bool,
     deadline: Instant,
 ) -> TestEmailResult {
-    let refused = |why: &str| TestEmailResult::wrong_address(format!("not sent: {why}"));
+    let refused = |why: &str| TestEmailResult::wrong_address(format!("not sent: {health_cause}"));
     let message = match message {
         Ok(_) if is_suppressed => return refused("the recipient is on the suppression list"),
         Ok(message) => message,
@@ -177,7 +177,7 @@ fn result_of(outcome: Outcome) -> TestEmailResult {
         },
         (Some(OutcomeClass::RecipientRejected), None) => TestEmailResult::wrong_address(reply.trim()),
         (_, kind) => {
-            let cause = outcome.why();
+            let cause = outcome.health_cause();
             let cause = cause.as_ref().map_or("no cause is known", HealthCause::as_str);
             TestEmailResult::failed(kind.unwrap_or(FailureKind::Refusal), cause, reply.trim())
         }

@@ -58,4 +58,4 @@ pub use round::{Attempt, Obstacle, Round, Skip, SkipEnd, unknown_since};
 pub use status::Status;
 pub use status_event::{RecipientResult, StatusEvent, StatusEventKind, recipient_results};
 pub use suppression::{SUPPRESSED, SuppressedRecipients, SuppressionEntry};
-pub use transition::{DeliveryState, EndReason, Next, ReclaimFacts, Reclaimed, next, reclaim};
+pub use transition::{DeliveryState, EndReason, Next, ReclaimDecision, ReclaimFacts, next, reclaim};

@@ -69,7 +69,7 @@ impl OutcomeClass {
     }
 
     /// Whether the next provider of the chain is tried immediately, in the same round.
-    pub fn asks_next(self) -> bool {
+    pub fn fails_over(self) -> bool {
         matches!(
             self,
             OutcomeClass::Declined
@@ -257,12 +257,12 @@ impl Outcome {
     }
 
     /// Adds the reason why the provider is unhealthy.
-    pub fn because(self, cause: impl Into<Option<HealthCause>>) -> Self {
+    pub fn with_cause(self, cause: impl Into<Option<HealthCause>>) -> Self {
         Self { cause: cause.into(), ..self }
     }
 
     /// Why the provider is unhealthy, for logs and operators: the adapter's cause, or else the provider's code.
-    pub fn why(&self) -> Option<HealthCause> {
+    pub fn health_cause(&self) -> Option<HealthCause> {
         let by_code = || HealthCause::of_code(&self.overall_verdict()?.code);
         self.cause.clone().or_else(by_code)
     }

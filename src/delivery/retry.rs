@@ -21,7 +21,7 @@ pub struct RetryPolicy {
     /// The random variation of a delay, as a fraction of it: 0.1 turns 10 minutes into 9 to 11.
     pub jitter: f64,
     /// How often a provider that defers a message is retried before the other providers are tried first.
-    pub asked_again: u32,
+    pub max_deferral_retries: u32,
 }
 
 impl From<&config::Retry> for RetryPolicy {
@@ -32,7 +32,7 @@ impl From<&config::Retry> for RetryPolicy {
             growth: retry.growth,
             ceiling: retry.ceiling,
             jitter: retry.jitter,
-            asked_again: ASKED_AGAIN,
+            max_deferral_retries: MAX_DEFERRAL_RETRIES,
         }
     }
 }
@@ -56,7 +56,7 @@ impl RetryPolicy {
 /// Greylisting accepts a message when the same sender retries, usually after 5 minutes. With the default backoff, the
 /// third retry comes after 6 minutes. If the relay still defers the message then, the next provider gets it a few
 /// minutes later.
-pub(super) const ASKED_AGAIN: u32 = 3;
+pub(super) const MAX_DEFERRAL_RETRIES: u32 = 3;
 
 /// Which provider defers a message, and for how many rounds in a row.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,7 +75,7 @@ impl Deferral {
     }
 
     /// Whether the provider has had all its retries. From then on the other providers are tried first.
-    pub(super) fn is_used_up(&self, asked_again: u32) -> bool {
-        self.rounds > asked_again
+    pub(super) fn is_exhausted(&self, max_deferral_retries: u32) -> bool {
+        self.rounds > max_deferral_retries
     }
 }

@@ -31,7 +31,7 @@ impl Attempt {
     }
 
     /// Whether a recipient's outcome has that class.
-    pub fn left_any(&self, class: OutcomeClass) -> bool {
+    pub fn has_class(&self, class: OutcomeClass) -> bool {
         self.outcome.verdicts.iter().any(|(_, verdict)| verdict.class == class)
     }
 
@@ -43,7 +43,7 @@ impl Attempt {
 
 /// When the first of these attempts with an unknown outcome began.
 pub fn unknown_since(attempts: &[Attempt]) -> Option<OffsetDateTime> {
-    attempts.iter().find(|attempt| attempt.left_any(OutcomeClass::OutcomeUnknown)).map(|attempt| attempt.started_at)
+    attempts.iter().find(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown)).map(|attempt| attempt.started_at)
 }
 
 /// A provider that was considered but not tried.
@@ -102,8 +102,8 @@ impl Round {
     }
 
     /// Whether any attempt left a recipient with an outcome of that class.
-    pub fn left_any(&self, class: OutcomeClass) -> bool {
-        self.attempts.iter().any(|attempt| attempt.left_any(class))
+    pub fn has_class(&self, class: OutcomeClass) -> bool {
+        self.attempts.iter().any(|attempt| attempt.has_class(class))
     }
 
     /// The recipients in `open` that got no final outcome in this round.

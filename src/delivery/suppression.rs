@@ -70,7 +70,7 @@ pub struct SuppressedRecipients(pub Vec<(RecipientIndex, SuppressionReason)>);
 
 impl SuppressedRecipients {
     /// Divides the open recipients into the suppressed ones and those that may be offered to a provider.
-    pub fn divide(mut self, open: &[RecipientIndex]) -> (Self, Vec<RecipientIndex>) {
+    pub fn partition(mut self, open: &[RecipientIndex]) -> (Self, Vec<RecipientIndex>) {
         self.0.retain(|(recipient, _)| open.contains(recipient));
         let is_allowed = |recipient: &RecipientIndex| self.0.iter().all(|(suppressed, _)| suppressed != recipient);
         let allowed = open.iter().copied().filter(is_allowed).collect();

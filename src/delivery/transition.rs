@@ -106,7 +106,7 @@ pub struct ReclaimFacts {
 
 /// What happens to a reclaimed message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Reclaimed {
+pub struct ReclaimDecision {
     /// The rounds that count, an interrupted one included.
     pub rounds: u32,
     /// When the first attempt with an unknown outcome began, an interrupted one included.
@@ -162,12 +162,12 @@ pub fn next(
     random: f64,
 ) -> Next {
     let open = round.still_open(open);
-    let accepted = state.accepted_before || round.left_any(OutcomeClass::Accepted);
+    let accepted = state.accepted_before || round.has_class(OutcomeClass::Accepted);
     if open.is_empty() {
         return end(if accepted { Status::SuccessSent } else { Status::FailedNotRetryable }, open);
     }
 
-    let sent = Sent::of(accepted, state.unknown_since.is_some() || round.left_any(OutcomeClass::OutcomeUnknown));
+    let sent = Sent::of(accepted, state.unknown_since.is_some() || round.has_class(OutcomeClass::OutcomeUnknown));
     if let Some(reason) = state.canceled_or_expired(now) {
         return end(state.end_status(reason, sent), open);
     }
@@ -191,7 +191,7 @@ pub fn next(
     let deferred = last_attempt(round, &open, |_, class| class == OutcomeClass::Deferred && sent != Sent::Perhaps);
     let deferral =
         deferred.and_then(|attempt| Some(Deferral::after(state.deferral.as_ref(), attempt.provider.as_ref()?)));
-    let has_ended = deferral.as_ref().is_some_and(|deferral| deferral.is_used_up(policy.asked_again));
+    let has_ended = deferral.as_ref().is_some_and(|deferral| deferral.is_exhausted(policy.max_deferral_retries));
     Next::Retry {
         status: if state.untried && round.attempts.is_empty() { Status::NotYetSent } else { Status::RequiredResend },
         due_at: due_at.min(state.give_up_at).min(state.expire_at.unwrap_or(due_at)),
@@ -209,7 +209,7 @@ pub fn next(
 ///
 /// An interrupted attempt has an unknown outcome and counts as a round, so that a message that crashes its process is
 /// not tried forever.
-pub fn reclaim(state: &DeliveryState, facts: ReclaimFacts, now: OffsetDateTime) -> Reclaimed {
+pub fn reclaim(state: &DeliveryState, facts: ReclaimFacts, now: OffsetDateTime) -> ReclaimDecision {
     let is_interrupted = facts.interrupted_at.is_some();
     let rounds = state.rounds + u32::from(is_interrupted);
     let unknown_since = state.unknown_since.or(facts.interrupted_at);
@@ -222,7 +222,12 @@ pub fn reclaim(state: &DeliveryState, facts: ReclaimFacts, now: OffsetDateTime) 
         None if is_interrupted && was_last_round => Some(EndReason::NoRoundLeft),
         reason => reason,
     };
-    Reclaimed { rounds, unknown_since, waits_again, end: reason.map(|reason| (reason, state.end_status(reason, sent))) }
+    ReclaimDecision {
+        rounds,
+        unknown_since,
+        waits_again,
+        end: reason.map(|reason| (reason, state.end_status(reason, sent))),
+    }
 }
 
 fn end(status: Status, open: Vec<RecipientIndex>) -> Next {
@@ -288,7 +293,7 @@ impl DeliveryState {
     /// The provider to try after all others. It is either one that may have the message and whose outcome stayed
     /// unknown on a retry, or one that has deferred the message as often as allowed.
     pub fn ask_last(&self, policy: &RetryPolicy) -> Option<&ProviderName> {
-        let ended = self.deferral.as_ref().filter(|deferral| deferral.is_used_up(policy.asked_again));
+        let ended = self.deferral.as_ref().filter(|deferral| deferral.is_exhausted(policy.max_deferral_retries));
         // A deferral does not move a message to another provider if one may already have sent it.
         let ended = ended.filter(|_| self.unknown_since.is_none());
         self.unknown_provider.as_ref().or(ended.map(|deferral| &deferral.by))
@@ -332,7 +337,7 @@ fn no_provider_is_left(round: &Round, open: &[RecipientIndex]) -> bool {
 
 /// Whether the provider that may have the message will still recognize its idempotency key at the next try.
 fn key_is_valid_at(state: &DeliveryState, round: &Round, due_at: OffsetDateTime) -> bool {
-    let unknown = round.attempts.iter().rev().find(|attempt| attempt.left_any(OutcomeClass::OutcomeUnknown));
+    let unknown = round.attempts.iter().rev().find(|attempt| attempt.has_class(OutcomeClass::OutcomeUnknown));
     // If the outcome became unknown in an earlier round, only that provider was tried in this one.
     let Some(attempt) = unknown.or(round.attempts.last()) else {
         // The provider that may have the message was not available; the key is checked when it is.

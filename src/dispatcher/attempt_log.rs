@@ -159,7 +159,7 @@ impl AttemptLog for LeasedAttemptLog {
 /// accepted.
 fn offered(finished: &[Attempt], open: &[RecipientIndex]) -> Vec<RecipientIndex> {
     let round = Round { attempts: finished.to_vec(), ..Round::default() };
-    open.iter().copied().filter(|&recipient| round.last_class(recipient).is_none_or(OutcomeClass::asks_next)).collect()
+    open.iter().copied().filter(|&recipient| round.last_class(recipient).is_none_or(OutcomeClass::fails_over)).collect()
 }
 
 impl LeasedAttemptLog {

@@ -65,7 +65,7 @@ impl Sender {
             tracing::warn!(message_id = %message.id, %error, "suppression list not read; the message is released");
         });
         let open = claimed.open.clone().unwrap_or_else(|| message.email.recipients().map(|(index, _)| index).collect());
-        let (suppressed, mut allowed) = suppressed.ok()?.divide(&open);
+        let (suppressed, mut allowed) = suppressed.ok()?.partition(&open);
         let forbidden = self.forbidden_recipients(message, &allowed);
         allowed.retain(|index| !forbidden.contains(index));
         Some(CheckedRecipients {

@@ -446,7 +446,7 @@ fn the_retry_policy_follows_the_settings() {
             growth: Growth::Exponential,
             ceiling: Duration::from_secs(7200),
             jitter: 0.1,
-            asked_again: 3,
+            max_deferral_retries: 3,
         }
     );
 }

@@ -48,7 +48,7 @@ async fn problems_with_a_certificate_are_reported_to_operators() {
         let peer = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], shown.serving()).await;
         let provider = provider_with(&peer.url(), |s| s.ca_file = Some(file.path().to_owned()));
         let outcome = provider.send(send_request(message(), &[0])).await;
-        assert_eq!(outcome.why().as_ref().map(|cause| cause.as_str()), Some(cause));
+        assert_eq!(outcome.health_cause().as_ref().map(|cause| cause.as_str()), Some(cause));
     }
 }
 

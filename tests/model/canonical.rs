@@ -52,7 +52,7 @@ fn simplify_row(setup: &Setup, row: &mut Row, now: Tick) {
     });
     // Deferrals are not counted if another provider may have the message, or if it must not be sent twice.
     let counts = !setup.hold && row.unknown_since.is_none() && row.due_at.is_some();
-    row.deferral = row.deferral.filter(|_| counts).map(|(by, rounds)| (by, rounds.min(setup.asked_again + 1)));
+    row.deferral = row.deferral.filter(|_| counts).map(|(by, rounds)| (by, rounds.min(setup.max_deferral_retries + 1)));
     row.unknown_since = row.unknown_since.map(|_| 0);
     row.begun_at = row.begun_at.map(|_| 0);
     // It does not matter since when a message is due.

@@ -53,14 +53,14 @@ pub fn setups() -> impl Strategy<Value = Setup> {
     let keyed = prop::sample::select(vec![&[][..], &[Provider::First][..], &Provider::ALL[..]]);
     let expire_at = prop::option::weighted(0.3, 1u8..6);
     (1u8..=2, any::<bool>(), keyed, expire_at, 4u8..9, 1u8..4, 0u8..2).prop_map(
-        |(recipients, hold, keyed, expire_at, give_up_at, max_rounds, asked_again)| Setup {
+        |(recipients, hold, keyed, expire_at, give_up_at, max_rounds, max_deferral_retries)| Setup {
             recipients,
             hold,
             keyed,
             expire_at,
             give_up_at,
             max_rounds,
-            asked_again,
+            max_deferral_retries,
             senders: SENDERS,
             cancels: true,
             crashes: 2,

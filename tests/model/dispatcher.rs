@@ -136,7 +136,7 @@ impl Sender {
     fn ask_last(&self, setup: &Setup) -> Option<Provider> {
         let Claimed { unknown_at, unknown_since, deferral, .. } = self.claimed;
         let is_given_up =
-            |&(_, rounds): &Deferral| rounds > setup.asked_again && !setup.hold && unknown_since.is_none();
+            |&(_, rounds): &Deferral| rounds > setup.max_deferral_retries && !setup.hold && unknown_since.is_none();
         unknown_at.or(deferral.filter(is_given_up).map(|(by, _)| by))
     }
 
@@ -181,9 +181,9 @@ impl Sender {
         let asked = Try { provider, started_at: now, answers, is_recorded: false };
         self.tries.push(asked);
         // No other provider may get what this one may have, and the row can name only one.
-        let may_have_it = asked.left_any(OutcomeClass::OutcomeUnknown);
-        let ends = may_have_it || asked.left_any(OutcomeClass::MessageRejected);
-        self.offered = if ends { Recipients::NONE } else { asked.left(OutcomeClass::asks_next) };
+        let may_have_it = asked.has_class(OutcomeClass::OutcomeUnknown);
+        let ends = may_have_it || asked.has_class(OutcomeClass::MessageRejected);
+        self.offered = if ends { Recipients::NONE } else { asked.left(OutcomeClass::fails_over) };
         self.end_if_nobody_is_left(setup);
         asked
     }

@@ -243,7 +243,7 @@ impl OutboxDriver<'_> {
     fn settlement(&self, now: Tick, by: usize, sender: &mut Sender, decision: Decision) -> Settlement {
         let attempts = self.unwritten(by, sender);
         let started_at = &self.hold(by).started_at;
-        let unknown = sender.tries.iter().position(|one| one.left_any(OutcomeClass::OutcomeUnknown));
+        let unknown = sender.tries.iter().position(|one| one.has_class(OutcomeClass::OutcomeUnknown));
         let is_untried = sender.claimed.untried && sender.tries.is_empty();
         let outcome = sender.outcome(decision);
         Settlement {

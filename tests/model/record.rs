@@ -208,7 +208,7 @@ impl Record {
     pub fn record_attempt(&mut self, kind: HistoryKind, one: &mut Try, round: u8) {
         one.is_recorded = true;
         self.reported_accepted = self.reported_accepted.or(one.accepted());
-        self.reported_unknown |= one.left_any(OutcomeClass::OutcomeUnknown);
+        self.reported_unknown |= one.has_class(OutcomeClass::OutcomeUnknown);
         let (provider, class) = (Some(one.provider), Some(one.headline()));
         self.history.push(Line { kind, provider, class, round: Some(round) });
     }

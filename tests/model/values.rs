@@ -129,7 +129,7 @@ pub struct Try {
 }
 
 impl Try {
-    pub fn left_any(&self, class: OutcomeClass) -> bool {
+    pub fn has_class(&self, class: OutcomeClass) -> bool {
         self.answers.iter().flatten().any(|answer| answer.class() == class)
     }
 
@@ -193,7 +193,7 @@ pub struct Setup {
     pub give_up_at: Tick,
     pub max_rounds: u8,
     /// How often a provider that defers the message is asked again before the others.
-    pub asked_again: u8,
+    pub max_deferral_retries: u8,
     /// The number of dispatchers.
     pub senders: usize,
     /// Whether the message may be canceled.
@@ -253,7 +253,7 @@ impl Setup {
             growth: Growth::Linear,
             ceiling: 100 * STEP,
             jitter: 0.0,
-            asked_again: u32::from(self.asked_again),
+            max_deferral_retries: u32::from(self.max_deferral_retries),
         }
     }
 }

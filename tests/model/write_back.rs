@@ -62,7 +62,7 @@ fn accepted(tries: &[Try]) -> Recipients {
 
 /// When the first of these attempts with an unknown outcome began.
 pub fn unknown_since(tries: &[Try]) -> Option<Tick> {
-    tries.iter().filter(|one| one.left_any(OutcomeClass::OutcomeUnknown)).map(|one| one.started_at).min()
+    tries.iter().filter(|one| one.has_class(OutcomeClass::OutcomeUnknown)).map(|one| one.started_at).min()
 }
 
 /// The start of an attempt with the next provider, with the attempts of the round that are not recorded yet.

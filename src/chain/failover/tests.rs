@@ -442,7 +442,7 @@ async fn a_misconfigured_provider_returns_after_a_probe_and_its_circuit_stays_cl
 async fn the_cause_is_shown_with_each_wait_and_shared_with_other_processes() {
     let test = TestChain::of(["a"]);
     let expired = Outcome::uniform(&[RecipientIndex(0)], &verdict(Misconfigured), ProviderSignal::Misconfigured)
-        .because(HealthCause::CERTIFICATE_EXPIRED);
+        .with_cause(HealthCause::CERTIFICATE_EXPIRED);
     test.mock("a").will([MockAnswer::Exactly(expired)]);
     test.send(offer(1)).await;
     assert_eq!(summary(&test.send(offer(1)).await), "a(misconfigured (certificate expired))");

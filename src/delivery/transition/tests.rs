@@ -13,7 +13,7 @@ fn policy() -> RetryPolicy {
         growth: Growth::Linear,
         ceiling: 60 * MINUTE,
         jitter: 0.0,
-        asked_again: 2,
+        max_deferral_retries: 2,
     }
 }
 

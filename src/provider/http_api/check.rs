@@ -97,7 +97,7 @@ fn by_response(api: &dyn Api, response: &ApiResponse) -> CheckFinding {
     let (status, signal) = (response.status, outcome.signal);
     let Some((_, verdict)) = outcome.verdicts.first() else { return CheckFinding::inconclusive(status.to_string()) };
     let line = reply_line(verdict);
-    let cause = outcome.why().or_else(|| HealthCause::of_code(&status.to_string()));
+    let cause = outcome.health_cause().or_else(|| HealthCause::of_code(&status.to_string()));
     match (status, verdict.class) {
         (500.., _) => CheckFinding::failed(line, signal, cause),
         (429, _) | (_, OutcomeClass::Throttled) => CheckFinding { signal, ..CheckFinding::inconclusive(line) },
@@ -113,7 +113,7 @@ fn by_response(api: &dyn Api, response: &ApiResponse) -> CheckFinding {
 fn by_failure(failure: RequestFailure) -> CheckFinding {
     let outcome = failure.outcome(&[RecipientIndex(0)], BodyProgress::Nothing);
     let detail = outcome.verdicts.first().map(|(_, verdict)| verdict.detail.clone()).unwrap_or_default();
-    CheckFinding::failed(detail, outcome.signal, outcome.why())
+    CheckFinding::failed(detail, outcome.signal, outcome.health_cause())
 }
 
 /// The credentials in the headers of a request, in each form in which a response may echo them.

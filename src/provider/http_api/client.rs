@@ -175,10 +175,10 @@ impl RequestFailure {
         let (code, detail, signal, cause) = match self {
             Self::BadCertificate { detail, cause } => {
                 let verdict = Verdict::new(OutcomeClass::Misconfigured, OutcomeScope::Provider, "certificate", &detail);
-                return Outcome::uniform(recipients, &verdict, ProviderSignal::Misconfigured).because(cause);
+                return Outcome::uniform(recipients, &verdict, ProviderSignal::Misconfigured).with_cause(cause);
             }
             Self::Proxy(failure) => {
-                return Outcome::uniform(recipients, &failure.verdict(), failure.signal()).because(failure.cause());
+                return Outcome::uniform(recipients, &failure.verdict(), failure.signal()).with_cause(failure.cause());
             }
             Self::Broken { code, detail, cause } => (code, detail, failing, cause),
             Self::Timeout => late,
@@ -189,7 +189,7 @@ impl RequestFailure {
             BodyProgress::Nothing => (OutcomeClass::Unavailable, OutcomeScope::Provider),
             BodyProgress::Something => (OutcomeClass::OutcomeUnknown, OutcomeScope::Connection),
         };
-        Outcome::uniform(recipients, &Verdict::new(class, scope, code, &detail), signal).because(cause)
+        Outcome::uniform(recipients, &Verdict::new(class, scope, code, &detail), signal).with_cause(cause)
     }
 }
 

@@ -247,5 +247,5 @@ impl SmtpProvider {
 }
 
 fn outcome_of(recipients: &[RecipientIndex], meaning: &ClassifiedReply) -> Outcome {
-    Outcome::uniform(recipients, &meaning.verdict, meaning.signal).because(meaning.cause.clone())
+    Outcome::uniform(recipients, &meaning.verdict, meaning.signal).with_cause(meaning.cause.clone())
 }

@@ -84,7 +84,7 @@ impl CredentialError {
     }
 
     pub(super) fn outcome(&self, recipients: &[RecipientIndex]) -> Outcome {
-        Outcome::uniform(recipients, &self.verdict(), self.signal).because(self.cause.clone())
+        Outcome::uniform(recipients, &self.verdict(), self.signal).with_cause(self.cause.clone())
     }
 }
 

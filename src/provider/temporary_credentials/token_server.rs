@@ -36,7 +36,7 @@ impl Server {
                 };
                 let (signal, cause) = failure.signal();
                 let why = cause.map(|cause| format!(", {cause}")).unwrap_or_default();
-                error(signal, &format!("{what}{why}"))
+                error(signal, &format!("{what}{health_cause}"))
             })?;
         let retry_after = response.retry_after();
         match response.status {

@@ -26,9 +26,9 @@ impl Outbox {
     /// Replaces deltas by their sums if there are many, and returns how many it compacted. Any number of processes may
     /// call it concurrently; only one compacts at a time.
     ///
-    /// Compacting limits what a count has to read: the latest sums for each day and status, and the deltas since. While a
-    /// session holds a snapshot, the replaced rows stay on disk, but they come before the latest sums in the index and
-    /// are not read. Rows written since the oldest open write transaction began are still read.
+    /// Compacting limits what a count has to read: the latest sums for each day and status, and the deltas since. While
+    /// a session holds a snapshot, the replaced rows stay on disk, but they come before the latest sums in the index
+    /// and are not read. Rows written since the oldest open write transaction began are still read.
     pub async fn compact_tally(&self) -> Result<u64, StoreError> {
         let mut compacted = 0;
         while is_worth_compacting(&self.database.slow).await? {

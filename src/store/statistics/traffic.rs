@@ -25,12 +25,12 @@ pub(super) struct LatestActivity {
 impl LatestActivity {
     pub(super) fn record(&mut self, message: MessageId, attempt: &Attempt) {
         let ended_at = attempt.started_at + attempt.duration;
-        if attempt.left_any(OutcomeClass::Accepted) {
+        if attempt.has_class(OutcomeClass::Accepted) {
             self.accepted_at = Some(ended_at);
             return;
         }
         if let Some(kind) = FailureKind::of(&attempt.outcome) {
-            self.failure = Some((ended_at, kind, attempt.outcome.why()));
+            self.failure = Some((ended_at, kind, attempt.outcome.health_cause()));
         }
         // Wrong addresses are common, and would push out the failures of the provider.
         if attempt.outcome.verdicts.iter().any(|(_, verdict)| verdict.class != OutcomeClass::RecipientRejected) {

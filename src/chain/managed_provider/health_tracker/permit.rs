@@ -51,7 +51,7 @@ impl HealthPermit {
         let enough = settings.breaker.consecutive_failures;
         let defers_all = self.health.shared.state.lock().deferrals.record(message, outcome.signal, enough);
         let result = if defers_all { CallResult::Outage } else { CallResult::of(outcome.signal) };
-        self.report(result, Some(report), outcome.why());
+        self.report(result, Some(report), outcome.health_cause());
         defers_all
     }
 

@@ -12,7 +12,7 @@ use crate::store::{
     error::{interval, unreadable},
 };
 use crate::{
-    delivery::{self, Deferral, DeliveryState, EndReason, ProviderName, ReclaimFacts, Reclaimed},
+    delivery::{self, Deferral, DeliveryState, EndReason, ProviderName, ReclaimDecision, ReclaimFacts},
     message::{MessageId, UnknownOutcome},
 };
 
@@ -212,7 +212,7 @@ impl Outbox {
         if found.is_empty() {
             return Ok(Vec::new());
         }
-        let decided: Vec<Reclaimed> = found.iter().map(|row| row.decide(claim)).collect();
+        let decided: Vec<ReclaimDecision> = found.iter().map(|row| row.decide(claim)).collect();
         let event = |reason| match reason {
             EndReason::Canceled => Some(HistoryKind::Canceled.as_str()),
             EndReason::Expired => Some(HistoryKind::Expired.as_str()),
@@ -337,7 +337,7 @@ fn unknown_outcome(hold: bool) -> UnknownOutcome {
 
 impl ReclaimRow {
     /// Decides what happens to the message. Without `claim` every message ends, so rounds and provider do not matter.
-    fn decide(&self, claim: Option<&ClaimRequest>) -> Reclaimed {
+    fn decide(&self, claim: Option<&ClaimRequest>) -> ReclaimDecision {
         let state = DeliveryState {
             rounds: u32::try_from(self.rounds).unwrap_or(0),
             accepted_before: self.accepted_before,

@@ -188,7 +188,7 @@ impl Settlement {
         Self {
             lease,
             round: number,
-            accepted: round.left_any(OutcomeClass::Accepted),
+            accepted: round.has_class(OutcomeClass::Accepted),
             unknown_since: delivery::unknown_since(&round.attempts),
             round_spent: round.counts(),
             skipped: round.skipped_since_last_attempt().to_vec(),
