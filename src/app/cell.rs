@@ -26,7 +26,7 @@ use crate::{
     config::{Role, Settings},
     content_store::ContentStore,
     delivery::RetryPolicy,
-    dispatcher::{Dispatcher, ExpressPath, ExpressReceiver, Trials, UnreadContent},
+    dispatcher::{Dispatcher, ExpressPath, ExpressReceiver, Trials, UnreadableContent},
     intake::Intake,
     net::MemoryBudget,
     notice::NoticeSender,
@@ -150,7 +150,7 @@ impl<'a> Cell<'a> {
             longest_wait: self.settings.retry.longest_wait,
             suppresses_refusals: self.settings.suppression.refusals.unwrap_or(self.settings.events.listen.is_some()),
             notifier: self.notifier.clone(),
-            unread: UnreadContent::default(),
+            unread: UnreadableContent::default(),
             fault: self.claiming.clone(),
         };
         self.problems.add(Arc::new(dispatcher.unread.clone()));

@@ -31,7 +31,7 @@ use crate::{
     config::{CertificateError, Role, Settings, SettingsSource},
     console::{Console, Revocations},
     delivery::ProviderName,
-    dispatcher::LAST_WRITES,
+    dispatcher::MIN_FINAL_WRITE_TIME,
     intake::Intake,
     operator::Operator,
     provider::{SettingsError, registry::BuildError},
@@ -147,7 +147,7 @@ pub async fn migrate(settings: &Settings) -> Result<usize, StartError> {
 /// if they may take longer, and then the export of the last spans.
 pub fn stop_limit(settings: &Settings) -> Duration {
     let drain = settings.dispatch.drain_limit;
-    (drain + drain.max(LAST_WRITES)).max(settings.server.call_timeout) + settings.telemetry.flush_limit
+    (drain + drain.max(MIN_FINAL_WRITE_TIME)).max(settings.server.call_timeout) + settings.telemetry.flush_limit
 }
 
 impl App {

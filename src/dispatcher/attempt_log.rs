@@ -44,7 +44,7 @@ pub(super) struct LeasedAttemptLog {
     pub(super) round: u32,
     pub(super) expire_at: Option<OffsetDateTime>,
     /// The provider whose attempt is already recorded as started, so that calling it needs no further statement.
-    pub(super) on_record: Option<ProviderName>,
+    pub(super) recorded_provider: Option<ProviderName>,
     /// The rejection of suppressed recipients, which counts as the first attempt. It is recorded before a provider is
     /// called, so that a request that is retried after a crash has the same recipients.
     pub(super) rejection: Option<Attempt>,
@@ -89,17 +89,17 @@ impl RoundProgress {
     }
 
     /// The result of an interrupted round: an attempt in progress has an unknown outcome.
-    pub(super) fn cut_off(&self, chain: &Chain, now: OffsetDateTime) -> Round {
+    pub(super) fn interrupted(&self, chain: &Chain, now: OffsetDateTime) -> Round {
         let mut steps = self.0.lock();
         steps.stopped = Some(StopReason::Draining);
         let mut attempts = std::mem::take(&mut steps.finished);
-        attempts.extend(steps.in_flight.take().map(|attempt| attempt.cut_off(chain, now)));
+        attempts.extend(steps.in_flight.take().map(|attempt| attempt.interrupted(chain, now)));
         Round { attempts, ..Round::default() }
     }
 }
 
 impl AttemptInFlight {
-    fn cut_off(self, chain: &Chain, now: OffsetDateTime) -> Attempt {
+    fn interrupted(self, chain: &Chain, now: OffsetDateTime) -> Attempt {
         let words = "Postrider stopped before the provider answered";
         let verdict = Verdict::new(OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, "stopped", words);
         Attempt {
@@ -172,7 +172,7 @@ impl LeasedAttemptLog {
         self.check_lease().await?;
         let finished: Vec<Attempt> = self.rejection.iter().chain(finished).cloned().collect();
         let unwritten = &finished[self.progress.written()..];
-        if unwritten.is_empty() && self.on_record.as_ref() == Some(next) {
+        if unwritten.is_empty() && self.recorded_provider.as_ref() == Some(next) {
             return Ok(());
         }
         let account = self.chain.account(next);

@@ -7,7 +7,7 @@ use std::{
 
 use time::OffsetDateTime;
 
-use super::lane_index::{ClaimPlan, LaneIndex, LaneState, LaneTerms};
+use super::lane_index::{ClaimPlan, LaneClaimParams, LaneIndex, LaneState};
 use crate::{
     chain::ReadyChain,
     message::Priority,
@@ -67,7 +67,7 @@ impl LaneIndex {
         for id in builder.order.iter().chain(further) {
             let (lane, entry) = (by_id[id], &self.lanes[id]);
             let look_back = entry.look_back(now);
-            plan.terms.push(LaneTerms { stride: strides[&lane.priority], look_back });
+            plan.params.push(LaneClaimParams { stride: strides[&lane.priority], look_back });
             plan.lanes.push(LaneClaim {
                 lane: *id,
                 chain: lane.chain.clone(),

@@ -39,11 +39,11 @@ pub struct ExpressReceiver {
     pub(super) slots: SendSlots,
     pub(super) content_memory: ContentMemory,
     pub(super) lane_index: SharedLaneIndex,
-    delivered: UnboundedReceiver<Delivery>,
+    delivered: UnboundedReceiver<ExpressMessage>,
 }
 
 /// A message that was stored already claimed. It has its send slot until it is dropped.
-pub struct Delivery {
+pub struct ExpressMessage {
     /// The lease and delivery state that the message was stored with.
     pub claimed: ClaimedMessage,
     /// The content, which saves reading it back from the outbox.
@@ -71,7 +71,7 @@ pub struct ExpressPath {
     lane_index: SharedLaneIndex,
     over_capacity: Arc<Semaphore>,
     notifier: Notifier,
-    deliveries: UnboundedSender<Delivery>,
+    deliveries: UnboundedSender<ExpressMessage>,
 }
 
 /// A send slot for one message, which is about to be stored. It is released when it is dropped.
@@ -79,7 +79,7 @@ pub struct ExpressSlot {
     /// The provider to try first.
     pub provider: ProviderName,
     permits: ExpressPermits,
-    deliveries: UnboundedSender<Delivery>,
+    deliveries: UnboundedSender<ExpressMessage>,
 }
 
 impl ExpressSlot {
@@ -90,7 +90,7 @@ impl ExpressSlot {
         message: Arc<Message>,
         suppressed: Option<SuppressedRecipients>,
     ) -> Result<(), Lease> {
-        let delivery = Delivery { claimed, message, suppressed, permits: self.permits };
+        let delivery = ExpressMessage { claimed, message, suppressed, permits: self.permits };
         self.deliveries.send(delivery).map_err(|unsent| unsent.0.claimed.lease)
     }
 }
@@ -173,7 +173,7 @@ impl ExpressReceiver {
     }
 
     /// Receives the next stored message. Returns `None` once the channel is closed and empty.
-    pub async fn next(&mut self) -> Option<Delivery> {
+    pub async fn next(&mut self) -> Option<ExpressMessage> {
         self.delivered.recv().await
     }
 
@@ -188,7 +188,7 @@ impl ExpressReceiver {
                     self.next().await
                 }
             };
-            let Some(Delivery { claimed, message, suppressed, permits }) = delivery else { return };
+            let Some(ExpressMessage { claimed, message, suppressed, permits }) = delivery else { return };
             let ExpressPermits { slot, reservation, memory, over_capacity } = permits;
             let job = sender.reserved_job(claimed, slot, reservation);
             let task = sender.clone();

@@ -158,10 +158,10 @@ impl LaneIndex {
     /// Applies the result of a claim. A lane that returned fewer messages than requested is empty; messages accepted
     /// during the claim must be reported with [`LaneIndex::add_due`] after it.
     pub(super) fn apply_claim(&mut self, plan: &ClaimPlan, claims: &ClaimResult) {
-        for (found, terms) in claims.lanes.iter().zip(&plan.terms) {
+        for (found, params) in claims.lanes.iter().zip(&plan.params) {
             let Some(entry) = self.lanes.get_mut(&found.lane) else { continue };
-            entry.pass += terms.stride * found.found as u64;
-            if terms.look_back == LookBack::Long {
+            entry.pass += params.stride * found.found as u64;
+            if params.look_back == LookBack::Long {
                 entry.looked_back_at = Some(claims.at);
             }
             match found.rest {
@@ -170,7 +170,7 @@ impl LaneIndex {
                     entry.has_more = true;
                     entry.position = Some(position);
                 }
-                Remaining::Nothing => entry.record_nothing_left(claims.at, terms.look_back),
+                Remaining::Nothing => entry.record_nothing_left(claims.at, params.look_back),
             }
         }
     }
@@ -294,12 +294,12 @@ impl LaneState {
 pub(super) struct ClaimPlan {
     pub(super) messages: usize,
     pub(super) lanes: Vec<LaneClaim>,
-    pub(super) terms: Vec<LaneTerms>,
+    pub(super) params: Vec<LaneClaimParams>,
 }
 
 /// How a lane takes part in a claim. In the order of [`ClaimPlan::lanes`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct LaneTerms {
+pub(super) struct LaneClaimParams {
     /// By how much each message increases the lane's `pass`.
     pub(super) stride: u64,
     pub(super) look_back: LookBack,

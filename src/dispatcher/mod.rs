@@ -42,13 +42,13 @@ use self::{
     settler::Settler,
 };
 pub use self::{
-    express::{Delivery, ExpressPath, ExpressReceiver, ExpressSlot},
+    express::{ExpressMessage, ExpressPath, ExpressReceiver, ExpressSlot},
     trials::Trials,
-    unread_content::UnreadContent,
+    unread_content::UnreadableContent,
 };
 
 /// The minimum time allowed for writing the last outcomes, even if the drain limit is shorter.
-pub const LAST_WRITES: Duration = Duration::from_secs(5);
+pub const MIN_FINAL_WRITE_TIME: Duration = Duration::from_secs(5);
 
 /// The dispatcher's settings and connections.
 pub struct Dispatcher {
@@ -75,7 +75,7 @@ pub struct Dispatcher {
     /// Notifies the dispatcher of accepted messages, so that it need not poll for them.
     pub notifier: Notifier,
     /// Reports the messages whose bodies cannot be read as a problem.
-    pub unread: UnreadContent,
+    pub unread: UnreadableContent,
     /// The error that prevents claiming, while there is one.
     pub fault: watch::Sender<Option<StoreError>>,
 }
@@ -139,7 +139,7 @@ impl Dispatcher {
             abandon.cancel();
         }
         // The settler keeps writing until every send has dropped its handle.
-        if !settler.finish(self.settings.drain_limit.max(LAST_WRITES)).await {
+        if !settler.finish(self.settings.drain_limit.max(MIN_FINAL_WRITE_TIME)).await {
             tracing::error!("the database was unavailable; unwritten outcomes are lost and their messages reclaimed");
         }
         renewal.abort();

@@ -15,7 +15,7 @@ use super::{
     leases::{Leases, RenewalGuard},
     settler::{SendTiming, SettlerHandle},
     trials::Trials,
-    unread_content::UnreadContent,
+    unread_content::UnreadableContent,
 };
 use crate::{
     chain::{Chain, Chains, Offer, Reservation},
@@ -35,7 +35,7 @@ pub(super) struct Sender {
     pub(super) suppressions: SuppressionList,
     pub(super) statistics: StatisticsStore,
     pub(super) trials: Arc<Trials>,
-    pub(super) unread: UnreadContent,
+    pub(super) unread: UnreadableContent,
     pub(super) chains: Reloadable<Chains>,
     pub(super) policies: Reloadable<Policies>,
     pub(super) retry: RetryPolicy,
@@ -240,7 +240,7 @@ impl Sender {
         let mut service = chain.clone();
         let round = tokio::select! {
             round = service.call(offer) => round.unwrap_or_else(|never| match never {}),
-            () = self.interrupted(progress) => progress.cut_off(chain, self.outbox.clock().now()),
+            () = self.interrupted(progress) => progress.interrupted(chain, self.outbox.clock().now()),
         };
         let is_released =
             matches!(progress.stopped(), Some(StopReason::LeaseLost | StopReason::Draining | StopReason::NotWritten));
@@ -281,7 +281,7 @@ impl Sender {
             round: claimed.state.rounds + 1,
             expire_at: claimed.state.expire_at,
             // With HOLD, and after a message was reclaimed, even the first attempt must be recorded before it starts.
-            on_record: claimed.is_begun.then(|| claimed.provider.clone()),
+            recorded_provider: claimed.is_begun.then(|| claimed.provider.clone()),
             rejection,
             slots: self.slots.clone(),
             stop: self.stop.clone(),

@@ -23,7 +23,7 @@ const NEXT_STEP: &str = "Run `postrider check-config --connect`. If the store wo
 
 /// The messages that this process has postponed lately. Clones share them.
 #[derive(Clone, Default)]
-pub struct UnreadContent(Arc<Mutex<Option<Waiting>>>);
+pub struct UnreadableContent(Arc<Mutex<Option<Waiting>>>);
 
 struct Waiting {
     since: OffsetDateTime,
@@ -35,7 +35,7 @@ struct Waiting {
     is_suspended: bool,
 }
 
-impl UnreadContent {
+impl UnreadableContent {
     pub(super) fn record(&self, id: MessageId, postponement: Postponement, error: String, now: OffsetDateTime) {
         let is_suspended = postponement.fault == ContentFault::StoreUnavailable;
         // While reads are suspended, a probe tries one of the messages every second.
@@ -52,7 +52,7 @@ impl UnreadContent {
     }
 }
 
-impl ProblemSource for UnreadContent {
+impl ProblemSource for UnreadableContent {
     fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
         let mut waiting = self.0.lock();
         if let Some(waiting) = waiting.as_mut() {
@@ -92,13 +92,13 @@ mod tests {
         datetime!(2026-12-01 12:00 UTC) + Duration::from_secs(second)
     }
 
-    fn severity(unread: &UnreadContent, second: u64) -> Option<Severity> {
+    fn severity(unread: &UnreadableContent, second: u64) -> Option<Severity> {
         unread.problems(at(second)).first().map(|problem| problem.severity)
     }
 
     #[test]
     fn one_missing_body_is_a_warning_for_as_long_as_it_is_tried() {
-        let (unread, id) = (UnreadContent::default(), MessageId::new_at(at(0)));
+        let (unread, id) = (UnreadableContent::default(), MessageId::new_at(at(0)));
         for minute in 0..20 {
             unread.record(id, MISSING, "missing".to_owned(), at(minute * 60));
             let problems = unread.problems(at(minute * 60 + 61));
@@ -109,7 +109,7 @@ mod tests {
 
     #[test]
     fn many_missing_bodies_are_critical_and_take_bounded_memory() {
-        let unread = UnreadContent::default();
+        let unread = UnreadableContent::default();
         for second in 0..50 {
             unread.record(MessageId::new_at(at(second)), MISSING, "missing".to_owned(), at(second));
         }
@@ -119,7 +119,7 @@ mod tests {
 
     #[test]
     fn suspended_reads_are_critical_until_the_probes_stop_failing() {
-        let unread = UnreadContent::default();
+        let unread = UnreadableContent::default();
         unread.record(MessageId::new_at(at(0)), Postponement::after_read(None, MINUTE), "down".to_owned(), at(0));
         assert_eq!([29, 30].map(|second| severity(&unread, second)), [Some(Severity::Critical), None]);
     }

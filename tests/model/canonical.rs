@@ -106,7 +106,7 @@ fn late(setup: &Setup, world: &World, mut sender: Sender) -> Option<Sender> {
     sender.cancel_requested = false;
     sender.skipped.clear();
     sender.offered = Recipients::NONE;
-    sender.on_record = None;
+    sender.recorded_provider = None;
     sender.stage = Stage::Settling(Decision::Finished(Status::SuccessSent));
     Some(sender)
 }

@@ -24,7 +24,7 @@ pub struct Sender {
     /// The recipients that the next provider is offered.
     pub offered: Recipients,
     /// The provider whose attempt the row shows as started, as far as this dispatcher knows.
-    pub on_record: Option<Provider>,
+    pub recorded_provider: Option<Provider>,
     pub cancel_requested: bool,
     pub stage: Stage,
     /// Whether a takeover in the history accounts for the attempt that it started.
@@ -75,7 +75,7 @@ impl Sender {
             written: 0,
             skipped: Vec::new(),
             offered: claimed.open,
-            on_record: claimed.is_begun.then_some(claimed.provider),
+            recorded_provider: claimed.is_begun.then_some(claimed.provider),
             cancel_requested: false,
             stage: Stage::Offering,
             is_accounted_for: false,
@@ -119,7 +119,7 @@ impl Sender {
     }
 
     pub fn must_write(&self, next: Provider) -> bool {
-        self.written < self.tries.len() || self.on_record != Some(next)
+        self.written < self.tries.len() || self.recorded_provider != Some(next)
     }
 
     /// The provider to ask first, then the others in the order of the chain, then those that were asked again without a
@@ -163,7 +163,7 @@ impl Sender {
         match held {
             Some(Held::Held { cancel_requested }) => {
                 self.written = self.tries.len();
-                self.on_record = Some(to);
+                self.recorded_provider = Some(to);
                 self.cancel_requested |= cancel_requested;
             }
             Some(Held::Lost) | None => self.stage = Stage::Over { was_stopped: true },
