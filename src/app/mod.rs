@@ -310,7 +310,7 @@ impl App {
             }
         }
         self.intake.refusals().flush();
-        self.intake.return_quotas().await;
+        self.intake.release_quotas().await;
         self.store.close().await;
     }
 }

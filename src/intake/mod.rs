@@ -186,8 +186,8 @@ impl Intake {
     }
 
     /// Gives the unused quota reservations back to the outbox. Call it when the process stops.
-    pub async fn return_quotas(&self) {
-        self.rules.get().quotas.give_back(&self.outbox).await;
+    pub async fn release_quotas(&self) {
+        self.rules.get().quotas.release(&self.outbox).await;
     }
 
     /// The policies, routes and quotas.
@@ -209,7 +209,7 @@ impl Intake {
     /// that client must not fall back to the general policy.
     fn parser_of_known(&self, caller: Caller) -> Result<RequestParser, Error> {
         let rules = self.rules.get();
-        match rules.knows(&caller.client) {
+        match rules.has_client(&caller.client) {
             true => Ok(self.parser(&rules, caller)),
             false => Err(Error::ScopeMissing(ClientScope::Send)),
         }
@@ -344,7 +344,7 @@ impl Intake {
 
 impl ProblemSource for Intake {
     fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
-        let linger = self.rules.get().problems_linger;
+        let linger = self.rules.get().problem_lifetime;
         [self.refusals.problems(now, linger), self.recipient_counts.problems(now, linger)].concat()
     }
 }

@@ -29,7 +29,7 @@ const UNUSED_FOR: Duration = Duration::from_secs(15);
 const USED_UP_FOR: Duration = Duration::from_secs(5);
 
 /// How long a shutdown waits for all reservations to be returned.
-const LAST_GIVE_BACK: Duration = Duration::from_secs(2);
+const FINAL_RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The quotas of all clients that have one. Clones share them.
 #[derive(Clone, Debug)]
@@ -65,14 +65,14 @@ impl ReservedQuota {
     /// Starts a task that returns the reservation once it is idle, unless one is running.
     fn watch(&mut self, shared: &Arc<Mutex<ReservedQuota>>, client: &ClientId, outbox: &Outbox) {
         if !std::mem::replace(&mut self.is_watched, true) {
-            tokio::spawn(give_back_when_unused(shared.clone(), client.clone(), outbox.clone()));
+            tokio::spawn(release_when_unused(shared.clone(), client.clone(), outbox.clone()));
         }
     }
 
     /// Gives the reservation back to the outbox. If that fails, the client loses it for that day.
-    async fn give_back(&mut self, client: &ClientId, outbox: &Outbox) {
+    async fn release(&mut self, client: &ClientId, outbox: &Outbox) {
         let Some(part) = self.part.take().filter(|part| part.messages > 0) else { return };
-        if let Err(error) = outbox.give_back_quota(client, part).await {
+        if let Err(error) = outbox.release_quota(client, part).await {
             tracing::warn!(
                 target: LOG_TARGET,
                 client = client.as_str(),
@@ -95,7 +95,7 @@ impl Quota {
         let (client, outbox, per_day, shared) = (client.clone(), outbox.clone(), self.per_day, self.reserved.clone());
         let taking = tokio::spawn(async move {
             if std::mem::replace(&mut reserved.per_day, per_day) != per_day {
-                reserved.give_back(&client, &outbox).await;
+                reserved.release(&client, &outbox).await;
             }
             reserved.part = Some(outbox.reserve_quota(&client, per_day).await?);
             reserved.used_at = Instant::now();
@@ -106,14 +106,14 @@ impl Quota {
     }
 }
 
-async fn give_back_when_unused(shared: Arc<Mutex<ReservedQuota>>, client: ClientId, outbox: Outbox) {
+async fn release_when_unused(shared: Arc<Mutex<ReservedQuota>>, client: ClientId, outbox: Outbox) {
     let mut delay = UNUSED_FOR;
     loop {
         sleep(delay).await;
         let mut reserved = shared.lock().await;
         delay = UNUSED_FOR.saturating_sub(reserved.used_at.elapsed());
         if delay.is_zero() {
-            reserved.give_back(&client, &outbox).await;
+            reserved.release(&client, &outbox).await;
             reserved.is_watched = false;
             return;
         }
@@ -166,11 +166,11 @@ impl Quotas {
     }
 
     /// Gives all reservations back to the outbox when the process stops.
-    pub(super) async fn give_back(&self, outbox: &Outbox) {
+    pub(super) async fn release(&self, outbox: &Outbox) {
         let all = self.0.iter().map(|(client, quota)| async move {
-            quota.reserved.lock().await.give_back(&ClientId::new(client), outbox).await;
+            quota.reserved.lock().await.release(&ClientId::new(client), outbox).await;
         });
-        if timeout(LAST_GIVE_BACK, join_all(all)).await.is_err() {
+        if timeout(FINAL_RELEASE_TIMEOUT, join_all(all)).await.is_err() {
             tracing::warn!(
                 target: LOG_TARGET,
                 "unused quota could not be returned in time; the clients lose it for today"
@@ -213,8 +213,8 @@ mod tests {
     async fn a_stop_waits_only_once_for_an_unavailable_database() {
         let (_silent, outbox, quotas) = with_unused_quotas().await;
         let started = Instant::now();
-        quotas.give_back(&outbox).await;
-        assert!(started.elapsed() < LAST_GIVE_BACK * 2, "{:?}", started.elapsed());
+        quotas.release(&outbox).await;
+        assert!(started.elapsed() < FINAL_RELEASE_TIMEOUT * 2, "{:?}", started.elapsed());
     }
 
     #[tokio::test(start_paused = true)]

@@ -21,7 +21,7 @@ pub struct IntakeRules {
     pub(super) quotas: Quotas,
     /// How long a problem lasts after its last email. It exceeds `alerts.after`, so that a short burst still raises an
     /// alert.
-    pub(super) problems_linger: Duration,
+    pub(super) problem_lifetime: Duration,
     /// The clients of the settings, each with whether it has the scope `ignore_suppression`.
     clients: BTreeMap<String, bool>,
 }
@@ -34,7 +34,7 @@ impl IntakeRules {
             policies: Policies::new(settings),
             routes: Routes::new(&settings.routes, chains),
             quotas: Quotas::new(&settings.clients),
-            problems_linger: settings.alerts.after * 3 / 2 + NOTICE_DELAY,
+            problem_lifetime: settings.alerts.after * 3 / 2 + NOTICE_DELAY,
             clients: clients
                 .map(|(name, client)| (name.clone(), client.scopes.contains(&ClientScope::IgnoreSuppression)))
                 .collect(),
@@ -48,7 +48,7 @@ impl IntakeRules {
     }
 
     /// Whether the settings have this client, or have no clients at all.
-    pub(super) fn knows(&self, client: &ClientId) -> bool {
+    pub(super) fn has_client(&self, client: &ClientId) -> bool {
         self.clients.is_empty() || self.clients.contains_key(client.as_str())
     }
 

@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use time::OffsetDateTime;
 use tokio::{sync::Notify, time::Instant};
 
-use self::table::Table;
+use self::table::RecipientTable;
 use crate::{
     message::{ClientId, Email, MessageId},
     plural::counted,
@@ -60,7 +60,7 @@ struct Shared {
 }
 
 struct State {
-    table: Table,
+    table: RecipientTable,
     loops: BTreeMap<ClientId, Loop>,
 }
 
@@ -97,7 +97,7 @@ enum Admission {
 
 impl RecipientCounts {
     pub(super) fn new() -> Self {
-        let state = Mutex::new(State { table: Table::new(), loops: BTreeMap::new() });
+        let state = Mutex::new(State { table: RecipientTable::new(), loops: BTreeMap::new() });
         Self(Arc::new(Shared {
             hasher: RandomState::new(),
             created_at: Instant::now(),
@@ -215,7 +215,7 @@ impl Reservation {
         self.release(&mut state.table);
     }
 
-    fn release(&mut self, table: &mut Table) {
+    fn release(&mut self, table: &mut RecipientTable) {
         if !std::mem::take(&mut self.is_held) {
             return;
         }

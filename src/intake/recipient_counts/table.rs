@@ -17,13 +17,13 @@ const ORDINARY_PER_HOUR: u32 = 1_200;
 /// The burst allowance: a client may be this far ahead of the ordinary rate. That equals 200 emails.
 const BURST_MS: u64 = 10 * 60 * 1000;
 
-pub(super) struct Table {
-    groups: Vec<Vec<Entry>>,
+pub(super) struct RecipientTable {
+    groups: Vec<Vec<RecipientEntry>>,
 }
 
 /// The emails of one client to one address. Times are milliseconds since the table was created.
 #[derive(Default)]
-pub(super) struct Entry {
+pub(super) struct RecipientEntry {
     key: u64,
     /// The end of the one-hour window. A window begins with the first email after the previous window has ended.
     hour_ends_ms: u64,
@@ -36,18 +36,18 @@ pub(super) struct Entry {
     pub(super) last_message: Option<MessageId>,
 }
 
-impl Table {
+impl RecipientTable {
     pub(super) fn new() -> Self {
         Self { groups: std::iter::repeat_with(Vec::new).take(GROUPS).collect() }
     }
 
-    pub(super) fn find(&mut self, key: u64) -> Option<&mut Entry> {
+    pub(super) fn find(&mut self, key: u64) -> Option<&mut RecipientEntry> {
         self.group(key).iter_mut().find(|entry| entry.key == key)
     }
 
     /// Finds or adds an entry. In a full group, the entry with the fewest emails is evicted. A flood of distinct
     /// addresses therefore evicts its own entries, not the entry of a mail loop.
-    pub(super) fn find_or_add(&mut self, key: u64, now_ms: u64) -> &mut Entry {
+    pub(super) fn find_or_add(&mut self, key: u64, now_ms: u64) -> &mut RecipientEntry {
         let group = self.group(key);
         if let Some(index) = group.iter().position(|entry| entry.key == key) {
             return &mut group[index];
@@ -58,16 +58,16 @@ impl Table {
             group.remove(lightest.unwrap_or(0));
         }
         let index = group.len();
-        group.push(Entry { key, ..Entry::default() });
+        group.push(RecipientEntry { key, ..RecipientEntry::default() });
         &mut group[index]
     }
 
-    fn group(&mut self, key: u64) -> &mut Vec<Entry> {
+    fn group(&mut self, key: u64) -> &mut Vec<RecipientEntry> {
         &mut self.groups[(key % GROUPS as u64) as usize]
     }
 }
 
-impl Entry {
+impl RecipientEntry {
     /// The emails that were accepted in the current hour.
     pub(super) fn accepted(&self, now_ms: u64) -> u32 {
         if now_ms < self.hour_ends_ms { self.accepted } else { 0 }
@@ -130,7 +130,7 @@ mod tests {
             (0, 3_600, Some(600)),
         ];
         for (interval_ms, limit, expected) in cases {
-            let mut entry = Entry::default();
+            let mut entry = RecipientEntry::default();
             let first = (1..=5_000_u64).find(|&count| entry.add_accepted(id, limit, count * interval_ms));
             assert_eq!(first, expected, "every {interval_ms} ms with the limit {limit}");
         }
@@ -138,7 +138,7 @@ mod tests {
 
     #[test]
     fn many_distinct_addresses_fill_bounded_memory_and_do_not_evict_a_loop() {
-        let (mut table, id) = (Table::new(), MessageId::new_at(OffsetDateTime::UNIX_EPOCH));
+        let (mut table, id) = (RecipientTable::new(), MessageId::new_at(OffsetDateTime::UNIX_EPOCH));
         let looping = u64::MAX;
         for _ in 0..3 {
             table.find_or_add(looping, 0).add_accepted(id, 0, 0);
@@ -149,7 +149,9 @@ mod tests {
         }
         assert_eq!(table.find(looping).unwrap().accepted(later_ms), 3);
         assert!(table.find(0).is_none());
-        let bytes = |group: &Vec<Entry>| size_of::<Vec<Entry>>() + group.capacity() * size_of::<Entry>();
+        let bytes = |group: &Vec<RecipientEntry>| {
+            size_of::<Vec<RecipientEntry>>() + group.capacity() * size_of::<RecipientEntry>()
+        };
         assert!(table.groups.iter().map(bytes).sum::<usize>() <= 8_000_000);
     }
 }

@@ -203,7 +203,7 @@ impl Outbox {
 
     /// Gives back the unused part of a reservation. One statement, which is not retried after a lost reply: if the part
     /// were given back twice, the client could exceed its quota.
-    pub async fn give_back_quota(&self, client: &ClientId, rest: QuotaReservation) -> Result<(), StoreError> {
+    pub async fn release_quota(&self, client: &ClientId, rest: QuotaReservation) -> Result<(), StoreError> {
         let messages = i64::try_from(rest.messages).unwrap_or(i64::MAX);
         sqlx::query!(
             "update client_quota set taken = greatest(taken - $3, 0) where client = $1 and day = $2",
