@@ -8,7 +8,7 @@ use super::{CommandError, ConfigFile, ExitStatus, output};
 use crate::{
     config::{self, IntakeReader, Settings},
     rfc3339,
-    sql_intake::{self, Resumed, SetupError},
+    sql_intake::{self, ResumeResult, SetupError},
 };
 
 /// Set up sending by SQL, inside a transaction of the caller's database.
@@ -84,8 +84,8 @@ async fn install(settings: &Settings, name: Option<&String>) -> Result<(), Comma
 
 async fn resume(settings: &Settings, name: &str) -> Result<(), CommandError> {
     let done = match sql_intake::resume(settings, name).await.map_err(|error| failure(name, &error))? {
-        Resumed::NothingSkipped => "no problem of the slot is known, and nothing was skipped".to_owned(),
-        Resumed::AfterGap(since) => {
+        ResumeResult::NothingSkipped => "no problem of the slot is known, and nothing was skipped".to_owned(),
+        ResumeResult::AfterGap(since) => {
             let since = since.and_then(|time| rfc3339::seconds(time.to_utc()).ok());
             let since = since.as_deref().unwrap_or("the installation");
             format!("the slot can be read again. Requests committed since {since} may be missing")

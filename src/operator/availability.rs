@@ -25,7 +25,7 @@ pub(crate) enum Availability {
     /// It gets messages, though a check, an email or a test email has failed.
     Failing,
     /// It refuses some sender domains, and takes all other messages.
-    Partly,
+    PartlyAvailable,
     /// It does not deliver what it accepts, so it comes after the other providers.
     Demoted,
     /// It is demoted only for some sender or recipient domains.
@@ -44,7 +44,7 @@ impl Availability {
             Self::Available => "available",
             Self::Untested => "not known to work",
             Self::Failing => "not working",
-            Self::Partly => "partly available",
+            Self::PartlyAvailable => "partly available",
             Self::Demoted => "demoted",
             Self::PartlyDemoted => "demoted for some emails",
             Self::Probing => "being tested",
@@ -85,7 +85,7 @@ impl Operator {
                 _ if has_failed_test => (Availability::Failing, times.unavailable_since),
                 _ if is_demoted => (Availability::Demoted, None),
                 _ if is_probing => (Availability::Probing, times.unavailable_since),
-                _ if !provider.reason.is_empty() => (Availability::Partly, None),
+                _ if !provider.reason.is_empty() => (Availability::PartlyAvailable, None),
                 _ => match provider.assessment.condition {
                     Condition::Failing => (Availability::Failing, None),
                     _ if !provider.demotions.is_empty() => (Availability::PartlyDemoted, None),

@@ -11,7 +11,7 @@ const ALTERNATIVES: [(Availability, Fallback, &str); 7] = [
     (Availability::Available, Fallback::Working, ""),
     (Availability::Untested, Fallback::Uncertain, ", which is not known to work"),
     (Availability::PartlyDemoted, Fallback::Uncertain, ", which is demoted for some emails"),
-    (Availability::Partly, Fallback::Uncertain, ", which refuses some sender domains"),
+    (Availability::PartlyAvailable, Fallback::Uncertain, ", which refuses some sender domains"),
     (Availability::Probing, Fallback::Uncertain, ", which may not have recovered"),
     (Availability::Failing, Fallback::Failing, ", which is not working"),
     (Availability::Demoted, Fallback::Failing, ", which is demoted"),
@@ -19,7 +19,7 @@ const ALTERNATIVES: [(Availability, Fallback, &str); 7] = [
 
 /// What a problem does to the traffic of its provider.
 #[derive(Clone, Copy)]
-pub(crate) enum Traffic<'a> {
+pub(crate) enum TrafficEffect<'a> {
     /// The provider gets none of the affected emails.
     Stopped,
     /// It is tried after the other providers for the emails in this scope.
@@ -59,7 +59,7 @@ struct Alternative {
     caveat: &'static str,
 }
 
-impl<'a> Traffic<'a> {
+impl<'a> TrafficEffect<'a> {
     /// Derives the effect on traffic from the provider's current state.
     pub fn of(view: &'a ProviderView) -> Self {
         if matches!(view.state, Availability::Off | Availability::Draining | Availability::Unavailable) {
@@ -67,7 +67,7 @@ impl<'a> Traffic<'a> {
         }
         match view.provider.demotions.iter().find(|demotion| demotion.scope.is_all()) {
             Some(demotion) => Self::Demoted(&demotion.scope),
-            None if view.state == Availability::Partly => Self::Stopped,
+            None if view.state == Availability::PartlyAvailable => Self::Stopped,
             None if view.provider.is_sandbox => Self::Sandbox,
             None => Self::Unchanged,
         }
@@ -82,14 +82,19 @@ impl Fallback {
 
 impl Operator {
     /// The effect on each chain that has this provider.
-    pub(crate) fn chain_effects(&self, all: &[ProviderView], name: &str, traffic: Traffic<'_>) -> Vec<ChainEffect> {
+    pub(crate) fn chain_effects(
+        &self,
+        all: &[ProviderView],
+        name: &str,
+        traffic: TrafficEffect<'_>,
+    ) -> Vec<ChainEffect> {
         let (settings, mut effects) = (self.settings(), Vec::new());
         for (chain, positions) in chains(&settings, all) {
             if !positions.iter().any(|members| members.contains(&name)) {
                 continue;
             }
-            let is_bypassed = matches!(traffic, Traffic::Unchanged) && is_behind_available(&positions, all, name);
-            let traffic = if is_bypassed { Traffic::Stopped } else { traffic };
+            let is_bypassed = matches!(traffic, TrafficEffect::Unchanged) && is_behind_available(&positions, all, name);
+            let traffic = if is_bypassed { TrafficEffect::Stopped } else { traffic };
             let alternative = best_alternative(&positions, all, name, traffic);
             effects.push(ChainEffect {
                 chain: chain.to_owned(),
@@ -118,19 +123,19 @@ fn chains<'a>(settings: &'a Settings, all: &'a [ProviderView]) -> BTreeMap<&'a s
     chains
 }
 
-fn describe(name: &str, traffic: Traffic<'_>, alternative: Option<&Alternative>) -> String {
+fn describe(name: &str, traffic: TrafficEffect<'_>, alternative: Option<&Alternative>) -> String {
     let Some(Alternative { state, names, caveat, .. }) = alternative else {
         return match traffic {
-            Traffic::Demoted(_) => format!("has no other available provider, so these emails stay with {name}"),
+            TrafficEffect::Demoted(_) => format!("has no other available provider, so these emails stay with {name}"),
             _ => "has no other available provider".to_owned(),
         };
     };
     match (traffic, state) {
-        (Traffic::Unchanged, _) => {
+        (TrafficEffect::Unchanged, _) => {
             format!("still sends emails to {name}, and tries those that it refuses with {names}{caveat}")
         }
-        (Traffic::Sandbox, _) => format!("tries the emails that {name} does not take with {names}{caveat}"),
-        (Traffic::Demoted(_), Availability::Demoted) => format!("keeps its order, since {names} is demoted too"),
+        (TrafficEffect::Sandbox, _) => format!("tries the emails that {name} does not take with {names}{caveat}"),
+        (TrafficEffect::Demoted(_), Availability::Demoted) => format!("keeps its order, since {names} is demoted too"),
         (_, Availability::Available) => format!("continues with {names}"),
         _ => format!("depends on {names}{caveat}"),
     }
@@ -140,7 +145,7 @@ fn best_alternative(
     chain: &Positions<'_>,
     all: &[ProviderView],
     name: &str,
-    traffic: Traffic<'_>,
+    traffic: TrafficEffect<'_>,
 ) -> Option<Alternative> {
     let others: Vec<&ProviderView> = chain
         .iter()
@@ -157,10 +162,10 @@ fn best_alternative(
 }
 
 /// The state of a fallback provider for the affected emails: `Demoted` if it is demoted for them too.
-fn state_for(view: &ProviderView, traffic: Traffic<'_>) -> Availability {
+fn state_for(view: &ProviderView, traffic: TrafficEffect<'_>) -> Availability {
     let is_asked = view.state.takes_messages() || view.state == Availability::Probing;
     let is_demoted = view.provider.demotions.iter().any(|demotion| match traffic {
-        Traffic::Demoted(scope) => demotion.scope.includes(scope),
+        TrafficEffect::Demoted(scope) => demotion.scope.includes(scope),
         _ => demotion.scope.is_all(),
     });
     if is_asked && is_demoted { Availability::Demoted } else { view.state }

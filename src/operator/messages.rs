@@ -38,7 +38,7 @@ pub(crate) struct FilterText {
 }
 
 /// The stored content of a message.
-pub(crate) struct Content {
+pub(crate) struct MessageContent {
     /// For an email submitted as MIME, this has the fields parsed from the original. A sensitive email has no body.
     pub message: Message,
     /// The email as MIME: the original if it was submitted that way. Empty if it is sensitive or cannot be rendered.
@@ -80,7 +80,7 @@ impl Operator {
         &self,
         actor: &Actor,
         id: MessageId,
-    ) -> Result<(MessageStatus, Option<Content>), Error> {
+    ) -> Result<(MessageStatus, Option<MessageContent>), Error> {
         let found = self.message(id).await?;
         let memory = self.reserve_content(&[found.id]).await?;
         let contents = self.store.outbox.contents(&[found.id]).await?;
@@ -88,7 +88,7 @@ impl Operator {
         let content = match message {
             Err(StoreError::Erased) => return Ok((found, None)),
             Ok(message) if message.sensitive => {
-                return Ok((found, Some(Content { message, mime: Bytes::new(), memory })));
+                return Ok((found, Some(MessageContent { message, mime: Bytes::new(), memory })));
             }
             message => render(message?, memory).await?,
         };
@@ -140,14 +140,14 @@ impl FilterText {
     }
 }
 
-async fn render(mut message: Message, memory: AnswerMemory) -> Result<Content, Error> {
+async fn render(mut message: Message, memory: AnswerMemory) -> Result<MessageContent, Error> {
     let is_large = message.email.content_bytes() > LARGE_BYTES as u64;
     let render = move || {
         let mime = MimeCache::default().get_or_render(&message).unwrap_or_default();
         if message.email.original().is_some() {
             message.email = eml::preview(&message.email);
         }
-        Content { message, mime, memory }
+        MessageContent { message, mime, memory }
     };
     blocking::run_if(is_large, render).await.map_err(|_| Error::panicked())
 }

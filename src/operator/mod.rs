@@ -41,10 +41,10 @@ use crate::{
 };
 pub(crate) use availability::{Availability, ProviderView};
 pub(crate) use bulk_actions::{BulkCounts, BulkRequest, NotRetryable, Selection};
-pub(crate) use chain_effects::{Fallback, Traffic};
+pub(crate) use chain_effects::{Fallback, TrafficEffect};
 pub(crate) use deliveries::{Deliveries, DeliveryFigure};
 pub(crate) use error::Error;
-pub(crate) use messages::{Content, FilterText};
+pub(crate) use messages::{FilterText, MessageContent};
 pub(crate) use modes::LaneName;
 pub(crate) use problems::database_problem;
 pub(crate) use provider_tests::ProviderTest;

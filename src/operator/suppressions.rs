@@ -62,7 +62,7 @@ pub(crate) struct ImportRequest {
 }
 
 /// What an import has read and done.
-pub(crate) struct Imported {
+pub(crate) struct ImportResult {
     pub file: Import,
     /// How many addresses were not on the list before.
     pub added: u64,
@@ -181,7 +181,11 @@ impl Operator {
     }
 
     /// Adds the addresses of a file. With an invalid row nothing is added, unless such rows are to be skipped.
-    pub(crate) async fn import_suppressions(&self, actor: &Actor, request: ImportRequest) -> Result<Imported, Error> {
+    pub(crate) async fn import_suppressions(
+        &self,
+        actor: &Actor,
+        request: ImportRequest,
+    ) -> Result<ImportResult, Error> {
         let (csv, options, now) = (request.csv, request.options, self.store.outbox.clock().now());
         if csv.len() > FILE_LIMIT {
             let cause = format!("is larger than {FILE_LIMIT} bytes; divide it, or use `postrider suppressions import`");
@@ -206,7 +210,7 @@ impl Operator {
             added = audit.close(self.add_all(entries, &import_id).await, describe).await?;
             tracing::info!(target: LOG_TARGET, added, skipped, invalid, "an operator imported suppressions");
         }
-        Ok(Imported { file, added, import_id })
+        Ok(ImportResult { file, added, import_id })
     }
 
     /// Returns how many were not on the list before.

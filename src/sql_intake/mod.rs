@@ -18,4 +18,4 @@ mod table_reader;
 
 pub use accept::{Acceptor, SqlRequest};
 pub use readers::Readers;
-pub use setup::{Resumed, SetupError, install, resume, script};
+pub use setup::{ResumeResult, SetupError, install, resume, script};

@@ -44,7 +44,7 @@ pub enum SetupError {
 
 /// What [`resume`] has found.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Resumed {
+pub enum ResumeResult {
     /// The slot was intact, or was never read.
     NothingSkipped,
     /// A part of the log was skipped. The gap begins after the last commit that was read, at this time, if there was
@@ -75,7 +75,7 @@ pub async fn install(settings: &Settings, name: &str) -> Result<(), SetupError> 
 
 /// Lets the log reader continue after its slot was lost, dropped, replaced or advanced, or cannot be decoded. Leaves
 /// an intact slot as it is.
-pub async fn resume(settings: &Settings, name: &str) -> Result<Resumed, SetupError> {
+pub async fn resume(settings: &Settings, name: &str) -> Result<ResumeResult, SetupError> {
     let source = Source::new(settings, name)?;
     let mut connection = source.connection();
     let state = SourceState::read(&mut connection).await?;
@@ -91,7 +91,7 @@ pub async fn resume(settings: &Settings, name: &str) -> Result<Resumed, SetupErr
     let url = settings.database.url.as_ref().ok_or(SetupError::Settings("database.url is not set"))?;
     let positions = Store::connect(&settings.database, url).await?.intake_positions;
     let mut gap_begins_at = positions.intake_position(name).await?;
-    let Err(problem) = state.intact_slot(name, &positions).await else { return Ok(Resumed::NothingSkipped) };
+    let Err(problem) = state.intact_slot(name, &positions).await else { return Ok(ResumeResult::NothingSkipped) };
     match problem.reason {
         Reason::SlotAdvanced => {}
         Reason::SlotMissing => create_slot(&mut connection).await?,
@@ -103,7 +103,7 @@ pub async fn resume(settings: &Settings, name: &str) -> Result<Resumed, SetupErr
         _ => return Err(problem.into()),
     }
     positions.remove_intake_position(name).await?;
-    Ok(gap_begins_at.map_or(Resumed::NothingSkipped, |stored| Resumed::AfterGap(stored.committed_at)))
+    Ok(gap_begins_at.map_or(ResumeResult::NothingSkipped, |stored| ResumeResult::AfterGap(stored.committed_at)))
 }
 
 /// Tries to decode the slot once more, since the cause may be gone. A temporary error counts as success: the reader

@@ -27,7 +27,7 @@ use crate::{
     contract::{from_proto, to_proto},
     delivery::SuppressionReason,
     message::ClientId,
-    operator::{BulkRequest, Content, LaneName, Operator, Selection, input},
+    operator::{BulkRequest, LaneName, MessageContent, Operator, Selection, input},
     proto::{v1 as pb, v1::operator_service_server::OperatorService},
     provider_health::ProviderMode,
     status::Disclosure,
@@ -77,7 +77,7 @@ impl OperatorService for OperatorApi {
         };
         let memory = content.as_ref().map(|content| content.memory.clone());
         let (request, mime) =
-            content.map(|Content { message, mime, .. }| (messages::original_request(message), mime)).unzip();
+            content.map(|MessageContent { message, mime, .. }| (messages::original_request(message), mime)).unzip();
         let (acceptance, now) = (self.operator().acceptance(&found).await?, self.context.store.outbox.clock().now());
         let answer = pb::GetMessageResponse {
             summary: self.operator().statuses.summary(&found, now, Disclosure::Full),

@@ -16,7 +16,7 @@ use crate::{
         session::Access,
     },
     message::{Attachment, Email, Mailbox, MessageId},
-    operator::Content,
+    operator::MessageContent,
 };
 
 /// How many bytes of the text body and of the source the page shows.
@@ -30,9 +30,9 @@ pub fn message_id(context: &PageContext) -> Result<MessageId, PageError> {
 
 /// The "Email" section of a message's page. An error is shown inside the section, since the rest of the page is still
 /// useful.
-pub fn section(context: &PageContext, id: &str, content: &Result<Content, PageError>) -> Markup {
+pub fn section(context: &PageContext, id: &str, content: &Result<MessageContent, PageError>) -> Markup {
     let body = match content {
-        Ok(Content { message, .. }) if message.sensitive => html! {
+        Ok(MessageContent { message, .. }) if message.sensitive => html! {
             (fields(id, &message.email))
             p.notice.neutral { (format::capitalized(SENSITIVE)) ". It cannot be sent again." }
         },
@@ -49,7 +49,7 @@ pub fn section(context: &PageContext, id: &str, content: &Result<Content, PageEr
 
 /// Serves the HTML document for the preview's iframe.
 pub async fn preview(context: &PageContext) -> Result<PageReply, PageError> {
-    let Content { message, memory, .. } = read_body(context, message_id(context)?).await?;
+    let MessageContent { message, memory, .. } = read_body(context, message_id(context)?).await?;
     let Email { html, attachments, .. } = message.email;
     // The task owns the memory reservation, since it keeps running after the page has timed out.
     let rewrite = move || (preview::document(&html.unwrap_or_default(), &attachments), memory);
@@ -60,7 +60,7 @@ pub async fn preview(context: &PageContext) -> Result<PageReply, PageError> {
 /// Serves the email as an `.eml` file.
 pub async fn download(context: &PageContext) -> Result<PageReply, PageError> {
     let id = message_id(context)?;
-    let Content { mime, memory, .. } = read_body(context, id).await?;
+    let MessageContent { mime, memory, .. } = read_body(context, id).await?;
     let disposition = format!("attachment; filename=\"{id}.eml\"");
     let file = ([(CONTENT_TYPE, "message/rfc822"), (CONTENT_DISPOSITION, &disposition)], mime).into_response();
     Ok(PageReply::from(file).with_memory(Some(memory)))
@@ -70,19 +70,19 @@ pub async fn download(context: &PageContext) -> Result<PageReply, PageError> {
 pub async fn attachment(context: &PageContext) -> Result<PageReply, PageError> {
     let index =
         context.parameters().get("index").parse().map_err(|_| PageError::invalid("index", "is not a number"))?;
-    let Content { message, memory, .. } = read_body(context, message_id(context)?).await?;
+    let MessageContent { message, memory, .. } = read_body(context, message_id(context)?).await?;
     let file = message.email.attachments.into_iter().nth(index);
     let file = file.ok_or_else(|| PageError::NotFound("the email has no such attachment".to_owned()))?;
     Ok(PageReply::from(headers::attachment(&file.filename, file.content)).with_memory(Some(memory)))
 }
 
-async fn read_body(context: &PageContext, id: MessageId) -> Result<Content, PageError> {
+async fn read_body(context: &PageContext, id: MessageId) -> Result<MessageContent, PageError> {
     let content = read(context, id).await?;
     if content.message.sensitive { Err(PageError::NotFound(SENSITIVE.to_owned())) } else { Ok(content) }
 }
 
 /// Reads the content of a message, and records the read in the audit log.
-pub async fn read(context: &PageContext, id: MessageId) -> Result<Content, PageError> {
+pub async fn read(context: &PageContext, id: MessageId) -> Result<MessageContent, PageError> {
     let operator = context.require(Access::Inspect)?.operator();
     let (_, content) = operator.message_with_content(&context.session.actor(), id).await?;
     content.ok_or_else(|| {
@@ -133,7 +133,7 @@ fn mailbox(mailbox: &Mailbox) -> Markup {
 }
 
 /// Renders the view (HTML, text or source) that the parameter `view` names, or else the first one that the email has.
-fn views(context: &PageContext, id: &str, Content { message, mime, .. }: &Content) -> Markup {
+fn views(context: &PageContext, id: &str, MessageContent { message, mime, .. }: &MessageContent) -> Markup {
     let [html, text] = [&message.email.html, &message.email.text].map(|body| body.as_deref().unwrap_or_default());
     let all = [("html", "HTML", html.as_bytes()), ("text", "Text", text.as_bytes()), ("source", "Source", mime)];
     let views: Vec<(&str, &str, &[u8])> = all.into_iter().filter(|(.., bytes)| !bytes.is_empty()).collect();

@@ -15,7 +15,7 @@ use crate::{
     },
     delivery::{DeliveryEvent, EventCause, OutcomeClass, RecipientState, RecordedEvent, Skip, Status, text_after_code},
     message::EmailAddress,
-    operator::Content,
+    operator::MessageContent,
     status::{self, Disclosure, HistoryItem, Recipient},
     store::{Acceptance, ERASED_ADDRESS, HistoryEntry, HistoryKind, MessageStatus},
 };
@@ -61,7 +61,7 @@ pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
 }
 
 /// The subject and the first recipient, as far as they are stored and may be shown.
-fn title(context: &PageContext, content: Option<&Content>, recipients: &[Recipient<'_>]) -> Markup {
+fn title(context: &PageContext, content: Option<&MessageContent>, recipients: &[Recipient<'_>]) -> Markup {
     let subject = content.map(|content| content.message.email.subject.trim());
     html! {
         h1 {

@@ -15,7 +15,7 @@ use crate::{
         request::PageContext,
         session::Access,
     },
-    operator::{Availability, Fallback, ProviderView, Traffic},
+    operator::{Availability, Fallback, ProviderView, TrafficEffect},
     provider_health::{CircuitState, Demotion, ProviderMode},
     store::{FailedAttempt, ProviderTotals},
 };
@@ -105,7 +105,7 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, fai
 fn severity(state: Availability) -> Severity {
     match state {
         Availability::Available => Severity::Good,
-        Availability::Partly
+        Availability::PartlyAvailable
         | Availability::PartlyDemoted
         | Availability::Probing
         | Availability::Draining
@@ -167,7 +167,7 @@ fn switches(context: &PageContext, view: &ProviderView) -> Markup {
         div.buttons {
             @if mode != ProviderMode::On {
                 (post(to(ProviderMode::On), "Turn on"))
-            } @else if matches!(view.state, Availability::Unavailable | Availability::Partly) {
+            } @else if matches!(view.state, Availability::Unavailable | Availability::PartlyAvailable) {
                 (post(to(ProviderMode::On).with("only_if_on", "1"), "End the cooldown"))
             } @else if view.state == Availability::Failing {
                 (post(to(ProviderMode::On).with("only_if_on", "1"), "Clear the problem"))
@@ -210,7 +210,7 @@ pub async fn confirm(context: &PageContext) -> Result<PageReply, PageError> {
     let action = format!("{verb} {name}");
     let buttons = forms::confirm_buttons("danger", &action, "providers");
     let hidden = Parameters::of(&[("provider", name), ("mode", mode.as_str())]);
-    let effects = context.operator().chain_effects(&all, name, Traffic::Stopped);
+    let effects = context.operator().chain_effects(&all, name, TrafficEffect::Stopped);
     let body = html! {
         p { (effect) " This applies to all processes, until somebody turns it on." }
         @for effect in effects {

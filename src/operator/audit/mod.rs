@@ -24,7 +24,7 @@ const READ_ENTRY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The audit entry of a change in progress. If it is dropped without `close`, the entry stays without a result.
 #[must_use]
-pub(super) struct OpenEntry<'a> {
+pub(super) struct OpenAuditEntry<'a> {
     log: &'a AuditLog,
     key: AuditKey,
 }
@@ -36,9 +36,9 @@ impl Operator {
         actor: &Actor,
         action: AuditAction,
         target: AuditTarget,
-    ) -> Result<OpenEntry<'_>, Error> {
+    ) -> Result<OpenAuditEntry<'_>, Error> {
         let log = &self.store.audit;
-        Ok(OpenEntry { log, key: log.add_audit_entry(actor, action, &target, None).await? })
+        Ok(OpenAuditEntry { log, key: log.add_audit_entry(actor, action, &target, None).await? })
     }
 
     /// Records that the actor has viewed the content of a message.
@@ -54,7 +54,7 @@ impl Operator {
     }
 }
 
-impl OpenEntry<'_> {
+impl OpenAuditEntry<'_> {
     /// Records the result of the change, and returns that result. The change has already been made, so a failure to
     /// record it is only logged.
     pub(super) async fn close<T>(

@@ -47,7 +47,7 @@ pub(super) fn find(operator: &Operator, snapshot: &Snapshot) -> Vec<Problem> {
 
 /// Folds the delayed lanes of a stopped chain into that chain's problem, as a count of waiting messages. Otherwise one
 /// outage would keep adding problems while it lasts.
-pub(super) fn absorb_delays(problems: &mut [Problem], lanes: &mut Vec<Problem>) {
+pub(super) fn merge_delayed_lanes(problems: &mut [Problem], lanes: &mut Vec<Problem>) {
     for stopped in problems.iter_mut().filter(|problem| problem.code == ProblemCode::NothingSent) {
         let chain = &stopped.subject.chain;
         let is_effect = |lane: &mut Problem| {
@@ -136,7 +136,7 @@ impl SendingState {
     fn new(state: Availability, failure: Option<ProblemOrigin>) -> Self {
         match (state, failure) {
             (Availability::Off | Availability::Draining, _) => Self::Stopped,
-            (Availability::Partly, _) | (_, None | Some(ProblemOrigin::Demotion)) => Self::Sends,
+            (Availability::PartlyAvailable, _) | (_, None | Some(ProblemOrigin::Demotion)) => Self::Sends,
             (Availability::Unavailable, _) | (_, Some(ProblemOrigin::Check | ProblemOrigin::Emails)) => Self::Stopped,
             (_, Some(ProblemOrigin::TestEmail)) => Self::Doubtful,
         }
@@ -189,7 +189,7 @@ mod tests {
             (Availability::Unavailable, None, SendingState::Sends),
             (Availability::Probing, None, SendingState::Sends),
             (Availability::Demoted, None, SendingState::Sends),
-            (Availability::Partly, Some(ProblemOrigin::Emails), SendingState::Sends),
+            (Availability::PartlyAvailable, Some(ProblemOrigin::Emails), SendingState::Sends),
             (Availability::Failing, Some(ProblemOrigin::TestEmail), SendingState::Doubtful),
             (Availability::Unavailable, Some(ProblemOrigin::TestEmail), SendingState::Stopped),
             (Availability::Failing, Some(ProblemOrigin::Check), SendingState::Stopped),
@@ -211,7 +211,7 @@ mod tests {
         let mut lanes = vec![lane(ProblemCode::LaneDelayed, "b"); 2];
         lanes.extend(kept.clone());
         let mut found = problems(&["up", "down"]);
-        absorb_delays(&mut found, &mut lanes);
+        merge_delayed_lanes(&mut found, &mut lanes);
         assert_eq!(lanes, kept);
         assert!(found[0].detail.ends_with(" 4 messages waiting in delayed lanes."));
     }

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::{ReadError, Snapshot, command, filter_time};
 use crate::{
     delivery::{EventCause, ProviderName},
-    operator::{Error, Operator, ProviderView, Traffic},
+    operator::{Error, Operator, ProviderView, TrafficEffect},
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     provider_health::{Demotion, DemotionReason},
     store::{DeliveryFilter, EndedDemotion, Filter, LastProvider, ListQuery},
@@ -64,7 +64,7 @@ fn demoted(operator: &Operator, snapshot: &Snapshot, name: &str, demotion: &Demo
     if demotion.reason == DemotionReason::Silent {
         detail += " If events are still missing, it may be holding the emails, or only its webhooks may be down.";
     }
-    for effect in operator.chain_effects(&snapshot.providers, name, Traffic::Demoted(&demotion.scope)) {
+    for effect in operator.chain_effects(&snapshot.providers, name, TrafficEffect::Demoted(&demotion.scope)) {
         detail += &format!(" {}", effect.text);
         if effect.fallback.is_likely_to_fail() {
             detail += &snapshot.affected_clients(&effect.chain);

@@ -128,7 +128,7 @@ impl Operator {
         problems.extend(providers::slow_or_failing_often(&snapshot, &backlog, &last_hour));
         let mut lanes = lanes::find(&snapshot, &backlog);
         if has_dispatcher {
-            chains::absorb_delays(problems, &mut lanes);
+            chains::merge_delayed_lanes(problems, &mut lanes);
         }
         problems.extend(lanes);
         problems.extend(messages::find(self, snapshot.now, &backlog, &last_hour).await?);

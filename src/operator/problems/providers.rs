@@ -5,7 +5,7 @@ use time::{Duration, OffsetDateTime};
 use super::{Snapshot, command};
 use crate::{
     delivery::Status,
-    operator::{Availability, Fallback, Operator, ProviderView, Traffic},
+    operator::{Availability, Fallback, Operator, ProviderView, TrafficEffect},
     problem::{AffectedMessages, Problem, ProblemCode, ProblemSubject, Severity},
     provider_health::{Assessment, Condition},
     store::{AttemptCounts, Backlog, CallsInProgress, RecentBounces, Statistics, StoreError},
@@ -74,12 +74,12 @@ pub(super) async fn many_bounces(operator: &Operator, last_hour: &Statistics) ->
 fn impaired_provider(operator: &Operator, snapshot: &Snapshot, view: &ProviderView) -> Problem {
     let (provider, name) = (&view.provider, &view.provider.name);
     let (mut severity, mut detail) = (Severity::Warning, cause(view));
-    if view.state == Availability::Partly {
+    if view.state == Availability::PartlyAvailable {
         detail += " For those senders:";
     }
     let chains = operator.chains(snapshot.providers.iter().map(|view| &view.provider));
     let lacks_second = |name: &str| chains.iter().any(|chain| chain.chain == name && !chain.has_second_provider());
-    for effect in operator.chain_effects(&snapshot.providers, name, Traffic::of(view)) {
+    for effect in operator.chain_effects(&snapshot.providers, name, TrafficEffect::of(view)) {
         detail += &format!(" {}", effect.text);
         if effect.fallback != Fallback::Working {
             detail += &snapshot.affected_clients(&effect.chain);
@@ -118,11 +118,11 @@ fn cause(view: &ProviderView) -> String {
 }
 
 /// Whether this provider's state leaves a chain unable to send. A provider that throttles, or that waits for its next
-/// call, has not failed. `Partly` never stops a chain, since one email with a wrong sender is enough to cause it.
+/// call, has not failed. `PartlyAvailable` never stops a chain, since one email with a wrong sender is enough to cause it.
 fn stops_chain(state: Availability, condition: Condition, fallback: Fallback) -> bool {
     match state {
         Availability::Off | Availability::Draining => fallback == Fallback::None,
-        Availability::Partly => false,
+        Availability::PartlyAvailable => false,
         _ => condition == Condition::Failing && fallback.is_likely_to_fail(),
     }
 }
@@ -261,7 +261,7 @@ mod tests {
             (Availability::Unavailable, Condition::Failing, Fallback::Uncertain, false),
             (Availability::Unavailable, Condition::Working, Fallback::None, false),
             (Availability::Probing, Condition::Working, Fallback::None, false),
-            (Availability::Partly, Condition::Failing, Fallback::None, false),
+            (Availability::PartlyAvailable, Condition::Failing, Fallback::None, false),
             (Availability::Off, Condition::Working, Fallback::None, true),
             (Availability::Draining, Condition::Working, Fallback::Working, false),
         ] {

@@ -146,9 +146,9 @@ impl Operator {
         let candidates: Vec<Candidate<'_>> =
             firsts.iter().filter_map(|first| candidate(first, &request.filter)).collect();
         let (not_through, dry_run) = (request.not_through.as_ref(), request.dry_run);
-        let terms = ResendOptions { not_through, priority: Some(Priority::Bulk), dry_run };
+        let resend = ResendOptions { not_through, priority: Some(Priority::Bulk), dry_run };
         let (settings, providers) = (self.settings(), self.store.cluster.provider_states().await?);
-        let results = Box::pin(self.send_copies(&candidates, terms)).await?;
+        let results = Box::pin(self.send_copies(&candidates, resend)).await?;
         for (candidate, result) in candidates.iter().zip(results) {
             match result {
                 Ok(copy) => {
@@ -183,7 +183,7 @@ impl BulkResendPage {
 
     fn add_sent(&mut self, sent: &Candidate<'_>) {
         self.counts.sent += 1;
-        for (_, recipient) in sent.wanted() {
+        for (_, recipient) in sent.requested_recipients() {
             match recipient.delivery.filter(|event| event.kind == DeliveryEventKind::Bounced) {
                 None => self.warn(MAY_ARRIVE_TWICE),
                 Some(bounce) if bounce.cause.is_none() => self.warn(BOUNCED_WITHOUT_CAUSE),
@@ -243,7 +243,7 @@ fn provider_warning(
     let chain = settings.chains.get(&copy.chain);
     let is_allowed = |name: &str| copy.not_through.as_deref() != Some(name);
     let is_in_chain = |name: &str| chain.is_none_or(|chain| chain.providers().any(|other| other == name));
-    let recipients = sent.wanted();
+    let recipients = sent.requested_recipients();
     let mut accepted_by = recipients.iter().filter_map(|(_, recipient)| recipient.provider);
     if accepted_by.any(|provider| is_allowed(provider.as_str()) && is_in_chain(provider.as_str())) {
         return Some(SAME_PROVIDER);

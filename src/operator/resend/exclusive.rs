@@ -83,8 +83,8 @@ impl Operator {
         not_through: Option<&ProviderName>,
     ) -> Result<Result<MessageId, ResendSkip>, Error> {
         let candidates = [Candidate { first, recipients: recipients.to_vec() }];
-        let terms = ResendOptions { not_through, priority: None, dry_run: false };
-        let result = Box::pin(self.send_copies(&candidates, terms)).await?.pop().ok_or_else(Error::panicked)?;
+        let resend = ResendOptions { not_through, priority: None, dry_run: false };
+        let result = Box::pin(self.send_copies(&candidates, resend)).await?.pop().ok_or_else(Error::panicked)?;
         Ok(result.map(|copy| copy.id))
     }
 
@@ -93,7 +93,7 @@ impl Operator {
     pub(super) async fn send_copies(
         &self,
         candidates: &[Candidate<'_>],
-        terms: ResendOptions<'_>,
+        resend: ResendOptions<'_>,
     ) -> Result<Vec<Result<SentCopy, ResendSkip>>, Error> {
         let mut results = BTreeMap::new();
         let mut open = candidates.to_vec();
@@ -101,7 +101,7 @@ impl Operator {
         while !open.is_empty() {
             let chosen = self.choose_recipients(&open, &mut results).await?;
             if !chosen.is_empty() {
-                Box::pin(self.send_chosen(&chosen, terms, &mut results)).await?;
+                Box::pin(self.send_chosen(&chosen, resend, &mut results)).await?;
             }
             open.retain(|candidate| !results.contains_key(&candidate.first.id));
         }
@@ -150,7 +150,7 @@ impl Operator {
     async fn send_chosen(
         &self,
         chosen: &[Candidate<'_>],
-        terms: ResendOptions<'_>,
+        resend: ResendOptions<'_>,
         results: &mut BTreeMap<MessageId, Result<SentCopy, ResendSkip>>,
     ) -> Result<(), Error> {
         let ids: Vec<MessageId> = chosen.iter().map(|candidate| candidate.first.id).collect();
@@ -158,7 +158,7 @@ impl Operator {
         let contents = self.store.outbox.contents(&ids).await?;
         let (mut copies, mut firsts) = (Vec::new(), Vec::new());
         for (candidate, (first, content)) in chosen.iter().zip(contents) {
-            let copy = self.make_copy(candidate, content, terms).await?;
+            let copy = self.make_copy(candidate, content, resend).await?;
             let recipients = candidate.recipients.clone();
             let sent = copy.clone().map(|NewMessage { message, chain, .. }| SentCopy {
                 id: message.id,
@@ -168,7 +168,7 @@ impl Operator {
             });
             results.insert(first, sent);
             if let Ok(copy) = copy
-                && !terms.dry_run
+                && !resend.dry_run
             {
                 let new = NewMessage { idempotency: Some(copy_key(first, "", None)), ..copy };
                 copies.push(NewCopy {
@@ -195,7 +195,7 @@ impl Operator {
         &self,
         candidate: &Candidate<'_>,
         content: Result<Message, StoreError>,
-        terms: ResendOptions<'_>,
+        resend: ResendOptions<'_>,
     ) -> Result<Result<NewMessage, ResendSkip>, Error> {
         let message = match content {
             Ok(message) => message,
@@ -216,11 +216,11 @@ impl Operator {
             } else {
                 CopyRecipients::Among(candidate.recipients.clone())
             },
-            not_through: match terms.not_through {
+            not_through: match resend.not_through {
                 Some(provider) => Some(ProviderExclusion::Required(provider.clone())),
                 None => candidate.accepted_by().map(ProviderExclusion::IfPossible),
             },
-            priority: terms.priority.unwrap_or(message.priority),
+            priority: resend.priority.unwrap_or(message.priority),
             expire_at: message.expire_at,
         };
         match self.check_copy(message, options).await {
@@ -241,7 +241,7 @@ impl Candidate<'_> {
             return Err(ResendSkip::AlreadySent);
         }
         let (mut allowed, mut skips) = (Vec::new(), Vec::new());
-        for (index, recipient) in self.wanted() {
+        for (index, recipient) in self.requested_recipients() {
             if is_delivered(&recipient) {
                 skips.push(ResendSkip::Delivered);
             } else if links.conflict(self.first.id, CopyKind::Exclusive, &[index]).is_some() {
@@ -264,11 +264,11 @@ impl Candidate<'_> {
 
     /// The provider that has accepted the message for the first of its recipients.
     fn accepted_by(&self) -> Option<ProviderName> {
-        self.wanted().into_iter().find_map(|(_, recipient)| recipient.provider.cloned())
+        self.requested_recipients().into_iter().find_map(|(_, recipient)| recipient.provider.cloned())
     }
 
     /// The requested recipients, each with its index and delivery state.
-    pub fn wanted(&self) -> Vec<(RecipientIndex, Recipient<'_>)> {
+    pub fn requested_recipients(&self) -> Vec<(RecipientIndex, Recipient<'_>)> {
         let all = (0..).map(RecipientIndex).zip(status::recipients(self.first));
         all.filter(|(index, _)| self.recipients.contains(index)).collect()
     }
