@@ -63,8 +63,8 @@ impl ContentStore {
         // A denied list is still an answer: an access key without the list permission may be allowed to read.
         let unanswered = listed.err().filter(|error| error.kind != RequestErrorKind::Denied);
         match &unanswered {
-            Some(error) => self.health.record_unanswered(error.clone()),
-            None => self.health.record_answered(2 * self.settings.timeout),
+            Some(error) => self.health.record_check_failure(error.clone()),
+            None => self.health.record_check_success(2 * self.settings.timeout),
         }
         if self.settings.write {
             let failure = if unanswered.is_some() { unanswered } else { self.check_writing(&mut steps).await.err() };

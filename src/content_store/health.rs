@@ -98,7 +98,7 @@ impl Health {
 
     /// Records that the store answered a check. If reads were suspended by timeouts, they stay suspended for
     /// `timeout_cooldown`. They may hang again, each holding a send slot, so other emails get their turn first.
-    pub(super) fn record_answered(&self, timeout_cooldown: Duration) {
+    pub(super) fn record_check_success(&self, timeout_cooldown: Duration) {
         let mut reads = self.reads.lock();
         reads.needs_check = false;
         match &reads.suspension {
@@ -111,7 +111,7 @@ impl Health {
     }
 
     /// Records that the store did not answer a check. Reads are suspended only if they have been failing too.
-    pub(super) fn record_unanswered(&self, error: RequestError) {
+    pub(super) fn record_check_failure(&self, error: RequestError) {
         let mut reads = self.reads.lock();
         reads.needs_check = false;
         if reads.failures > 0 || reads.suspension.is_some() {
@@ -232,7 +232,7 @@ mod tests {
             for round in 0..10 {
                 assert_eq!(fail(&health, "bad", kind).await, Some(round * SECOND));
                 assert!(health.is_readable() && health.needs_check());
-                health.record_answered(SECOND);
+                health.record_check_success(SECOND);
                 tokio::time::advance(SECOND).await;
             }
             assert!(can_read(&health, "good").await);
@@ -252,12 +252,12 @@ mod tests {
     #[tokio::test]
     async fn a_failed_read_and_an_unanswered_check_suspend_reads_until_a_check_is_answered() {
         let health = Health::default();
-        health.record_unanswered(error(Timeout));
+        health.record_check_failure(error(Timeout));
         assert!(can_read(&health, "a").await);
         fail(&health, "a", Timeout).await;
-        health.record_unanswered(error(Timeout));
+        health.record_check_failure(error(Timeout));
         assert_eq!(fail(&health, "a", Timeout).await, None);
-        health.record_answered(Duration::MAX);
+        health.record_check_success(Duration::MAX);
         assert!(health.is_readable());
         assert_eq!(fail(&health, "a", Other).await, Some(Duration::ZERO), "the outage was not its fault");
     }
@@ -268,10 +268,10 @@ mod tests {
         for object in ["a", "b", "c"] {
             assert!(fail(&health, object, Timeout).await.is_some());
         }
-        health.record_answered(SECOND);
+        health.record_check_success(SECOND);
         assert!(!can_read(&health, "d").await);
         tokio::time::advance(SECOND).await;
-        health.record_answered(SECOND);
+        health.record_check_success(SECOND);
         assert!(!health.is_suspended() && !health.is_readable());
         assert!(can_read(&health, "d").await && health.is_readable());
     }

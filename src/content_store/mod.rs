@@ -161,7 +161,7 @@ impl ContentStore {
     }
 
     /// Whether content of this size belongs in the store.
-    pub(crate) fn takes(&self, size_bytes: usize) -> bool {
+    pub(crate) fn should_store(&self, size_bytes: usize) -> bool {
         self.settings.write && size_bytes >= self.settings.min_bytes
     }
 

@@ -25,7 +25,7 @@ use crate::{
 const DATABASE_WAIT: Duration = Duration::from_secs(3);
 
 /// The result of sending a notice by email.
-pub(super) struct SentEmail {
+pub(super) struct NoticeEmailResult {
     recipients: usize,
     /// The recipients that no provider has accepted.
     open: Vec<String>,
@@ -72,7 +72,7 @@ pub fn email_warning(settings: &Settings) -> Option<String> {
 
 impl NoticeSender {
     /// Tries the providers in order. Returns an error only if none could be tried.
-    pub(super) async fn send_email(&self, notice: &Notice) -> Result<SentEmail, String> {
+    pub(super) async fn send_email(&self, notice: &Notice) -> Result<NoticeEmailResult, String> {
         let settings = self.settings.get();
         let mut email = email_of(notice, &settings).ok_or("alerts.from is not set")?;
         let message = notice_message(&settings, &email, self.now());
@@ -96,7 +96,7 @@ impl NoticeSender {
                 break;
             }
         }
-        Ok(SentEmail { recipients, open: email.to, attempts })
+        Ok(NoticeEmailResult { recipients, open: email.to, attempts })
     }
 
     /// Sends the email through one provider. A process without the dispatch role may be unable to reach providers, so
@@ -168,7 +168,7 @@ impl NoticeSender {
     }
 }
 
-impl SentEmail {
+impl NoticeEmailResult {
     /// Fails if no recipient was accepted. The error is logged, so it leaves out the providers' replies.
     pub(super) fn into_result(self) -> Result<(), String> {
         if self.open.len() == self.recipients {

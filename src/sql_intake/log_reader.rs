@@ -122,7 +122,7 @@ struct LogSession<'a> {
 impl LogSession<'_> {
     /// Reads until the process stops. If Postgres cannot decode the log after `position`, returns its error message.
     async fn run(&mut self, connection: &mut SourceConnection<'_>) -> Result<Option<String>, SourceFault> {
-        let (timeout, silence) = (self.context.source.settings.timeout, connection.silence());
+        let (timeout, silence) = (self.context.source.settings.timeout, connection.timeout_token());
         // While Postgres decodes a large transaction, it may answer only after half of its own timeout.
         let silence_limit = timeout * 2;
         let mut heard_at = Instant::now();

@@ -127,7 +127,7 @@ impl SourceConnection<'_> {
     }
 
     /// Returns a token that is canceled when this connection, or any other to the source, times out.
-    pub fn silence(&self) -> CancellationToken {
+    pub fn timeout_token(&self) -> CancellationToken {
         self.open.as_ref().map(|open| open.silence.clone()).unwrap_or_default()
     }
 
@@ -191,10 +191,10 @@ mod tests {
 
         tokio::time::pause();
         assert!(first.run("select").await.is_err());
-        assert!(second.silence().is_cancelled());
+        assert!(second.timeout_token().is_cancelled());
         assert!(second.run("select").now_or_never().is_some_and(|answer| answer.is_err()));
         tokio::time::resume();
         second.connect().await.unwrap();
-        assert!(!second.silence().is_cancelled());
+        assert!(!second.timeout_token().is_cancelled());
     }
 }

@@ -87,7 +87,7 @@ impl Throttle {
                 self.refusals = self.refusals.saturating_add(1);
                 return;
             }
-            FailureKind::Unclear => 0,
+            FailureKind::Ambiguous => 0,
             FailureKind::Unavailable | FailureKind::Gone => self.outages.saturating_add(1),
         };
         self.failures = self.failures.saturating_add(1);
@@ -146,7 +146,7 @@ mod tests {
     fn failures_that_may_be_about_single_events_delay_no_first_attempt() {
         let now = Instant::now();
         for (kind, limits) in
-            [(FailureKind::Refused, [16, 16]), (FailureKind::Unclear, [0, 16]), (FailureKind::Gone, [0, 0])]
+            [(FailureKind::Refused, [16, 16]), (FailureKind::Ambiguous, [0, 16]), (FailureKind::Gone, [0, 0])]
         {
             let mut throttle = Throttle::new(&config::Webhook::default(), now);
             (0..20).for_each(|_| throttle.record_failure(kind, Duration::ZERO, now));

@@ -36,7 +36,7 @@ pub(super) struct Endpoint {
 }
 
 /// Why an endpoint has not accepted an event.
-pub(super) struct Failure {
+pub(super) struct PostFailure {
     /// The cause. It is logged and stored, so it contains neither the URL nor the body of the response.
     pub(super) error: String,
     /// How long the endpoint asks to wait; zero if it does not.
@@ -50,7 +50,7 @@ pub(super) enum FailureKind {
     /// The endpoint works, and refuses this event.
     Refused,
     /// It is unclear whether the endpoint fails only for this event or for all.
-    Unclear,
+    Ambiguous,
     /// The endpoint is down or overloaded, or it redirects.
     Unavailable,
     /// The endpoint wants no more events (Standard Webhooks, "Delivery success and failure").
@@ -63,7 +63,7 @@ impl FailureKind {
             400 | 409 | 413 | 422 => Self::Refused,
             410 => Self::Gone,
             300..400 | 408 | 429 | 502.. => Self::Unavailable,
-            _ => Self::Unclear,
+            _ => Self::Ambiguous,
         }
     }
 }
@@ -87,7 +87,7 @@ impl Endpoint {
     }
 
     /// Makes one attempt. Any status from 200 to 299 is a success.
-    pub(super) async fn post(&self, event: &ClientEvent) -> Result<(), Failure> {
+    pub(super) async fn post(&self, event: &ClientEvent) -> Result<(), PostFailure> {
         let end = Instant::now() + self.timeout;
         let sent = timeout_at(end, self.request(event).send()).await.map_err(|_| RequestFailure::Timeout)?;
         let response = sent.map_err(|error| RequestFailure::read(&error))?;
@@ -97,7 +97,7 @@ impl Endpoint {
         if status.is_success() {
             return Ok(());
         }
-        Err(Failure {
+        Err(PostFailure {
             error: describe(status),
             retry_after: retry_after.min(LONGEST_RETRY_AFTER),
             kind: FailureKind::of(status.as_u16()),
@@ -129,7 +129,7 @@ pub async fn post_json(url: &str, body: String) -> Result<(), String> {
         Ok(Err(error)) => RequestFailure::read(&error.without_url()),
         Err(_) => RequestFailure::Timeout,
     };
-    Err(Failure::from(failure).error)
+    Err(PostFailure::from(failure).error)
 }
 
 fn describe(status: StatusCode) -> String {
@@ -137,7 +137,7 @@ fn describe(status: StatusCode) -> String {
     format!("HTTP {}{note}", status.as_u16())
 }
 
-impl From<RequestFailure> for Failure {
+impl From<RequestFailure> for PostFailure {
     fn from(failure: RequestFailure) -> Self {
         let error = match failure {
             RequestFailure::Broken { code, detail, .. } => format!("{code}: {detail}"),

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     DATABASE_DELAY,
     backoff::{Throttle, retry_delay},
-    endpoint::{Endpoint, Failure, FailureKind},
+    endpoint::{Endpoint, FailureKind, PostFailure},
     log_failure,
 };
 use crate::{
@@ -39,7 +39,7 @@ pub(super) struct Worker {
 struct Attempt {
     lease: WebhookLease,
     number: u32,
-    result: Result<(), Failure>,
+    result: Result<(), PostFailure>,
 }
 
 impl Worker {
@@ -101,7 +101,7 @@ impl Worker {
         if was_failing && !throttle.is_failing() {
             tracing::info!(client, "webhook endpoint works again");
         }
-        let Err(Failure { error, retry_after, kind }) = result else {
+        let Err(PostFailure { error, retry_after, kind }) = result else {
             return WebhookOutcome { lease, error: None, retry_delay: None };
         };
         if throttle.is_failing() && !was_failing {

@@ -64,7 +64,7 @@ impl ReplicationConnection {
         let password: Vec<u8> = percent_decode_str(url.password().unwrap_or_default()).collect();
         connection.log_in(user, &password).await?;
         // ReadyForQuery.
-        while connection.receive().await?.unless_error()?.tag != b'Z' {}
+        while connection.receive().await?.into_result()?.tag != b'Z' {}
         Ok(connection)
     }
 
@@ -113,7 +113,7 @@ impl ReplicationConnection {
     /// Returns the code and the data of the server's next authentication request.
     async fn authentication_request(&mut self) -> sqlx::Result<(i32, Bytes)> {
         loop {
-            if let Frame { tag: b'R', mut body } = self.receive().await?.unless_error()? {
+            if let Frame { tag: b'R', mut body } = self.receive().await?.into_result()? {
                 return Ok((body.try_get_i32().map_err(sqlx::Error::protocol)?, body));
             }
         }

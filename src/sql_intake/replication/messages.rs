@@ -52,7 +52,7 @@ impl Frame {
         self.error_field(b'C')
     }
 
-    pub fn unless_error(self) -> sqlx::Result<Self> {
+    pub fn into_result(self) -> sqlx::Result<Self> {
         match self.error_field(b'M') {
             Some(message) => Err(io::Error::other(message).into()),
             None => Ok(self),
@@ -65,7 +65,7 @@ impl Frame {
         if self.error_code().is_some_and(is_lasting) {
             return Ok(LogEvent::Undecodable(self.error_field(b'M').unwrap_or_default().into_owned()));
         }
-        match self.unless_error()? {
+        match self.into_result()? {
             // CopyData.
             Self { tag: b'd', body } => decode_copy_data(body).map_err(sqlx::Error::protocol),
             // CopyDone or CommandComplete.

@@ -51,7 +51,7 @@ impl LogStream {
                     return Ok(None);
                 }
                 // CopyBothResponse.
-                if frame.unless_error()?.tag == b'W' {
+                if frame.into_result()?.tag == b'W' {
                     return Ok(Some(Self { connection, timeout, received_lsn: 0, heartbeat_at: Instant::now() }));
                 }
             }

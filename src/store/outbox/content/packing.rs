@@ -150,7 +150,7 @@ impl Outbox {
         if *is_off || common_version.load(Ordering::Relaxed) < NEWEST_VERSION || plain.head.end > LONGEST_HEAD {
             return Ok(plain.into());
         }
-        if let Some(store) = store.as_ref().filter(|store| store.takes(size_bytes)) {
+        if let Some(store) = store.as_ref().filter(|store| store.should_store(size_bytes)) {
             let day = Day::of(id.time());
             let uploaded;
             (plain, uploaded) = upload(store, day.date(), plain).await;

@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::{
     history::{self, AttemptColumns, query_with_attempts},
-    refused_text::{KeptText, retry_if_refused},
+    refused_text::{TextFallback, retry_if_refused},
 };
 use crate::{
     delivery::{self, Attempt, Next, ProviderName, Round},
@@ -36,7 +36,7 @@ impl Outbox {
         account: Option<&[u8]>,
     ) -> Result<LeaseStatus, StoreError> {
         let recorded = self.record_as_given(lease, round, finished, open, to, account).await;
-        let again = |kept: KeptText| async move {
+        let again = |kept: TextFallback| async move {
             self.record_as_given(lease, round, &kept.of_attempts(finished), open, to, account).await
         };
         retry_if_refused(*lease, recorded, again).await

@@ -11,7 +11,7 @@ const LOG_TARGET: &str = "postrider::outbox::dispatch::refused_text";
 
 /// What is kept of each text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum KeptText {
+pub(super) enum TextFallback {
     /// Only printable ASCII, which every database encoding supports. Other characters become `?`.
     Ascii,
     Nothing,
@@ -21,12 +21,12 @@ pub(super) enum KeptText {
 pub(super) async fn retry_if_refused<T, Write>(
     lease: Lease,
     mut result: Result<T, StoreError>,
-    again: impl Fn(KeptText) -> Write,
+    again: impl Fn(TextFallback) -> Write,
 ) -> Result<T, StoreError>
 where
     Write: Future<Output = Result<T, StoreError>>,
 {
-    for kept in [KeptText::Ascii, KeptText::Nothing] {
+    for kept in [TextFallback::Ascii, TextFallback::Nothing] {
         let Some(error) = result.as_ref().err().filter(|error| error.is_refusal()) else { break };
         tracing::warn!(
             target: LOG_TARGET, message_id = %lease.id, %error, ?kept,
@@ -37,7 +37,7 @@ where
     result
 }
 
-impl KeptText {
+impl TextFallback {
     pub(super) fn of_settlement(self, settlement: &Settlement) -> Settlement {
         let mut reduced = Settlement { attempts: self.of_attempts(&settlement.attempts), ..settlement.clone() };
         self.reduce_skips(&mut reduced.skipped);

@@ -9,7 +9,7 @@ use uuid::Uuid;
 use super::{
     history::{self, AttemptColumns, column, query_with_attempts},
     obstacles,
-    refused_text::{KeptText, retry_if_refused},
+    refused_text::{TextFallback, retry_if_refused},
 };
 use crate::{
     delivery::{Deferral, Next, Obstacle, OutcomeClass, ProviderName, Status, Verdict},
@@ -27,7 +27,7 @@ impl Outbox {
     pub async fn settle(&self, settlements: &[Settlement]) -> Result<Vec<SettleResult>, StoreError> {
         let settled = self.settle_as_given(settlements).await;
         let [only] = settlements else { return settled };
-        let again = |kept: KeptText| async move { self.settle_as_given(&[kept.of_settlement(only)]).await };
+        let again = |kept: TextFallback| async move { self.settle_as_given(&[kept.of_settlement(only)]).await };
         retry_if_refused(only.lease, settled, again).await
     }
 
