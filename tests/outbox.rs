@@ -2,6 +2,7 @@
 
 mod accept;
 mod audit;
+mod block_reasons;
 mod cancel;
 mod checks;
 mod claim;
@@ -14,7 +15,6 @@ mod lease;
 mod load;
 mod membership;
 mod mime_email;
-mod obstacles;
 mod overview;
 mod partitions;
 mod plan;

@@ -94,7 +94,7 @@ impl FailoverRound {
         }
         telemetry::end_dispatch(&self.round);
         self.round.ready_at = self.ready_at();
-        self.find_obstacle();
+        self.find_block_reason();
         self.round
     }
 

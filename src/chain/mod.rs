@@ -1,12 +1,12 @@
 //! Sends a message through a chain of providers: provider order, admission, circuit breakers, limits and failover.
 
+mod block_reason;
 mod capacity;
 mod clock_pair;
 mod demotions;
 mod failover;
 mod health_sync;
 mod managed_provider;
-mod obstacle;
 mod reload;
 mod reservations;
 mod sandboxes;
@@ -28,10 +28,10 @@ use crate::{
     provider_health::DemotionScope,
     sha256,
 };
+pub use block_reason::BlockState;
 pub use capacity::{ChainCapacity, ReadyChain};
 use managed_provider::ManagedProvider;
 pub use managed_provider::{ManagedProviders, ProviderInUse};
-pub use obstacle::ObstacleState;
 pub use reload::ConfiguredProvider;
 pub use reservations::Reservation;
 

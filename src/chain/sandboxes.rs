@@ -61,7 +61,7 @@ mod tests {
     use super::*;
     use crate::{
         chain::{
-            ObstacleState,
+            BlockState,
             test_support::{MockProvider, TestChain, first_ready, offer, settings, summary},
         },
         config::{self, ApiProvider, ApiService, ProviderKind},
@@ -91,12 +91,12 @@ mod tests {
         assert_eq!(summary(&round), format!("b:ACCEPTED {SKIPPED}"));
 
         test.set_mode("b", ProviderMode::Off, 1);
-        let obstacle = test.send(offer(1)).await.obstacle.unwrap();
-        assert!(!obstacle.is_of_whole_chain(), "the message would be claimed again and again");
+        let block_reason = test.send(offer(1)).await.block_reason.unwrap();
+        assert!(!block_reason.is_of_whole_chain(), "the message would be claimed again and again");
         note(&test, false, -1);
-        assert_eq!((test.chain.check_obstacle(&obstacle), test.mock("a").calls()), (ObstacleState::Blocked, 0));
+        assert_eq!((test.chain.check_block(&block_reason), test.mock("a").calls()), (BlockState::Blocked, 0));
         note(&test, false, 1);
-        assert!(matches!(test.chain.check_obstacle(&obstacle), ObstacleState::Clear(_)));
+        assert!(matches!(test.chain.check_block(&block_reason), BlockState::Clear(_)));
         assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
     }
 

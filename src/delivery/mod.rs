@@ -54,7 +54,7 @@ pub use outcome::{
 };
 pub use recipient::{RecipientState, RecordedVerdict, latest_verdicts};
 pub use retry::{Deferral, RetryPolicy};
-pub use round::{Attempt, Obstacle, Round, Skip, SkipEnd, unknown_since};
+pub use round::{Attempt, BlockReason, Round, Skip, SkipEnd, unknown_since};
 pub use status::Status;
 pub use status_event::{RecipientResult, StatusEvent, StatusEventKind, recipient_results};
 pub use suppression::{SUPPRESSED, SuppressedRecipients, SuppressionEntry};

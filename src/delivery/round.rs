@@ -90,7 +90,7 @@ pub struct Round {
     /// When the first provider that can carry the message can be tried again; `None` if unknown.
     pub ready_at: Option<OffsetDateTime>,
     /// What blocks the message, if no provider that can carry it is available now.
-    pub obstacle: Option<Obstacle>,
+    pub block_reason: Option<BlockReason>,
 }
 
 impl Round {
@@ -98,7 +98,7 @@ impl Round {
     /// provider, even if another one was tried and could not carry it.
     pub fn counts(&self) -> bool {
         let verdicts = self.attempts.iter().flat_map(|attempt| &attempt.outcome.verdicts);
-        self.obstacle.is_none() && verdicts.into_iter().any(|(_, verdict)| verdict.spends_round())
+        self.block_reason.is_none() && verdicts.into_iter().any(|(_, verdict)| verdict.spends_round())
     }
 
     /// Whether any attempt left a recipient with an outcome of that class.
@@ -139,7 +139,7 @@ impl Round {
 /// Why a message is blocked: no provider that could send it is available. Messages that are blocked for the same reason
 /// wait together.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Obstacle {
+pub struct BlockReason {
     /// The chain of the messages.
     pub chain: String,
     /// The only provider that may be tried, because it may already have the messages.
@@ -150,7 +150,7 @@ pub struct Obstacle {
     pub sender_domain: Option<String>,
 }
 
-impl Obstacle {
+impl BlockReason {
     /// Whether it blocks all messages of the chain: none of its providers is available.
     pub fn is_of_whole_chain(&self) -> bool {
         self.bound_to.is_none() && self.unfit.is_empty() && self.sender_domain.is_none()

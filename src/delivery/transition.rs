@@ -16,12 +16,12 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use super::{
-    Attempt, Deferral, Obstacle, OutcomeClass, ProviderName, ProviderSignal, RetryPolicy, Round, SkipEnd, Status,
+    Attempt, BlockReason, Deferral, OutcomeClass, ProviderName, ProviderSignal, RetryPolicy, Round, SkipEnd, Status,
 };
 use crate::message::{RecipientIndex, UnknownOutcome};
 
 /// A blocked message is retried after this time, even if no process has noticed that it is unblocked.
-const OBSTACLE_RECHECK: Duration = Duration::from_secs(60 * 60);
+const BLOCKED_RECHECK: Duration = Duration::from_secs(60 * 60);
 
 /// The longest delay for a message that waits for its whole chain. The message is not claimed while no provider of the
 /// chain is available. The short delay lets it be claimed as soon as one is, however long the others stay unavailable.
@@ -79,7 +79,7 @@ pub enum Next {
         deferral: Option<Deferral>,
         /// What blocks this message but not its whole chain. The message is tried as soon as it is unblocked, and at
         /// `due_at` at the latest.
-        obstacle: Option<Obstacle>,
+        block_reason: Option<BlockReason>,
     },
 }
 
@@ -87,7 +87,7 @@ impl Next {
     /// Ends a round early and makes the message due immediately, starting with the provider that was to be tried next.
     pub fn resume(open: &[RecipientIndex], provider: &ProviderName, now: OffsetDateTime) -> Self {
         let (open, ask_first) = (open.to_vec(), Some(provider.clone()));
-        Next::Retry { status: Status::RequiredResend, due_at: now, open, ask_first, deferral: None, obstacle: None }
+        Next::Retry { status: Status::RequiredResend, due_at: now, open, ask_first, deferral: None, block_reason: None }
     }
 }
 
@@ -201,7 +201,7 @@ pub fn next(
         },
         open,
         deferral,
-        obstacle: round.obstacle.clone().filter(|obstacle| !obstacle.is_of_whole_chain()),
+        block_reason: round.block_reason.clone().filter(|block_reason| !block_reason.is_of_whole_chain()),
     }
 }
 
@@ -263,12 +263,12 @@ fn due_at(round: &Round, rounds: u32, policy: &RetryPolicy, now: OffsetDateTime,
         };
         return now + if round.attempts.iter().all(rests_longer) { delay.min(CHAIN_DELAY) } else { delay };
     }
-    match &round.obstacle {
-        Some(obstacle) if obstacle.is_of_whole_chain() => {
+    match &round.block_reason {
+        Some(block_reason) if block_reason.is_of_whole_chain() => {
             let latest = now + CHAIN_DELAY;
             round.ready_at.map_or(latest, |ready_at| ready_at.clamp(now, latest))
         }
-        Some(_) => now + OBSTACLE_RECHECK,
+        Some(_) => now + BLOCKED_RECHECK,
         None => round.ready_at.unwrap_or_else(|| now + policy.delay_after(rounds, random)).max(now),
     }
 }

@@ -8,12 +8,12 @@ use tokio_util::sync::CancellationToken;
 
 use super::{
     Dispatcher,
+    block_reasons::BlockReasonTracker,
     capacity::{ChainCapacities, UnassignedSlot},
     content_wait::ContentWait,
     express::MAX_OVER_CAPACITY,
     lane_index::{ClaimPlan, SharedLaneIndex},
     leases::DatabaseOutage,
-    obstacles::ObstacleTracker,
     poll_schedule::PollSchedule,
     send::{SendJob, Sender},
 };
@@ -43,7 +43,7 @@ pub(super) struct ClaimLoop<'a> {
     /// first.
     reclaim_from: Option<Instant>,
     lane_index: SharedLaneIndex,
-    obstacles: ObstacleTracker,
+    block_reasons: BlockReasonTracker,
     content_wait: ContentWait,
     poll_schedule: PollSchedule,
     /// Whether the last claim left due messages behind.
@@ -64,7 +64,7 @@ impl<'a> ClaimLoop<'a> {
         sender: Arc<Sender>,
         outage: DatabaseOutage,
         lane_index: SharedLaneIndex,
-        obstacles: ObstacleTracker,
+        block_reasons: BlockReasonTracker,
     ) -> Self {
         Self {
             dispatcher,
@@ -74,7 +74,7 @@ impl<'a> ClaimLoop<'a> {
             outage,
             reclaim_from: None,
             lane_index,
-            obstacles,
+            block_reasons,
             poll_schedule: PollSchedule::new(&dispatcher.settings),
             has_backlog: false,
             quiet_until: Instant::now(),
@@ -285,7 +285,7 @@ impl ClaimLoop<'_> {
         let seen = self.dispatcher.outbox.list_lanes().await?;
         // Blocked messages have a due time too, so if no lane has one, no message is blocked.
         if seen.iter().any(|lane| lane.earliest.is_some()) {
-            self.obstacles.learn(self.dispatcher.outbox.obstacles().await?);
+            self.block_reasons.learn(self.dispatcher.outbox.block_reasons().await?);
             self.content_wait.record_scan();
         }
         self.poll_schedule.scanned(began.elapsed(), self.processes());
@@ -300,10 +300,10 @@ impl ClaimLoop<'_> {
         if max == 0 {
             return Ok(());
         }
-        for unblocked in self.obstacles.take_unblocked(&self.chains, max) {
-            let lanes = self.dispatcher.outbox.unblock(&unblocked.obstacle, unblocked.count).await?;
+        for unblocked in self.block_reasons.take_unblocked(&self.chains, max) {
+            let lanes = self.dispatcher.outbox.unblock(&unblocked.block_reason, unblocked.count).await?;
             if lanes.iter().map(|lane| lane.count).sum::<usize>() < unblocked.count {
-                self.obstacles.forget(&unblocked);
+                self.block_reasons.forget(&unblocked);
             }
             self.record_unblocked(lanes);
         }
@@ -399,7 +399,7 @@ impl ClaimLoop<'_> {
                 .min(until.clamp(now + BATCH_WAIT, now + MAX_CHECK_DELAY))
                 .min(self.poll_schedule.expire_at.max(now + BATCH_WAIT));
         }
-        if !self.obstacles.is_empty() {
+        if !self.block_reasons.is_empty() {
             next = next.min(now + MAX_CHECK_DELAY);
         }
         if let Some(unblock_at) = self.content_wait.next_at() {

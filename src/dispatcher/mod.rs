@@ -4,6 +4,7 @@
 //! connection is held while a provider is called.
 
 mod attempt_log;
+mod block_reasons;
 mod capacity;
 mod claim_loop;
 mod claim_plan;
@@ -11,7 +12,6 @@ mod content_wait;
 mod express;
 mod lane_index;
 mod leases;
-mod obstacles;
 mod poll_schedule;
 mod send;
 mod settler;
@@ -35,9 +35,9 @@ use crate::{
 };
 
 use self::{
+    block_reasons::BlockReasonTracker,
     claim_loop::ClaimLoop,
     leases::{DatabaseOutage, Leases},
-    obstacles::ObstacleTracker,
     send::Sender,
     settler::Settler,
 };
@@ -93,9 +93,15 @@ impl Dispatcher {
         // sent again.
         let stop_sending = stop.child_token();
         let (outbox, notifier) = (self.outbox.clone(), self.notifier.clone());
-        let obstacles = ObstacleTracker::default();
-        let settler =
-            Settler::spawn(outbox, outage.clone(), notifier, obstacles.clone(), &self.settings, stop_sending.clone());
+        let block_reasons = BlockReasonTracker::default();
+        let settler = Settler::spawn(
+            outbox,
+            outage.clone(),
+            notifier,
+            block_reasons.clone(),
+            &self.settings,
+            stop_sending.clone(),
+        );
         let tasks = TaskTracker::new();
         let abandon = CancellationToken::new();
         let sender = Arc::new(Sender {
@@ -121,7 +127,7 @@ impl Dispatcher {
         });
         let lane_index = express.lane_index.clone();
         let express = tokio::spawn(express.run(sender.clone(), stop_sending.clone()));
-        let claims = ClaimLoop::new(&self, sender, outage, lane_index, obstacles);
+        let claims = ClaimLoop::new(&self, sender, outage, lane_index, block_reasons);
         let stopped = stop_sending.cancelled().map(|()| Instant::now());
         // The drain limit counts from the stop signal, however long the last claim waits for the database.
         let ((), stopped) = tokio::join!(claims.run(&stop_sending), stopped);

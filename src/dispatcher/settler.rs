@@ -15,9 +15,9 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::Span;
 
 use super::{
+    block_reasons::BlockReasonTracker,
     content_wait::{BlockedByStore, Postponement},
     leases::DatabaseOutage,
-    obstacles::ObstacleTracker,
 };
 use crate::{
     backoff::Backoff,
@@ -89,7 +89,7 @@ impl Settler {
         outbox: Outbox,
         outage: DatabaseOutage,
         notifier: Notifier,
-        obstacles: ObstacleTracker,
+        block_reasons: BlockReasonTracker,
         settings: &config::Dispatch,
         ended: CancellationToken,
     ) -> Self {
@@ -98,7 +98,8 @@ impl Settler {
         let (size, delay) = (settings.settle_size, settings.settle_delay);
         let blocked_by_store = BlockedByStore::default();
         let handle = SettlerHandle { sender, unwritten: unwritten.clone(), blocked_by_store: blocked_by_store.clone() };
-        let worker = Worker { outbox, outage, notifier, obstacles, blocked_by_store, receiver, unwritten, size, delay };
+        let worker =
+            Worker { outbox, outage, notifier, block_reasons, blocked_by_store, receiver, unwritten, size, delay };
         Self { handle, task: tokio::spawn(worker.run(ended.drop_guard())) }
     }
 
@@ -129,7 +130,7 @@ struct Worker {
     outbox: Outbox,
     outage: DatabaseOutage,
     notifier: Notifier,
-    obstacles: ObstacleTracker,
+    block_reasons: BlockReasonTracker,
     blocked_by_store: BlockedByStore,
     receiver: mpsc::Receiver<PendingWrite>,
     unwritten: Arc<AtomicUsize>,
@@ -144,13 +145,13 @@ impl Worker {
             let mut releases = Vec::new();
             let mut postponed = Vec::new();
             let mut again = Vec::new();
-            let (mut timings, mut obstacles) = (HashMap::new(), Vec::new());
+            let (mut timings, mut block_reasons) = (HashMap::new(), Vec::new());
             let mut sort = |pending| match pending {
                 PendingWrite::Settle(settlement, lane, timing) => {
                     timings.extend(timing.map(|timing| (settlement.lease, timing)));
-                    if let Next::Retry { due_at, obstacle, .. } = &settlement.next {
+                    if let Next::Retry { due_at, block_reason, .. } = &settlement.next {
                         again.push((lane, *due_at));
-                        obstacles.extend(obstacle.clone());
+                        block_reasons.extend(block_reason.clone());
                     }
                     settlements.push(*settlement);
                 }
@@ -174,7 +175,7 @@ impl Worker {
             self.postpone(postponed).await;
             self.unwritten.fetch_sub(count, Ordering::SeqCst);
             // Only after the write: before it, the outbox has no message with this block reason.
-            obstacles.into_iter().for_each(|obstacle| self.obstacles.record(obstacle));
+            block_reasons.into_iter().for_each(|block_reason| self.block_reasons.record(block_reason));
             for (lane, due_at) in again {
                 self.notifier.add_due(lane, due_at);
             }

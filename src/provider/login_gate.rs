@@ -88,7 +88,7 @@ impl LoginGate {
 
 impl LoginAttempt<'_> {
     /// Why this attempt must not log in; `None` if it may.
-    pub(super) fn block_reason(&self) -> Option<String> {
+    pub(super) fn denial_reason(&self) -> Option<String> {
         if self.is_retry { None } else { self.gate.state.lock().closed_for.clone() }
     }
 

@@ -118,7 +118,7 @@ fn unavailable_providers(message: &MessageStatus, registry: &ProviderRegistry, n
     };
     let of_row = |provider: &ProviderName| {
         // A blocked message has no due time, and stays blocked even after the end time of the skip has passed.
-        let is_behind_obstacle = message.due_at.is_none() && message.content_fault.is_none();
+        let is_blocked = message.due_at.is_none() && message.content_fault.is_none();
         let skip = message.skipped.iter().rev().find(|skip| skip.provider == *provider)?;
         let may_have_ended = match skip.until {
             SkipEnd::At(until) => until <= now,
@@ -128,7 +128,7 @@ fn unavailable_providers(message: &MessageStatus, registry: &ProviderRegistry, n
         };
         match may_have_ended {
             false => Some(skip_text(skip)),
-            true => is_behind_obstacle.then(|| skip_text(&Skip { until: SkipEnd::Unknown, ..skip.clone() })),
+            true => is_blocked.then(|| skip_text(&Skip { until: SkipEnd::Unknown, ..skip.clone() })),
         }
     };
     let words: Vec<String> = providers
@@ -241,7 +241,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn an_obstacle_is_named_even_after_its_time_has_passed() {
+    fn a_block_reason_is_named_even_after_its_time_has_passed() {
         let domain = "misconfigured for sender domain shop.example";
         let skipped = vec![skip("primary", domain, SkipEnd::At(NOW))];
         let message = MessageStatus { skipped, due_at: None, ..message(Status::RequiredResend, NOW, None) };

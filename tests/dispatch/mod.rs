@@ -3,6 +3,7 @@
 
 mod accounts;
 mod batch;
+mod block_reasons;
 mod cancel;
 mod crash;
 mod database;
@@ -12,7 +13,6 @@ mod lanes;
 mod logs;
 mod modes;
 mod notifications;
-mod obstacles;
 mod outbox_rows;
 mod partitions;
 mod pool;

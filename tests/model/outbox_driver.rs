@@ -268,7 +268,7 @@ impl OutboxDriver<'_> {
                 open: open.indices(),
                 ask_first: ask_first.map(Provider::name),
                 deferral: deferral.map(values::deferral),
-                obstacle: None,
+                block_reason: None,
             },
         }
     }

@@ -295,7 +295,7 @@ pub fn decide(setup: &Setup, claimed_state: &ClaimedState, tries: &[Try], skippe
         attempts: tries.iter().map(|one| one.attempt(setup, at(one.started_at))).collect(),
         skipped: skipped.iter().map(skip).collect(),
         ready_at: None,
-        obstacle: None,
+        block_reason: None,
     };
     match next(&standing, &claimed_state.open.indices(), &round, &setup.policy(), at(now), 0.5) {
         Next::Finished(status) => Decision::Finished(status),

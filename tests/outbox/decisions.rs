@@ -95,7 +95,7 @@ async fn skipped_providers_of_a_round_without_an_attempt_are_in_the_row_and_the_
             open: vec![RecipientIndex(0)],
             ask_first: None,
             deferral: None,
-            obstacle: None,
+            block_reason: None,
         };
         let round = Settlement { skipped: waiting.clone(), ..settlement_of(&one, Vec::new(), next) };
         assert_eq!(db.outbox.settle(&[round]).await.unwrap(), [SettleResult::Done]);

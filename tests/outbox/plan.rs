@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use postrider::{
     config,
-    delivery::{Obstacle, OutcomeClass, Status},
+    delivery::{BlockReason, OutcomeClass, Status},
     message::EmailAddress,
     store::{ContentPurge, ErasureMode, Filter, ListQuery, Outbox, RetryOptions, Settlement, Store},
 };
@@ -67,7 +67,7 @@ async fn process(outbox: &Outbox) {
 async fn plans_made_for_empty_tables_use_the_indexes() {
     let db = Database::new().await;
     db.execute("analyze; alter table pending set (autovacuum_enabled = false)").await;
-    let way = Obstacle { chain: "default".into(), bound_to: None, unfit: Vec::new(), sender_domain: None };
+    let way = BlockReason { chain: "default".into(), bound_to: None, unfit: Vec::new(), sender_domain: None };
     Draft { wait: super::HOUR, ..Draft::default() }.accept(&db.outbox, 1).await;
     let nobodys = Draft::default().new_message(&db.outbox).message.id;
     let settings = config::Database { max_connections: 1, ..db.settings.clone() };
@@ -78,7 +78,7 @@ async fn plans_made_for_empty_tables_use_the_indexes() {
         outbox.contents(&[]).await.unwrap();
         outbox.status(&[], None).await.unwrap();
         outbox.cancel(&[nobodys], None).await.unwrap();
-        assert!(outbox.obstacles().await.unwrap().is_empty());
+        assert!(outbox.block_reasons().await.unwrap().is_empty());
         assert!(outbox.unblock(&way, 100).await.unwrap().is_empty());
     }
     // Due before the backlog, and in the same partition.
@@ -86,7 +86,7 @@ async fn plans_made_for_empty_tables_use_the_indexes() {
     fill(&db).await;
     outbox.accept(&first).await.unwrap();
     for _ in 0..8 {
-        assert!(outbox.obstacles().await.unwrap().is_empty());
+        assert!(outbox.block_reasons().await.unwrap().is_empty());
         assert!(outbox.unblock(&way, 100).await.unwrap().is_empty());
         process(&outbox).await;
     }

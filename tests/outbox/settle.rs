@@ -484,7 +484,7 @@ fn waits(db: &Database) -> Next {
         open: vec![RecipientIndex(0)],
         ask_first: None,
         deferral: None,
-        obstacle: None,
+        block_reason: None,
     }
 }
 

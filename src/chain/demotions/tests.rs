@@ -6,7 +6,7 @@ use tokio::time::advance;
 use super::*;
 use crate::{
     chain::{
-        ObstacleState,
+        BlockState,
         test_support::{
             MockAttemptLog, MockProvider, TestChain, answer, down, first_ready, mailbox, message, offer, offer_of,
             settings, shared, summary, takes,
@@ -201,10 +201,10 @@ async fn a_copy_waits_for_other_providers_and_never_goes_through_the_one_that_it
     assert_eq!(summary(&test.send(avoiding("a")).await), format!("b:ACCEPTED {skipped}"));
 
     test.set_mode("b", ProviderMode::Off, 2);
-    let obstacle = test.send(avoiding("a")).await.obstacle.unwrap();
-    assert_eq!(test.chain.check_obstacle(&obstacle), ObstacleState::Blocked);
+    let block_reason = test.send(avoiding("a")).await.block_reason.unwrap();
+    assert_eq!(test.chain.check_block(&block_reason), BlockState::Blocked);
     test.set_mode("b", ProviderMode::On, 3);
-    assert!(matches!(test.chain.check_obstacle(&obstacle), ObstacleState::Clear(_)));
+    assert!(matches!(test.chain.check_block(&block_reason), BlockState::Clear(_)));
 
     let round = TestChain::of(["a"]).send(avoiding("a")).await;
     assert_eq!(summary(&round), skipped);

@@ -7,7 +7,7 @@ use tower::ServiceExt;
 use super::{OutcomeClass::*, *};
 use crate::{
     chain::{
-        ChainCapacity, ObstacleState, ReadyChain,
+        BlockState, ChainCapacity, ReadyChain,
         test_support::{
             MockAnswer, MockAttemptLog, MockProvider, TestChain, accept, answer, attachment, down, first_ready,
             message, mime_message, offer, offer_of, settings, summary, verdict,
@@ -567,11 +567,11 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
     let round = test.send(offer(1)).await;
     assert_eq!(summary(&round), "b:UNFIT_HERE a(circuit is open) a(circuit is open) b(declined it)");
     assert!(!round.counts());
-    let obstacle = round.obstacle.expect("the message waits for a");
-    assert_eq!(obstacle.unfit, [ProviderName::new("b")]);
-    assert_eq!(test.chain.check_obstacle(&obstacle), ObstacleState::Blocked, "even though b is available");
+    let block_reason = round.block_reason.expect("the message waits for a");
+    assert_eq!(block_reason.unfit, [ProviderName::new("b")]);
+    assert_eq!(test.chain.check_block(&block_reason), BlockState::Blocked, "even though b is available");
     advance(Duration::from_secs(10)).await;
-    assert_eq!(test.chain.check_obstacle(&obstacle), ObstacleState::Probe(2));
+    assert_eq!(test.chain.check_block(&block_reason), BlockState::Probe(2));
 
     // The result is the same if the round itself discovers it.
     let test = TestChain::of(["a", "b"]);
@@ -579,7 +579,7 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
     test.mock("b").will([answer(Declined, HEALTHY)]);
     let round = test.send(offer(1)).await;
     assert_eq!(summary(&round), "a:QUOTA_USED_UP b:UNFIT_HERE a(quota used up) b(declined it)");
-    assert_eq!((round.counts(), round.obstacle.map(|met| met.unfit)), (false, Some(vec![ProviderName::new("b")])));
+    assert_eq!((round.counts(), round.block_reason.map(|met| met.unfit)), (false, Some(vec![ProviderName::new("b")])));
 }
 
 #[tokio::test(start_paused = true)]
@@ -590,7 +590,7 @@ async fn a_round_with_a_failure_counts_even_if_a_provider_was_unavailable() {
     test.mock("c").will([down()]);
     let round = test.send(offer(1)).await;
     assert_eq!(summary(&round), "b:UNFIT_HERE c:UNAVAILABLE a(circuit is open)");
-    assert_eq!((round.counts(), round.obstacle), (true, None));
+    assert_eq!((round.counts(), round.block_reason), (true, None));
 }
 
 #[tokio::test(start_paused = true)]
@@ -625,7 +625,7 @@ async fn a_message_that_starts_the_last_cooldown_waits_for_the_whole_chain() {
     ] {
         let test = TestChain::of(["a"]);
         test.mock("a").will([answer(class, health)]);
-        let obstacle = test.send(offer(1)).await.obstacle;
-        assert!(obstacle.is_some_and(|met| met.is_of_whole_chain()), "{class:?}");
+        let block_reason = test.send(offer(1)).await.block_reason;
+        assert!(block_reason.is_some_and(|met| met.is_of_whole_chain()), "{class:?}");
     }
 }

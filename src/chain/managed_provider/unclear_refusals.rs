@@ -197,7 +197,7 @@ mod tests {
                 ("a:MISCONFIGURED b:MISCONFIGURED", counts),
                 "{index}"
             );
-            assert_eq!(round.obstacle, None);
+            assert_eq!(round.block_reason, None);
             assert_eq!(summary(&test.send(another()).await), "a:ACCEPTED");
         }
     }

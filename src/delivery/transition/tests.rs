@@ -199,19 +199,19 @@ fn waiting_does_not_count_as_a_round_and_ends_when_a_provider_is_available() {
 
 #[test]
 fn a_message_that_waits_for_its_whole_chain_is_due_after_a_second_at_most() {
-    let chain = Obstacle { chain: "default".into(), bound_to: None, unfit: Vec::new(), sender_domain: None };
-    let of_domain = Obstacle { sender_domain: Some("shop.example".into()), ..chain.clone() };
+    let chain = BlockReason { chain: "default".into(), bound_to: None, unfit: Vec::new(), sender_domain: None };
+    let of_domain = BlockReason { sender_domain: Some("shop.example".into()), ..chain.clone() };
     let a_day = Some(NOW + 24 * 60 * MINUTE);
-    for (class, ready_at, obstacle, expected, is_kept) in [
+    for (class, ready_at, block_reason, expected, is_kept) in [
         (Throttled, a_day, &chain, "in=1s open=1 spent=false", false),
         (Throttled, Some(NOW), &chain, "in=0s open=1 spent=false", false),
         (Unavailable, a_day, &chain, "in=1s open=1 spent=false", false),
         (Misconfigured, a_day, &of_domain, "in=3600s open=1 spent=false", true),
     ] {
-        let round = Round { ready_at, obstacle: Some(obstacle.clone()), ..round(&[("a", class)]) };
+        let round = Round { ready_at, block_reason: Some(block_reason.clone()), ..round(&[("a", class)]) };
         assert_eq!(summary(&state(), &round), format!("REQUIRED_RESEND {expected} first=-"), "{round:?}");
-        let Next::Retry { obstacle, .. } = after(&state(), &round) else { panic!("not tried again") };
-        assert_eq!(obstacle.is_some(), is_kept);
+        let Next::Retry { block_reason, .. } = after(&state(), &round) else { panic!("not tried again") };
+        assert_eq!(block_reason.is_some(), is_kept);
     }
 }
 

@@ -240,7 +240,7 @@ impl Tls {
 }
 
 fn require_allowed(attempt: &LoginAttempt<'_>) -> Result<(), SmtpFailure> {
-    match attempt.block_reason() {
+    match attempt.denial_reason() {
         Some(reason) => Err(SmtpFailure::local(Stage::Auth, LocalRefusal::LoginBlocked(reason))),
         None => Ok(()),
     }

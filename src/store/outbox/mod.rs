@@ -32,8 +32,8 @@ pub(crate) use accept_copies::{CopyResult, NewCopy};
 pub(super) use content::NEWEST_VERSION;
 pub(crate) use content::{MessageRead, RowContent, encode_message as encode_content, with_call_limit};
 pub(crate) use copy_links::{CopyKind, CopyLinks};
+pub use dispatch::block_reasons::{ContentFault, UnblockedLane};
 pub(super) use dispatch::history::{VerdictColumns, read_provider};
-pub use dispatch::obstacles::{ContentFault, UnblockedLane};
 pub use dispatch::{AcceptResult, IdempotencyKey, Lane, LaneId};
 pub use dispatch::{ClaimRequest, ClaimResult, ClaimedMessage, LaneClaim, LaneResult, Remaining};
 pub use dispatch::{

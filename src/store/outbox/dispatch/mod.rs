@@ -1,9 +1,9 @@
 //! The dispatcher's statements (claim, renew, settle), and the types that the outbox takes and returns.
 
+pub(super) mod block_reasons;
 mod claim;
 pub(super) mod history;
 mod lease;
-pub(super) mod obstacles;
 pub(super) mod overdue;
 mod refused_text;
 pub(super) mod settle;
@@ -236,7 +236,7 @@ pub struct MessageStatus {
     /// Whether the message waits in a chain that no running dispatcher has configured.
     pub lacks_dispatcher: bool,
     /// Why the last try could not read its content; `None` if it could.
-    pub content_fault: Option<obstacles::ContentFault>,
+    pub content_fault: Option<block_reasons::ContentFault>,
     /// The providers that the last round skipped since its last attempt.
     pub skipped: Vec<Skip>,
     /// The only provider that may be tried, if there is one: it may already have the message, which must not be sent

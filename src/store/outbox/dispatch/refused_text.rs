@@ -42,8 +42,8 @@ impl TextFallback {
         let mut reduced = Settlement { attempts: self.of_attempts(&settlement.attempts), ..settlement.clone() };
         self.reduce_skips(&mut reduced.skipped);
         // A block reason contains text too. Without it, the message simply waits until it is due.
-        if let (Self::Nothing, Next::Retry { obstacle, .. }) = (self, &mut reduced.next) {
-            *obstacle = None;
+        if let (Self::Nothing, Next::Retry { block_reason, .. }) = (self, &mut reduced.next) {
+            *block_reason = None;
         }
         reduced
     }

@@ -7,12 +7,12 @@ use time::OffsetDateTime;
 use uuid::Uuid;
 
 use super::{
+    block_reasons,
     history::{self, AttemptColumns, column, query_with_attempts},
-    obstacles,
     refused_text::{TextFallback, retry_if_refused},
 };
 use crate::{
-    delivery::{Deferral, Next, Obstacle, OutcomeClass, ProviderName, Status, Verdict},
+    delivery::{BlockReason, Deferral, Next, OutcomeClass, ProviderName, Status, Verdict},
     message::RecipientIndex,
     store::{Lease, Outbox, SettleResult, Settlement, StoreError, database::Tx, day::id_range},
 };
@@ -102,7 +102,7 @@ impl Outbox {
                 &column(&all, |one| history::skips_to_json(&one.skipped)) as _,
                 &column(&next, |next| Some(next.deferral?.by.as_str())) as _,
                 &column(&next, |next| Some(i32::try_from(next.deferral?.rounds).unwrap_or(i32::MAX))) as _,
-                &column(&next, |next| obstacles::write(next.obstacle?)) as _,
+                &column(&next, |next| block_reasons::write(next.block_reason?)) as _,
                 min_id,
                 max_id
             )
@@ -193,7 +193,7 @@ struct NextRow<'a> {
     due_at: Option<OffsetDateTime>,
     ask_first: Option<&'a str>,
     deferral: Option<&'a Deferral>,
-    obstacle: Option<&'a Obstacle>,
+    block_reason: Option<&'a BlockReason>,
 }
 
 impl<'a> NextRow<'a> {
@@ -201,13 +201,13 @@ impl<'a> NextRow<'a> {
         match next {
             Next::Finished(status) => Self { status: status.as_str(), ..Self::default() },
             Next::Failed { status, open } => Self { status: status.as_str(), open, ..Self::default() },
-            Next::Retry { status, due_at, open, ask_first, deferral, obstacle } => Self {
+            Next::Retry { status, due_at, open, ask_first, deferral, block_reason } => Self {
                 status: status.as_str(),
                 open,
                 due_at: Some(*due_at),
                 ask_first: ask_first.as_ref().map(ProviderName::as_str),
                 deferral: deferral.as_ref(),
-                obstacle: obstacle.as_ref(),
+                block_reason: block_reason.as_ref(),
             },
         }
     }

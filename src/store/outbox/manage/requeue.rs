@@ -81,7 +81,7 @@ impl Outbox {
                 update pending
                 set
                     lane = $2,
-                    -- The obstacle was one of the old chain.
+                    -- The block reason belonged to the old chain.
                     due_at = case when obstacle is null or status = 'IN_PROCESS' then due_at else now() end,
                     obstacle = null
                 where ctid = any (array(

@@ -15,7 +15,7 @@ select
     message.id as "id!", present.version as "version!", message.client as "client!",
     coalesce(pending.status, final.status)::text as "status!",
     message.accepted_at as "accepted_at!",
-    -- A message that is blocked by an obstacle continues when that is gone, not at this time.
+    -- A message that is blocked continues when the reason is gone, not at this time.
     case
         when pending.obstacle is null or pending.status = 'IN_PROCESS' then pending.due_at
         when pending.obstacle in ('CONTENT_MISSING', 'CONTENT_NOT_READ') then pending.due_at

@@ -1,4 +1,4 @@
-//! Messages that wait for an obstacle of their own while others of their lane are sent: they are not touched until it
+//! Messages that are blocked for a reason of their own while others of their lane are sent: they are not touched until it
 //! is gone, and then they are sent immediately.
 
 use std::{

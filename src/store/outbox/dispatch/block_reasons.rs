@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
-use crate::delivery::{Obstacle, ProviderName, named_enum};
+use crate::delivery::{BlockReason, ProviderName, named_enum};
 use crate::store::{LaneId, Outbox, StoreError};
 
 /// The maximum size of a stored block reason in bytes. A longer one would not fit into the index.
@@ -11,7 +11,7 @@ const LONGEST: usize = 2000;
 
 /// A stored block reason. The names of the fields are part of the stored data.
 #[derive(Serialize, Deserialize)]
-struct StoredObstacle {
+struct StoredBlockReason {
     chain: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     bound_to: Option<String>,
@@ -48,7 +48,7 @@ pub struct UnblockedLane {
 
 impl Outbox {
     /// Lists the distinct reasons for which messages are blocked. One statement, with one index lookup for each reason.
-    pub async fn obstacles(&self) -> Result<Vec<Obstacle>, StoreError> {
+    pub async fn block_reasons(&self) -> Result<Vec<BlockReason>, StoreError> {
         let statement = || {
             sqlx::query_scalar!(
                 r#"
@@ -94,8 +94,8 @@ impl Outbox {
 
     /// Unblocks up to `limit` messages that are blocked for this reason, oldest first. Each becomes due as of its time
     /// of acceptance, ahead of later messages. Returns the count for each lane. One statement.
-    pub async fn unblock(&self, obstacle: &Obstacle, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
-        let Some(word) = write(obstacle) else { return Ok(Vec::new()) };
+    pub async fn unblock(&self, block_reason: &BlockReason, limit: usize) -> Result<Vec<UnblockedLane>, StoreError> {
+        let Some(word) = write(block_reason) else { return Ok(Vec::new()) };
         self.unblock_by_word(&word, limit).await
     }
 
@@ -146,21 +146,21 @@ r#"
 }
 
 /// Serializes a block reason. Returns `None` if it is too long; its messages then simply wait until they are due.
-pub(in crate::store) fn write(obstacle: &Obstacle) -> Option<String> {
+pub(in crate::store) fn write(block_reason: &BlockReason) -> Option<String> {
     let name = |provider: &ProviderName| provider.as_str().to_owned();
-    let stored = StoredObstacle {
-        chain: obstacle.chain.clone(),
-        bound_to: obstacle.bound_to.as_ref().map(name),
-        unfit: obstacle.unfit.iter().map(name).collect(),
-        sender_domain: obstacle.sender_domain.clone(),
+    let stored = StoredBlockReason {
+        chain: block_reason.chain.clone(),
+        bound_to: block_reason.bound_to.as_ref().map(name),
+        unfit: block_reason.unfit.iter().map(name).collect(),
+        sender_domain: block_reason.sender_domain.clone(),
     };
     let word = serde_json::to_string(&stored).expect("texts can be written as JSON");
     Some(word).filter(|word| word.len() <= LONGEST)
 }
 
-fn read(word: &str) -> Option<Obstacle> {
-    let stored: StoredObstacle = serde_json::from_str(word).ok()?;
-    Some(Obstacle {
+fn read(word: &str) -> Option<BlockReason> {
+    let stored: StoredBlockReason = serde_json::from_str(word).ok()?;
+    Some(BlockReason {
         chain: stored.chain,
         bound_to: stored.bound_to.as_deref().map(ProviderName::new),
         unfit: stored.unfit.iter().map(|provider| ProviderName::new(provider)).collect(),
@@ -173,17 +173,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_obstacle_is_always_stored_in_the_same_way_and_read_back() {
-        let plain = Obstacle { chain: "default".into(), bound_to: None, unfit: Vec::new(), sender_domain: None };
-        let full = Obstacle {
+    fn a_block_reason_is_always_stored_in_the_same_way_and_read_back() {
+        let plain = BlockReason { chain: "default".into(), bound_to: None, unfit: Vec::new(), sender_domain: None };
+        let full = BlockReason {
             bound_to: Some(ProviderName::new("primary")),
             unfit: ["backup", "other"].map(ProviderName::new).to_vec(),
             sender_domain: Some("shop.example".into()),
             ..plain.clone()
         };
         assert_eq!(write(&plain).as_deref(), Some(r#"{"chain":"default"}"#));
-        for obstacle in [plain, full] {
-            assert_eq!(write(&obstacle).and_then(|word| read(&word)), Some(obstacle));
+        for block_reason in [plain, full] {
+            assert_eq!(write(&block_reason).and_then(|word| read(&word)), Some(block_reason));
         }
     }
 }

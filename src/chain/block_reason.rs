@@ -1,4 +1,4 @@
-//! Finds the block reason (`Obstacle`) that keeps a message from every provider, and checks whether it still applies.
+//! Finds the block reason that keeps a message from every provider, and checks whether it still applies.
 
 use std::sync::Arc;
 
@@ -10,14 +10,14 @@ use super::{
     managed_provider::{ManagedProvider, cooldown::Unavailable, health_tracker::CallContext},
 };
 use crate::{
-    delivery::{Attempt, Obstacle, OutcomeClass, SkipEnd},
+    delivery::{Attempt, BlockReason, OutcomeClass, SkipEnd},
     message::Priority,
     provider_health::UnavailableReason,
 };
 
 /// How many of the messages with one block reason a chain currently takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ObstacleState {
+pub enum BlockState {
     /// The chain takes none of them.
     Blocked,
     /// The chain takes this many, to probe whether the block reason has cleared.
@@ -28,28 +28,29 @@ pub enum ObstacleState {
 
 impl Chain {
     /// How many of the messages with this block reason the chain currently takes.
-    pub fn check_obstacle(&self, obstacle: &Obstacle) -> ObstacleState {
-        let is_bound_elsewhere =
-            |provider: &ManagedProvider| obstacle.bound_to.as_ref().is_some_and(|bound_to| bound_to != provider.name());
-        if obstacle.bound_to.is_some() && self.providers().all(|provider| is_bound_elsewhere(provider)) {
+    pub fn check_block(&self, block_reason: &BlockReason) -> BlockState {
+        let is_bound_elsewhere = |provider: &ManagedProvider| {
+            block_reason.bound_to.as_ref().is_some_and(|bound_to| bound_to != provider.name())
+        };
+        if block_reason.bound_to.is_some() && self.providers().all(|provider| is_bound_elsewhere(provider)) {
             // The provider has left the chain. The next round of each message reports that.
-            return ObstacleState::Clear(usize::MAX);
+            return BlockState::Clear(usize::MAX);
         }
         let call_context = CallContext {
-            domain: obstacle.sender_domain.as_deref(),
+            domain: block_reason.sender_domain.as_deref(),
             client: None,
             priority: Priority::Normal,
-            is_retry: obstacle.bound_to.is_some(),
+            is_retry: block_reason.bound_to.is_some(),
         };
         let fit = self
             .providers()
-            .filter(|provider| !is_bound_elsewhere(provider) && !obstacle.unfit.contains(provider.name()));
+            .filter(|provider| !is_bound_elsewhere(provider) && !block_reason.unfit.contains(provider.name()));
         let (mut clear, mut probes) = (0, 0);
         for provider in fit.filter(|provider| !self.excludes(provider) && provider.health.admits(call_context).is_ok())
         {
             let health = &provider.health;
             let tries_domain =
-                obstacle.sender_domain.as_ref().is_some_and(|domain| health.is_misconfigured_for(domain));
+                block_reason.sender_domain.as_ref().is_some_and(|domain| health.is_misconfigured_for(domain));
             match (tries_domain, health.probe_capacity()) {
                 (true, _) => probes += provider.free().min(1),
                 (false, Some(_)) => probes += provider.free(),
@@ -57,9 +58,9 @@ impl Chain {
             }
         }
         match (clear, probes) {
-            (0, 0) => ObstacleState::Blocked,
-            (0, probes) => ObstacleState::Probe(probes),
-            (clear, _) => ObstacleState::Clear(clear),
+            (0, 0) => BlockState::Blocked,
+            (0, probes) => BlockState::Probe(probes),
+            (clear, _) => BlockState::Clear(clear),
         }
     }
 }
@@ -68,7 +69,7 @@ impl FailoverRound {
     /// Sets the block reason of the round if the providers that can carry the message are unavailable. This includes
     /// what the attempts of this round showed: a cooldown, a provider that fails for every message, or one that
     /// declined this message. While the message waits, it is not offered again to a provider that declined it.
-    pub(super) fn find_obstacle(&mut self) {
+    pub(super) fn find_block_reason(&mut self) {
         let (declined, asked): (Vec<_>, Vec<_>) = self.round.attempts.iter().partition(|attempt| declines(attempt));
         if self.offered.is_empty() || !asked.iter().all(|attempt| self.was_held_up(attempt)) {
             return;
@@ -101,7 +102,7 @@ impl FailoverRound {
         // Messages are still claimed for a chain with an excluded sandbox. So their block reason must be narrower than
         // the whole chain, and it must also clear when the account stops being a sandbox.
         let has_sandbox = fit.iter().any(|provider| self.chain.excludes(provider));
-        self.round.obstacle = Some(Obstacle {
+        self.round.block_reason = Some(BlockReason {
             chain: self.chain.name().to_owned(),
             bound_to: self.offer.ask_first.clone().filter(|_| self.offer.only_first),
             unfit,
@@ -176,33 +177,33 @@ mod tests {
         let refused = || answer(OutcomeClass::Misconfigured, ProviderSignal::MisconfiguredForSenderDomain);
         test.mock("a").will([refused()]);
         let first = test.send(offer(2)).await;
-        let obstacle = test.send(offer(2)).await.obstacle.unwrap();
+        let block_reason = test.send(offer(2)).await.block_reason.unwrap();
         assert_eq!(
-            (first.attempts.len(), first.obstacle.as_ref()),
-            (1, Some(&obstacle)),
+            (first.attempts.len(), first.block_reason.as_ref()),
+            (1, Some(&block_reason)),
             "the message that found it out waits too"
         );
-        let expected = Obstacle {
+        let expected = BlockReason {
             chain: "default".into(),
             bound_to: None,
             unfit: vec![name("small")],
             sender_domain: Some("example.org".into()),
         };
-        assert_eq!(obstacle, expected);
-        assert_eq!(test.chain.check_obstacle(&obstacle), ObstacleState::Blocked);
+        assert_eq!(block_reason, expected);
+        assert_eq!(test.chain.check_block(&block_reason), BlockState::Blocked);
 
         advance(Duration::from_secs(300)).await;
-        assert_eq!(test.chain.check_obstacle(&obstacle), ObstacleState::Probe(1));
+        assert_eq!(test.chain.check_block(&block_reason), BlockState::Probe(1));
         test.mock("a").will([takes(5)]);
         let probe = test.send(offer(2));
         let during = async {
             tokio::task::yield_now().await;
             advance(Duration::from_secs(2)).await;
-            (test.chain.check_obstacle(&obstacle), test.send(offer(2)).await.obstacle)
+            (test.chain.check_block(&block_reason), test.send(offer(2)).await.block_reason)
         };
-        let (probe, (state, obstacle_met)) = tokio::join!(probe, during);
-        assert_eq!((probe.attempts.len(), state, obstacle_met), (1, ObstacleState::Blocked, Some(expected)));
-        assert!(matches!(test.chain.check_obstacle(&obstacle), ObstacleState::Clear(2..)));
+        let (probe, (state, reason_met)) = tokio::join!(probe, during);
+        assert_eq!((probe.attempts.len(), state, reason_met), (1, BlockState::Blocked, Some(expected)));
+        assert!(matches!(test.chain.check_block(&block_reason), BlockState::Clear(2..)));
     }
 
     #[tokio::test(start_paused = true)]
@@ -210,26 +211,26 @@ mod tests {
         let test = TestChain::of(["a", "b"]);
         test.set_mode("a", ProviderMode::Off, 1);
         let bound = Offer { ask_first: Some(name("a")), only_first: true, ..offer(1) };
-        let obstacle = test.send(bound).await.obstacle.unwrap();
-        assert_eq!((obstacle.bound_to.clone(), obstacle.sender_domain.clone()), (Some(name("a")), None));
-        assert_eq!(test.chain.check_obstacle(&obstacle), ObstacleState::Blocked);
+        let block_reason = test.send(bound).await.block_reason.unwrap();
+        assert_eq!((block_reason.bound_to.clone(), block_reason.sender_domain.clone()), (Some(name("a")), None));
+        assert_eq!(test.chain.check_block(&block_reason), BlockState::Blocked);
         // A draining provider still gets a message that it may have.
         for (version, mode) in [(2, ProviderMode::Drain), (3, ProviderMode::On)] {
             test.set_mode("a", mode, version);
-            assert!(matches!(test.chain.check_obstacle(&obstacle), ObstacleState::Clear(2..)), "{mode:?}");
+            assert!(matches!(test.chain.check_block(&block_reason), BlockState::Clear(2..)), "{mode:?}");
         }
-        let gone = Obstacle { bound_to: Some(name("gone")), ..obstacle };
-        assert_eq!(test.chain.check_obstacle(&gone), ObstacleState::Clear(usize::MAX));
+        let gone = BlockReason { bound_to: Some(name("gone")), ..block_reason };
+        assert_eq!(test.chain.check_block(&gone), BlockState::Clear(usize::MAX));
     }
 
     #[tokio::test(start_paused = true)]
     async fn messages_that_only_an_open_circuit_can_carry_return_as_its_probes() {
         let test = test_chain();
         test.open_circuit("a").await;
-        let obstacle = test.send(offer(2)).await.obstacle.unwrap();
-        assert_eq!(test.chain.check_obstacle(&obstacle), ObstacleState::Blocked);
+        let block_reason = test.send(offer(2)).await.block_reason.unwrap();
+        assert_eq!(test.chain.check_block(&block_reason), BlockState::Blocked);
         advance(Duration::from_secs(10)).await;
-        assert_eq!(test.chain.check_obstacle(&obstacle), ObstacleState::Probe(2));
-        assert_eq!(test.send(offer(1)).await.obstacle, None, "others were sent all the time");
+        assert_eq!(test.chain.check_block(&block_reason), BlockState::Probe(2));
+        assert_eq!(test.send(offer(1)).await.block_reason, None, "others were sent all the time");
     }
 }

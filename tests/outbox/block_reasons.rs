@@ -1,7 +1,7 @@
-//! Messages that wait for an obstacle are found and released by it.
+//! Blocked messages are found and released by their block reason.
 
 use postrider::{
-    delivery::{Next, Obstacle, ProviderName, Status},
+    delivery::{BlockReason, Next, ProviderName, Status},
     message::{MessageId, RecipientIndex},
     store::{ClaimedMessage, Settlement},
 };
@@ -9,19 +9,19 @@ use postrider::{
 use super::{Draft, claim, settlement_of};
 use crate::support::postgres::Database;
 
-fn of_domain(domain: &str) -> Obstacle {
-    Obstacle { chain: "default".into(), bound_to: None, unfit: Vec::new(), sender_domain: Some(domain.into()) }
+fn of_domain(domain: &str) -> BlockReason {
+    BlockReason { chain: "default".into(), bound_to: None, unfit: Vec::new(), sender_domain: Some(domain.into()) }
 }
 
-/// A round in which the obstacle was found.
-fn met(db: &Database, claimed: &ClaimedMessage, obstacle: Option<&Obstacle>) -> Settlement {
+/// A round in which the block reason was found.
+fn met(db: &Database, claimed: &ClaimedMessage, block_reason: Option<&BlockReason>) -> Settlement {
     let next = Next::Retry {
         status: Status::NotYetSent,
         due_at: db.outbox.clock().now() + super::HOUR,
         open: vec![RecipientIndex(0)],
         ask_first: None,
         deferral: None,
-        obstacle: obstacle.cloned(),
+        block_reason: block_reason.cloned(),
     };
     settlement_of(claimed, Vec::new(), next)
 }
@@ -33,20 +33,20 @@ async fn ids(db: &Database) -> Vec<MessageId> {
 }
 
 #[tokio::test]
-async fn messages_wait_by_obstacle_and_the_oldest_are_released_first() {
+async fn messages_wait_by_block_reason_and_the_oldest_are_released_first() {
     let db = Database::new().await;
-    assert!(db.outbox.obstacles().await.unwrap().is_empty());
+    assert!(db.outbox.block_reasons().await.unwrap().is_empty());
     Draft::default().accept(&db.outbox, 10).await;
     let mut claimed = claim(&db.outbox, 10).await;
     claimed.sort_by_key(|one| one.lease.id);
     let (one, other) =
-        (of_domain("one.example"), Obstacle { bound_to: Some(ProviderName::new("first")), ..of_domain("x") });
+        (of_domain("one.example"), BlockReason { bound_to: Some(ProviderName::new("first")), ..of_domain("x") });
     let way = |index| [Some(&one), Some(&other), None][index % 3];
     let settlements: Vec<Settlement> =
         claimed.iter().enumerate().map(|(index, claimed)| met(&db, claimed, way(index))).collect();
     db.outbox.settle(&settlements).await.unwrap();
     assert!(ids(&db).await.is_empty());
-    let mut seen = db.outbox.obstacles().await.unwrap();
+    let mut seen = db.outbox.block_reasons().await.unwrap();
     seen.sort();
     assert_eq!(seen, [one.clone(), other.clone()]);
 
@@ -57,7 +57,7 @@ async fn messages_wait_by_obstacle_and_the_oldest_are_released_first() {
     assert_eq!(ids(&db).await, first_three);
     // Claimed messages are not released.
     assert_eq!(db.outbox.unblock(&one, 100).await.unwrap()[0].count, 1);
-    assert_eq!(db.outbox.obstacles().await.unwrap(), [other]);
+    assert_eq!(db.outbox.block_reasons().await.unwrap(), [other]);
     assert!(db.outbox.unblock(&one, 100).await.unwrap().is_empty());
 }
 
@@ -73,11 +73,7 @@ async fn a_message_that_is_not_released_is_due_in_time_and_expires() {
     let again = claim(&db.outbox, 1).await;
     assert_eq!(again.len(), 1);
     assert_eq!(db.outbox.release(&[again[0].lease]).await.unwrap(), 1);
-    assert_eq!(
-        db.outbox.unblock(&way, 100).await.unwrap()[0].count,
-        1,
-        "released messages do not wait for an obstacle"
-    );
+    assert_eq!(db.outbox.unblock(&way, 100).await.unwrap()[0].count, 1, "released messages are not blocked");
     db.execute("update pending set expire_at = now() - interval '1 second'").await;
     assert!(claim(&db.outbox, 2).await.is_empty());
     assert_eq!(db.count("pending").await, 0);

@@ -1,4 +1,4 @@
-//! Tracks the known block reasons (`Obstacle`), and decides when to unblock their messages: only when the chain accepts
+//! Tracks the known block reasons, and decides when to unblock their messages: only when the chain accepts
 //! some, and not in a tight loop if they are blocked again. The outbox stores which messages are blocked.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -7,8 +7,8 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::{
-    chain::{Chain, ObstacleState},
-    delivery::Obstacle,
+    chain::{BlockState, Chain},
+    delivery::BlockReason,
 };
 
 /// How long to wait for the result of the last unblocked messages before more are unblocked.
@@ -16,7 +16,7 @@ const RESULT_WAIT: Duration = Duration::from_secs(1);
 
 /// The known block reasons. Clones share them.
 #[derive(Clone, Default)]
-pub(super) struct ObstacleTracker(Arc<Mutex<BTreeMap<Obstacle, BlockedMessages>>>);
+pub(super) struct BlockReasonTracker(Arc<Mutex<BTreeMap<BlockReason, BlockedMessages>>>);
 
 /// What is known about the messages with one block reason.
 #[derive(Default)]
@@ -32,19 +32,19 @@ struct BlockedMessages {
 /// Messages that may be unblocked.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct UnblockedMessages {
-    pub(super) obstacle: Obstacle,
+    pub(super) block_reason: BlockReason,
     pub(super) count: usize,
     reported: u64,
 }
 
-impl ObstacleTracker {
-    pub(super) fn record(&self, obstacle: Obstacle) {
-        self.0.lock().entry(obstacle).or_default().reported += 1;
+impl BlockReasonTracker {
+    pub(super) fn record(&self, block_reason: BlockReason) {
+        self.0.lock().entry(block_reason).or_default().reported += 1;
     }
 
-    pub(super) fn learn(&self, seen: Vec<Obstacle>) {
+    pub(super) fn learn(&self, seen: Vec<BlockReason>) {
         let mut known = self.0.lock();
-        seen.into_iter().for_each(|obstacle| _ = known.entry(obstacle).or_default());
+        seen.into_iter().for_each(|block_reason| _ = known.entry(block_reason).or_default());
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -55,18 +55,20 @@ impl ObstacleTracker {
     pub(super) fn take_unblocked(&self, chains: &BTreeMap<String, Chain>, max: usize) -> Vec<UnblockedMessages> {
         let now = Instant::now();
         let mut known = self.0.lock();
-        let unblocked = known.iter_mut().filter_map(|(obstacle, blocked)| {
-            let count = match chains.get(&obstacle.chain)?.check_obstacle(obstacle) {
-                ObstacleState::Clear(count)
-                    if !blocked.is_recent(now) || blocked.reported == blocked.reported_before =>
-                {
+        let unblocked = known.iter_mut().filter_map(|(block_reason, blocked)| {
+            let count = match chains.get(&block_reason.chain)?.check_block(block_reason) {
+                BlockState::Clear(count) if !blocked.is_recent(now) || blocked.reported == blocked.reported_before => {
                     count
                 }
-                ObstacleState::Probe(count) if !blocked.is_recent(now) => count,
-                ObstacleState::Blocked | ObstacleState::Probe(_) | ObstacleState::Clear(_) => return None,
+                BlockState::Probe(count) if !blocked.is_recent(now) => count,
+                BlockState::Blocked | BlockState::Probe(_) | BlockState::Clear(_) => return None,
             };
             (blocked.unblocked_at, blocked.reported_before) = (Some(now), blocked.reported);
-            Some(UnblockedMessages { obstacle: obstacle.clone(), count: count.min(max), reported: blocked.reported })
+            Some(UnblockedMessages {
+                block_reason: block_reason.clone(),
+                count: count.min(max),
+                reported: blocked.reported,
+            })
         });
         unblocked.collect()
     }
@@ -75,8 +77,8 @@ impl ObstacleTracker {
     /// meanwhile.
     pub(super) fn forget(&self, unblocked: &UnblockedMessages) {
         let mut known = self.0.lock();
-        if known.get(&unblocked.obstacle).is_some_and(|blocked| blocked.reported == unblocked.reported) {
-            known.remove(&unblocked.obstacle);
+        if known.get(&unblocked.block_reason).is_some_and(|blocked| blocked.reported == unblocked.reported) {
+            known.remove(&unblocked.block_reason);
         }
     }
 }
