@@ -23,7 +23,7 @@ use crate::{
     },
     message::EmailAddress,
     provider::smtp::{
-        refusal_reason::{Topic, has},
+        refusal_reason::{RefusalReason, has},
         reply::Reply,
     },
 };
@@ -225,18 +225,18 @@ impl Evidence {
 
 /// Finds a reason that is unrelated to the recipient, using the rules of the SMTP adapter.
 fn of_topic(enhanced: Option<(u16, u16)>, text: &str) -> Option<BounceReason> {
-    match Topic::of(&Reply { code: 550, enhanced, lines: vec![text.to_owned()] })? {
-        Topic::Size | Topic::Content | Topic::Form => Some(Content),
-        Topic::Recipient | Topic::SomeAccount | Topic::Outage => None,
-        Topic::Connections
-        | Topic::Rate
-        | Topic::Quota
-        | Topic::Account(_)
-        | Topic::Access(_)
-        | Topic::ClientAddress
-        | Topic::BlockList
-        | Topic::Sender
-        | Topic::Greylisting => Some(Blocked),
+    match RefusalReason::of(&Reply { code: 550, enhanced, lines: vec![text.to_owned()] })? {
+        RefusalReason::Size | RefusalReason::Content | RefusalReason::Form => Some(Content),
+        RefusalReason::Recipient | RefusalReason::SomeAccount | RefusalReason::Outage => None,
+        RefusalReason::Connections
+        | RefusalReason::Rate
+        | RefusalReason::Quota
+        | RefusalReason::Account(_)
+        | RefusalReason::Access(_)
+        | RefusalReason::ClientAddress
+        | RefusalReason::BlockList
+        | RefusalReason::Sender
+        | RefusalReason::Greylisting => Some(Blocked),
     }
 }
 

@@ -6,7 +6,7 @@
 
 use super::{
     failure::{Cause, ConnectionLoss, LocalRefusal, SmtpFailure, Stage},
-    refusal_reason::{Topic, own_words},
+    refusal_reason::{RefusalReason, own_words},
     reply::Reply,
 };
 use crate::{
@@ -88,13 +88,13 @@ pub(super) fn classify(failure: &SmtpFailure) -> ClassifiedReply {
 }
 
 fn refused(stage: Stage, reply: &Reply) -> ClassifiedReply {
-    let topic = Topic::of(reply);
+    let topic = RefusalReason::of(reply);
     let meaning = refusal(stage, reply, topic);
     let general = ClassifiedReply::new(meaning, &reply.code_text(), &reply.text());
-    let is_spam = meaning == DECLINED && (topic == Some(Topic::Content) || reply.enhanced == Some((7, 1)));
+    let is_spam = meaning == DECLINED && (topic == Some(RefusalReason::Content) || reply.enhanced == Some((7, 1)));
     ClassifiedReply {
         verdict: if is_spam { general.verdict.about_content() } else { general.verdict },
-        cause: topic.map(Topic::cause),
+        cause: topic.map(RefusalReason::cause),
         ..general
     }
 }
@@ -106,7 +106,7 @@ pub(super) fn may_be_connection_limit(failure: &SmtpFailure) -> bool {
         Cause::Reply(reply) => match classify(failure).signal {
             ProviderSignal::Crowded { .. } | ProviderSignal::Failing { .. } => true,
             ProviderSignal::Misconfigured => {
-                let names_no_reason = || matches!(Topic::of(reply), None | Some(Topic::Outage));
+                let names_no_reason = || matches!(RefusalReason::of(reply), None | Some(RefusalReason::Outage));
                 failure.stage <= Stage::Hello && names_no_reason()
             }
             _ => false,
@@ -121,12 +121,16 @@ pub(super) fn may_be_connection_limit(failure: &SmtpFailure) -> bool {
 pub(super) fn connection_limit_reached(failure: &SmtpFailure, others: usize) -> ClassifiedReply {
     let verdict =
         Verdict { class: OutcomeClass::Throttled, scope: OutcomeScope::Provider, ..classify(failure).verdict };
-    ClassifiedReply { verdict, signal: ProviderSignal::Crowded { others }, cause: Some(Topic::Connections.cause()) }
+    ClassifiedReply {
+        verdict,
+        signal: ProviderSignal::Crowded { others },
+        cause: Some(RefusalReason::Connections.cause()),
+    }
 }
 
 /// Whether a refused RCPT only means that the envelope is full (RFC 5321, sections 4.5.3.1.8 and 4.5.3.1.10).
 pub(super) fn is_envelope_full(reply: &Reply) -> bool {
-    let is_quota = || matches!(Topic::of(reply), Some(Topic::Quota | Topic::Rate));
+    let is_quota = || matches!(RefusalReason::of(reply), Some(RefusalReason::Quota | RefusalReason::Rate));
     let says_so = reply.enhanced == Some((5, 3)) || (own_words(reply).contains("too many recipients") && !is_quota());
     matches!(reply.code, 452 | 552) && says_so
 }
@@ -205,34 +209,34 @@ fn refused_locally(refusal: &LocalRefusal) -> ClassifiedReply {
     ClassifiedReply { cause, ..ClassifiedReply::new(meaning, code, detail) }
 }
 
-fn refusal(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Classification {
+fn refusal(stage: Stage, reply: &Reply, topic: Option<RefusalReason>) -> Classification {
     match (topic, stage) {
         // The recipient gets another envelope.
         _ if stage == Stage::Rcpt && is_envelope_full(reply) => DEFERRED,
-        (Some(Topic::Connections), _) => CROWDED,
-        (Some(Topic::Rate), _) => THROTTLED,
-        (Some(Topic::Quota), _) => QUOTA,
+        (Some(RefusalReason::Connections), _) => CROWDED,
+        (Some(RefusalReason::Rate), _) => THROTTLED,
+        (Some(RefusalReason::Quota), _) => QUOTA,
         (_, Stage::Connect | Stage::Banner | Stage::Hello | Stage::Tls | Stage::Auth) => match reply.is_temporary() {
             true => UNAVAILABLE,
             false => ACCOUNT,
         },
-        (Some(Topic::Sender), _) => SENDER_DOMAIN,
-        (Some(Topic::Account(_)), _) => ACCOUNT,
-        (Some(Topic::Access(_)), _) => REFUSING,
-        (Some(Topic::SomeAccount), Stage::Mail | Stage::Data | Stage::Body | Stage::FinalDot) => ACCOUNT,
-        (Some(Topic::Size), _) => DECLINED,
+        (Some(RefusalReason::Sender), _) => SENDER_DOMAIN,
+        (Some(RefusalReason::Account(_)), _) => ACCOUNT,
+        (Some(RefusalReason::Access(_)), _) => REFUSING,
+        (Some(RefusalReason::SomeAccount), Stage::Mail | Stage::Data | Stage::Body | Stage::FinalDot) => ACCOUNT,
+        (Some(RefusalReason::Size), _) => DECLINED,
         _ if reply.is_temporary() => refused_temporarily(stage, reply, topic),
         _ => refused_permanently(stage, reply, topic),
     }
 }
 
 /// A 4yz reply to a message, if it is not about our account or sender.
-fn refused_temporarily(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Classification {
+fn refused_temporarily(stage: Stage, reply: &Reply, topic: Option<RefusalReason>) -> Classification {
     match topic {
-        Some(Topic::Greylisting | Topic::Recipient | Topic::SomeAccount) => DEFERRED,
-        Some(Topic::ClientAddress | Topic::BlockList) => THROTTLED,
+        Some(RefusalReason::Greylisting | RefusalReason::Recipient | RefusalReason::SomeAccount) => DEFERRED,
+        Some(RefusalReason::ClientAddress | RefusalReason::BlockList) => THROTTLED,
         // Messages must not wait for a server with an internal error.
-        Some(Topic::Outage) => UNAVAILABLE,
+        Some(RefusalReason::Outage) => UNAVAILABLE,
         _ if reply.code == 421 && matches!(stage, Stage::Mail | Stage::Rcpt | Stage::Data) => THROTTLED,
         _ if stage == Stage::Mail && reply.enhanced.is_none() => UNAVAILABLE,
         _ => DEFERRING,
@@ -240,34 +244,36 @@ fn refused_temporarily(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Cla
 }
 
 /// A 5yz reply to a message, if it is not about our account or sender.
-fn refused_permanently(stage: Stage, reply: &Reply, topic: Option<Topic>) -> Classification {
+fn refused_permanently(stage: Stage, reply: &Reply, topic: Option<RefusalReason>) -> Classification {
     match (topic, stage) {
         // After the content, a block list may be about a link in it.
-        (Some(Topic::BlockList), Stage::Body | Stage::FinalDot) => DECLINED,
-        (Some(Topic::ClientAddress | Topic::BlockList), _) => REFUSING,
+        (Some(RefusalReason::BlockList), Stage::Body | Stage::FinalDot) => DECLINED,
+        (Some(RefusalReason::ClientAddress | RefusalReason::BlockList), _) => REFUSING,
         // The server has not seen the content yet, so it must regard us, this sender or this recipient as a source of
         // spam.
-        (Some(Topic::Content), Stage::Mail | Stage::Rcpt) => REFUSING,
+        (Some(RefusalReason::Content), Stage::Mail | Stage::Rcpt) => REFUSING,
         _ if matches!(reply.code, 530 | 534 | 535 | 538) => ACCOUNT,
         // Another connection would get the same reply: the server has a problem.
         _ if reply.code == 503 => UNAVAILABLE,
         // A refusal that says "try again" is transient, so it is not about the recipient or the content.
         (None, _) if own_words(reply).contains("try again") => REFUSING,
         (_, Stage::Mail) => sender_refused(reply, topic),
-        (Some(Topic::Recipient | Topic::SomeAccount), Stage::Rcpt | Stage::FinalDot) => RECIPIENT_REJECTED,
+        (Some(RefusalReason::Recipient | RefusalReason::SomeAccount), Stage::Rcpt | Stage::FinalDot) => {
+            RECIPIENT_REJECTED
+        }
         (None, Stage::Rcpt) if is_about_mailbox(reply) => RECIPIENT_REJECTED,
         (_, Stage::Rcpt) => RECIPIENT_DECLINED,
-        (Some(Topic::Form), Stage::Body | Stage::FinalDot) => MESSAGE_REJECTED,
+        (Some(RefusalReason::Form), Stage::Body | Stage::FinalDot) => MESSAGE_REJECTED,
         _ => DECLINED,
     }
 }
 
 /// Classifies a permanent refusal of MAIL. A reply that blames an address can only mean the sender's.
-fn sender_refused(reply: &Reply, topic: Option<Topic>) -> Classification {
+fn sender_refused(reply: &Reply, topic: Option<RefusalReason>) -> Classification {
     const SENDER: [&str; 3] = ["sender", "mail from", "originator"];
     let text = own_words(reply);
     let is_policy = matches!(reply.code, 550 | 553) && reply.enhanced == Some((7, 1));
-    let is_about_address = topic == Some(Topic::Recipient) || reply.is_about(1) || reply.code == 553;
+    let is_about_address = topic == Some(RefusalReason::Recipient) || reply.is_about(1) || reply.code == 553;
     if is_policy || is_about_address || SENDER.iter().any(|word| text.contains(word)) {
         SENDER_DOMAIN
     } else {

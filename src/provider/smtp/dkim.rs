@@ -110,7 +110,7 @@ fn relax<'a>(line: &'a [u8], relaxed: &'a mut Vec<u8>) -> &'a [u8] {
 
 /// The fields to oversign: they are listed once more than they occur. So nobody can add another one, which mail
 /// programs might show in place of the signed one (RFC 6376, section 8.15).
-const SEALED: [&str; 6] = ["from", "to", "cc", "reply-to", "subject", "date"];
+const OVERSIGNED_HEADERS: [&str; 6] = ["from", "to", "cc", "reply-to", "subject", "date"];
 
 /// The longest line of a list or of base64, in characters.
 const LINE: usize = 72;
@@ -208,13 +208,13 @@ impl Key {
     }
 
     /// The fields to sign with their names, in hashing order. Fields of the same name go from last to first (RFC 6376,
-    /// section 5.4.2). `None` is the extra entry that oversigns a field of [`SEALED`].
+    /// section 5.4.2). `None` is the extra entry that oversigns a field of [`OVERSIGNED_HEADERS`].
     fn choose<'a>(&self, fields: &'a [Field<'a>]) -> Vec<(String, Option<&'a Field<'a>>)> {
         let mut chosen = Vec::new();
         for name in &self.signed {
             let mut occurring: Vec<_> = fields.iter().filter(|field| field.has_name(name)).map(Some).collect();
             occurring.reverse();
-            if SEALED.contains(&name.as_str()) {
+            if OVERSIGNED_HEADERS.contains(&name.as_str()) {
                 occurring.push(None);
             }
             chosen.extend(occurring.into_iter().map(|field| (name.clone(), field)));

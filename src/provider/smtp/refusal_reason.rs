@@ -15,7 +15,7 @@ use crate::delivery::HealthCause;
 
 /// The reason of a refusal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::provider) enum Topic {
+pub(in crate::provider) enum RefusalReason {
     /// We have too many concurrent connections.
     Connections,
     /// We send too many messages per second or minute.
@@ -49,7 +49,7 @@ pub(in crate::provider) enum Topic {
 
 /// How to recognize a reason.
 struct Rule {
-    topic: Topic,
+    topic: RefusalReason,
     /// Enhanced codes without their class: the subject and a range of details.
     codes: &'static [(u16, RangeInclusive<u16>)],
     /// Lowercase phrases. `*` matches any text between two parts, `_` one optional word.
@@ -59,20 +59,20 @@ struct Rule {
 /// The first match wins, so specific rules come before general ones.
 const RULES: &[Rule] = &[
     Rule {
-        topic: Topic::Greylisting,
+        topic: RefusalReason::Greylisting,
         codes: &[],
         phrases: &["greylist", "graylist", "grey list", "gray list", "grey-list", "gray-list"],
     },
     // These use codes for mailboxes or addresses, but are about us.
     Rule {
-        topic: Topic::Quota,
+        topic: RefusalReason::Quota,
         codes: &[(1, 90..=90), (7, 232..=233)],
         phrases: &["submissionquota", "smtp relay limit", "smtp relay sending limit"],
     },
-    Rule { topic: Topic::Sender, codes: &[(1, 7..=8), (2, 252..=252)], phrases: &[] },
+    Rule { topic: RefusalReason::Sender, codes: &[(1, 7..=8), (2, 252..=252)], phrases: &[] },
     // These use words for spam or accounts, but are about a recipient.
     Rule {
-        topic: Topic::Recipient,
+        topic: RefusalReason::Recipient,
         codes: &[],
         phrases: &[
             "address no longer",
@@ -88,7 +88,7 @@ const RULES: &[Rule] = &[
     },
     // These use words for blocked addresses, but are about the message.
     Rule {
-        topic: Topic::Content,
+        topic: RefusalReason::Content,
         codes: &[],
         phrases: &[
             "message not accepted",
@@ -106,7 +106,7 @@ const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: Topic::Size,
+        topic: RefusalReason::Size,
         codes: &[(2, 3..=3), (3, 4..=4)],
         phrases: &[
             "too large",
@@ -120,7 +120,7 @@ const RULES: &[Rule] = &[
     },
     // These use codes for mailboxes or words for rates, but are about our account.
     Rule {
-        topic: Topic::Account(ACCOUNT_MAY_NOT_SEND),
+        topic: RefusalReason::Account(ACCOUNT_MAY_NOT_SEND),
         codes: &[],
         phrases: &[
             "sending account",
@@ -133,14 +133,14 @@ const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: Topic::Recipient,
+        topic: RefusalReason::Recipient,
         // 2.121 and 2.122: Exchange Online, for recipients that get too much. 7.124 and 7.133 to 7.136: Exchange Online,
         // for recipients that accept only some senders.
         codes: &[(1, 1..=999), (2, 1..=4), (2, 121..=122), (7, 124..=124), (7, 133..=136)],
         phrases: &["storedrv.deliver", "send to this", "send to the"],
     },
     Rule {
-        topic: Topic::Quota,
+        topic: RefusalReason::Quota,
         codes: &[],
         phrases: &[
             "daily*quota",
@@ -172,13 +172,13 @@ const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: Topic::Rate,
+        topic: RefusalReason::Rate,
         // 7.28 is a flood of mail (RFC 7372); the others are from Exchange Online.
         codes: &[(7, 28..=28), (7, 500..=500), (7, 508..=508), (7, 650..=699)],
         phrases: &["connection rate", "connections per minute", "connections per second", "too frequent"],
     },
     Rule {
-        topic: Topic::Connections,
+        topic: RefusalReason::Connections,
         codes: &[],
         phrases: &[
             "too many connections",
@@ -206,7 +206,7 @@ const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: Topic::Rate,
+        topic: RefusalReason::Rate,
         codes: &[],
         phrases: &[
             "throttl",
@@ -236,7 +236,7 @@ const RULES: &[Rule] = &[
         phrases: &["relay access denied", "relaying denied"],
     },
     Rule {
-        topic: Topic::Sender,
+        topic: RefusalReason::Sender,
         // Sender authentication (RFC 7372, section 3), a domain without mail (RFC 7505), and codes of Exchange Online.
         codes: &[(7, 20..=24), (7, 26..=27), (7, 60..=60), (7, 509..=509), (7, 750..=750)],
         phrases: &[
@@ -302,7 +302,7 @@ const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: Topic::Account("credentials refused"),
+        topic: RefusalReason::Account("credentials refused"),
         codes: &[(7, 8..=9), (7, 30..=30), (7, 57..=57), (7, 139..=139)],
         phrases: &[
             "authentication required",
@@ -317,7 +317,7 @@ const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: Topic::Account(ACCOUNT_MAY_NOT_SEND),
+        topic: RefusalReason::Account(ACCOUNT_MAY_NOT_SEND),
         codes: &[(7, 501..=503), (7, 700..=702), (7, 704..=707), (7, 709..=749)],
         phrases: &[
             "your _ account",
@@ -333,7 +333,7 @@ const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: Topic::SomeAccount,
+        topic: RefusalReason::SomeAccount,
         codes: &[],
         phrases: &[
             "this account",
@@ -350,13 +350,13 @@ const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: Topic::Access("account in the sandbox, recipient not verified"),
+        topic: RefusalReason::Access("account in the sandbox, recipient not verified"),
         codes: &[],
         phrases: &["free account", "test purposes"],
     },
-    Rule { topic: Topic::Content, codes: &[], phrases: &["message is likely"] },
+    Rule { topic: RefusalReason::Content, codes: &[], phrases: &["message is likely"] },
     Rule {
-        topic: Topic::ClientAddress,
+        topic: RefusalReason::ClientAddress,
         // 7.25 is about the reverse DNS name of our address. Exchange Online uses 7.606 to 7.649 for banned addresses.
         codes: &[(7, 25..=25), (7, 511..=511), (7, 513..=513), (7, 606..=649), (7, 708..=708)],
         phrases: &[
@@ -371,7 +371,7 @@ const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: Topic::BlockList,
+        topic: RefusalReason::BlockList,
         codes: &[],
         phrases: &[
             "blocked using",
@@ -388,7 +388,7 @@ const RULES: &[Rule] = &[
     },
     Rule { topic: HELLO_NAME_REFUSED, codes: &[(7, 506..=506)], phrases: &["bad helo", "invalid helo"] },
     Rule {
-        topic: Topic::Content,
+        topic: RefusalReason::Content,
         codes: &[],
         phrases: &[
             "spam",
@@ -404,16 +404,16 @@ const RULES: &[Rule] = &[
             "abuse",
         ],
     },
-    Rule { topic: Topic::BlockList, codes: &[], phrases: &["reputation"] },
+    Rule { topic: RefusalReason::BlockList, codes: &[], phrases: &["reputation"] },
     Rule {
-        topic: Topic::Form,
+        topic: RefusalReason::Form,
         codes: &[(6, 0..=999), (7, 512..=512)],
         phrases: &["rfc 5322", "rfc5322", "rfc 2822", "rfc2822", "malformed", "bare lf", "invalid header"],
     },
     // Any fault of a recipient. Whether the address is also suppressed is decided by the stricter phrases of
     // `events::bounce_reason`.
     Rule {
-        topic: Topic::Recipient,
+        topic: RefusalReason::Recipient,
         codes: &[],
         phrases: &[
             "user unknown",
@@ -445,7 +445,7 @@ const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: Topic::Quota,
+        topic: RefusalReason::Quota,
         codes: &[],
         phrases: &[
             "limit exceeded",
@@ -458,7 +458,7 @@ const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: Topic::Outage,
+        topic: RefusalReason::Outage,
         codes: &[(3, 0..=999), (4, 0..=999)],
         phrases: &[
             "service failure",
@@ -481,18 +481,18 @@ const RULES: &[Rule] = &[
 
 /// The prefixes that Postfix writes before the reason of a refusal, even that of a policy service. The prefix depends
 /// on the restriction list, and names an address that may have nothing to do with the reason.
-const RESTRICTION_LISTS: [(&str, Topic); 4] = [
-    ("recipient address rejected", Topic::Recipient),
-    ("sender address rejected", Topic::Sender),
-    ("client host rejected", Topic::ClientAddress),
+const RESTRICTION_LISTS: [(&str, RefusalReason); 4] = [
+    ("recipient address rejected", RefusalReason::Recipient),
+    ("sender address rejected", RefusalReason::Sender),
+    ("client host rejected", RefusalReason::ClientAddress),
     ("helo command rejected", HELLO_NAME_REFUSED),
 ];
 
 const ACCOUNT_MAY_NOT_SEND: &str = "account may not send";
-const RELAYING_DENIED: Topic = Topic::Access("relaying denied");
-const HELLO_NAME_REFUSED: Topic = Topic::Access("hello_name refused");
+const RELAYING_DENIED: RefusalReason = RefusalReason::Access("relaying denied");
+const HELLO_NAME_REFUSED: RefusalReason = RefusalReason::Access("hello_name refused");
 
-impl Topic {
+impl RefusalReason {
     /// Finds the reason, if the reply has a known one.
     pub(in crate::provider) fn of(reply: &Reply) -> Option<Self> {
         let text = own_words(reply);
@@ -515,37 +515,41 @@ impl Topic {
     /// The reason for operators.
     pub(super) fn cause(self) -> HealthCause {
         HealthCause::new(match self {
-            Topic::Connections => "too many connections",
-            Topic::Rate => "sending too fast",
-            Topic::Quota => "quota used up",
-            Topic::Account(cause) | Topic::Access(cause) => cause,
-            Topic::SomeAccount => ACCOUNT_MAY_NOT_SEND,
-            Topic::ClientAddress | Topic::BlockList => "our address is blocked",
-            Topic::Sender => "sender not verified",
-            Topic::Size => "message too large",
-            Topic::Content => "classified as spam",
-            Topic::Form => "message malformed",
-            Topic::Recipient => "recipient refused",
-            Topic::Greylisting => "greylisting",
-            Topic::Outage => "server error",
+            RefusalReason::Connections => "too many connections",
+            RefusalReason::Rate => "sending too fast",
+            RefusalReason::Quota => "quota used up",
+            RefusalReason::Account(cause) | RefusalReason::Access(cause) => cause,
+            RefusalReason::SomeAccount => ACCOUNT_MAY_NOT_SEND,
+            RefusalReason::ClientAddress | RefusalReason::BlockList => "our address is blocked",
+            RefusalReason::Sender => "sender not verified",
+            RefusalReason::Size => "message too large",
+            RefusalReason::Content => "classified as spam",
+            RefusalReason::Form => "message malformed",
+            RefusalReason::Recipient => "recipient refused",
+            RefusalReason::Greylisting => "greylisting",
+            RefusalReason::Outage => "server error",
         })
     }
 
     /// Whether this reason takes precedence over `named`, the topic of Postfix's prefix.
     fn outweighs(self, named: Self, reply: &Reply) -> bool {
         match self {
-            Topic::Greylisting | Topic::Connections | Topic::Rate | Topic::Quota | Topic::Size => true,
+            RefusalReason::Greylisting
+            | RefusalReason::Connections
+            | RefusalReason::Rate
+            | RefusalReason::Quota
+            | RefusalReason::Size => true,
             // Postfix's recipient restriction list may contain any kind of restriction, and usually does.
-            Topic::Account(_)
-            | Topic::Access(_)
-            | Topic::ClientAddress
-            | Topic::BlockList
-            | Topic::Sender
-            | Topic::Content => named == Topic::Recipient,
+            RefusalReason::Account(_)
+            | RefusalReason::Access(_)
+            | RefusalReason::ClientAddress
+            | RefusalReason::BlockList
+            | RefusalReason::Sender
+            | RefusalReason::Content => named == RefusalReason::Recipient,
             // A policy service that does not respond (4.3.5), but not a recipient's domain (5.4.1).
-            Topic::Outage => reply.is_about(3),
+            RefusalReason::Outage => reply.is_about(3),
             // These are about the named address.
-            Topic::Recipient | Topic::SomeAccount | Topic::Form => false,
+            RefusalReason::Recipient | RefusalReason::SomeAccount | RefusalReason::Form => false,
         }
     }
 }
