@@ -89,17 +89,17 @@ impl RoundProgress {
     }
 
     /// The result of an interrupted round: an attempt in progress has an unknown outcome.
-    pub(super) fn interrupted(&self, chain: &Chain, now: OffsetDateTime) -> Round {
+    pub(super) fn interrupted_round(&self, chain: &Chain, now: OffsetDateTime) -> Round {
         let mut steps = self.0.lock();
         steps.stopped = Some(StopReason::Draining);
         let mut attempts = std::mem::take(&mut steps.finished);
-        attempts.extend(steps.in_flight.take().map(|attempt| attempt.interrupted(chain, now)));
+        attempts.extend(steps.in_flight.take().map(|attempt| attempt.into_interrupted(chain, now)));
         Round { attempts, ..Round::default() }
     }
 }
 
 impl AttemptInFlight {
-    fn interrupted(self, chain: &Chain, now: OffsetDateTime) -> Attempt {
+    fn into_interrupted(self, chain: &Chain, now: OffsetDateTime) -> Attempt {
         let words = "Postrider stopped before the provider answered";
         let verdict = Verdict::new(OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, "stopped", words);
         Attempt {

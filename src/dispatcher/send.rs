@@ -240,7 +240,7 @@ impl Sender {
         let mut service = chain.clone();
         let round = tokio::select! {
             round = service.call(offer) => round.unwrap_or_else(|never| match never {}),
-            () = self.interrupted(progress) => progress.interrupted(chain, self.outbox.clock().now()),
+            () = self.interrupted(progress) => progress.interrupted_round(chain, self.outbox.clock().now()),
         };
         let is_released =
             matches!(progress.stopped(), Some(StopReason::LeaseLost | StopReason::Draining | StopReason::NotWritten));

@@ -129,7 +129,7 @@ async fn start_with_backlog(service: &mut TestService, waiting: u64) -> Result<(
 }
 
 /// The results of the single messages.
-struct Singles {
+struct SingleMessageResults {
     /// Milliseconds from each call to the arrival.
     times: Vec<f64>,
     /// How many messages of the other client still waited after the last call.
@@ -137,7 +137,7 @@ struct Singles {
 }
 
 /// Sends this many messages, one by one, and waits until they have arrived.
-async fn send_singles(service: &TestService, messages: u64) -> Result<Singles, BenchError> {
+async fn send_singles(service: &TestService, messages: u64) -> Result<SingleMessageResults, BenchError> {
     let time = INTERVAL.mul_f64(messages as f64 - 0.5);
     let (answers, ()) = service.callers.send_during(1.0 / INTERVAL.as_secs_f64(), sleep(time)).await?;
     let others_left = service.schema.count_pending_of(mail::CLIENT).await?;
@@ -154,5 +154,5 @@ async fn send_singles(service: &TestService, messages: u64) -> Result<Singles, B
         .await
         .map_err(|_| timed_out("the arrival of single messages", ARRIVAL_TIMEOUT))?;
     let times = deliveries.iter().map(|delivery| milliseconds(delivery.arrived_at - delivery.called_at)).collect();
-    Ok(Singles { times, others_left })
+    Ok(SingleMessageResults { times, others_left })
 }

@@ -6,9 +6,8 @@ enum TrialResult {
     Open,
     Passed,
     Failed,
-    /// The trial is inconclusive: it went through another provider, or bounced or was deferred through no fault of this
-    /// one.
-    Void,
+    /// The trial went through another provider, or bounced or was deferred through no fault of this one.
+    Inconclusive,
 }
 
 /// Counts the result of the demotion's trial, once there is one.
@@ -20,7 +19,7 @@ pub(super) fn advance(demotion: &mut Demotion, input: &DecisionInput, expects_de
         TrialResult::Open => return,
         TrialResult::Passed => demotion.trials_passed += 1,
         TrialResult::Failed => (demotion.trials_passed, demotion.confirmed_at) = (0, input.now),
-        TrialResult::Void => {}
+        TrialResult::Inconclusive => {}
     }
     demotion.trial = None;
     if let Some(sent) = sent {
@@ -42,7 +41,7 @@ fn adopt_trial(demotion: &mut Demotion, input: &DecisionInput) {
 fn result_of(trial: Trial, sent: Option<&SentEmail>, input: &DecisionInput, expects_deliveries: bool) -> TrialResult {
     let slow_after = input.settings.slow_after;
     let Some(sent) = sent else {
-        return if input.now < trial.started_at + slow_after { TrialResult::Open } else { TrialResult::Void };
+        return if input.now < trial.started_at + slow_after { TrialResult::Open } else { TrialResult::Inconclusive };
     };
     let deadline = sent.email.sent_at + slow_after;
     match sent.delivered_at {
@@ -50,7 +49,7 @@ fn result_of(trial: Trial, sent: Option<&SentEmail>, input: &DecisionInput, expe
         Some(at) if at <= deadline => TrialResult::Passed,
         Some(_) => TrialResult::Failed,
         None if input.now < deadline => TrialResult::Open,
-        None if sent.has_event => TrialResult::Void,
+        None if sent.has_event => TrialResult::Inconclusive,
         None if expects_deliveries => TrialResult::Failed,
         None => TrialResult::Passed,
     }

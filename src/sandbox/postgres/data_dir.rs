@@ -19,7 +19,7 @@ const PREFIX: &str = "postrider-postgres-";
 const PASSWORD_FILE: &str = "password";
 
 /// Another program may still be creating a temporary folder whose lock is younger than this.
-const BEING_MADE: Duration = Duration::from_secs(60);
+const CREATION_GRACE_PERIOD: Duration = Duration::from_secs(60);
 
 /// How many times a folder's lock is tried before the folder counts as in use.
 const LOCK_TRIES: u32 = 10;
@@ -187,7 +187,7 @@ fn remove_leftovers() {
                 && found.permissions().mode() & 0o22 == 0
         });
         if ours
-            && is_older(&entry.path().join("lock"), BEING_MADE)
+            && is_older(&entry.path().join("lock"), CREATION_GRACE_PERIOD)
             && let Ok(Some(_lock)) = lock(&entry.path(), 1)
             && !entry.path().join("data/postmaster.pid").exists()
         {
