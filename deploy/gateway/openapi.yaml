@@ -245,7 +245,7 @@ paths:
               schema: {$ref: '#/components/schemas/Answer'}
               examples:
                 quota:
-                  x-postrider: QUOTA_USED_UP / Resting
+                  x-postrider: QUOTA_USED_UP / Cooldown
                   value: {"error": {"class": "quota_used_up", "detail": "10,000 a day"}}
         '403':
           description: Not allowed; with the scope `sender_domain` only for the domain of `from`.
@@ -289,7 +289,7 @@ paths:
               schema: {$ref: '#/components/schemas/Answer'}
               examples:
                 throttled:
-                  x-postrider: THROTTLED / Resting
+                  x-postrider: THROTTLED / Cooldown
                   value: {"error": {"class": "throttled", "detail": "100 a second"}}
         '500':
           description: >-

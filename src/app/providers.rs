@@ -172,9 +172,9 @@ mod tests {
             (UnavailableReason::QuotaUsedUp, "QUOTA_USED_UP"),
             (UnavailableReason::AskedToWait, "ASKED_TO_WAIT"),
         ] {
-            let rest = Some(Cooldown { reason, until: NOW + Duration::SECOND });
-            let resting = state(ProviderHealth { rest, ..ProviderHealth::default() });
-            assert_eq!(labels(&resting), (vec!["closed"], vec![word]));
+            let cooldown = Some(Cooldown { reason, until: NOW + Duration::SECOND });
+            let in_cooldown = state(ProviderHealth { cooldown, ..ProviderHealth::default() });
+            assert_eq!(labels(&in_cooldown), (vec!["closed"], vec![word]));
         }
         let misconfigured_until = Some(NOW + Duration::SECOND);
         let misconfigured = state(ProviderHealth { misconfigured_until, ..ProviderHealth::default() });

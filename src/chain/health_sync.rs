@@ -40,8 +40,8 @@ impl ManagedProviders {
         let providers = self.providers.get();
         let changes = providers.iter().map(|(name, provider)| {
             let mut changes = provider.health.take_unshared();
-            if changes.rest.as_ref().is_some_and(|cooldown| cooldown.until <= times.moment + WORTH_SHARING) {
-                changes.forget_rest();
+            if changes.cooldown.as_ref().is_some_and(|cooldown| cooldown.until <= times.moment + WORTH_SHARING) {
+                changes.forget_cooldown();
             }
             (name.clone(), changes.map(|moment| times.time_of(moment)))
         });

@@ -91,8 +91,9 @@ impl Checker {
         if count == 0 {
             return Ok(());
         }
-        let account_rest = self.settings().providers.get(adapter.name().as_str()).map(|provider| provider.account_rest);
-        let max_gap_in_series = refused_logins::max_gap_in_series(account_rest.unwrap_or_default());
+        let account_cooldown =
+            self.settings().providers.get(adapter.name().as_str()).map(|provider| provider.account_rest);
+        let max_gap_in_series = refused_logins::max_gap_in_series(account_cooldown.unwrap_or_default());
         let added = self.store.checks.add_refused_logins(adapter.name(), count, max_gap_in_series).await;
         added.inspect_err(|_| gate.restore_unshared(count))
     }

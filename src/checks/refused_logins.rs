@@ -19,8 +19,8 @@ const MAX_PER_HOUR: u32 = 4;
 const HOUR: Duration = Duration::from_secs(60 * 60);
 
 /// A series ends if no login is refused for this long.
-pub(super) fn max_gap_in_series(account_rest: Duration) -> Duration {
-    longest_delay(account_rest) * 2
+pub(super) fn max_gap_in_series(account_cooldown: Duration) -> Duration {
+    longest_delay(account_cooldown) * 2
 }
 
 /// Whether a process that was not refused itself must stop logging in, since only one refusal is left for this hour.
@@ -28,19 +28,21 @@ pub(super) fn max_gap_in_series(account_rest: Duration) -> Duration {
 /// `trusted_at` is when the process read its settings or last logged in. If that was after the series began, it may
 /// have a different password, and need not stop.
 pub(super) fn must_stop_logins(
-    account_rest: Duration,
+    account_cooldown: Duration,
     trusted_at: OffsetDateTime,
     record: &ProviderRecord,
     now: OffsetDateTime,
 ) -> bool {
     let Some(refused) = &record.refused_logins else { return false };
-    refused.count + 1 >= MAX_PER_HOUR && trusted_at < refused.first_at && now < retry_at(account_rest, refused, record)
+    refused.count + 1 >= MAX_PER_HOUR
+        && trusted_at < refused.first_at
+        && now < retry_at(account_cooldown, refused, record)
 }
 
 /// Whether a process that has stopped logging in should retry the login with a check. `own_check_at` is when its last
 /// check began.
 pub(super) fn is_retry_due(
-    account_rest: Duration,
+    account_cooldown: Duration,
     own_check_at: Option<OffsetDateTime>,
     record: &ProviderRecord,
     now: OffsetDateTime,
@@ -49,7 +51,7 @@ pub(super) fn is_retry_due(
         return false;
     }
     if let Some(refused) = &record.refused_logins {
-        let retry_at = retry_at(account_rest, refused, record);
+        let retry_at = retry_at(account_cooldown, refused, record);
         if now < retry_at {
             return false;
         }
@@ -58,26 +60,26 @@ pub(super) fn is_retry_due(
         }
     }
     // The last check did not get as far as the login, so retry after a short delay.
-    !happened_within(own_check_at, account_rest / SOONER, now)
+    !happened_within(own_check_at, account_cooldown / SOONER, now)
 }
 
 /// When the next login may be tried. An operator can end the backoff early by setting the provider to `on`.
-fn retry_at(account_rest: Duration, refused: &RefusedLogins, record: &ProviderRecord) -> OffsetDateTime {
+fn retry_at(account_cooldown: Duration, refused: &RefusedLogins, record: &ProviderRecord) -> OffsetDateTime {
     match record.evidence.cleared_at {
         Some(cleared_at) if cleared_at > refused.last_at => cleared_at,
-        _ => refused.last_at + delay(account_rest, refused.count),
+        _ => refused.last_at + delay(account_cooldown, refused.count),
     }
 }
 
-fn delay(account_rest: Duration, refusals: u32) -> Duration {
+fn delay(account_cooldown: Duration, refusals: u32) -> Duration {
     if refusals >= MAX_PER_HOUR {
-        return longest_delay(account_rest);
+        return longest_delay(account_cooldown);
     }
-    doubled(account_rest, refusals.saturating_sub(1)).min(longest_delay(account_rest))
+    doubled(account_cooldown, refusals.saturating_sub(1)).min(longest_delay(account_cooldown))
 }
 
-fn longest_delay(account_rest: Duration) -> Duration {
-    account_rest.max(HOUR)
+fn longest_delay(account_cooldown: Duration) -> Duration {
+    account_cooldown.max(HOUR)
 }
 
 #[cfg(test)]
@@ -86,7 +88,7 @@ mod tests {
 
     use super::*;
 
-    const ACCOUNT_REST: Duration = Duration::from_secs(300);
+    const ACCOUNT_COOLDOWN: Duration = Duration::from_secs(300);
 
     fn at(minute: u64) -> OffsetDateTime {
         datetime!(2026-12-01 12:00 UTC) + Duration::from_secs(60 * minute)
@@ -98,9 +100,9 @@ mod tests {
         let mut closed = vec![false; first_emails.len()];
         for minute in 1..300 {
             for (first_email, is_closed) in first_emails.iter().zip(&mut closed) {
-                *is_closed |= must_stop_logins(ACCOUNT_REST, at(0), &record, at(minute));
+                *is_closed |= must_stop_logins(ACCOUNT_COOLDOWN, at(0), &record, at(minute));
                 let logs_in = if *is_closed {
-                    is_retry_due(ACCOUNT_REST, None, &record, at(minute))
+                    is_retry_due(ACCOUNT_COOLDOWN, None, &record, at(minute))
                 } else {
                     minute >= *first_email
                 };
@@ -130,13 +132,13 @@ mod tests {
     fn other_settings_an_accepted_login_and_an_operator_end_the_wait() {
         let refused_logins = Some(RefusedLogins { count: 4, first_at: at(1), last_at: at(36) });
         let mut record = ProviderRecord { refused_logins, ..ProviderRecord::default() };
-        assert!(must_stop_logins(ACCOUNT_REST, at(0), &record, at(40)));
-        assert!(!must_stop_logins(ACCOUNT_REST, at(2), &record, at(40)));
-        assert!(!is_retry_due(ACCOUNT_REST, Some(at(36)), &record, at(40)));
+        assert!(must_stop_logins(ACCOUNT_COOLDOWN, at(0), &record, at(40)));
+        assert!(!must_stop_logins(ACCOUNT_COOLDOWN, at(2), &record, at(40)));
+        assert!(!is_retry_due(ACCOUNT_COOLDOWN, Some(at(36)), &record, at(40)));
         record.evidence.cleared_at = Some(at(40));
-        assert!(is_retry_due(ACCOUNT_REST, Some(at(36)), &record, at(40)));
+        assert!(is_retry_due(ACCOUNT_COOLDOWN, Some(at(36)), &record, at(40)));
         // That check got no connection.
-        assert!(!is_retry_due(ACCOUNT_REST, Some(at(40)), &record, at(40)));
-        assert!(is_retry_due(ACCOUNT_REST, Some(at(40)), &record, at(41)));
+        assert!(!is_retry_due(ACCOUNT_COOLDOWN, Some(at(40)), &record, at(40)));
+        assert!(is_retry_due(ACCOUNT_COOLDOWN, Some(at(40)), &record, at(41)));
     }
 }

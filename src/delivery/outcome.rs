@@ -220,7 +220,7 @@ pub enum ProviderSignal {
     },
     /// It is healthy but needs a cooldown (throttling, quota). It gets no traffic for `retry_after`, or else for the
     /// default cooldown that its settings give for the outcome class.
-    Resting {
+    Cooldown {
         /// How long it asked us to wait.
         retry_after: Option<Duration>,
     },

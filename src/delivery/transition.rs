@@ -257,11 +257,11 @@ fn uncounted_delays(state: &DeliveryState, round: &Round) -> u32 {
 fn due_at(round: &Round, rounds: u32, policy: &RetryPolicy, now: OffsetDateTime, random: f64) -> OffsetDateTime {
     if round.counts() {
         let delay = policy.delay_after(rounds, random);
-        let rests_longer = |attempt: &Attempt| match attempt.outcome.signal {
-            ProviderSignal::Failing { retry_after } => retry_after.is_some_and(|rest| rest >= delay),
+        let has_longer_cooldown = |attempt: &Attempt| match attempt.outcome.signal {
+            ProviderSignal::Failing { retry_after } => retry_after.is_some_and(|cooldown| cooldown >= delay),
             _ => false,
         };
-        return now + if round.attempts.iter().all(rests_longer) { delay.min(CHAIN_DELAY) } else { delay };
+        return now + if round.attempts.iter().all(has_longer_cooldown) { delay.min(CHAIN_DELAY) } else { delay };
     }
     match &round.block_reason {
         Some(block_reason) if block_reason.is_of_whole_chain() => {

@@ -81,7 +81,7 @@ impl Operator {
             let (state, since) = match provider.mode {
                 ProviderMode::Off => (Availability::Off, times.mode_since),
                 ProviderMode::Drain => (Availability::Draining, times.mode_since),
-                _ if provider.resting_until.is_some() => (Availability::Unavailable, times.unavailable_since),
+                _ if provider.unavailable_until.is_some() => (Availability::Unavailable, times.unavailable_since),
                 _ if has_failed_test => (Availability::Failing, times.unavailable_since),
                 _ if is_demoted => (Availability::Demoted, None),
                 _ if is_probing => (Availability::Probing, times.unavailable_since),

@@ -23,7 +23,7 @@ pub(crate) struct ProviderSummary {
     pub mode: ProviderMode,
     pub circuit: CircuitState,
     /// The end of its cooldown, open circuit or other unavailability, if that is known.
-    pub resting_until: Option<OffsetDateTime>,
+    pub unavailable_until: Option<OffsetDateTime>,
     /// All reasons why it is not used; empty if there is none.
     pub reason: String,
     /// Its current demotions. A demoted provider is still used, after the others, so `reason` leaves them out.
@@ -91,7 +91,7 @@ impl ProviderSummary {
             kind: state.kind.clone(),
             mode: state.mode,
             circuit: state.known.circuit_state(now),
-            resting_until: unavailable.map(|(_, until)| until),
+            unavailable_until: unavailable.map(|(_, until)| until),
             reason: reasons(state, now).join("; "),
             demotions: state.demotions.clone(),
             assessment: record.evidence.assess(&state.known, &state.demotions, now),
@@ -118,12 +118,16 @@ fn reasons(state: &ProviderStatus, now: OffsetDateTime) -> Vec<String> {
         .circuit
         .filter(|opened| opened.until > now)
         .map(|opened| until(UnavailableReason::CircuitOpen, opened.until));
-    let rest = known.rest.iter().filter(|rest| rest.until > now).map(|rest| until(rest.reason.clone(), rest.until));
+    let cooldown = known
+        .cooldown
+        .iter()
+        .filter(|cooldown| cooldown.until > now)
+        .map(|cooldown| until(cooldown.reason.clone(), cooldown.until));
     let misconfigured = known.misconfigured_until.map(|at| until(UnavailableReason::Misconfigured, at));
     let domains = known.domains.iter();
     let domains =
         domains.map(|(domain, at)| until(UnavailableReason::MisconfiguredForSenderDomain(domain.clone()), *at));
-    by_operator.into_iter().chain(open).chain(rest).chain(misconfigured).chain(domains).collect()
+    by_operator.into_iter().chain(open).chain(cooldown).chain(misconfigured).chain(domains).collect()
 }
 
 #[cfg(test)]
@@ -155,14 +159,14 @@ mod tests {
         let shown =
             ProviderSummary::new(&state(ProviderMode::On, ProviderHealth::default()), ProviderRecord::default(), NOW);
         assert_eq!((shown.mode, shown.circuit), (ProviderMode::On, CircuitState::Closed));
-        assert_eq!((shown.resting_until, shown.reason.as_str()), (None, ""));
+        assert_eq!((shown.unavailable_until, shown.reason.as_str()), (None, ""));
     }
 
     #[test]
     fn every_reason_is_named_with_the_latest_end_unless_the_provider_is_off() {
         let known = ProviderHealth {
             circuit: Some(OpenCircuit { until: NOW + Duration::SECOND, reopened: 0 }),
-            rest: Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: NOW + Duration::HOUR }),
+            cooldown: Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: NOW + Duration::HOUR }),
             misconfigured_until: Some(NOW),
             domains: BTreeMap::from([("shop.example".to_owned(), NOW + Duration::MINUTE)]),
             causes: BTreeMap::from([
@@ -173,7 +177,7 @@ mod tests {
         let end = Some(NOW + Duration::HOUR);
         for (mode, until) in [(ProviderMode::On, end), (ProviderMode::Drain, end), (ProviderMode::Off, None)] {
             assert_eq!(
-                ProviderSummary::new(&state(mode, known.clone()), ProviderRecord::default(), NOW).resting_until,
+                ProviderSummary::new(&state(mode, known.clone()), ProviderRecord::default(), NOW).unavailable_until,
                 until,
                 "{mode:?}"
             );
@@ -194,12 +198,12 @@ mod tests {
     fn expired_reasons_are_left_out() {
         let known = ProviderHealth {
             circuit: Some(OpenCircuit { until: NOW, reopened: 2 }),
-            rest: Some(Cooldown { reason: UnavailableReason::Throttled, until: NOW }),
+            cooldown: Some(Cooldown { reason: UnavailableReason::Throttled, until: NOW }),
             ..ProviderHealth::default()
         };
         let shown = ProviderSummary::new(&state(ProviderMode::Drain, known), ProviderRecord::default(), NOW);
         assert_eq!(shown.circuit, CircuitState::HalfOpen);
         assert_eq!(shown.reason, "provider primary is being drained for an operator");
-        assert_eq!(shown.resting_until, None);
+        assert_eq!(shown.unavailable_until, None);
     }
 }

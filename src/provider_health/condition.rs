@@ -59,7 +59,7 @@ impl FailureKind {
             ProviderSignal::Misconfigured => Some(Self::Setup),
             ProviderSignal::Failing { .. } => Some(Self::Outage),
             ProviderSignal::Deferring if class == OutcomeClass::Unavailable => Some(Self::Outage),
-            ProviderSignal::Resting { .. } if class == OutcomeClass::QuotaUsedUp => Some(Self::Refusal),
+            ProviderSignal::Cooldown { .. } if class == OutcomeClass::QuotaUsedUp => Some(Self::Refusal),
             _ => None,
         }
     }
@@ -439,7 +439,7 @@ mod tests {
     #[test]
     fn a_used_up_quota_ends_with_an_accepted_email_and_not_with_a_check() {
         let verdict = Verdict::new(OutcomeClass::QuotaUsedUp, OutcomeScope::Account, "401", "Maximum credits exceeded");
-        let outcome = Outcome::uniform(&[RecipientIndex(0)], &verdict, ProviderSignal::Resting { retry_after: None });
+        let outcome = Outcome::uniform(&[RecipientIndex(0)], &verdict, ProviderSignal::Cooldown { retry_after: None });
         let refused = format!("email {}", FailureKind::of(&outcome).unwrap().as_str());
         assert_eq!(after(&[(0, refused.as_str()), (900, "passed")]), Condition::Failing);
         assert_eq!(after(&[(0, refused.as_str()), (900, "accepted")]), Condition::Working);

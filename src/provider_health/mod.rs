@@ -87,7 +87,7 @@ pub struct ProviderHealth<T = OffsetDateTime> {
     /// Its circuit, unless it is closed.
     pub circuit: Option<OpenCircuit<T>>,
     /// Its last cooldown.
-    pub rest: Option<Cooldown<T>>,
+    pub cooldown: Option<Cooldown<T>>,
     /// Until when it is unavailable because our account is misconfigured; `None` if it is not.
     pub misconfigured_until: Option<T>,
     /// Its misconfigured sender domains, and until when it is unavailable for each.
@@ -102,7 +102,7 @@ pub struct HealthChange<T = OffsetDateTime> {
     /// Its circuit opened or closed.
     pub circuit: Option<Option<OpenCircuit<T>>>,
     /// A cooldown started.
-    pub rest: Option<Cooldown<T>>,
+    pub cooldown: Option<Cooldown<T>>,
     /// Our account is misconfigured, or works again.
     pub misconfigured_until: Option<Option<T>>,
     /// Sender domains that are misconfigured, or work again.
@@ -134,7 +134,13 @@ pub struct ProviderStatus {
 
 impl<T> Default for ProviderHealth<T> {
     fn default() -> Self {
-        Self { circuit: None, rest: None, misconfigured_until: None, domains: BTreeMap::new(), causes: BTreeMap::new() }
+        Self {
+            circuit: None,
+            cooldown: None,
+            misconfigured_until: None,
+            domains: BTreeMap::new(),
+            causes: BTreeMap::new(),
+        }
     }
 }
 
@@ -142,7 +148,7 @@ impl<T> Default for HealthChange<T> {
     fn default() -> Self {
         Self {
             circuit: None,
-            rest: None,
+            cooldown: None,
             misconfigured_until: None,
             domains: BTreeMap::new(),
             causes: BTreeMap::new(),
@@ -168,7 +174,7 @@ impl<T: Copy + Ord> ProviderHealth<T> {
     pub fn map<U>(self, at: impl Fn(T) -> U) -> ProviderHealth<U> {
         ProviderHealth {
             circuit: self.circuit.map(|opened| opened.map(&at)),
-            rest: self.rest.map(|rest| rest.map(&at)),
+            cooldown: self.cooldown.map(|cooldown| cooldown.map(&at)),
             misconfigured_until: self.misconfigured_until.map(&at),
             domains: self.domains.into_iter().map(|(domain, until)| (domain, at(until))).collect(),
             causes: self.causes,
@@ -181,15 +187,16 @@ impl<T: Copy + Ord> ProviderHealth<T> {
             UnavailableReason::CircuitOpen => self.circuit.is_some(),
             UnavailableReason::Misconfigured => self.misconfigured_until.is_some(),
             UnavailableReason::MisconfiguredForSenderDomain(domain) => self.domains.contains_key(domain),
-            reason => self.rest.as_ref().is_some_and(|cooldown| cooldown.reason == *reason),
+            reason => self.cooldown.as_ref().is_some_and(|cooldown| cooldown.reason == *reason),
         }
     }
 
     /// Applies later changes.
     pub fn apply(&mut self, changes: &HealthChange<T>) {
-        let HealthChange { circuit, rest, misconfigured_until, domains, causes, known_version: _ } = changes.clone();
+        let HealthChange { circuit, cooldown, misconfigured_until, domains, causes, known_version: _ } =
+            changes.clone();
         self.circuit = circuit.unwrap_or(self.circuit);
-        self.rest = rest.or(self.rest.take());
+        self.cooldown = cooldown.or(self.cooldown.take());
         self.misconfigured_until = misconfigured_until.unwrap_or(self.misconfigured_until);
         apply_changes(&mut self.domains, domains);
         apply_changes(&mut self.causes, causes);
@@ -207,7 +214,7 @@ impl<T: Copy + Ord> ProviderHealth<T> {
     /// Why and until when the provider is unavailable for all sender domains. If there are several reasons, returns the
     /// one that lasts longest.
     pub fn unavailable(&self, now: T) -> Option<(UnavailableReason, T)> {
-        let cooldown = self.rest.as_ref().map(|cooldown| (cooldown.reason.clone(), cooldown.until));
+        let cooldown = self.cooldown.as_ref().map(|cooldown| (cooldown.reason.clone(), cooldown.until));
         let misconfigured = self.misconfigured_until.map(|until| (UnavailableReason::Misconfigured, until));
         let open = self.circuit.map(|circuit| (UnavailableReason::CircuitOpen, circuit.until));
         let reasons = [cooldown, misconfigured, open].into_iter().flatten();
@@ -241,7 +248,7 @@ impl<T: Clone + PartialEq> HealthChange<T> {
         let domains = self.domains.into_iter().map(|(domain, until)| (domain, until.map(&at)));
         HealthChange {
             circuit: self.circuit.map(|circuit| circuit.map(|opened| opened.map(&at))),
-            rest: self.rest.map(|rest| rest.map(&at)),
+            cooldown: self.cooldown.map(|cooldown| cooldown.map(&at)),
             misconfigured_until: self.misconfigured_until.map(|until| until.map(&at)),
             domains: domains.collect(),
             causes: self.causes,
@@ -251,9 +258,9 @@ impl<T: Clone + PartialEq> HealthChange<T> {
 
     /// Adds later changes.
     pub fn extend(&mut self, later: Self) {
-        let Self { circuit, rest, misconfigured_until, domains, causes, known_version } = later;
+        let Self { circuit, cooldown, misconfigured_until, domains, causes, known_version } = later;
         self.circuit = circuit.or(self.circuit.take());
-        self.rest = rest.or(self.rest.take());
+        self.cooldown = cooldown.or(self.cooldown.take());
         self.misconfigured_until = misconfigured_until.or(self.misconfigured_until.take());
         self.domains.extend(domains);
         self.causes.extend(causes);
@@ -261,8 +268,8 @@ impl<T: Clone + PartialEq> HealthChange<T> {
     }
 
     /// Removes the cooldown and its cause.
-    pub fn forget_rest(&mut self) {
-        self.rest = None;
+    pub fn forget_cooldown(&mut self) {
+        self.cooldown = None;
         self.causes.retain(|reason, _| !reason.is_cooldown());
     }
 
@@ -270,7 +277,7 @@ impl<T: Clone + PartialEq> HealthChange<T> {
     pub fn changes_since(before: &ProviderHealth<T>, after: &ProviderHealth<T>) -> Self {
         let mut changes = Self {
             circuit: (before.circuit != after.circuit).then(|| after.circuit.clone()),
-            rest: after.rest.clone().filter(|_| before.rest != after.rest),
+            cooldown: after.cooldown.clone().filter(|_| before.cooldown != after.cooldown),
             misconfigured_until: (before.misconfigured_until != after.misconfigured_until)
                 .then(|| after.misconfigured_until.clone()),
             domains: map_changes(&before.domains, &after.domains),
@@ -283,7 +290,7 @@ impl<T: Clone + PartialEq> HealthChange<T> {
                 UnavailableReason::CircuitOpen => changes.circuit.is_some(),
                 UnavailableReason::Misconfigured => changes.misconfigured_until.is_some(),
                 UnavailableReason::MisconfiguredForSenderDomain(domain) => changes.domains.contains_key(domain),
-                _ => changes.rest.is_some(),
+                _ => changes.cooldown.is_some(),
             };
             if is_renewed {
                 changes.causes.insert(reason.clone(), Some(cause.clone()));
@@ -363,7 +370,7 @@ impl fmt::Display for UnavailableReason {
         f.write_str(match self {
             UnavailableReason::CircuitOpen => "circuit is open",
             UnavailableReason::BeingProbed => "being probed",
-            UnavailableReason::AskedToWait => "resting as it asked",
+            UnavailableReason::AskedToWait => "in cooldown (Retry-After)",
             UnavailableReason::Throttled => "resting after throttling",
             UnavailableReason::QuotaUsedUp => "quota used up",
             UnavailableReason::Misconfigured => "misconfigured",
@@ -389,7 +396,7 @@ mod tests {
     fn known() -> ProviderHealth<u32> {
         ProviderHealth {
             circuit: Some(OpenCircuit { until: 5, reopened: 1 }),
-            rest: Some(Cooldown { reason: UnavailableReason::Throttled, until: 7 }),
+            cooldown: Some(Cooldown { reason: UnavailableReason::Throttled, until: 7 }),
             misconfigured_until: Some(9),
             domains: BTreeMap::from([("a.example".into(), 3), ("b.example".into(), 4)]),
             causes: BTreeMap::from([
@@ -409,13 +416,13 @@ mod tests {
         after.causes.remove(&of_domain("a.example"));
         after.causes.insert(of_domain("c.example"), HealthCause::SENDER_NOT_VERIFIED);
         let changes = HealthChange::changes_since(&known(), &after);
-        assert_eq!((changes.circuit, changes.rest, changes.misconfigured_until), (Some(None), None, None));
+        assert_eq!((changes.circuit, changes.cooldown, changes.misconfigured_until), (Some(None), None, None));
         let domains = [("a.example".to_owned(), None), ("c.example".to_owned(), Some(8))];
         assert_eq!(changes.domains, BTreeMap::from(domains));
         let causes = [(of_domain("a.example"), None), (of_domain("c.example"), Some(HealthCause::SENDER_NOT_VERIFIED))];
         assert_eq!(changes.causes, BTreeMap::from(causes));
         assert_eq!(
-            HealthChange::changes_since(&known(), &ProviderHealth::default()).rest,
+            HealthChange::changes_since(&known(), &ProviderHealth::default()).cooldown,
             None,
             "a cooldown ends by itself"
         );
@@ -425,7 +432,7 @@ mod tests {
     fn changes_are_applied() {
         let mut after = known();
         after.circuit = None;
-        after.rest = Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: 70 });
+        after.cooldown = Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: 70 });
         after.misconfigured_until = None;
         after.domains.remove("a.example");
         after.domains.insert("c.example".into(), 8);
@@ -440,7 +447,7 @@ mod tests {
         let mut changes = HealthChange::changes_since(&ProviderHealth::default(), &known());
         changes.extend(HealthChange::changes_since(&known(), &ProviderHealth::default()));
         assert_eq!((changes.circuit, changes.misconfigured_until), (Some(None), Some(None)));
-        assert_eq!(changes.rest.map(|rest| rest.until), Some(7));
+        assert_eq!(changes.cooldown.map(|cooldown| cooldown.until), Some(7));
         assert!(changes.domains.values().all(Option::is_none));
     }
 }

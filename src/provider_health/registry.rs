@@ -128,8 +128,8 @@ mod tests {
     }
 
     fn cooling_down(reason: UnavailableReason, until: OffsetDateTime) -> ProviderState {
-        let rest = Some(Cooldown { reason, until });
-        ProviderState { health: ProviderHealth { rest, ..ProviderHealth::default() }, ..ProviderState::default() }
+        let cooldown = Some(Cooldown { reason, until });
+        ProviderState { health: ProviderHealth { cooldown, ..ProviderHealth::default() }, ..ProviderState::default() }
     }
 
     #[test]
@@ -137,9 +137,9 @@ mod tests {
         let open = open(NOW + Duration::milliseconds(4_300));
         assert_eq!(registry([open.clone(), ProviderState::default()]).waiting_for("default", NOW), None);
 
-        let resting = cooling_down(UnavailableReason::Throttled, NOW + Duration::days(1));
+        let throttled = cooling_down(UnavailableReason::Throttled, NOW + Duration::days(1));
         assert_eq!(
-            registry([open, resting]).waiting_for("default", NOW).as_deref(),
+            registry([open, throttled]).waiting_for("default", NOW).as_deref(),
             Some(
                 "circuit of provider primary is open until 2026-12-01T12:00:05Z; \
                  provider backup is resting after throttling until 2026-12-02T12:00:00Z"

@@ -15,7 +15,7 @@ use crate::support::caller::{PATIENCE, email_to, held};
 
 const CALLERS: usize = 6;
 /// The delay of a caller between two emails, in milliseconds.
-const RESTS: std::ops::RangeInclusive<u64> = 1..=100;
+const DELAYS_MS: std::ops::RangeInclusive<u64> = 1..=100;
 /// How long a caller waits for an answer before it calls another process.
 pub const ANSWER: Duration = Duration::from_secs(2);
 /// One in so many emails is sent again although it was accepted.
@@ -85,7 +85,7 @@ async fn send_until(stop: CancellationToken, test_bed: Arc<TestBed>, caller: usi
             assert_eq!(again, id, "one key, two messages");
         }
         accepted.ids.push(id);
-        sleep(Duration::from_millis(rand::random_range(RESTS))).await;
+        sleep(Duration::from_millis(rand::random_range(DELAYS_MS))).await;
     }
     accepted
 }

@@ -69,15 +69,15 @@ async fn a_provider_that_throttles_is_skipped_for_as_long_as_it_asked() {
     first.set_fault(http::Fault::None).unwrap();
     let ids = app.send_all(emails("meanwhile", 5)).await;
     for status in app.wait_for_all(&ids, Status::SuccessSent).await {
-        let rested = at(status.events[0].started_at) - at(throttled.events[0].started_at);
-        assert!(history(&status) == ["1 ATTEMPT second ACCEPTED"] || rested >= Duration::from_secs(1), "{rested}");
+        let waited = at(status.events[0].started_at) - at(throttled.events[0].started_at);
+        assert!(history(&status) == ["1 ATTEMPT second ACCEPTED"] || waited >= Duration::from_secs(1), "{waited}");
     }
     for index in 0.. {
         let id = app.send(email_to(&format!("later-{index}@example.net"))).await;
         let status = app.wait_for(&id, Status::SuccessSent).await;
         if first.inbox().count() > 0 {
-            let rested = at(status.events[0].started_at) - at(throttled.events[0].started_at);
-            assert!(rested >= Duration::from_secs(1), "asked again after {rested}");
+            let waited = at(status.events[0].started_at) - at(throttled.events[0].started_at);
+            assert!(waited >= Duration::from_secs(1), "asked again after {waited}");
             break;
         }
         assert!(index < 10_000, "it is never asked again");

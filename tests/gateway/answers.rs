@@ -20,21 +20,21 @@ async fn a_200_whose_body_says_error_is_not_sent() {
         OutcomeClass::Throttled,
         OutcomeScope::Provider,
         "200",
-        ProviderSignal::Resting { retry_after: None },
+        ProviderSignal::Cooldown { retry_after: None },
     );
 }
 
 #[tokio::test]
 async fn statuses_are_classified_together_with_their_headers() {
     let [resend, hold] = [UnknownOutcome::Resend, UnknownOutcome::Hold];
-    let resting = |seconds| ProviderSignal::Resting { retry_after: Some(Duration::from_secs(seconds)) };
+    let cooldown = |seconds| ProviderSignal::Cooldown { retry_after: Some(Duration::from_secs(seconds)) };
     let failing = |seconds| ProviderSignal::Failing { retry_after: Some(Duration::from_secs(seconds)) };
-    let unnamed = ProviderSignal::Resting { retry_after: None };
+    let unnamed = ProviderSignal::Cooldown { retry_after: None };
     let dates = "date: Tue, 01 Dec 2026 12:00:00 GMT\r\nretry-after: Tue, 01 Dec 2026 12:01:30 GMT\r\n";
     let table = [
         (429, "", resend, OutcomeClass::Throttled, OutcomeScope::Provider, unnamed),
-        (429, "retry-after: 7\r\n", resend, OutcomeClass::Throttled, OutcomeScope::Provider, resting(7)),
-        (429, dates, resend, OutcomeClass::Throttled, OutcomeScope::Provider, resting(90)),
+        (429, "retry-after: 7\r\n", resend, OutcomeClass::Throttled, OutcomeScope::Provider, cooldown(7)),
+        (429, dates, resend, OutcomeClass::Throttled, OutcomeScope::Provider, cooldown(90)),
         (401, "", resend, OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Misconfigured),
         (413, "", resend, OutcomeClass::Declined, OutcomeScope::MessageAtProvider, ProviderSignal::Healthy),
         (
@@ -46,8 +46,8 @@ async fn statuses_are_classified_together_with_their_headers() {
             ProviderSignal::Healthy,
         ),
         (423, "", resend, OutcomeClass::Declined, OutcomeScope::MessageAtProvider, ProviderSignal::Healthy),
-        (423, "retry-after: 7\r\n", hold, OutcomeClass::Throttled, OutcomeScope::Provider, resting(7)),
-        (420, dates, resend, OutcomeClass::Throttled, OutcomeScope::Provider, resting(90)),
+        (423, "retry-after: 7\r\n", hold, OutcomeClass::Throttled, OutcomeScope::Provider, cooldown(7)),
+        (420, dates, resend, OutcomeClass::Throttled, OutcomeScope::Provider, cooldown(90)),
         (499, "retry-after: 0\r\n", resend, OutcomeClass::Throttled, OutcomeScope::Provider, unnamed),
         (500, "", resend, OutcomeClass::Unavailable, OutcomeScope::Provider, FAILING),
         (500, "", hold, OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, FAILING),
@@ -62,10 +62,10 @@ async fn statuses_are_classified_together_with_their_headers() {
 
 #[tokio::test]
 async fn an_unlisted_refusal_with_retry_after_starts_a_cooldown_of_the_gateway_whatever_its_body() {
-    let resting = ProviderSignal::Resting { retry_after: Some(Duration::from_secs(7)) };
+    let cooldown = ProviderSignal::Cooldown { retry_after: Some(Duration::from_secs(7)) };
     for body in ["Locked", "<html>Slow down</html>", r#"{"error":{"detail":"locked"}}"#, r#"{"message":"locked"}"#] {
         let outcome = outcome_of(Behaviour::Answer(response(423, "retry-after: 7\r\n", body)), message()).await;
-        assert_outcome(&outcome, OutcomeClass::Throttled, OutcomeScope::Provider, "423", resting);
+        assert_outcome(&outcome, OutcomeClass::Throttled, OutcomeScope::Provider, "423", cooldown);
     }
 }
 

@@ -53,7 +53,7 @@ async fn provider_health_written_by_one_process_is_read_by_another() {
 
     let known = ProviderHealth {
         circuit: Some(OpenCircuit { until: later(10), reopened: 3 }),
-        rest: Some(Cooldown { reason: UnavailableReason::Throttled, until: later(20) }),
+        cooldown: Some(Cooldown { reason: UnavailableReason::Throttled, until: later(20) }),
         misconfigured_until: Some(later(30)),
         domains: BTreeMap::from([("shop.example".to_owned(), later(40)), ("bank.example".to_owned(), later(50))]),
         causes: BTreeMap::from([
@@ -108,17 +108,18 @@ async fn a_cause_is_gone_when_it_is_withdrawn_or_an_older_version_changed_the_ro
 async fn a_cooldown_is_not_shortened_by_a_process_that_knows_a_shorter_one() {
     let db = Database::new().await;
     is_there(&db.store.cluster, &["gateway"]).await;
-    let rest = |reason, until| HealthChange { rest: Some(Cooldown { reason, until }), ..HealthChange::default() };
+    let cooldown =
+        |reason, until| HealthChange { cooldown: Some(Cooldown { reason, until }), ..HealthChange::default() };
     let (shorter, longer) = (later(10), later(1000));
     for (reason, until, expected) in [
         (UnavailableReason::Throttled, shorter, UnavailableReason::Throttled),
         (UnavailableReason::QuotaUsedUp, longer, UnavailableReason::QuotaUsedUp),
         (UnavailableReason::AskedToWait, shorter, UnavailableReason::QuotaUsedUp),
     ] {
-        let known = find_out(&db.store.cluster, rest(reason, until)).await.known;
-        assert_eq!(known.rest.map(|rest| rest.reason), Some(expected));
+        let known = find_out(&db.store.cluster, cooldown(reason, until)).await.known;
+        assert_eq!(known.cooldown.map(|cooldown| cooldown.reason), Some(expected));
     }
-    assert_eq!(only(&db.store.cluster).await.known.rest.map(|rest| rest.until), Some(longer));
+    assert_eq!(only(&db.store.cluster).await.known.cooldown.map(|cooldown| cooldown.until), Some(longer));
 }
 
 #[tokio::test]
@@ -149,7 +150,7 @@ async fn turning_a_provider_on_resets_its_health() {
     is_there(&db.store.cluster, &["gateway"]).await;
     let known = ProviderHealth {
         circuit: Some(OpenCircuit { until: later(10), reopened: 3 }),
-        rest: Some(Cooldown { reason: UnavailableReason::Throttled, until: later(20) }),
+        cooldown: Some(Cooldown { reason: UnavailableReason::Throttled, until: later(20) }),
         misconfigured_until: Some(later(30)),
         domains: BTreeMap::from([("shop.example".to_owned(), later(40))]),
         causes: BTreeMap::from([(of_domain("shop.example"), HealthCause::SENDER_NOT_VERIFIED)]),
@@ -190,11 +191,11 @@ async fn health_from_before_a_provider_was_turned_on_is_not_written() {
     is_there(&db.store.cluster, &["gateway"]).await;
     let before = only(&db.store.cluster).await.version;
     let put_back = db.store.cluster.set_provider_mode(&gateway, ProviderMode::On).await.unwrap().expect("it is known");
-    let rest = || Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: later(3600) });
-    let findings = |known_version| HealthChange { rest: rest(), known_version, ..HealthChange::default() };
+    let cooldown = || Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: later(3600) });
+    let findings = |known_version| HealthChange { cooldown: cooldown(), known_version, ..HealthChange::default() };
     assert_eq!(find_out(&db.store.cluster, findings(Some(before))).await, put_back);
     assert_eq!(only(&db.store.cluster).await, put_back);
-    assert!(find_out(&db.store.cluster, findings(Some(put_back.version))).await.known.rest.is_some());
+    assert!(find_out(&db.store.cluster, findings(Some(put_back.version))).await.known.cooldown.is_some());
 }
 
 async fn times(db: &Database) -> ProviderTimes {
@@ -216,8 +217,8 @@ async fn a_provider_is_unavailable_since_its_first_problem_until_it_has_none() {
         assert_eq!(times(&db).await.unavailable_since, None);
         find_out(&db.store.cluster, open(3600)).await;
         let since = changed_at(&db).await;
-        let rest = Some(Cooldown { reason: UnavailableReason::Throttled, until: later(3600) });
-        let cooldown = HealthChange { rest, ..account(None) };
+        let throttled = Some(Cooldown { reason: UnavailableReason::Throttled, until: later(3600) });
+        let cooldown = HealthChange { cooldown: throttled, ..account(None) };
         for change in [open(-1), open(3600), account(Some(later(-1))), circuit(None), cooldown] {
             find_out(&db.store.cluster, change).await;
             assert_eq!(times(&db).await.unavailable_since, since);

@@ -164,10 +164,20 @@ async fn each_response_has_its_outcome() {
                 &invalid(sender),
                 "MISCONFIGURED SENDER_DOMAIN 400 invalid_parameter / misconfigured for domain",
             ),
-            (402, JSON, &refusal("not_enough_credits", "no"), "QUOTA_USED_UP ACCOUNT 402 not_enough_credits / resting"),
-            (400, JSON, &refusal("not_enough_credits", "no"), "QUOTA_USED_UP ACCOUNT 400 not_enough_credits / resting"),
-            (429, "x-sib-ratelimit-reset: 40\r\n", "", "THROTTLED PROVIDER 429 / resting 40s"),
-            (429, JSON, SUBJECT.throttle_body, "THROTTLED PROVIDER 429 too_many_requests / resting"),
+            (
+                402,
+                JSON,
+                &refusal("not_enough_credits", "no"),
+                "QUOTA_USED_UP ACCOUNT 402 not_enough_credits / cooldown",
+            ),
+            (
+                400,
+                JSON,
+                &refusal("not_enough_credits", "no"),
+                "QUOTA_USED_UP ACCOUNT 400 not_enough_credits / cooldown",
+            ),
+            (429, "x-sib-ratelimit-reset: 40\r\n", "", "THROTTLED PROVIDER 429 / cooldown 40s"),
+            (429, JSON, SUBJECT.throttle_body, "THROTTLED PROVIDER 429 too_many_requests / cooldown"),
             (
                 400,
                 JSON,
@@ -217,7 +227,7 @@ async fn each_response_has_its_outcome() {
             (400, JSON, &invalid("You can have max 70 character in to name"), declined),
             (400, JSON, &invalid("You can have max 70 character in sender name"), declined),
             (400, JSON, &invalid("Unexpected long headers length, got: 19552 want: less than 4096 chars"), declined),
-            (400, JSON, &invalid("Insufficient credits"), "QUOTA_USED_UP ACCOUNT 400 invalid_parameter / resting"),
+            (400, JSON, &invalid("Insufficient credits"), "QUOTA_USED_UP ACCOUNT 400 invalid_parameter / cooldown"),
             (
                 400,
                 JSON,

@@ -55,7 +55,7 @@ const NOT_SET_UP: &str = "failed / misconfigured";
 const DOWN: &str = "failed / failing";
 /// A failure after which an email is still tried.
 const REFUSED: &str = "failed / Refusing";
-const USED_UP: &str = "failed / resting";
+const USED_UP: &str = "failed / cooldown";
 
 #[tokio::test]
 async fn sendgrid_is_asked_for_the_permissions_of_the_key() {
@@ -134,7 +134,7 @@ async fn ses_is_asked_for_its_account() {
         (200, r#"{"SendQuota":{"Max24HourSend":-1.0,"SentLast24Hours":7.0}}"#, WORKS),
         (403, r#"{"__type":"AccessDeniedException","message":"may not ses:GetAccount"}"#, UNCLEAR),
         (403, r#"{"__type":"UnrecognizedClientException","message":"no"}"#, NOT_SET_UP),
-        (400, r#"{"__type":"ThrottlingException","message":"Rate exceeded"}"#, "inconclusive / resting"),
+        (400, r#"{"__type":"ThrottlingException","message":"Rate exceeded"}"#, "inconclusive / cooldown"),
         (403, "", NOT_SET_UP),
     ];
     assert_checks(&ses::SUBJECT, "GET /v2/email/account", &answers).await;

@@ -176,8 +176,8 @@ async fn a_problem_of_a_mailbox_stops_the_provider_only_if_that_mailbox_sends_al
     const LATER: &str = "UNAVAILABLE MESSAGE_AT_PROVIDER / healthy";
     const NOT_SET_UP: &str = "MISCONFIGURED ACCOUNT / misconfigured";
     const UNCLEAR: &str = "MISCONFIGURED ACCOUNT / Refusing";
-    const USED_UP: &str = "QUOTA_USED_UP ACCOUNT / resting";
-    const THROTTLED: &str = "THROTTLED PROVIDER / resting";
+    const USED_UP: &str = "QUOTA_USED_UP ACCOUNT / cooldown";
+    const THROTTLED: &str = "THROTTLED PROVIDER / cooldown";
     for (refusal, of_sender, of_all) in [
         ((404, "ErrorInvalidUser", "The requested user 'billing@shop.example' is invalid."), UNFIT, NOT_SET_UP),
         ((404, "MailboxNotEnabledForRESTAPI", "The mailbox is inactive."), UNFIT, NOT_SET_UP),

@@ -116,7 +116,7 @@ fn health(health: ProviderSignal) -> String {
     match health {
         ProviderSignal::Healthy => "healthy".to_owned(),
         ProviderSignal::Failing { retry_after } => format!("failing{}", after(retry_after)),
-        ProviderSignal::Resting { retry_after } => format!("resting{}", after(retry_after)),
+        ProviderSignal::Cooldown { retry_after } => format!("cooldown{}", after(retry_after)),
         ProviderSignal::Misconfigured => "misconfigured".to_owned(),
         ProviderSignal::MisconfiguredForSenderDomain => "misconfigured for domain".to_owned(),
         ProviderSignal::Neutral => "neutral".to_owned(),

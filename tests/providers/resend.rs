@@ -137,9 +137,9 @@ const ERRORS: [(u16, &str, &str, &str); 24] = [
     (403, "validation_error", FOR_TRIALS, "MISCONFIGURED SENDER_DOMAIN * / misconfigured for domain"),
     (403, "validation_error", NOT_VERIFIED, "MISCONFIGURED SENDER_DOMAIN * / misconfigured for domain"),
     (422, "invalid_from_address", "Invalid `from`.", "MISCONFIGURED SENDER_DOMAIN * / misconfigured for domain"),
-    (429, "daily_quota_exceeded", "no", "QUOTA_USED_UP ACCOUNT * / resting"),
-    (429, "monthly_quota_exceeded", "no", "QUOTA_USED_UP ACCOUNT * / resting"),
-    (400, "validation_error", "You have reached your monthly quota.", "QUOTA_USED_UP ACCOUNT * / resting"),
+    (429, "daily_quota_exceeded", "no", "QUOTA_USED_UP ACCOUNT * / cooldown"),
+    (429, "monthly_quota_exceeded", "no", "QUOTA_USED_UP ACCOUNT * / cooldown"),
+    (400, "validation_error", "You have reached your monthly quota.", "QUOTA_USED_UP ACCOUNT * / cooldown"),
     (400, "validation_error", "Your account is suspended.", "MISCONFIGURED ACCOUNT * / misconfigured"),
     (422, "validation_error", "Invalid `to` field.", "RECIPIENT_REJECTED RECIPIENT * / healthy"),
     (400, "validation_error", "Invalid `to` field.", "RECIPIENT_REJECTED RECIPIENT * / healthy"),
@@ -170,14 +170,14 @@ async fn each_error_has_its_outcome() {
 #[tokio::test]
 async fn each_undocumented_response_has_its_outcome() {
     let (in_words, throttled) = (refusal(422, "some_error", "in words"), SUBJECT.throttle_body);
-    let with_rest = format!("{JSON}retry-after: 2\r\n");
+    let with_retry_after = format!("{JSON}retry-after: 2\r\n");
     let other_domain = r#"{"statusCode":403,"message":"This API key is not authorized to send emails from a.example"}"#;
     let rows = [
         (200, JSON, r#"{"id":"a"}"#, "ACCEPTED RECIPIENT 200 / healthy"),
         (403, JSON, other_domain, "MISCONFIGURED SENDER_DOMAIN 403 / misconfigured for domain"),
         (200, JSON, &*in_words, "UNAVAILABLE PROVIDER 200 some_error / failing"),
-        (200, JSON, throttled, "THROTTLED PROVIDER 200 rate_limit_exceeded / resting"),
-        (429, &*with_rest, throttled, "THROTTLED PROVIDER 429 rate_limit_exceeded / resting 2s"),
+        (200, JSON, throttled, "THROTTLED PROVIDER 200 rate_limit_exceeded / cooldown"),
+        (429, &*with_retry_after, throttled, "THROTTLED PROVIDER 429 rate_limit_exceeded / cooldown 2s"),
         (413, "", "", "UNFIT_HERE MESSAGE_AT_PROVIDER 413 / healthy"),
         (422, "", "what", "UNFIT_HERE MESSAGE_AT_PROVIDER 422 / healthy"),
         (409, "", "", "OUTCOME_UNKNOWN WIRE 409 / failing"),

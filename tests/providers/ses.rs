@@ -295,23 +295,23 @@ async fn each_response_has_its_outcome() {
         400,
         MESSAGE_REJECTED,
         &refusal("Daily message quota exceeded."),
-        "QUOTA_USED_UP ACCOUNT 400 MessageRejected / resting",
+        "QUOTA_USED_UP ACCOUNT 400 MessageRejected / cooldown",
     );
     row(
         429,
         &kind("TooManyRequestsException"),
         &refusal("Daily message quota exceeded."),
-        "QUOTA_USED_UP ACCOUNT 429 TooManyRequestsException / resting",
+        "QUOTA_USED_UP ACCOUNT 429 TooManyRequestsException / cooldown",
     );
-    row(400, &kind("LimitExceededException"), &no, "QUOTA_USED_UP ACCOUNT 400 LimitExceededException / resting");
-    row(429, &kind("TooManyRequestsException"), &no, "THROTTLED PROVIDER 429 TooManyRequestsException / resting");
+    row(400, &kind("LimitExceededException"), &no, "QUOTA_USED_UP ACCOUNT 400 LimitExceededException / cooldown");
+    row(429, &kind("TooManyRequestsException"), &no, "THROTTLED PROVIDER 429 TooManyRequestsException / cooldown");
     row(
         400,
         &kind("ThrottlingException"),
         &refusal("Maximum sending rate exceeded."),
-        "THROTTLED PROVIDER 400 ThrottlingException / resting",
+        "THROTTLED PROVIDER 400 ThrottlingException / cooldown",
     );
-    row(429, "retry-after: 9\r\n", "", "THROTTLED PROVIDER 429 / resting 9s");
+    row(429, "retry-after: 9\r\n", "", "THROTTLED PROVIDER 429 / cooldown 9s");
     row(
         400,
         &bad_request,

@@ -99,9 +99,9 @@ async fn a_421_at_each_stage_drops_the_connection() {
     let table = [
         ("banner", OutcomeClass::Unavailable, FAILING),
         ("EHLO", OutcomeClass::Unavailable, FAILING),
-        ("MAIL", OutcomeClass::Throttled, ProviderSignal::Resting { retry_after: None }),
-        ("RCPT", OutcomeClass::Throttled, ProviderSignal::Resting { retry_after: None }),
-        ("DATA", OutcomeClass::Throttled, ProviderSignal::Resting { retry_after: None }),
+        ("MAIL", OutcomeClass::Throttled, ProviderSignal::Cooldown { retry_after: None }),
+        ("RCPT", OutcomeClass::Throttled, ProviderSignal::Cooldown { retry_after: None }),
+        ("DATA", OutcomeClass::Throttled, ProviderSignal::Cooldown { retry_after: None }),
         (".", OutcomeClass::Deferred, ProviderSignal::Deferring),
     ];
     for (moment, class, health) in table {

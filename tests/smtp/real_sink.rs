@@ -12,7 +12,7 @@ use super::{impatient, message, message_to, send, settings, verdict};
 use crate::support::smtp_sink::SmtpSink;
 
 const FAILING: ProviderSignal = ProviderSignal::Failing { retry_after: None };
-const RESTING: ProviderSignal = ProviderSignal::Resting { retry_after: None };
+const COOLDOWN: ProviderSignal = ProviderSignal::Cooldown { retry_after: None };
 
 #[tokio::test]
 #[ignore = "needs postfix"]
@@ -51,9 +51,9 @@ async fn its_faults_have_the_right_outcomes() {
 async fn its_421_is_a_cooldown_before_the_content_and_definite_after_it() {
     for (stage, class, health) in [
         ("CONNECT", Unavailable, FAILING),
-        ("MAIL", Throttled, RESTING),
-        ("RCPT", Throttled, RESTING),
-        ("DATA", Throttled, RESTING),
+        ("MAIL", Throttled, COOLDOWN),
+        ("RCPT", Throttled, COOLDOWN),
+        ("DATA", Throttled, COOLDOWN),
         (".", Deferred, ProviderSignal::Deferring),
     ] {
         let sink = SmtpSink::start(&["-Q", stage]).await;

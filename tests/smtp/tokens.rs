@@ -160,7 +160,7 @@ async fn the_reason_for_a_missing_token_is_reported_without_secrets() {
         (
             TokenServerMode::Busy(90),
             OutcomeClass::Throttled,
-            ProviderSignal::Resting { retry_after: Some(Duration::from_secs(90)) },
+            ProviderSignal::Cooldown { retry_after: Some(Duration::from_secs(90)) },
             "the token server gets too many requests",
         ),
         (TokenServerMode::Failing, OutcomeClass::Unavailable, failing(None), "the token server fails, 503"),

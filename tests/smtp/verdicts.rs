@@ -21,7 +21,7 @@ use super::{
 
 const HEALTHY: ProviderSignal = ProviderSignal::Healthy;
 const FAILING: ProviderSignal = ProviderSignal::Failing { retry_after: None };
-const RESTING: ProviderSignal = ProviderSignal::Resting { retry_after: None };
+const COOLDOWN: ProviderSignal = ProviderSignal::Cooldown { retry_after: None };
 
 /// What a reply means: for the recipients, and for the provider.
 type Classification = (OutcomeClass, OutcomeScope, ProviderSignal);
@@ -31,8 +31,8 @@ const OUR_ACCOUNT: Classification = (Misconfigured, Account, ProviderSignal::Mis
 const UNCLEAR: Classification = (Misconfigured, Account, ProviderSignal::Refusing);
 const OUR_DOMAIN: Classification = (Misconfigured, SenderDomain, ProviderSignal::MisconfiguredForSenderDomain);
 const DECLINED: Classification = (Declined, MessageAtProvider, HEALTHY);
-const BUSY: Classification = (Throttled, OutcomeScope::Provider, RESTING);
-const QUOTA: Classification = (QuotaUsedUp, Account, RESTING);
+const BUSY: Classification = (Throttled, OutcomeScope::Provider, COOLDOWN);
+const QUOTA: Classification = (QuotaUsedUp, Account, COOLDOWN);
 const RECIPIENT_DECLINED: Classification = (Declined, RecipientAtProvider, HEALTHY);
 const CROWDED: Classification = (Throttled, OutcomeScope::Provider, ProviderSignal::Crowded { others: 0 });
 const LATER: Classification = (Deferred, RecipientAtProvider, HEALTHY);
@@ -242,7 +242,7 @@ async fn a_refused_recipient_of_three_is_refused_alone_and_does_not_count_agains
         let script = Script::default().on("RCPT TO:<two", say(reply));
         let outcome = outcome(script, settings, &["one", "two", "three"]).await;
         assert_eq!(meanings(&outcome), [taken, (class, scope), taken], "{reply}");
-        let expected = if health == RESTING { RESTING } else { HEALTHY };
+        let expected = if health == COOLDOWN { COOLDOWN } else { HEALTHY };
         assert_eq!(outcome.signal, expected, "{reply}");
         assert_eq!(outcome.provider_message_id.as_deref(), Some("PEER1234"), "{reply}");
     }
@@ -254,7 +254,7 @@ async fn a_421_at_a_recipient_is_for_all_recipients_not_refused_before() {
     let outcome = outcome(script, settings, &["one", "two", "three", "four"]).await;
     let busy = (Throttled, OutcomeScope::Provider);
     assert_eq!(meanings(&outcome), [(RecipientRejected, Recipient), busy, busy, busy]);
-    assert_eq!(outcome.signal, RESTING);
+    assert_eq!(outcome.signal, COOLDOWN);
 }
 
 #[tokio::test]

@@ -30,7 +30,7 @@ fn seconds_until(time: Option<OffsetDateTime>) -> i64 {
 #[tokio::test(start_paused = true)]
 async fn the_outcome_class_decides_whether_the_next_provider_is_asked() {
     let failing = ProviderSignal::Failing { retry_after: None };
-    let resting = ProviderSignal::Resting { retry_after: None };
+    let cooldown = ProviderSignal::Cooldown { retry_after: None };
     let table = [
         (Accepted, HEALTHY, "a:ACCEPTED"),
         (RecipientRejected, HEALTHY, "a:RECIPIENT_REJECTED"),
@@ -38,8 +38,8 @@ async fn the_outcome_class_decides_whether_the_next_provider_is_asked() {
         (Declined, HEALTHY, "a:UNFIT_HERE b:ACCEPTED"),
         (Deferred, HEALTHY, "a:DEFERRED"),
         (Unavailable, failing, "a:UNAVAILABLE b:ACCEPTED"),
-        (Throttled, resting, "a:THROTTLED b:ACCEPTED"),
-        (QuotaUsedUp, resting, "a:QUOTA_USED_UP b:ACCEPTED"),
+        (Throttled, cooldown, "a:THROTTLED b:ACCEPTED"),
+        (QuotaUsedUp, cooldown, "a:QUOTA_USED_UP b:ACCEPTED"),
         (Misconfigured, ProviderSignal::Misconfigured, "a:MISCONFIGURED b:ACCEPTED"),
         (OutcomeUnknown, failing, "a:OUTCOME_UNKNOWN"),
     ];
@@ -119,7 +119,7 @@ async fn a_provider_that_cannot_carry_the_message_is_skipped_without_a_time() {
     assert_eq!(summary(&round), "b:ACCEPTED a(does not show images inside the HTML)");
     assert_eq!(round.skipped[0].until, SkipEnd::Never);
 
-    test.mock("b").will([answer(Throttled, ProviderSignal::Resting { retry_after: None })]);
+    test.mock("b").will([answer(Throttled, ProviderSignal::Cooldown { retry_after: None })]);
     assert_eq!(
         seconds_until(test.send(offer_of(inline())).await.ready_at),
         7,
@@ -531,8 +531,8 @@ async fn each_circuit_stays_open_as_long_as_its_own_settings_say() {
 #[tokio::test(start_paused = true)]
 async fn the_retry_time_includes_cooldowns_found_in_the_round() {
     let test = TestChain::of(["a", "b"]);
-    test.mock("a").will([answer(Throttled, ProviderSignal::Resting { retry_after: None })]);
-    test.mock("b").will([answer(Throttled, ProviderSignal::Resting { retry_after: Some(Duration::from_secs(3)) })]);
+    test.mock("a").will([answer(Throttled, ProviderSignal::Cooldown { retry_after: None })]);
+    test.mock("b").will([answer(Throttled, ProviderSignal::Cooldown { retry_after: Some(Duration::from_secs(3)) })]);
     let round = test.send(offer(1)).await;
     assert_eq!(summary(&round), "a:THROTTLED b:THROTTLED");
     assert_eq!(seconds_until(round.ready_at), 3);
@@ -575,7 +575,7 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
 
     // The result is the same if the round itself discovers it.
     let test = TestChain::of(["a", "b"]);
-    test.mock("a").will([answer(QuotaUsedUp, ProviderSignal::Resting { retry_after: None })]);
+    test.mock("a").will([answer(QuotaUsedUp, ProviderSignal::Cooldown { retry_after: None })]);
     test.mock("b").will([answer(Declined, HEALTHY)]);
     let round = test.send(offer(1)).await;
     assert_eq!(summary(&round), "a:QUOTA_USED_UP b:UNFIT_HERE a(quota used up) b(declined it)");
@@ -619,8 +619,8 @@ async fn a_failed_probe_of_a_provider_that_is_down_does_not_count_as_a_round() {
 #[tokio::test(start_paused = true)]
 async fn a_message_that_starts_the_last_cooldown_waits_for_the_whole_chain() {
     for (class, health) in [
-        (Throttled, ProviderSignal::Resting { retry_after: Some(Duration::from_secs(3600)) }),
-        (QuotaUsedUp, ProviderSignal::Resting { retry_after: None }),
+        (Throttled, ProviderSignal::Cooldown { retry_after: Some(Duration::from_secs(3600)) }),
+        (QuotaUsedUp, ProviderSignal::Cooldown { retry_after: None }),
         (Misconfigured, ProviderSignal::Misconfigured),
     ] {
         let test = TestChain::of(["a"]);

@@ -98,7 +98,7 @@ impl CallResult {
             ProviderSignal::Deferring
             | ProviderSignal::Refusing
             | ProviderSignal::Crowded { .. }
-            | ProviderSignal::Resting { .. }
+            | ProviderSignal::Cooldown { .. }
             | ProviderSignal::Misconfigured
             | ProviderSignal::MisconfiguredForSenderDomain
             | ProviderSignal::Neutral => Self::Neutral,

@@ -37,7 +37,7 @@ pub(super) struct Cooldowns {
     /// earlier.
     started_at: Instant,
     /// How long a misconfigured account or domain is unavailable.
-    account_rest: Duration,
+    account_cooldown: Duration,
     /// When a call last showed that the account works with the settings of this process.
     worked_at: Option<Instant>,
     active: Option<ActiveCooldown>,
@@ -107,7 +107,7 @@ impl CallReport {
                 Some(duration) => cooldown(UnavailableReason::AskedToWait, duration),
                 None => Self::Nothing,
             },
-            ProviderSignal::Resting { retry_after } => {
+            ProviderSignal::Cooldown { retry_after } => {
                 let is_quota = outcome.verdicts.iter().any(|(_, verdict)| verdict.class == OutcomeClass::QuotaUsedUp);
                 let (reason, default) = match is_quota {
                     true => (UnavailableReason::QuotaUsedUp, settings.account_rest),
@@ -142,10 +142,10 @@ pub(super) fn jitter(duration: Duration, random: f64) -> Duration {
 }
 
 impl Cooldowns {
-    pub(super) fn new(account_rest: Duration, now: Instant) -> Self {
+    pub(super) fn new(account_cooldown: Duration, now: Instant) -> Self {
         Self {
             started_at: now,
-            account_rest,
+            account_cooldown,
             worked_at: None,
             active: None,
             slow_start: None,
@@ -227,7 +227,7 @@ impl Cooldowns {
     pub(super) fn finish_call(&mut self, call: CooldownCall, domain: &str, report: CallReport, now: Instant) -> bool {
         self.finish_probes(call, domain, &report);
         let is_outdated = call.generation != self.generation;
-        let until = now + self.account_rest;
+        let until = now + self.account_cooldown;
         match report {
             CallReport::Nothing => {}
             CallReport::Cooldown { .. } if call.generation < self.reenabled_in => {}
@@ -247,7 +247,7 @@ impl Cooldowns {
                 self.confirm(CooldownCall { probes_domain: false, ..call }, domain);
                 self.change();
                 // Forget domains that nobody tried for this long, or the map would grow forever.
-                self.domains.retain(|_, entry| entry.probing || entry.until + self.account_rest > now);
+                self.domains.retain(|_, entry| entry.probing || entry.until + self.account_cooldown > now);
                 return self.domains.insert(domain.to_owned(), Misconfiguration { until, probing: false }).is_none();
             }
         }
@@ -264,7 +264,7 @@ impl Cooldowns {
             self.begin_slow_start(true);
             self.change();
         } else {
-            self.suspend_account(now + self.account_rest);
+            self.suspend_account(now + self.account_cooldown);
         }
     }
 
@@ -277,7 +277,10 @@ impl Cooldowns {
     pub(super) fn known(&self) -> ProviderHealth<Instant> {
         ProviderHealth {
             circuit: None,
-            rest: self.active.as_ref().map(|active| Cooldown { reason: active.reason.clone(), until: active.until }),
+            cooldown: self
+                .active
+                .as_ref()
+                .map(|active| Cooldown { reason: active.reason.clone(), until: active.until }),
             misconfigured_until: self.account.as_ref().map(|account| account.until),
             domains: self.domains.iter().map(|(domain, entry)| (domain.clone(), entry.until)).collect(),
             causes: BTreeMap::new(),
@@ -289,7 +292,7 @@ impl Cooldowns {
     /// it may work with our settings, it is probed by one call at a time.
     pub(super) fn merge(&mut self, remote: ProviderHealth<Instant>, jitter: Duration, now: Instant) {
         let before = self.revision;
-        match remote.rest {
+        match remote.cooldown {
             Some(cooldown) => self.cool_down(cooldown.reason, cooldown.until, jitter, now),
             None => self.active = self.active.take().filter(|active| active.until <= now + WORTH_SHARING),
         }
@@ -317,9 +320,9 @@ impl Cooldowns {
     /// Until when to trust another process's finding of a misconfiguration. Returns `now` if the provider may work with
     /// our settings, because they are newer than the finding or worked a short while ago.
     fn accepted_until(&self, until: Instant, now: Instant) -> Instant {
-        let is_older = until <= self.started_at + self.account_rest;
-        let works_here = self.worked_at.is_some_and(|at| now < at + self.account_rest);
-        if is_older || works_here { now } else { until.min(now + self.account_rest) }
+        let is_older = until <= self.started_at + self.account_cooldown;
+        let works_here = self.worked_at.is_some_and(|at| now < at + self.account_cooldown);
+        if is_older || works_here { now } else { until.min(now + self.account_cooldown) }
     }
 
     fn finish_probes(&mut self, call: CooldownCall, domain: &str, report: &CallReport) {

@@ -201,7 +201,7 @@ impl HealthTracker {
             | ProviderSignal::Deferring
             | ProviderSignal::Refusing
             | ProviderSignal::Crowded { .. }
-            | ProviderSignal::Resting { .. }
+            | ProviderSignal::Cooldown { .. }
             | ProviderSignal::Neutral => return,
         };
         let now = Instant::now();
@@ -322,7 +322,7 @@ impl TrackerInner {
         let mut health = state.health();
         // Publish when this process will call again. Because of jitter, that is a little later than the provider asked
         // for.
-        if let Some((cooldown, active)) = health.rest.as_mut().zip(state.cooldowns.active()) {
+        if let Some((cooldown, active)) = health.cooldown.as_mut().zip(state.cooldowns.active()) {
             cooldown.until = active.until;
         }
         let times = ClockPair::now(&self.context.clock);

@@ -136,7 +136,7 @@ fn return_slot(slot: ConcurrencyPermit, signal: ProviderSignal) -> ProviderSigna
     if let ProviderSignal::Crowded { others } = signal
         && !slot.refused(others)
     {
-        return ProviderSignal::Resting { retry_after: Some(NO_SLOT_DELAY) };
+        return ProviderSignal::Cooldown { retry_after: Some(NO_SLOT_DELAY) };
     }
     signal
 }

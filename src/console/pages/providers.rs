@@ -79,7 +79,7 @@ fn card(context: &PageContext, view: &ProviderView, totals: &ProviderTotals, fai
             @for demotion in &provider.demotions { (demotion_notice(context, demotion)) }
             dl {
                 @if let Some(since) = view.since { dt { "Since" } dd { (format::time_and_age(since, context.now)) } }
-                @if let Some(end) = provider.resting_until {
+                @if let Some(end) = provider.unavailable_until {
                     dt { "Cooldown ends" } dd { "In " (format::age(end, context.now)) }
                 }
                 (provider_checks::times(context, provider))

@@ -217,9 +217,9 @@ fn a_message_that_waits_for_its_whole_chain_is_due_after_a_second_at_most() {
 
 #[test]
 fn a_round_that_counts_has_its_delay_unless_all_providers_tried_ask_for_a_longer_one() {
-    let failed = |provider, rests: Option<u64>| {
+    let failed = |provider, cooldown_secs: Option<u64>| {
         let mut attempt = attempt(provider, &[Unavailable]);
-        attempt.outcome.signal = ProviderSignal::Failing { retry_after: rests.map(Duration::from_secs) };
+        attempt.outcome.signal = ProviderSignal::Failing { retry_after: cooldown_secs.map(Duration::from_secs) };
         attempt
     };
     for (first, second, seconds) in [(Some(3600), Some(60), 1), (Some(3600), Some(59), 60), (Some(3600), None, 60)] {
@@ -393,10 +393,10 @@ fn a_message_whose_content_two_providers_reject_goes_to_no_other() {
         attempt
     };
     let failed = || attempt("b", &[Unavailable]);
-    let rests = || vec![skip("d", SkipEnd::At(NOW + MINUTE))];
+    let in_cooldown = || vec![skip("d", SkipEnd::At(NOW + MINUTE))];
     let table = [
         (vec![declined("a"), failed(), declined("c")], Vec::new(), "FAILED_NOT_RETRYABLE open=1"),
-        (vec![declined("a"), declined("c")], rests(), "FAILED_NOT_RETRYABLE open=1"),
+        (vec![declined("a"), declined("c")], in_cooldown(), "FAILED_NOT_RETRYABLE open=1"),
         (vec![declined("a"), failed()], Vec::new(), "REQUIRED_RESEND in=60s open=1 spent=true first=-"),
     ];
     for (attempts, skipped, expected) in table {

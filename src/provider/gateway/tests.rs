@@ -14,8 +14,8 @@ fn summary(outcome: &Outcome) -> String {
         ProviderSignal::Healthy => "healthy".to_owned(),
         ProviderSignal::Failing { retry_after: None } => "failing".to_owned(),
         ProviderSignal::Failing { retry_after: Some(time) } => format!("failing {}s", time.as_secs()),
-        ProviderSignal::Resting { retry_after: None } => "resting".to_owned(),
-        ProviderSignal::Resting { retry_after: Some(time) } => format!("resting {}s", time.as_secs()),
+        ProviderSignal::Cooldown { retry_after: None } => "cooldown".to_owned(),
+        ProviderSignal::Cooldown { retry_after: Some(time) } => format!("cooldown {}s", time.as_secs()),
         ProviderSignal::Misconfigured => "misconfigured".to_owned(),
         ProviderSignal::MisconfiguredForSenderDomain => "misconfigured for domain".to_owned(),
         ProviderSignal::Neutral => "neutral".to_owned(),
@@ -36,10 +36,10 @@ fn statuses_are_classified_by_the_contract() {
         (&[301, 302, 304, 308, 404, 405, 406, 410, 415, 501], "MISCONFIGURED PROVIDER", "misconfigured"),
         (&[400, 413, 418, 422, 431], "UNFIT_HERE MESSAGE_AT_PROVIDER", "healthy"),
         (&[401, 403, 407, 511], "MISCONFIGURED ACCOUNT", "misconfigured"),
-        (&[402], "QUOTA_USED_UP ACCOUNT", "resting"),
+        (&[402], "QUOTA_USED_UP ACCOUNT", "cooldown"),
         (&[408, 425, 500, 503], "UNAVAILABLE PROVIDER", "failing"),
         (&[409, 502, 504, 520, 999], "OUTCOME_UNKNOWN WIRE", "failing"),
-        (&[429], "THROTTLED PROVIDER", "resting"),
+        (&[429], "THROTTLED PROVIDER", "cooldown"),
     ];
     for (statuses, meaning, signal) in table {
         for status in statuses {
@@ -82,11 +82,11 @@ fn the_body_is_classified_with_the_status() {
         (200, r#"{"status":"rejected"}"#, "MESSAGE_REJECTED MESSAGE 200 / healthy"),
         (202, r#"{"status":"deferred"}"#, "DEFERRED RECIPIENT_AT_PROVIDER 202 / healthy"),
         (200, rejected, "MESSAGE_REJECTED MESSAGE 200 content / healthy"),
-        (200, r#"{"error":{"class":"throttled"}}"#, "THROTTLED PROVIDER 200 / resting"),
+        (200, r#"{"error":{"class":"throttled"}}"#, "THROTTLED PROVIDER 200 / cooldown"),
         // The class in the body takes precedence over the status.
         (400, r#"{"error":{"class":"unavailable"}}"#, "UNAVAILABLE PROVIDER 400 / failing"),
         (403, domain, "MISCONFIGURED SENDER_DOMAIN 403 / misconfigured for domain"),
-        (429, r#"{"error":{"class":"quota_used_up"}}"#, "QUOTA_USED_UP ACCOUNT 429 / resting"),
+        (429, r#"{"error":{"class":"quota_used_up"}}"#, "QUOTA_USED_UP ACCOUNT 429 / cooldown"),
         (502, r#"{"error":{"class":"unavailable"}}"#, "UNAVAILABLE PROVIDER 502 / failing"),
         (503, r#"{"error":{"class":"outcome_unknown"}}"#, "OUTCOME_UNKNOWN WIRE 503 / failing"),
         // A redirect does not come from the gateway.
@@ -127,7 +127,7 @@ fn a_web_page_is_not_an_acceptance() {
         (200, &[], "<xml/>", "ACCEPTED RECIPIENT 200 / healthy"),
         (400, &html[..], "<h1>Bad Request</h1>", "MISCONFIGURED PROVIDER 400 / misconfigured"),
         (413, &html[..], "<h1>Too Large</h1>", "UNFIT_HERE MESSAGE_AT_PROVIDER 413 / healthy"),
-        (429, &html[..], "<h1>Slow down</h1>", "THROTTLED PROVIDER 429 / resting"),
+        (429, &html[..], "<h1>Slow down</h1>", "THROTTLED PROVIDER 429 / cooldown"),
         (502, &html[..], "<h1>Bad Gateway</h1>", "OUTCOME_UNKNOWN WIRE 502 / failing"),
         (503, &html[..], "<h1>Unavailable</h1>", "UNAVAILABLE PROVIDER 503 / failing"),
     ];
@@ -140,19 +140,19 @@ fn a_web_page_is_not_an_acceptance() {
 fn retry_after_is_part_of_the_signal() {
     let seconds = [("retry-after", "120")];
     let table = [
-        (429, "", "THROTTLED PROVIDER 429 / resting 120s"),
-        (402, "", "QUOTA_USED_UP ACCOUNT 402 / resting 120s"),
+        (429, "", "THROTTLED PROVIDER 429 / cooldown 120s"),
+        (402, "", "QUOTA_USED_UP ACCOUNT 402 / cooldown 120s"),
         (500, "", "UNAVAILABLE PROVIDER 500 / failing 120s"),
         (503, "", "UNAVAILABLE PROVIDER 503 / failing 120s"),
         (504, "", "OUTCOME_UNKNOWN WIRE 504 / failing 120s"),
-        (200, r#"{"error":{"class":"throttled"}}"#, "THROTTLED PROVIDER 200 / resting 120s"),
+        (200, r#"{"error":{"class":"throttled"}}"#, "THROTTLED PROVIDER 200 / cooldown 120s"),
         (202, "", "ACCEPTED RECIPIENT 202 / healthy"),
     ];
     for (status, body, expected) in table {
         assert_eq!(one(status, &seconds, body), expected, "{status} {body}");
     }
     let date = [("retry-after", "Thu, 01 Jan 1970 00:00:30 GMT")];
-    assert_eq!(one(429, &date, ""), "THROTTLED PROVIDER 429 / resting 30s");
+    assert_eq!(one(429, &date, ""), "THROTTLED PROVIDER 429 / cooldown 30s");
 }
 
 #[test]
@@ -261,7 +261,7 @@ fn examples_of_the_contract_are_classified_as_described() {
         let outcome = outcome(&context(2, UnknownOutcome::Resend), &ApiResponse::example(status, &[], &body));
         let health = match outcome.signal {
             ProviderSignal::Failing { .. } => "Failing".to_owned(),
-            ProviderSignal::Resting { .. } => "Resting".to_owned(),
+            ProviderSignal::Cooldown { .. } => "Cooldown".to_owned(),
             other => format!("{other:?}"),
         };
         let got = format!("{} / {health}", outcome.verdicts[0].1.class.as_str());

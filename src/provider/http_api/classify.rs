@@ -183,7 +183,7 @@ impl Classification {
         }
         let retry_after = self.retry_after.or_else(|| response.retry_after());
         match self.class {
-            OutcomeClass::Throttled | OutcomeClass::QuotaUsedUp => ProviderSignal::Resting { retry_after },
+            OutcomeClass::Throttled | OutcomeClass::QuotaUsedUp => ProviderSignal::Cooldown { retry_after },
             OutcomeClass::Misconfigured if self.scope == OutcomeScope::SenderDomain => {
                 ProviderSignal::MisconfiguredForSenderDomain
             }

@@ -44,7 +44,7 @@ impl ClassifiedReply {
 type Classification = (OutcomeClass, OutcomeScope, ProviderSignal);
 
 const FAILING: ProviderSignal = ProviderSignal::Failing { retry_after: None };
-const RESTING: ProviderSignal = ProviderSignal::Resting { retry_after: None };
+const COOLDOWN: ProviderSignal = ProviderSignal::Cooldown { retry_after: None };
 
 const RECIPIENT_REJECTED: Classification =
     (OutcomeClass::RecipientRejected, OutcomeScope::Recipient, ProviderSignal::Healthy);
@@ -61,8 +61,8 @@ const DEFERRING: Classification =
 const UNAVAILABLE: Classification = (OutcomeClass::Unavailable, OutcomeScope::Provider, FAILING);
 const CROWDED: Classification =
     (OutcomeClass::Throttled, OutcomeScope::Provider, ProviderSignal::Crowded { others: 0 });
-const THROTTLED: Classification = (OutcomeClass::Throttled, OutcomeScope::Provider, RESTING);
-const QUOTA: Classification = (OutcomeClass::QuotaUsedUp, OutcomeScope::Account, RESTING);
+const THROTTLED: Classification = (OutcomeClass::Throttled, OutcomeScope::Provider, COOLDOWN);
+const QUOTA: Classification = (OutcomeClass::QuotaUsedUp, OutcomeScope::Account, COOLDOWN);
 const ACCOUNT: Classification = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Misconfigured);
 /// Refused because of our account or because of the message: the reply does not say which.
 const REFUSING: Classification = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Refusing);
@@ -143,7 +143,7 @@ pub(super) fn weight(signal: ProviderSignal) -> u8 {
         ProviderSignal::Deferring => 2,
         ProviderSignal::Refusing => 3,
         ProviderSignal::Crowded { .. } => 4,
-        ProviderSignal::Resting { .. } => 5,
+        ProviderSignal::Cooldown { .. } => 5,
         ProviderSignal::MisconfiguredForSenderDomain => 6,
         ProviderSignal::Misconfigured => 7,
         ProviderSignal::Failing { .. } => 8,

@@ -51,7 +51,7 @@ impl CredentialError {
 
     /// The issuer throttles us, without naming a delay.
     pub(super) fn throttled(why: &str) -> Self {
-        Self::new(ProviderSignal::Resting { retry_after: None }, why)
+        Self::new(ProviderSignal::Cooldown { retry_after: None }, why)
     }
 
     fn new(signal: ProviderSignal, why: &str) -> Self {
@@ -67,7 +67,7 @@ impl CredentialError {
     pub(super) fn verdict(&self) -> Verdict {
         let (class, scope) = match self.signal {
             ProviderSignal::Misconfigured => (OutcomeClass::Misconfigured, OutcomeScope::Account),
-            ProviderSignal::Resting { .. } => (OutcomeClass::Throttled, OutcomeScope::Provider),
+            ProviderSignal::Cooldown { .. } => (OutcomeClass::Throttled, OutcomeScope::Provider),
             _ => (OutcomeClass::Unavailable, OutcomeScope::Provider),
         };
         Verdict::new(class, scope, "credentials", self.cause.as_str())
@@ -76,7 +76,7 @@ impl CredentialError {
     /// What this means for a check.
     pub(super) fn finding(&self) -> CheckFinding {
         match self.signal {
-            signal @ ProviderSignal::Resting { .. } => {
+            signal @ ProviderSignal::Cooldown { .. } => {
                 CheckFinding { signal, ..CheckFinding::inconclusive(self.cause.as_str()) }
             }
             signal => CheckFinding::failed(self.cause.as_str(), signal, Some(self.cause.clone())),

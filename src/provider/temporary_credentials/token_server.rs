@@ -41,7 +41,7 @@ impl Server {
         let retry_after = response.retry_after();
         match response.status {
             status @ 400..500 if status == 429 || retry_after.is_some() => {
-                Err(error(ProviderSignal::Resting { retry_after }, "gets too many requests"))
+                Err(error(ProviderSignal::Cooldown { retry_after }, "gets too many requests"))
             }
             status @ 500.. => Err(error(ProviderSignal::Failing { retry_after }, &format!("fails, {status}"))),
             _ if response.is_broken() => {

@@ -125,8 +125,12 @@ impl Cluster {
             change.circuit.is_some(),
             circuit.map(|opened| opened.until),
             circuit.map_or(0, |opened| i32::try_from(opened.reopened).unwrap_or(i32::MAX)),
-            change.rest.as_ref().map(|rest| rest.until),
-            change.rest.as_ref().filter(|rest| rest.reason.is_cooldown()).and_then(|rest| stored_reason(&rest.reason)),
+            change.cooldown.as_ref().map(|cooldown| cooldown.until),
+            change
+                .cooldown
+                .as_ref()
+                .filter(|cooldown| cooldown.reason.is_cooldown())
+                .and_then(|cooldown| stored_reason(&cooldown.reason)),
             change.misconfigured_until.is_some(),
             change.misconfigured_until.flatten(),
             out,
@@ -187,13 +191,13 @@ impl Cluster {
 fn read(row: ProviderRow) -> Result<ProviderStatus, StoreError> {
     let mode = ProviderMode::parse(&row.mode).ok_or_else(|| unreadable(format_args!("unknown mode {}", row.mode)))?;
     let opened = |until| OpenCircuit { until, reopened: u32::try_from(row.reopened).unwrap_or(0) };
-    let rest = row.resting_until.zip(row.resting_reason).map(|(until, name)| match read_reason(&name) {
+    let cooldown = row.resting_until.zip(row.resting_reason).map(|(until, name)| match read_reason(&name) {
         Some(reason) if reason.is_cooldown() => Ok(Cooldown { reason, until }),
         _ => Err(unreadable(format_args!("unknown reason {name}"))),
     });
     let known = ProviderHealth {
         circuit: row.open_until.map(opened),
-        rest: rest.transpose()?,
+        cooldown: cooldown.transpose()?,
         misconfigured_until: row.misconfigured_until,
         domains: read_domains(&row.domains)?,
         causes: read_causes(&row.causes),

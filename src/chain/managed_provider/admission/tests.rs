@@ -65,8 +65,8 @@ async fn a_dropped_call_returns_its_slot_and_does_not_affect_health() {
 
 #[tokio::test(start_paused = true)]
 async fn a_cooldown_lasts_as_long_as_the_provider_asked_or_as_configured() {
-    let throttled = |retry_after| answer(OutcomeClass::Throttled, ProviderSignal::Resting { retry_after });
-    let quota = |retry_after| answer(OutcomeClass::QuotaUsedUp, ProviderSignal::Resting { retry_after });
+    let throttled = |retry_after| answer(OutcomeClass::Throttled, ProviderSignal::Cooldown { retry_after });
+    let quota = |retry_after| answer(OutcomeClass::QuotaUsedUp, ProviderSignal::Cooldown { retry_after });
     let failing = |retry_after| answer(OutcomeClass::Unavailable, ProviderSignal::Failing { retry_after });
     let named = Some(Duration::from_secs(33));
     let table = [
@@ -76,8 +76,8 @@ async fn a_cooldown_lasts_as_long_as_the_provider_asked_or_as_configured() {
         (quota(None), 300, "quota used up"),
         (quota(named), 33, "quota used up"),
         (quota(Some(Duration::MAX)), 24 * 60 * 60, "quota used up"),
-        (failing(named), 33, "resting as it asked"),
-        (failing(Some(Duration::MAX)), 24 * 60 * 60, "resting as it asked"),
+        (failing(named), 33, "in cooldown (Retry-After)"),
+        (failing(Some(Duration::MAX)), 24 * 60 * 60, "in cooldown (Retry-After)"),
         (answer(OutcomeClass::Misconfigured, ProviderSignal::Misconfigured), 300, "misconfigured"),
     ];
     for (answer, seconds, reason) in table {
@@ -101,7 +101,7 @@ async fn the_longer_of_open_circuit_and_cooldown_is_waited_for_and_named() {
     };
     // Four failures open the circuit for 10 s. The first call ends a second later, too late for the breaker, and asks
     // for a wait of its own.
-    for (seconds, reason) in [(5, "circuit is open"), (9, "circuit is open"), (40, "resting as it asked")] {
+    for (seconds, reason) in [(5, "circuit is open"), (9, "circuit is open"), (40, "in cooldown (Retry-After)")] {
         let test = test_chain(|_| ());
         test.mock("a").will([named(seconds)]);
         let mut late = Box::pin(test.send(offer(1)));
@@ -208,8 +208,8 @@ async fn health_found_by_one_process_applies_in_another() {
 #[tokio::test(start_paused = true)]
 async fn findings_from_before_an_operator_reenabled_the_provider_are_ignored() {
     let test = TestChain::of(["a", "b"]);
-    let resting = ProviderSignal::Resting { retry_after: None };
-    test.mock("a").will(vec![MockAnswer::Answer(OutcomeClass::QuotaUsedUp, resting, Duration::from_secs(5)); 2]);
+    let cooldown = ProviderSignal::Cooldown { retry_after: None };
+    test.mock("a").will(vec![MockAnswer::Answer(OutcomeClass::QuotaUsedUp, cooldown, Duration::from_secs(5)); 2]);
     test.send(offer(1)).await;
     advance(Duration::from_secs(400)).await;
     // During a call, and while the result of the last one is not shared yet.
@@ -503,7 +503,7 @@ async fn a_provider_that_is_not_being_probed_takes_every_priority() {
     let _bulk: Vec<_> = (0..5).map(|_| test.chain.reserve(&ProviderName::new("a"), Priority::Bulk)).collect();
     assert_eq!(summary(&send_of(&test, Priority::High).await), "a:ACCEPTED");
     // Nor does slow start leave calls to lower priorities.
-    test.mock("a").will([answer(OutcomeClass::Throttled, ProviderSignal::Resting { retry_after: None })]);
+    test.mock("a").will([answer(OutcomeClass::Throttled, ProviderSignal::Cooldown { retry_after: None })]);
     send_of(&test, Priority::High).await;
     advance(Duration::from_secs(8)).await;
     assert_eq!(summary(&send_of(&test, Priority::High).await), "a:ACCEPTED");

@@ -1,6 +1,6 @@
 use super::*;
 
-const ACCOUNT_REST: Duration = Duration::from_secs(300);
+const ACCOUNT_COOLDOWN: Duration = Duration::from_secs(300);
 
 fn cooldown(reason: UnavailableReason, seconds: u64) -> CallReport {
     CallReport::Cooldown { reason, duration: Duration::from_secs(seconds), jitter: Duration::ZERO }
@@ -15,7 +15,7 @@ struct CooldownTest {
 impl CooldownTest {
     fn new() -> Self {
         let now = Instant::now();
-        Self { cooldowns: Cooldowns::new(ACCOUNT_REST, now), now }
+        Self { cooldowns: Cooldowns::new(ACCOUNT_COOLDOWN, now), now }
     }
 
     fn pass(&mut self, seconds: u64) {
@@ -175,14 +175,17 @@ fn a_cooldown_has_jitter_here_and_is_shared_without_it() {
     let (duration, jitter) = (Duration::from_secs(20), Duration::from_secs(2));
     test.call("a.example", CallReport::Cooldown { reason: UnavailableReason::Throttled, duration, jitter });
     assert_eq!(test.wait("a.example"), Some((UnavailableReason::Throttled, 22)));
-    assert_eq!(test.cooldowns.known().rest.map(|rest| rest.until - test.now), Some(Duration::from_secs(20)));
+    assert_eq!(
+        test.cooldowns.known().cooldown.map(|cooldown| cooldown.until - test.now),
+        Some(Duration::from_secs(20))
+    );
 }
 
 #[test]
 fn findings_of_others_apply_and_are_not_shared_again() {
     let mut test = CooldownTest::new();
     let remote = ProviderHealth {
-        rest: Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: test.now + Duration::from_secs(60) }),
+        cooldown: Some(Cooldown { reason: UnavailableReason::QuotaUsedUp, until: test.now + Duration::from_secs(60) }),
         misconfigured_until: Some(test.now + Duration::from_secs(300)),
         domains: [("b.example".to_owned(), test.now + Duration::from_secs(300))].into(),
         ..ProviderHealth::default()
@@ -205,7 +208,7 @@ fn findings_of_others_apply_and_are_not_shared_again() {
 
 /// Another process has just found that the account and a domain are misconfigured.
 fn found_out_at(now: Instant) -> ProviderHealth<Instant> {
-    let until = now + ACCOUNT_REST;
+    let until = now + ACCOUNT_COOLDOWN;
     ProviderHealth {
         misconfigured_until: Some(until),
         domains: [("b.example".to_owned(), until)].into(),

@@ -78,7 +78,8 @@ impl TrackerState {
 
     /// Merges health that was found elsewhere, without marking it as a change to share.
     pub(super) fn adopt(&mut self, remote: ProviderHealth<Instant>, random: f64, now: Instant) {
-        let cooldown = remote.rest.as_ref().map_or(Duration::ZERO, |rest| rest.until.saturating_duration_since(now));
+        let cooldown =
+            remote.cooldown.as_ref().map_or(Duration::ZERO, |last| last.until.saturating_duration_since(now));
         // Keep our causes only for the reasons that the remote health does not report.
         self.causes.retain(|reason, _| !remote.is_unavailable_for(reason));
         self.causes.extend(remote.causes.clone());

@@ -100,7 +100,7 @@ fn refusals_contain_the_error_code_of_aws() {
         assert_eq!((refusal.signal, refusal.cause.as_str()), (ProviderSignal::Misconfigured, expected));
     }
     for throttled in [read_xml(400, &error("Throttling")), read(400, r#"{"code":"ThrottlingException"}"#)] {
-        assert_eq!(throttled.signal, ProviderSignal::Resting { retry_after: None }, "{}", throttled.cause);
+        assert_eq!(throttled.signal, ProviderSignal::Cooldown { retry_after: None }, "{}", throttled.cause);
     }
     let CredentialError { signal, cause } = read_xml(400, &error("IDPCommunicationError"));
     assert_eq!(signal, ProviderSignal::Failing { retry_after: None });

@@ -271,8 +271,8 @@ fn the_signal_follows_from_class_and_scope() {
         (FinalDot, "554 no", ProviderSignal::Healthy),
         (FinalDot, "552 too big", ProviderSignal::Healthy),
         (Mail, "451 4.3.0 no", ProviderSignal::Failing { retry_after: None }),
-        (Mail, "421 no", ProviderSignal::Resting { retry_after: None }),
-        (FinalDot, "554 5.7.0 limit exceeded", ProviderSignal::Resting { retry_after: None }),
+        (Mail, "421 no", ProviderSignal::Cooldown { retry_after: None }),
+        (FinalDot, "554 5.7.0 limit exceeded", ProviderSignal::Cooldown { retry_after: None }),
         (Auth, "535 no", ProviderSignal::Misconfigured),
         (FinalDot, "550 5.7.26 no", ProviderSignal::MisconfiguredForSenderDomain),
     ];
