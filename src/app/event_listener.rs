@@ -6,7 +6,7 @@ use futures_util::{FutureExt as _, future::BoxFuture};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use super::{StartError, cell::Cell};
+use super::{StartError, services::Services};
 use crate::{
     config::{Role, Settings},
     event_receiver::{EventEndpoints, serve_events},
@@ -15,13 +15,13 @@ use crate::{
 /// Returns the address, if there is one, and the part that serves it until `stop` is canceled.
 pub(super) async fn open(
     settings: &Settings,
-    cell: &Cell<'_>,
+    services: &Services<'_>,
     stop: CancellationToken,
 ) -> Result<(Option<SocketAddr>, BoxFuture<'static, ()>), StartError> {
     let Some(wanted) = settings.events.listen.filter(|_| settings.process.roles.has(Role::Api)) else {
         return Ok((None, stop.cancelled_owned().boxed()));
     };
-    let endpoints = EventEndpoints::new(settings, cell.parts.event_sources.clone(), cell.store.events.clone());
+    let endpoints = EventEndpoints::new(settings, services.parts.event_sources.clone(), services.store.events.clone());
     let cannot_listen = |error| StartError::Events(wanted, error);
     let listener = TcpListener::bind(wanted).await.map_err(cannot_listen)?;
     let address = listener.local_addr().map_err(cannot_listen)?;

@@ -5,7 +5,6 @@
 //!
 //! Stop: report not serving, stop claiming, finish the sends, calls and emails in progress, then write the outcomes.
 
-mod cell;
 mod cluster;
 mod connections;
 mod event_listener;
@@ -16,6 +15,7 @@ mod providers;
 mod readiness;
 mod reloadable;
 mod reloader;
+mod services;
 mod statistics;
 
 use std::{collections::BTreeSet, net::SocketAddr, path::PathBuf, time::Duration};
@@ -42,8 +42,8 @@ use crate::{
     web::{LifecycleHandle, WebServer},
     webhooks::WebhookSettingsError,
 };
-use cell::Cell;
 use reloadable::ReloadableParts;
+use services::Services;
 
 pub use connections::{ConnectionTests, test_connections};
 pub use providers::check_providers;
@@ -135,7 +135,7 @@ pub struct App {
 /// Migrates the database, and creates partitions for the days ahead. Returns the number of migrations that were
 /// missing.
 pub async fn migrate(settings: &Settings) -> Result<usize, StartError> {
-    let store = cell::connect(settings).await?;
+    let store = services::connect(settings).await?;
     let missing = store.database.missing_migrations().await?;
     store.database.migrate().await?;
     store.outbox.create_partitions(settings.retention.days_ahead).await?;
@@ -173,49 +173,50 @@ impl App {
         let ports = SubmissionPorts::open(settings).await?;
         let submission_addresses = ports.addresses();
         let web = if web.is_some() { web } else { open_web(settings, &lifecycle).await? };
-        let cell = Cell::open(settings).await?;
+        let services = Services::open(settings).await?;
         let leave = CancellationToken::new();
         let stop = leave.child_token();
-        let (events_address, events) = event_listener::open(settings, &cell, stop.clone()).await?;
-        let (express, sending) = cell.sending(&stop);
-        let membership = cell.membership();
+        let (events_address, events) = event_listener::open(settings, &services, stop.clone()).await?;
+        let (express, sending) = services.sending(&stop);
+        let membership = services.membership();
         let joined = membership.join().await;
-        let maintenance = cell.maintenance();
+        let maintenance = services.maintenance();
         maintenance.check_partitions().await;
-        let mut monitor = cell.database_monitor(&maintenance);
+        let mut monitor = services.database_monitor(&maintenance);
         monitor.check().await;
-        let watching_content = cell.watch_content_store().await;
-        let mut inputs = cell.readiness(&monitor, &maintenance);
+        let watching_content = services.watch_content_store().await;
+        let mut inputs = services.readiness(&monitor, &maintenance);
         readiness::observe_database(inputs.clone());
-        let intake = cell.intake(express);
-        cell.watch_calls(&intake, &inputs);
-        let sql_intake = cell.sql_intake(&intake, &stop)?;
-        let context = cell.api_context(intake.clone(), lifecycle.process_state());
+        let intake = services.intake(express);
+        services.watch_calls(&intake, &inputs);
+        let sql_intake = services.sql_intake(&intake, &stop)?;
+        let context = services.api_context(intake.clone(), lifecycle.process_state());
         let operator = context.operator.clone();
         let maintenance = maintenance.run(operator.clone()).boxed();
-        let alerts = send_alerts(&cell, operator.clone(), outage, &lifecycle, &stop);
+        let alerts = send_alerts(&services, operator.clone(), outage, &lifecycle, &stop);
         lifecycle.set_problems(operator.clone());
         let context = settings.process.roles.has(Role::Api).then_some(context);
         let mut revocations = async {}.boxed();
         if let Some(context) = context.clone().filter(|_| web.is_some() && settings.has_console()) {
-            revocations = Revocations::start(&cell.parts.settings, context.store.sessions.clone()).await.run().boxed();
-            lifecycle.set_console(Console::new(&cell.parts.settings, operator.clone()));
+            revocations =
+                Revocations::start(&services.parts.settings, context.store.sessions.clone()).await.run().boxed();
+            lifecycle.set_console(Console::new(&services.parts.settings, operator.clone()));
         }
-        let submission = serve_submission(ports, context.as_ref(), &cell, stop.clone())?;
-        let api = context.map_or_else(Api::of_health, Api::new).with_problem_sources(cell.problems.clone());
+        let submission = serve_submission(ports, context.as_ref(), &services, stop.clone())?;
+        let api = context.map_or_else(Api::of_health, Api::new).with_problem_sources(services.problems.clone());
         lifecycle.set_running(inputs.current());
         let readiness = readiness::report(inputs, api.readiness(), lifecycle.clone());
         let watching = async { tokio::join!(monitor.run(), readiness, watching_content, revocations) };
         let watching = stop.clone().run_until_cancelled_owned(watching);
-        let api = serve_api(api, listener, cell.parts.clone(), stop.clone());
+        let api = serve_api(api, listener, services.parts.clone(), stop.clone());
         let failed = CancellationToken::new();
         Ok(Self {
             address,
             events_address,
             submission_addresses,
             web,
-            sending: spawn(while_it_runs(sending, cell.checks(&stop)), &failed),
-            webhooks: spawn(cell.parts.webhooks.clone().run(stop.clone()), &failed),
+            sending: spawn(while_it_runs(sending, services.checks(&stop)), &failed),
+            webhooks: spawn(services.parts.webhooks.clone().run(stop.clone()), &failed),
             maintenance: spawn(stop.clone().run_until_cancelled_owned(maintenance), &failed),
             api: spawn(while_it_runs(api, watching), &failed),
             submission: spawn(submission, &failed),
@@ -223,10 +224,10 @@ impl App {
             sql_intake: spawn(sql_intake, &failed),
             alerts: spawn(alerts, &failed),
             membership: spawn(membership.run(joined, leave.clone()), &failed),
-            statistics: spawn(statistics::run(cell.store.statistics.clone(), leave.clone()), &failed),
-            providers: cell.registry,
-            parts: cell.parts,
-            store: cell.store,
+            statistics: spawn(statistics::run(services.store.statistics.clone(), leave.clone()), &failed),
+            providers: services.registry,
+            parts: services.parts,
+            store: services.store,
             intake,
             failed,
             lifecycle,
@@ -352,27 +353,27 @@ async fn serve_api(api: Api, listener: TcpListener, parts: ReloadableParts, stop
 fn serve_submission(
     ports: SubmissionPorts,
     api: Option<&ApiContext>,
-    cell: &Cell<'_>,
+    services: &Services<'_>,
     stop: CancellationToken,
 ) -> Result<BoxFuture<'static, ()>, StartError> {
     let Some(api) = api.filter(|_| !ports.is_empty()) else { return Ok(stop.cancelled_owned().boxed()) };
-    let (intake, clients, memory) = (api.intake.clone(), cell.parts.clients.clone(), api.memory.clone());
-    Ok(SubmissionServer::new(&cell.parts.settings.get(), intake, clients, memory)?.serve(ports, stop).boxed())
+    let (intake, clients, memory) = (api.intake.clone(), services.parts.clients.clone(), api.memory.clone());
+    Ok(SubmissionServer::new(&services.parts.settings.get(), intake, clients, memory)?.serve(ports, stop).boxed())
 }
 
 /// Returns the part that sends alert notices until `stop`: about the cluster, and about this process's database
 /// connection.
 fn send_alerts(
-    cell: &Cell<'_>,
+    services: &Services<'_>,
     operator: Operator,
     outage: OutageAlerts,
     lifecycle: &LifecycleHandle,
     stop: &CancellationToken,
 ) -> BoxFuture<'static, ()> {
-    let settings = &cell.parts.settings;
-    let job = AlertJob::new(settings.clone(), operator, cell.notice_sender());
+    let settings = &services.parts.settings;
+    let job = AlertJob::new(settings.clone(), operator, services.notice_sender());
     let outage = outage
-        .run(settings.clone(), lifecycle.process_state(), job.fault(), cell.notice_sender(), stop.clone())
+        .run(settings.clone(), lifecycle.process_state(), job.fault(), services.notice_sender(), stop.clone())
         .boxed();
     futures_util::future::join(job.run(stop.clone()).boxed(), outage).map(drop).boxed()
 }

@@ -40,8 +40,11 @@ use crate::{
     telemetry::{self, OutboxGauges},
 };
 
+/// The released name of this module in logs and log filters.
+const LOG_TARGET: &str = "postrider::app::cell";
+
 /// The services of a process: the store, the providers and the chains of its one database.
-pub(super) struct Cell<'a> {
+pub(super) struct Services<'a> {
     settings: &'a Settings,
     pub(super) store: Store,
     pub(super) registry: ProviderRegistry,
@@ -69,7 +72,7 @@ pub(super) async fn connect(settings: &Settings) -> Result<Store, StartError> {
         let delay = backoff.next_delay();
         match Store::connect(&settings.database, url).await {
             Err(StoreError::Unavailable(reason)) if delay < Duration::from_secs(10) => {
-                tracing::warn!(%reason, "the database is not available yet; trying again");
+                tracing::warn!(target: LOG_TARGET, %reason, "the database is not available yet; trying again");
                 tokio::time::sleep(delay).await;
             }
             answer => return Ok(answer?),
@@ -77,7 +80,7 @@ pub(super) async fn connect(settings: &Settings) -> Result<Store, StartError> {
     }
 }
 
-impl<'a> Cell<'a> {
+impl<'a> Services<'a> {
     /// Connects to the database, whose tables must be up to date, and builds the parts that a reload replaces.
     pub(super) async fn open(settings: &'a Settings) -> Result<Self, StartError> {
         let content_store = ContentStore::new(&settings.content_store).map_err(StartError::ContentStore)?;
@@ -89,7 +92,7 @@ impl<'a> Cell<'a> {
         // Compact the tally before anything is written: after a restore on another server, its sums refer to
         // transaction IDs of the old server.
         if let Err(error) = store.outbox.compact_tally().await {
-            tracing::warn!(%error, "the tally could not be folded; maintenance does it later");
+            tracing::warn!(target: LOG_TARGET, %error, "the tally could not be folded; maintenance does it later");
         }
         store.outbox =
             store.outbox.with_longest_wait(settings.retry.longest_wait).with_compression(settings.database.compression);
@@ -101,7 +104,7 @@ impl<'a> Cell<'a> {
         let registry = ProviderRegistry::default();
         let notifier = Notifier::new(store.database.clock().clone());
         let parts = Box::pin(ReloadableParts::new(settings, &store, &registry, &notifier)).await?;
-        let cell = Self {
+        let services = Self {
             settings,
             notifier,
             store,
@@ -114,10 +117,10 @@ impl<'a> Cell<'a> {
             content_store_ready: watch::Sender::new(true),
             gauges: OutboxGauges::exported(),
         };
-        if cell.has(Role::Dispatch) {
-            providers::observe_providers(cell.registry.clone(), cell.store.database.clock().clone());
+        if services.has(Role::Dispatch) {
+            providers::observe_providers(services.registry.clone(), services.store.database.clock().clone());
         }
-        Ok(cell)
+        Ok(services)
     }
 
     fn has(&self, role: Role) -> bool {
