@@ -218,8 +218,8 @@ impl<'a> RowReader<'a> {
         }
         let finding = RowAction::of_word(word).or_else(|| RowAction::of_word(code))?;
         // In a list of customers, "manual" says how they were entered.
-        let is_doubtful = self.kind == FileKind::Other && finding == RowAction::Suppress(SuppressionReason::Manual);
-        (!is_doubtful || self.table.columns.name_reasons()).then_some(finding)
+        let is_uncertain = self.kind == FileKind::Other && finding == RowAction::Suppress(SuppressionReason::Manual);
+        (!is_uncertain || self.table.columns.name_reasons()).then_some(finding)
     }
 
     /// The reason of a row that states none.

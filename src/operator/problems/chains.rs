@@ -23,7 +23,7 @@ const NEXT_STEP: &str = "Repair the providers, or turn them on. `postrider provi
 enum SendingState {
     Sends,
     /// The provider takes emails, but its last test email has failed.
-    Doubtful,
+    Suspect,
     Stopped,
 }
 
@@ -138,7 +138,7 @@ impl SendingState {
             (Availability::Off | Availability::Draining, _) => Self::Stopped,
             (Availability::PartlyAvailable, _) | (_, None | Some(ProblemOrigin::Demotion)) => Self::Sends,
             (Availability::Unavailable, _) | (_, Some(ProblemOrigin::Check | ProblemOrigin::Emails)) => Self::Stopped,
-            (_, Some(ProblemOrigin::TestEmail)) => Self::Doubtful,
+            (_, Some(ProblemOrigin::TestEmail)) => Self::Suspect,
         }
     }
 }
@@ -148,12 +148,12 @@ mod tests {
     use super::*;
     use crate::problem::AffectedMessages;
 
-    /// The problems of chains that are named a, b and c. The name of a provider says whether it is down or doubtful.
+    /// The problems of chains that are named a, b and c. The name of a provider says whether it is down or suspect.
     fn problems(chains: &[&str]) -> Vec<Problem> {
         fn member(name: &str) -> Member<'_> {
             let state = match name.trim_end_matches(char::is_numeric) {
                 "down" => SendingState::Stopped,
-                "doubtful" => SendingState::Doubtful,
+                "suspect" => SendingState::Suspect,
                 _ => SendingState::Sends,
             };
             Member { name, state, since: None }
@@ -167,10 +167,10 @@ mod tests {
         let cases: [(&[&str], &[&str]); 11] = [
             (&[], &[]),
             (&["up"], &[]),
-            (&["doubtful"], &[]),
+            (&["suspect"], &[]),
             (&["up1 up2 down"], &[]),
             (&["up down"], &["NO_SECOND_PROVIDER chain=a"]),
-            (&["doubtful down"], &["NO_SECOND_PROVIDER chain=a"]),
+            (&["suspect down"], &["NO_SECOND_PROVIDER chain=a"]),
             (&["up down", "down up", "up2 down"], &["NO_SECOND_PROVIDER chain=a", "NO_SECOND_PROVIDER chain=c"]),
             (&["down"], &["NOTHING_SENT"]),
             (&["down1 down2", "down2"], &["NOTHING_SENT"]),
@@ -190,7 +190,7 @@ mod tests {
             (Availability::Probing, None, SendingState::Sends),
             (Availability::Demoted, None, SendingState::Sends),
             (Availability::PartlyAvailable, Some(ProblemOrigin::Emails), SendingState::Sends),
-            (Availability::Failing, Some(ProblemOrigin::TestEmail), SendingState::Doubtful),
+            (Availability::Failing, Some(ProblemOrigin::TestEmail), SendingState::Suspect),
             (Availability::Unavailable, Some(ProblemOrigin::TestEmail), SendingState::Stopped),
             (Availability::Failing, Some(ProblemOrigin::Check), SendingState::Stopped),
             (Availability::Probing, Some(ProblemOrigin::Emails), SendingState::Stopped),

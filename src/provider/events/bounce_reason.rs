@@ -75,8 +75,8 @@ pub(super) fn classify(given: Bounce, status: SmtpStatus, reply: &str, recipient
         (None, NoSuchAddress) if !evidence.gives_no_reason() => Other,
         (None, reason) => reason,
     };
-    let is_doubtful = reason == NoSuchAddress && evidence.named_address == NamedAddress::Other;
-    Bounce { permanent: given.permanent && !status.has_class(4), reason: if is_doubtful { Other } else { reason } }
+    let is_uncertain = reason == NoSuchAddress && evidence.named_address == NamedAddress::Other;
+    Bounce { permanent: given.permanent && !status.has_class(4), reason: if is_uncertain { Other } else { reason } }
 }
 
 /// The parts of a reply that the rules examine.

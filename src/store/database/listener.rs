@@ -25,7 +25,7 @@ pub(in crate::store) struct ListenConnection {
     listener: PgListener,
     servers: Arc<Servers>,
     server: usize,
-    doubts: watch::Receiver<Option<Instant>>,
+    suspects: watch::Receiver<Option<Instant>>,
     limit: Duration,
 }
 
@@ -43,7 +43,7 @@ impl Runner {
     async fn try_listen(&self, channel: &str) -> sqlx::Result<ListenConnection> {
         let (servers, limit) = (self.servers.clone(), self.limit);
         // Subscribe before connecting, so that the failure of another connection meanwhile is not missed.
-        let (doubts, server) = (servers.doubts.watch(), servers.first());
+        let (suspects, server) = (servers.suspects.watch(), servers.first());
         let pool = PgPoolOptions::new()
             .max_connections(1)
             .idle_timeout(None)
@@ -54,7 +54,7 @@ impl Runner {
             let mut listener = PgListener::connect_with(&pool).await?;
             listener.eager_reconnect(false);
             listener.listen(channel).await?;
-            let mut listening = ListenConnection { listener, servers, server, doubts, limit };
+            let mut listening = ListenConnection { listener, servers, server, suspects, limit };
             listening.expect_primary().await?;
             Ok::<_, sqlx::Error>(listening)
         };
@@ -69,7 +69,7 @@ impl ListenConnection {
         loop {
             tokio::select! {
                 received = self.listener.try_recv() => return received,
-                Ok(()) = self.doubts.changed() => {}
+                Ok(()) = self.suspects.changed() => {}
                 () = sleep(QUIET) => {}
             }
             self.expect_primary().await?;

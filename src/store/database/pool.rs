@@ -23,7 +23,7 @@ use tokio::{
 
 use super::{
     LONG_TIMEOUT,
-    servers::{ConnectionDoubts, ServerConnection, Servers},
+    servers::{ServerConnection, Servers, SuspectConnections},
 };
 use crate::store::error::ConnectError;
 use crate::{
@@ -95,11 +95,11 @@ impl Manager for Connector {
         if self.servers.is_out_of_date(open.server, open.since) {
             return Err(RecycleError::message("the server takes no writes"));
         }
-        if self.servers.doubts.is_silent(open.idle_since) {
+        if self.servers.suspects.is_silent(open.idle_since) {
             open.discard();
             return Err(RecycleError::message("another connection stopped answering while this one was idle"));
         }
-        if !self.servers.doubts.is_doubted(open.idle_since) {
+        if !self.servers.suspects.is_suspect(open.idle_since) {
             return Ok(());
         }
         let Some(connection) = &mut open.connection else {
@@ -109,7 +109,7 @@ impl Manager for Connector {
         match answer {
             Ok(Ok(())) => return Ok(()),
             Ok(Err(_)) => {}
-            Err(_) => self.servers.doubts.record_ping_timeout(),
+            Err(_) => self.servers.suspects.record_ping_timeout(),
         }
         open.discard();
         Err(RecycleError::message("the connection does not answer"))
@@ -237,7 +237,7 @@ impl PooledConnection {
         let mut answers = QueryResults::new();
         let mut stream = self.connection()?.fetch_many(query);
         let answered = loop {
-            match wait_for(stream.try_next(), limit, &servers.doubts).await {
+            match wait_for(stream.try_next(), limit, &servers.suspects).await {
                 Ok(Some(answer)) => answers.push(answer),
                 last => break last,
             }
@@ -250,7 +250,7 @@ impl PooledConnection {
     pub(super) async fn begin(&mut self, sql: AssertSqlSafe<String>, limit: Duration) -> sqlx::Result<()> {
         self.is_in_transaction = true;
         let servers = self.servers.clone();
-        let answer = wait_for(sqlx::raw_sql(sql).execute(self.connection()?), limit, &servers.doubts).await;
+        let answer = wait_for(sqlx::raw_sql(sql).execute(self.connection()?), limit, &servers.suspects).await;
         self.judge(answer).map(drop)
     }
 
@@ -263,7 +263,7 @@ impl PooledConnection {
 
     pub(super) async fn commit(mut self) -> sqlx::Result<()> {
         let (limit, servers) = (self.limit, self.servers.clone());
-        let answer = wait_for(sqlx::raw_sql("commit").execute(self.connection()?), limit, &servers.doubts).await;
+        let answer = wait_for(sqlx::raw_sql("commit").execute(self.connection()?), limit, &servers.suspects).await;
         self.judge(answer)?;
         self.is_in_transaction = false;
         Ok(())
@@ -289,7 +289,7 @@ impl PooledConnection {
                 self.servers.mark_read_only(open.server);
                 drop(Object::take(open));
             }
-            self.servers.doubts.doubt();
+            self.servers.suspects.mark_suspect();
         }
         answer
     }
@@ -321,11 +321,11 @@ async fn clear(mut open: Object<Connector>, servers: Arc<Servers>, limit: Durati
         }
         if is_in_transaction { sqlx::raw_sql("rollback").execute(connection).await.map(drop) } else { Ok(()) }
     };
-    match wait_for(end, limit, &servers.doubts).await {
+    match wait_for(end, limit, &servers.suspects).await {
         Ok(()) => open.idle_since = Instant::now(),
         Err(_) => {
             discard(open);
-            servers.doubts.doubt();
+            servers.suspects.mark_suspect();
         }
     }
 }
@@ -335,9 +335,9 @@ async fn clear(mut open: Object<Connector>, servers: Arc<Servers>, limit: Durati
 async fn wait_for<T>(
     answer: impl Future<Output = sqlx::Result<T>>,
     limit: Duration,
-    doubts: &ConnectionDoubts,
+    suspects: &SuspectConnections,
 ) -> sqlx::Result<T> {
-    let mut silences = doubts.watch_ping_timeouts();
+    let mut silences = suspects.watch_ping_timeouts();
     tokio::select! {
         answer = answer => answer,
         () = sleep(limit) => Err(no_answer(limit)),

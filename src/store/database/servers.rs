@@ -40,7 +40,7 @@ pub(crate) struct Servers {
     url_file: Option<PathBuf>,
     /// The server to try first: the one that was the primary the last time.
     first: AtomicUsize,
-    pub(super) doubts: ConnectionDoubts,
+    pub(super) suspects: SuspectConnections,
 }
 
 struct Server {
@@ -67,7 +67,7 @@ impl Servers {
             url: Mutex::new(url.clone()),
             url_file: url_file.map(Path::to_owned),
             first: AtomicUsize::new(0),
-            doubts: ConnectionDoubts::default(),
+            suspects: SuspectConnections::default(),
         })
     }
 
@@ -236,23 +236,23 @@ impl Server {
 /// Tracks connection failures in this process, to mark the other connections as suspect. A connection that is lost or
 /// stops responding is seldom the only one.
 #[derive(Default)]
-pub(super) struct ConnectionDoubts {
+pub(super) struct SuspectConnections {
     /// When a connection was last lost or did not answer. Those that were idle then are checked before they are used.
-    doubted: watch::Sender<Option<Instant>>,
+    last_failure: watch::Sender<Option<Instant>>,
     /// When a connection last did not even answer a ping. Those that were idle then are dropped without a check, which
     /// would have to wait for each of them in turn.
     silent: watch::Sender<Option<Instant>>,
 }
 
-impl ConnectionDoubts {
+impl SuspectConnections {
     /// Records that a connection was lost, or did not answer a statement.
-    pub(super) fn doubt(&self) {
-        self.doubted.send_replace(Some(Instant::now()));
+    pub(super) fn mark_suspect(&self) {
+        self.last_failure.send_replace(Some(Instant::now()));
     }
 
     /// Returns a receiver that is notified whenever a connection is lost or does not respond.
     pub(super) fn watch(&self) -> watch::Receiver<Option<Instant>> {
-        self.doubted.subscribe()
+        self.last_failure.subscribe()
     }
 
     /// Returns a receiver that is notified whenever a connection does not answer a ping.
@@ -262,11 +262,11 @@ impl ConnectionDoubts {
 
     pub(super) fn record_ping_timeout(&self) {
         self.silent.send_replace(Some(Instant::now()));
-        self.doubt();
+        self.mark_suspect();
     }
 
-    pub(super) fn is_doubted(&self, idle_since: Instant) -> bool {
-        idle_since.elapsed() >= FRESH || is_before(idle_since, &self.doubted)
+    pub(super) fn is_suspect(&self, idle_since: Instant) -> bool {
+        idle_since.elapsed() >= FRESH || is_before(idle_since, &self.last_failure)
     }
 
     pub(super) fn is_silent(&self, idle_since: Instant) -> bool {
