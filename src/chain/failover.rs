@@ -200,8 +200,8 @@ impl FailoverRound {
             traceparent: String::new(),
         };
         let attempt = provider.send(permits, request, skipped).await;
-        let is_crowded = matches!(attempt.outcome.signal, ProviderSignal::Crowded { .. });
-        if is_crowded && self.attempts_by(provider.name()) < TRIES_AT_CONNECTION_LIMIT {
+        let is_at_connection_limit = matches!(attempt.outcome.signal, ProviderSignal::ConnectionLimit { .. });
+        if is_at_connection_limit && self.attempts_by(provider.name()) < TRIES_AT_CONNECTION_LIMIT {
             self.busy.push(provider.clone());
         }
         self.add_attempt(attempt)

@@ -214,7 +214,7 @@ pub enum ProviderSignal {
     /// such answers in a row mean that our account is not set up.
     Refusing,
     /// Its connection limit is reached: it is healthy, but gets fewer messages concurrently.
-    Crowded {
+    ConnectionLimit {
         /// How many other connections this process has to it.
         others: usize,
     },

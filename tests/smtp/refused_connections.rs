@@ -24,7 +24,7 @@ async fn a_connection_refused_while_another_works_is_above_a_limit_whatever_the_
         seen.sort_by_key(|(classes, _)| classes[0] != OutcomeClass::Accepted);
         let expected = [
             (vec![OutcomeClass::Accepted], ProviderSignal::Healthy),
-            (vec![OutcomeClass::Throttled], ProviderSignal::Crowded { others: 1 }),
+            (vec![OutcomeClass::Throttled], ProviderSignal::ConnectionLimit { others: 1 }),
         ];
         assert_eq!(seen, expected, "{refusal}");
     }

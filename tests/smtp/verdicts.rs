@@ -34,7 +34,8 @@ const DECLINED: Classification = (Declined, MessageAtProvider, HEALTHY);
 const BUSY: Classification = (Throttled, OutcomeScope::Provider, COOLDOWN);
 const QUOTA: Classification = (QuotaUsedUp, Account, COOLDOWN);
 const RECIPIENT_DECLINED: Classification = (Declined, RecipientAtProvider, HEALTHY);
-const CROWDED: Classification = (Throttled, OutcomeScope::Provider, ProviderSignal::Crowded { others: 0 });
+const CONNECTION_LIMIT: Classification =
+    (Throttled, OutcomeScope::Provider, ProviderSignal::ConnectionLimit { others: 0 });
 const LATER: Classification = (Deferred, RecipientAtProvider, HEALTHY);
 const PUT_OFF: Classification = (Deferred, RecipientAtProvider, ProviderSignal::Deferring);
 const REJECTED: Classification = (RecipientRejected, Recipient, HEALTHY);
@@ -46,7 +47,7 @@ type Row = (&'static str, &'static str, Classification);
 const BEFORE_A_MESSAGE: [Row; 16] = [
     ("banner", "421 4.3.2 not now", DOWN),
     ("banner", "450 not now", DOWN),
-    ("banner", "421 Too many concurrent SMTP connections; please try again later.", CROWDED),
+    ("banner", "421 Too many concurrent SMTP connections; please try again later.", CONNECTION_LIMIT),
     ("AUTH", "451 Authentication failed: Maximum credits exceeded", QUOTA),
     ("banner", "554 5.7.1 your address is blocked", OUR_ACCOUNT),
     ("EHLO", "421 not now", DOWN),
@@ -130,7 +131,7 @@ const AT_THE_CONTENT: [Row; 34] = [
     (".", "421 later", PUT_OFF),
     (".", "451 4.7.1 later", PUT_OFF),
     (".", "451 Temporary service failure", DOWN),
-    (".", "432 4.3.2 Concurrent connections limit exceeded", CROWDED),
+    (".", "432 4.3.2 Concurrent connections limit exceeded", CONNECTION_LIMIT),
     (".", "451 You've exceeded your messaging limits", QUOTA),
     (".", "554 Message rejected: Email address is not verified", OUR_DOMAIN),
     (

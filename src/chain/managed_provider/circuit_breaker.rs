@@ -97,7 +97,7 @@ impl CallResult {
             ProviderSignal::Failing { retry_after } => Self::Failure { retry_after: usable_retry_after(retry_after) },
             ProviderSignal::Deferring
             | ProviderSignal::Refusing
-            | ProviderSignal::Crowded { .. }
+            | ProviderSignal::ConnectionLimit { .. }
             | ProviderSignal::Cooldown { .. }
             | ProviderSignal::Misconfigured
             | ProviderSignal::MisconfiguredForSenderDomain

@@ -120,7 +120,7 @@ impl CallReport {
             // The concurrency limit handles refused connections. Deferrals and unclear refusals are counted separately.
             ProviderSignal::Deferring
             | ProviderSignal::Refusing
-            | ProviderSignal::Crowded { .. }
+            | ProviderSignal::ConnectionLimit { .. }
             | ProviderSignal::Neutral => Self::Nothing,
         }
     }

@@ -200,7 +200,7 @@ impl HealthTracker {
             ProviderSignal::Failing { .. }
             | ProviderSignal::Deferring
             | ProviderSignal::Refusing
-            | ProviderSignal::Crowded { .. }
+            | ProviderSignal::ConnectionLimit { .. }
             | ProviderSignal::Cooldown { .. }
             | ProviderSignal::Neutral => return,
         };

@@ -133,7 +133,7 @@ where
 
 /// Returns the slot of a finished call. If the provider refused the call for too many connections, the limit is lowered.
 fn return_slot(slot: ConcurrencyPermit, signal: ProviderSignal) -> ProviderSignal {
-    if let ProviderSignal::Crowded { others } = signal
+    if let ProviderSignal::ConnectionLimit { others } = signal
         && !slot.refused(others)
     {
         return ProviderSignal::Cooldown { retry_after: Some(NO_SLOT_DELAY) };

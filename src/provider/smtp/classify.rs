@@ -59,8 +59,8 @@ const DEFERRED: Classification = (OutcomeClass::Deferred, OutcomeScope::Recipien
 const DEFERRING: Classification =
     (OutcomeClass::Deferred, OutcomeScope::RecipientAtProvider, ProviderSignal::Deferring);
 const UNAVAILABLE: Classification = (OutcomeClass::Unavailable, OutcomeScope::Provider, FAILING);
-const CROWDED: Classification =
-    (OutcomeClass::Throttled, OutcomeScope::Provider, ProviderSignal::Crowded { others: 0 });
+const CONNECTION_LIMIT: Classification =
+    (OutcomeClass::Throttled, OutcomeScope::Provider, ProviderSignal::ConnectionLimit { others: 0 });
 const THROTTLED: Classification = (OutcomeClass::Throttled, OutcomeScope::Provider, COOLDOWN);
 const QUOTA: Classification = (OutcomeClass::QuotaUsedUp, OutcomeScope::Account, COOLDOWN);
 const ACCOUNT: Classification = (OutcomeClass::Misconfigured, OutcomeScope::Account, ProviderSignal::Misconfigured);
@@ -104,7 +104,7 @@ fn refused(stage: Stage, reply: &Reply) -> ClassifiedReply {
 pub(super) fn may_be_connection_limit(failure: &SmtpFailure) -> bool {
     match &failure.cause {
         Cause::Reply(reply) => match classify(failure).signal {
-            ProviderSignal::Crowded { .. } | ProviderSignal::Failing { .. } => true,
+            ProviderSignal::ConnectionLimit { .. } | ProviderSignal::Failing { .. } => true,
             ProviderSignal::Misconfigured => {
                 let names_no_reason = || matches!(RefusalReason::of(reply), None | Some(RefusalReason::Outage));
                 failure.stage <= Stage::Hello && names_no_reason()
@@ -123,7 +123,7 @@ pub(super) fn connection_limit_reached(failure: &SmtpFailure, others: usize) -> 
         Verdict { class: OutcomeClass::Throttled, scope: OutcomeScope::Provider, ..classify(failure).verdict };
     ClassifiedReply {
         verdict,
-        signal: ProviderSignal::Crowded { others },
+        signal: ProviderSignal::ConnectionLimit { others },
         cause: Some(RefusalReason::Connections.cause()),
     }
 }
@@ -142,7 +142,7 @@ pub(super) fn weight(signal: ProviderSignal) -> u8 {
         ProviderSignal::Healthy => 1,
         ProviderSignal::Deferring => 2,
         ProviderSignal::Refusing => 3,
-        ProviderSignal::Crowded { .. } => 4,
+        ProviderSignal::ConnectionLimit { .. } => 4,
         ProviderSignal::Cooldown { .. } => 5,
         ProviderSignal::MisconfiguredForSenderDomain => 6,
         ProviderSignal::Misconfigured => 7,
@@ -213,7 +213,7 @@ fn refusal(stage: Stage, reply: &Reply, topic: Option<RefusalReason>) -> Classif
     match (topic, stage) {
         // The recipient gets another envelope.
         _ if stage == Stage::Rcpt && is_envelope_full(reply) => DEFERRED,
-        (Some(RefusalReason::Connections), _) => CROWDED,
+        (Some(RefusalReason::Connections), _) => CONNECTION_LIMIT,
         (Some(RefusalReason::Rate), _) => THROTTLED,
         (Some(RefusalReason::Quota), _) => QUOTA,
         (_, Stage::Connect | Stage::Banner | Stage::Hello | Stage::Tls | Stage::Auth) => match reply.is_temporary() {

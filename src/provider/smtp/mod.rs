@@ -239,7 +239,7 @@ impl SmtpProvider {
         };
         drop(counted);
         let meaning = classify(&failure);
-        let is_one_too_many = matches!(meaning.signal, ProviderSignal::Crowded { .. })
+        let is_one_too_many = matches!(meaning.signal, ProviderSignal::ConnectionLimit { .. })
             || may_be_connection_limit(&failure)
                 && self.pool.other_connections_work(done, limits.until(Stage::Connect)).await;
         Err(if is_one_too_many { connection_limit_reached(&failure, self.pool.connections()) } else { meaning })

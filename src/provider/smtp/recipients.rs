@@ -165,5 +165,5 @@ fn command(message: &MessageData, recipient: RecipientIndex, extensions: &Extens
 }
 
 fn asks_to_back_off(meaning: &ClassifiedReply) -> bool {
-    matches!(meaning.signal, ProviderSignal::Crowded { .. } | ProviderSignal::Cooldown { .. })
+    matches!(meaning.signal, ProviderSignal::ConnectionLimit { .. } | ProviderSignal::Cooldown { .. })
 }

@@ -223,8 +223,8 @@ async fn findings_from_before_an_operator_reenabled_the_provider_are_ignored() {
     assert_eq!(summary(&test.send(offer(1)).await), "a:ACCEPTED");
 }
 
-fn crowded() -> MockAnswer {
-    answer(OutcomeClass::Throttled, ProviderSignal::Crowded { others: 0 })
+fn at_connection_limit() -> MockAnswer {
+    answer(OutcomeClass::Throttled, ProviderSignal::ConnectionLimit { others: 0 })
 }
 
 fn deferred() -> MockAnswer {
@@ -234,7 +234,7 @@ fn deferred() -> MockAnswer {
 #[tokio::test(start_paused = true)]
 async fn a_provider_that_takes_two_connections_gets_two_messages_and_the_next_the_others() {
     let test = test_chain(|a| a.concurrency = 5);
-    test.mock("a").will([takes(5), takes(5), crowded()]);
+    test.mock("a").will([takes(5), takes(5), at_connection_limit()]);
     for refused in [1, 0] {
         let rounds = send_concurrently(&test, 5).await;
         let by = |words: &str| rounds.iter().filter(|round| summary(round) == words).count();
@@ -248,7 +248,7 @@ async fn a_provider_that_takes_two_connections_gets_two_messages_and_the_next_th
 #[tokio::test(start_paused = true)]
 async fn a_message_without_an_alternative_waits_for_a_free_connection() {
     let test = TestChain::of(["a"]);
-    test.mock("a").will([takes(5), crowded()]);
+    test.mock("a").will([takes(5), at_connection_limit()]);
     let began = Instant::now();
     let rounds = send_concurrently(&test, 2).await;
     assert_eq!([summary(&rounds[0]), summary(&rounds[1])], ["a:ACCEPTED", "a:THROTTLED a:ACCEPTED"]);
@@ -258,7 +258,7 @@ async fn a_message_without_an_alternative_waits_for_a_free_connection() {
 #[tokio::test(start_paused = true)]
 async fn a_provider_whose_connections_are_all_taken_by_others_gets_a_short_cooldown() {
     let test = test_chain(|_| {});
-    test.mock("a").will([crowded()]);
+    test.mock("a").will([at_connection_limit()]);
     assert_eq!(summary(&test.send(offer(1)).await), "a:THROTTLED b:ACCEPTED");
     assert_eq!(summary(&test.send(offer(1)).await), "b:ACCEPTED a(resting after throttling)");
     advance(Duration::from_secs(2)).await;

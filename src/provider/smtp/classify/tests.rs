@@ -26,7 +26,7 @@ fn check(table: &[(Stage, &str, Classification)]) {
 #[test]
 fn before_mail_a_refusal_is_about_the_server_or_our_account() {
     check(&[
-        (Banner, "421 too many connections", CROWDED),
+        (Banner, "421 too many connections", CONNECTION_LIMIT),
         (Banner, "421 4.7.0 try again later", UNAVAILABLE),
         (Banner, "450 come back", UNAVAILABLE),
         (Banner, "554 5.7.1 your IP address is blocked", ACCOUNT),
@@ -197,9 +197,9 @@ fn refusals_of_one_message_are_told_from_those_of_our_account() {
         (FinalDot, "550 5.7.606 Access denied, banned sending IP [192.0.2.1]", REFUSING),
         (FinalDot, "403 You are not authorized to send from that email address", SENDER_DOMAIN),
         (FinalDot, "451 4.7.1 Your sending privileges are temporarily restricted", ACCOUNT),
-        (Banner, "421 #4.4.5 Too many TLS sessions at this time", CROWDED),
-        (Banner, "421 Too many active SMTP sessions", CROWDED),
-        (Banner, "421 at most 3 parallel sessions", CROWDED),
+        (Banner, "421 #4.4.5 Too many TLS sessions at this time", CONNECTION_LIMIT),
+        (Banner, "421 Too many active SMTP sessions", CONNECTION_LIMIT),
+        (Banner, "421 at most 3 parallel sessions", CONNECTION_LIMIT),
     ]);
 }
 
@@ -342,10 +342,13 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
         ),
         ("554 Sending paused for this account. For more information, please check the inbox", ACCOUNT),
         ("554 Access denied: User is not authorized to perform ses:SendRawEmail", ACCOUNT),
-        ("421 Too many concurrent SMTP connections; please try again later.", CROWDED),
+        ("421 Too many concurrent SMTP connections; please try again later.", CONNECTION_LIMIT),
         // Exchange Online.
-        ("432 4.3.2 Concurrent connections limit exceeded. Visit https://aka.ms/concurrent_sending", CROWDED),
-        ("421 4.3.2 The maximum number of concurrent connections per resource forest has exceeded a limit", CROWDED),
+        ("432 4.3.2 Concurrent connections limit exceeded. Visit https://aka.ms/concurrent_sending", CONNECTION_LIMIT),
+        (
+            "421 4.3.2 The maximum number of concurrent connections per resource forest has exceeded a limit",
+            CONNECTION_LIMIT,
+        ),
         ("451 4.7.500 Server busy. Please try again later from [192.0.2.1]. (S77719)", THROTTLED),
         ("550 5.1.90 Your message can't be sent because you've reached your daily limit", QUOTA),
         ("550 5.7.232 Your message can't be sent because your trial tenant has exceeded its daily limit", QUOTA),
@@ -381,18 +384,18 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
         // Postfix, Exim, Sendmail, qmail, cPanel.
         ("450 4.7.1 Error: too much mail from 192.0.2.10", THROTTLED),
         ("450 4.7.1 Error: too many recipients from 192.0.2.10", THROTTLED),
-        ("421 4.7.0 mail.example.com Error: too many connections from 192.0.2.10", CROWDED),
+        ("421 4.7.0 mail.example.com Error: too many connections from 192.0.2.10", CONNECTION_LIMIT),
         ("553 5.7.1 <shop@example.com>: Sender address rejected: not owned by user shop", SENDER_DOMAIN),
         ("450 4.1.8 <shop@example.com>: Sender address rejected: Domain not found", SENDER_DOMAIN),
         ("554 5.7.1 <ada@example.org>: Relay access denied", REFUSING),
         ("421 4.3.2 Connection rate limit exceeded.", THROTTLED),
-        ("421 4.3.2 Too many open connections.", CROWDED),
+        ("421 4.3.2 Too many open connections.", CONNECTION_LIMIT),
         ("553 sorry, that domain isn't in my list of allowed rcpthosts (#5.7.1)", REFUSING),
         ("550 Domain shop.example has exceeded the max emails per hour (200/200 (100%)) allowed.", QUOTA),
         // Mimecast and others.
         ("550 Rejected by header based manually Blocked Senders - block for manual block", SENDER_DOMAIN),
         ("550 SPF Sender Invalid - envelope rejected", SENDER_DOMAIN),
-        ("550 Exceeding outbound thread limit", CROWDED),
+        ("550 Exceeding outbound thread limit", CONNECTION_LIMIT),
         ("554 5.7.1 Your account has been suspended", ACCOUNT),
         ("554 5.7.1 Service unavailable; Client host [192.0.2.1] blocked using zen.spamhaus.org", REFUSING),
     ];
@@ -403,7 +406,7 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
     }
     for stage in [Banner, Hello, Auth] {
         for (line, expected) in
-            at_every_command.iter().filter(|(_, meaning)| [CROWDED, THROTTLED, QUOTA].contains(meaning))
+            at_every_command.iter().filter(|(_, meaning)| [CONNECTION_LIMIT, THROTTLED, QUOTA].contains(meaning))
         {
             assert_eq!(of_reply(stage, line), *expected, "{stage:?}: {line}");
         }
