@@ -241,7 +241,7 @@ fn the_refusal_of_an_ambiguous_export_names_the_reason_that_imports_it() {
 }
 
 #[test]
-fn the_same_reply_is_judged_for_the_address_of_each_row() {
+fn the_same_reply_is_classified_for_the_address_of_each_row() {
     let rows = ["a@x.example", "b@y.example", "Cy <c@y.example>", "d@x.example"];
     for (reply, expected) in
         [("Domain x.example does not exist", "a@x.example d@x.example"), ("<d@x.example> User unknown", "d@x.example")]

@@ -123,7 +123,7 @@ where
             };
             // Return the slot before reporting the outcome, because the report may admit the next call.
             outcome.signal = return_slot(concurrency, outcome.signal);
-            let outcome = health.judge_refusal(&message, outcome);
+            let outcome = health.classify_refusal(&message, outcome);
             let defers_all = health.finish(message.id, &outcome);
             // If the provider defers every message, this one goes to the next provider immediately.
             Ok(if defers_all { outcome.deferred_by_outage() } else { outcome })

@@ -39,7 +39,7 @@ impl UnclearRefusals {
     /// Classifies an ambiguous refusal, and returns the adjusted outcome. After enough refusals in a row, our account
     /// counts as misconfigured. If the provider has accepted other messages meanwhile, the refusal is about this
     /// message only.
-    pub(super) fn judge(&mut self, message: &Message, outcome: Outcome) -> Outcome {
+    pub(super) fn classify(&mut self, message: &Message, outcome: Outcome) -> Outcome {
         if outcome.verdicts.iter().any(|(_, verdict)| verdict.class == OutcomeClass::Accepted) {
             self.in_a_row.clear();
             self.alone.append(&mut self.undecided);

@@ -243,7 +243,7 @@ impl PooledConnection {
             }
         };
         drop(stream);
-        self.judge(answered)?;
+        self.discard_if_broken(answered)?;
         Ok(answers)
     }
 
@@ -251,7 +251,7 @@ impl PooledConnection {
         self.is_in_transaction = true;
         let servers = self.servers.clone();
         let answer = wait_for(sqlx::raw_sql(sql).execute(self.connection()?), limit, &servers.suspects).await;
-        self.judge(answer).map(drop)
+        self.discard_if_broken(answer).map(drop)
     }
 
     /// Runs a whole transaction: `sql` contains all statements from `begin` to `commit`.
@@ -264,7 +264,7 @@ impl PooledConnection {
     pub(super) async fn commit(mut self) -> sqlx::Result<()> {
         let (limit, servers) = (self.limit, self.servers.clone());
         let answer = wait_for(sqlx::raw_sql("commit").execute(self.connection()?), limit, &servers.suspects).await;
-        self.judge(answer)?;
+        self.discard_if_broken(answer)?;
         self.is_in_transaction = false;
         Ok(())
     }
@@ -277,7 +277,7 @@ impl PooledConnection {
     }
 
     /// Drops the connection if the result of the last statement shows that it is unusable.
-    fn judge<T>(&mut self, answer: sqlx::Result<T>) -> sqlx::Result<T> {
+    fn discard_if_broken<T>(&mut self, answer: sqlx::Result<T>) -> sqlx::Result<T> {
         self.is_busy = false;
         if let Err(error) = &answer
             && needs_another_connection(error)

@@ -39,8 +39,8 @@ impl HealthPermit {
     }
 
     /// Decides whether an ambiguous refusal is about our account or only about this message.
-    pub(in crate::chain::managed_provider) fn judge_refusal(&self, message: &Message, outcome: Outcome) -> Outcome {
-        self.health.shared.state.lock().unclear_refusals.judge(message, outcome)
+    pub(in crate::chain::managed_provider) fn classify_refusal(&self, message: &Message, outcome: Outcome) -> Outcome {
+        self.health.shared.state.lock().unclear_refusals.classify(message, outcome)
     }
 
     /// Reports what the outcome says about the provider. Returns whether the provider is deferring every message, not

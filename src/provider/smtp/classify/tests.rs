@@ -415,7 +415,7 @@ fn reasons_that_concern_us_are_recognized_at_every_command() {
 
 /// Postfix names the recipient before the reason, even for the reply of a policy service.
 #[test]
-fn a_refusal_that_names_an_address_is_judged_by_its_reason() {
+fn a_refusal_that_names_an_address_is_classified_by_its_reason() {
     check(&[
         (Rcpt, "554 5.7.1 <a@b.example>: Recipient address rejected: You have exceeded your Outmail quota", QUOTA),
         (Rcpt, "554 5.7.1 <a@b.example>: Recipient address rejected: Policy Rejection- Quota Exceeded.", QUOTA),
