@@ -62,7 +62,7 @@ pub(super) struct ConnectionOptions {
     /// Default: postrider/profiles.toml in ~/.config (or $XDG_CONFIG_HOME).
     #[arg(long, global = true, env = "POSTRIDER_PROFILES", value_name = "FILE")]
     profiles: Option<PathBuf>,
-    /// The certificate authorities to trust (PEM).
+    /// The CA certificates to trust (PEM).
     ///
     /// Only those in this file are trusted. Default: those that browsers trust.
     #[arg(long, global = true, env = "POSTRIDER_CA_FILE", value_name = "FILE")]
@@ -344,7 +344,7 @@ fn no_connection(address: &str, error: &tonic::transport::Error) -> CommandError
     let advice = match tls {
         rustls::Error::InvalidMessage(_) => "the service seems to use no TLS: begin the address with http://",
         rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
-            "name the file with the authority that issued the service's certificate: --ca-file"
+            "name the file with the CA that issued the service's certificate: --ca-file"
         }
         rustls::Error::InvalidCertificate(
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },

@@ -7,7 +7,7 @@ use secrecy::SecretString;
 use super::{
     AwsRole, Settings,
     addresses::check_url,
-    credentials::{check_file, read_authorities},
+    credentials::{check_file, read_ca_certificates},
     providers::{check_aws_keys, check_secret, is_region},
     reader::{EnumValue, MINUTE, Problems, SECOND, millis, section},
 };
@@ -117,7 +117,7 @@ fn check_address(store: &ContentStoreSettings, problems: &mut Problems) {
         check_url(&at("url"), url, "key", problems);
         problems.require(!url.contains(['?', '#']), &[&at("url")], url, "expected no query and no fragment");
     }
-    check_file(&at("ca_file"), store.ca_file.as_deref(), read_authorities, problems);
+    check_file(&at("ca_file"), store.ca_file.as_deref(), read_ca_certificates, problems);
 }
 
 fn at(key: &str) -> String {

@@ -39,7 +39,7 @@ pub fn read_certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, Ce
 }
 
 /// Reads CA certificates into a root store.
-pub fn read_authorities(file: &Path) -> Result<RootCertStore, CertificateError> {
+pub fn read_ca_certificates(file: &Path) -> Result<RootCertStore, CertificateError> {
     let mut roots = RootCertStore::empty();
     for certificate in read_certificates(file)? {
         roots.add(certificate).map_err(|_| CertificateError::NoCertificate)?;

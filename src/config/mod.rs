@@ -47,7 +47,7 @@ pub use clients::{Client, ClientScope, PROXY_KEY_HEADER, is_client_name};
 pub use console::ConsoleSettings;
 pub use content_store::{ContentStoreSettings, WhenUnavailable};
 pub use credentials::{
-    CertificateError, KeyHash, read_authorities, read_certificates, read_identity, read_pem, read_private_key,
+    CertificateError, KeyHash, read_ca_certificates, read_certificates, read_identity, read_pem, read_private_key,
     trusted_roots,
 };
 pub use database::{Database, Pooling, Retention, SentContent};
@@ -66,7 +66,7 @@ pub use providers::{
 pub use reader::{SettingsErrors, source::read_secret};
 pub use reload::{AccountFingerprint, Changes, Fingerprint, ReloadResult, Reloadable, SettingsSource};
 pub use server::{PlainText, Server, ServerTls};
-pub use server_verifier::{ServerVerifier, explain_certificate, is_for_another_name, is_of_an_authority};
+pub use server_verifier::{ServerVerifier, explain_certificate, is_ca_certificate, is_for_another_name};
 pub use sql_intake::{IntakeReader, IntakeSource};
 pub use submission::Submission;
 pub use text_file::{EncodingError, decode_text, find_typographic, read_text};

@@ -8,7 +8,7 @@ use std::{
 
 use super::{
     Role, Settings,
-    credentials::{check_file, check_identity, read_authorities},
+    credentials::{check_file, check_identity, read_ca_certificates},
     reader::{EnumValue, GIB, MINUTE, Problems, SECOND, Value, YEAR, millis, section},
     server_verifier,
 };
@@ -105,7 +105,7 @@ fn check_tls(tls: &ServerTls, problems: &mut Problems) {
     let [certificate, ca, required] =
         ["certificate_file", "client_ca_file", "require_client_certificate"].map(|key| format!("server.tls.{key}"));
     check_identity("server.tls", tls.certificate_file.as_deref(), tls.key_file.as_deref(), problems);
-    check_file(&ca, tls.client_ca_file.as_deref(), read_authorities, problems);
+    check_file(&ca, tls.client_ca_file.as_deref(), read_ca_certificates, problems);
     if tls.certificate_file.is_none() && tls.client_ca_file.is_some() {
         problems.add_missing(&certificate, &ca);
     }

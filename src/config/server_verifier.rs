@@ -90,8 +90,7 @@ impl ServerCertVerifier for ServerVerifier {
         match self.standard.verify_server_cert(certificate, intermediates, name, ocsp_response, now) {
             // The standard verifier checks the validity period before it returns either error, and checks the name
             // last.
-            Err(error) if is_for_another_name(&error) || (is_of_an_authority(&error) && self.is_named(certificate)) => {
-            }
+            Err(error) if is_for_another_name(&error) || (is_ca_certificate(&error) && self.is_named(certificate)) => {}
             verified => return verified,
         }
         let is_common_name =
@@ -128,7 +127,7 @@ impl ServerCertVerifier for ServerVerifier {
 }
 
 /// Whether the server presented a certificate that is marked as a CA certificate, as most self-signed ones are.
-pub fn is_of_an_authority(error: &Error) -> bool {
+pub fn is_ca_certificate(error: &Error) -> bool {
     matches!(webpki_error(error), Some(webpki::Error::CaUsedAsEndEntity))
 }
 
@@ -148,7 +147,7 @@ pub fn explain_certificate(error: &Error, setting: &str) -> Option<String> {
                 .to_owned()
         }
         webpki::Error::CaUsedAsEndEntity => format!(
-            "the server's certificate is that of an authority (CA:TRUE): name this very certificate in {setting}, or \
+            "the server's certificate is that of a CA (CA:TRUE): name this very certificate in {setting}, or \
              issue one with CA:FALSE"
         ),
         _ => return None,
@@ -166,7 +165,7 @@ pub(super) fn compatibility_problems(file: &Path) -> Vec<&'static str> {
         verifier.and_then(|it| it.standard.verify_server_cert(&own, &[], &any_name, &[], UnixTime::now()).err());
     let by_name = ParsedCertificate::try_from(&own).and_then(|parsed| verify_server_name(&parsed, &any_name)).err();
     let compatibility_problems = [
-        as_server.filter(is_of_an_authority).map(|_| "is marked as an authority's (CA:TRUE)"),
+        as_server.filter(is_ca_certificate).map(|_| "is marked as a CA's (CA:TRUE)"),
         by_name.filter(has_no_names).map(|_| "has no subjectAltName"),
     ];
     compatibility_problems.into_iter().flatten().collect()

@@ -9,7 +9,7 @@ use super::{
     Settings, WebhookSecret,
     addresses::{address, check_url, is_public},
     credentials::check_file,
-    read_authorities,
+    read_ca_certificates,
     reader::{DAY, HOUR, MINUTE, Problems, SECOND, YEAR, millis, section},
 };
 
@@ -95,7 +95,7 @@ fn check_webhook(path: &str, webhook: &Webhook, settings: &Settings, problems: &
     problems.require(!webhook.kinds.is_empty(), &[&at("kinds")], &webhook.kinds, &what);
     let is_kind = |kind: &str| DELIVERY_KINDS.contains(&kind) || STATUS_KINDS.contains(&kind);
     problems.require_each(&at("kinds"), &webhook.kinds, is_kind, &what);
-    check_file(&at("ca_file"), webhook.ca_file.as_deref(), read_authorities, problems);
+    check_file(&at("ca_file"), webhook.ca_file.as_deref(), read_ca_certificates, problems);
     problems.require_at_most((&at("pause"), webhook.pause), (&at("ceiling"), webhook.ceiling));
     problems.require_at_most((&at("retry_for"), webhook.retry_for), ("events.retention", settings.events.retention));
 }

@@ -24,7 +24,7 @@ impl HealthCause {
     /// The provider's certificate was revoked.
     pub const CERTIFICATE_REVOKED: Self = Self::new("certificate revoked");
     /// The provider presents a CA certificate instead of a server certificate.
-    pub const CERTIFICATE_OF_AN_AUTHORITY: Self = Self::new("certificate of an authority, not of a server");
+    pub const CA_CERTIFICATE: Self = Self::new("certificate of an authority, not of a server");
     /// The provider's certificate is invalid for another reason.
     pub const CERTIFICATE_INVALID: Self = Self::new("certificate invalid");
     /// The provider rejects our API key, or user name and password.

@@ -23,7 +23,7 @@ use webpki::EndEntityCert;
 
 use super::certificate_expiry::Expiry;
 use crate::{
-    config::{CertificateError, ServerTls, read_authorities, read_identity},
+    config::{CertificateError, ServerTls, read_ca_certificates, read_identity},
     file_watch::{CHECK_INTERVAL, ChangeDetector},
     problem::{Problem, ProblemSource},
     sha256,
@@ -135,7 +135,7 @@ fn configure(settings: &ServerTls, protocols: Protocols) -> Result<Option<Loaded
     let builder = match &settings.client_ca_file {
         None => builder.with_no_client_auth(),
         Some(file) => {
-            let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(read_authorities(file)?), provider);
+            let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(read_ca_certificates(file)?), provider);
             let verifier =
                 if settings.require_client_certificate { verifier } else { verifier.allow_unauthenticated() };
             builder.with_client_cert_verifier(verifier.build().map_err(|_| CertificateError::NoCertificate)?)

@@ -41,7 +41,7 @@ pub(super) fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
         Refused::UnknownIssuer | Refused::BadSignature => HealthCause::CERTIFICATE_ISSUER_UNKNOWN,
         Refused::NotValidForName | Refused::NotValidForNameContext { .. } => HealthCause::CERTIFICATE_FOR_ANOTHER_NAME,
         Refused::Revoked => HealthCause::CERTIFICATE_REVOKED,
-        _ if config::is_of_an_authority(error) => HealthCause::CERTIFICATE_OF_AN_AUTHORITY,
+        _ if config::is_ca_certificate(error) => HealthCause::CA_CERTIFICATE,
         _ => HealthCause::CERTIFICATE_INVALID,
     })
 }

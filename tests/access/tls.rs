@@ -22,7 +22,7 @@ use tonic::{
 use super::{admit, assert_authenticated, keyed, reason, unknown_message, with_key};
 use crate::support::{
     caller::PATIENCE,
-    certificates::{Authority, Pair},
+    certificates::{Pair, TestCa},
     json_caller::{client_builder, email},
     postgres::Database,
     process::Process,
@@ -34,14 +34,14 @@ use crate::support::{
 /// The files of a server's certificates.
 struct Files {
     folder: TempDir,
-    servers: Authority,
-    clients: Authority,
+    servers: TestCa,
+    clients: TestCa,
 }
 
 impl Files {
-    /// A certificate for `localhost`, and an authority for clients.
+    /// A certificate for `localhost`, and a CA for clients.
     fn new() -> Self {
-        let files = Self { folder: TempDir::new().unwrap(), servers: Authority::new(), clients: Authority::new() };
+        let files = Self { folder: TempDir::new().unwrap(), servers: TestCa::new(), clients: TestCa::new() };
         files.write(&files.servers.issue("localhost"));
         fs::write(files.path("clients.pem"), files.clients.pem()).unwrap();
         files
@@ -73,10 +73,10 @@ impl Files {
 
 async fn connect(
     port: u16,
-    authority: &Authority,
+    ca: &TestCa,
     client: Option<Pair>,
 ) -> Result<EmailServiceClient<Channel>, tonic::transport::Error> {
-    let mut tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(authority.pem()));
+    let mut tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(ca.pem()));
     if let Some(Pair { certificate, key }) = client {
         tls = tls.identity(Identity::from_pem(certificate, key));
     }
@@ -115,8 +115,8 @@ async fn json_calls_agree_on_the_version_of_http_and_are_identified_by_certifica
     let Pair { certificate, key } = files.clients.issue("billing.internal");
     for version in [Version::HTTP_11, Version::HTTP_2] {
         let client = || {
-            let authority = reqwest::Certificate::from_pem(files.servers.pem().as_bytes()).unwrap();
-            let client = client_builder().tls_certs_only([authority]);
+            let ca = reqwest::Certificate::from_pem(files.servers.pem().as_bytes()).unwrap();
+            let client = client_builder().tls_certs_only([ca]);
             if version == Version::HTTP_11 { client.http1_only() } else { client }
         };
         let identity = reqwest::Identity::from_pem(format!("{certificate}{key}").as_bytes()).unwrap();
@@ -136,7 +136,7 @@ async fn json_calls_agree_on_the_version_of_http_and_are_identified_by_certifica
 async fn calls_with_an_invalid_certificate_are_refused() {
     let files = Files::new();
     let service = files.service(|_| {}).await;
-    let of_another = Authority::new().issue("billing.internal");
+    let of_another = TestCa::new().issue("billing.internal");
     let expired = files.clients.issue_expired("billing.internal");
     for certificate in [of_another, expired] {
         let refused = call_with(&service, &files, Some(certificate)).await.unwrap_err();
@@ -180,7 +180,7 @@ async fn changed_certificates_are_reloaded_and_invalid_ones_are_not() {
     let port = address.rsplit(':').next().unwrap().parse().unwrap();
     let mut before = connect(port, &files.servers, None).await.expect("the first certificate is shown");
 
-    let renewed = Authority::new();
+    let renewed = TestCa::new();
     files.write(&renewed.issue("localhost"));
     process.wrote("the changed certificates were loaded").await;
     connect(port, &renewed, None).await.expect("the new certificate is shown");

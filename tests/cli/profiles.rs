@@ -25,9 +25,9 @@ use crate::support::{
 };
 
 /// A certificate authority.
-struct Authority(CertifiedIssuer<'static, KeyPair>);
+struct TestCa(CertifiedIssuer<'static, KeyPair>);
 
-impl Authority {
+impl TestCa {
     fn new() -> Self {
         let mut params = CertificateParams::new(Vec::new()).expect("no names");
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -83,15 +83,15 @@ struct Workspace {
 }
 
 impl Workspace {
-    /// `trusted`: the authority whose client certificates are required.
-    async fn new(authority: &Authority, trusted: Option<&Authority>) -> Self {
+    /// `trusted`: the CA whose client certificates are required.
+    async fn new(ca: &TestCa, trusted: Option<&TestCa>) -> Self {
         let service = service().await;
         let met = Met::default();
         let front = Front { service: service.channel().await, met: met.clone() };
-        let (certificate, key) = authority.issue("localhost");
+        let (certificate, key) = ca.issue("localhost");
         let tls = ServerTlsConfig::new().identity(Identity::from_pem(certificate, key));
         let tls = match trusted {
-            Some(authority) => tls.client_ca_root(Certificate::from_pem(authority.0.pem())),
+            Some(ca) => tls.client_ca_root(Certificate::from_pem(ca.0.pem())),
             None => tls,
         };
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
@@ -102,7 +102,7 @@ impl Workspace {
         });
         let workspace =
             Self { _service: service, address, met, folder: tempfile::tempdir().expect("a folder"), served };
-        workspace.write("ca.pem", &authority.0.pem());
+        workspace.write("ca.pem", &ca.0.pem());
         workspace
     }
 
@@ -142,8 +142,8 @@ fn caller(key: &str, client: &str) -> (Option<String>, Option<String>) {
 
 #[tokio::test]
 async fn a_profile_sets_address_and_credentials() {
-    let authority = Authority::new();
-    let workspace = Workspace::new(&authority, None).await;
+    let ca = TestCa::new();
+    let workspace = Workspace::new(&ca, None).await;
     let address = &workspace.address;
     workspace.write("keys/work", "s3cret-1\n");
     let profiles = format!(
@@ -171,9 +171,9 @@ async fn a_profile_sets_address_and_credentials() {
 
 #[tokio::test]
 async fn a_service_without_a_trusted_certificate_gets_no_credentials() {
-    let authority = Authority::new();
-    let workspace = Workspace::new(&authority, None).await;
-    workspace.write("stranger.pem", &Authority::new().0.pem());
+    let ca = TestCa::new();
+    let workspace = Workspace::new(&ca, None).await;
+    workspace.write("stranger.pem", &TestCa::new().0.pem());
     let by_number = workspace.address.replace("localhost", "127.0.0.1");
     let key = [("POSTRIDER_API_KEY", "s3cret")];
     let without_tls = workspace.ask(&["--address", &workspace.address.replace("https", "http")], &[]).await;
@@ -198,15 +198,15 @@ async fn a_service_without_a_trusted_certificate_gets_no_credentials() {
 
 #[tokio::test]
 async fn a_client_certificate_is_sent_if_required() {
-    let (authority, callers) = (Authority::new(), Authority::new());
-    let workspace = Workspace::new(&authority, Some(&callers)).await;
-    for (name, issuer) in [("ours", &callers), ("theirs", &authority)] {
+    let (ca, callers) = (TestCa::new(), TestCa::new());
+    let workspace = Workspace::new(&ca, Some(&callers)).await;
+    for (name, issuer) in [("ours", &callers), ("theirs", &ca)] {
         let (certificate, key) = issuer.issue("shop");
         // As an editor saves them: with a byte-order mark.
         workspace.write(&format!("{name}.pem"), &format!("\u{feff}{certificate}"));
         workspace.write(&format!("{name}.key"), &format!("\u{feff}{key}"));
     }
-    workspace.write("ca.pem", &format!("\u{feff}{}", authority.0.pem()));
+    workspace.write("ca.pem", &format!("\u{feff}{}", ca.0.pem()));
     let to = ["--address", &workspace.address, "--ca-file", "ca.pem"];
     let ours = ["--certificate-file", "ours.pem", "--key-file", "ours.key"];
     workspace.ask(&[to, ours].concat(), &[]).await.expect_success();
@@ -223,8 +223,8 @@ async fn a_client_certificate_is_sent_if_required() {
 
 #[tokio::test]
 async fn mistakes_are_reported_before_any_call() {
-    let authority = Authority::new();
-    let workspace = Workspace::new(&authority, None).await;
+    let ca = TestCa::new();
+    let workspace = Workspace::new(&ca, None).await;
     workspace.write("postrider/profiles.toml", "[a]\naddres = \"x\"\napi_key = [\"s3cret\"]\n[b]\naddress = \"x y\"\n");
     workspace.write("empty", "");
     let https = ["--address", &workspace.address];

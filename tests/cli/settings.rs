@@ -6,7 +6,7 @@ use secrecy::ExposeSecret;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
 use crate::support::{
-    certificates::Authority,
+    certificates::TestCa,
     program::{DATABASE_PASSWORD, NOBODY, Workspace, postrider, run, terminate},
 };
 
@@ -66,14 +66,14 @@ async fn a_relative_path_is_tried_in_the_working_directory_and_then_beside_the_s
 
     write("etc/secrets/url", "postgres://postrider@127.0.0.1:1/postrider");
     write("etc/password", "Hemlig-relay");
-    write("etc/ca.pem", &Authority::new().pem());
+    write("etc/ca.pem", &TestCa::new().pem());
     let beside = check().await;
     assert!(beside.expect_success().contains(&format!("ca_file = {:?}", here.join("etc/ca.pem"))), "{beside:?}");
 
     write("ca.pem", "no certificate");
     let shadowed = check().await;
     assert!(shadowed.err.contains(&format!("in PEM; tried {:?} (line", here.join("ca.pem"))), "{shadowed:?}");
-    write("ca.pem", &Authority::new().pem());
+    write("ca.pem", &TestCa::new().pem());
     assert!(check().await.expect_success().contains("ca_file = \"ca.pem\""));
 
     write("etc/secrets/url", "postgres://postrider@127.0.0.1:1/postrider?sslmode=verify-full&sslrootcert=root.crt");

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use postrider::config::{ClientScope, KeyHash};
 
 use super::{WHOLE, Workspace, load};
-use crate::support::certificates::Authority;
+use crate::support::certificates::TestCa;
 
 fn keys(key: &str) -> String {
     format!("keys = [\"{}\"]\n", KeyHash::of(key.as_bytes()))
@@ -99,8 +99,8 @@ fn each_mistake_in_a_client_is_reported() {
 
 #[test]
 fn each_mistake_in_certificates_is_reported() {
-    let (workspace, authority) = (Workspace::new(), Authority::new());
-    let (one, other) = (authority.issue("localhost"), authority.issue("localhost"));
+    let (workspace, ca) = (Workspace::new(), TestCa::new());
+    let (one, other) = (ca.issue("localhost"), ca.issue("localhost"));
     let [certificate, key] =
         [("one.pem", &one.certificate), ("one.key", &one.key)].map(|(n, text)| workspace.write(n, text));
     let wrong_key = workspace.write("other.key", &other.key);

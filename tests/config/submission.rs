@@ -3,7 +3,7 @@
 use postrider::config::KeyHash;
 
 use super::{WHOLE, Workspace};
-use crate::support::certificates::Authority;
+use crate::support::certificates::TestCa;
 
 #[test]
 fn smtp_is_off_by_default_and_its_settings_are_printed() {
@@ -16,14 +16,12 @@ fn smtp_is_off_by_default_and_its_settings_are_printed() {
 
 #[test]
 fn each_mistake_in_the_settings_of_smtp_is_reported() {
-    let (workspace, authority) = (Workspace::new(), Authority::new());
-    let pair = authority.issue("localhost");
+    let (workspace, ca) = (Workspace::new(), TestCa::new());
+    let pair = ca.issue("localhost");
     let (certificate, key) = (workspace.write("tls.crt", &pair.certificate), workspace.write("tls.key", &pair.key));
     let tls = format!("[server.tls]\ncertificate_file = {certificate:?}\nkey_file = {key:?}\n");
-    let mutual = format!(
-        "{tls}client_ca_file = {:?}\nrequire_client_certificate = true\n",
-        workspace.write("ca", &authority.pem())
-    );
+    let mutual =
+        format!("{tls}client_ca_file = {:?}\nrequire_client_certificate = true\n", workspace.write("ca", &ca.pem()));
     let client = format!("[clients.billing]\nkeys = [\"{}\"]\n", KeyHash::of(b"key"));
     let (outside, local, anywhere) =
         ("listen = \"0.0.0.0:587\"\n", "listen = \"127.0.0.1:587\"\n", "plain_text = \"anywhere\"\n");

@@ -9,7 +9,7 @@ use crate::support::{
     app::TestApp,
     browser::Browser,
     caller::{email_to, emails, until},
-    certificates::Authority,
+    certificates::TestCa,
     chromium::Scripts,
     documents::blocks,
     nginx::Nginx,
@@ -187,7 +187,7 @@ async fn the_documented_nginx_block_serves_it_below_a_prefix_with_and_without_tl
     let locations = block.replace("127.0.0.1:9464", &system.app.web_address().to_string());
     assert_ne!(&locations, block, "the block has another address");
     let browser = Browser::start(Scripts::On).await;
-    for (client, tls) in [("plain", None), ("tls", Some(Authority::new().issue("127.0.0.1")))] {
+    for (client, tls) in [("plain", None), ("tls", Some(TestCa::new().issue("127.0.0.1")))] {
         let nginx = Nginx::start(&locations, tls.as_ref()).await;
         let ids = system.failed(client, [private_email()]).await;
         let console = format!("{}/mail/console", nginx.url);

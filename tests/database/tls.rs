@@ -21,7 +21,7 @@ const ONLY_TLS: &str = "hostssl all all all trust";
 const ONLY_PLAIN: &str = "hostnossl all all all trust";
 const EITHER: &str = "host all all all trust";
 
-type Authority = CertifiedIssuer<'static, KeyPair>;
+type TestCa = CertifiedIssuer<'static, KeyPair>;
 
 /// OpenSSL takes a certificate that has the name of its issuer for self-signed, so each has a name of its own.
 fn named(common_name: &str, hosts: &[&str]) -> CertificateParams {
@@ -31,22 +31,22 @@ fn named(common_name: &str, hosts: &[&str]) -> CertificateParams {
     params
 }
 
-fn authority(mut params: CertificateParams) -> Authority {
+fn ca(mut params: CertificateParams) -> TestCa {
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     params.serial_number = Some(1.into());
     CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap()
 }
 
-fn issue(authority: &Authority, params: &CertificateParams) -> Pair {
+fn issue(ca: &TestCa, params: &CertificateParams) -> Pair {
     let key = KeyPair::generate().unwrap();
-    Pair { certificate: params.signed_by(&key, authority).unwrap().pem(), key: key.serialize_pem() }
+    Pair { certificate: params.signed_by(&key, ca).unwrap().pem(), key: key.serialize_pem() }
 }
 
-/// A server with a certificate for `localhost`. `~/right` has its authority, `~/wrong` another.
-async fn server(rules: &str) -> (Server, Authority, Pair) {
-    let (server, right) = (Server::start().await, authority(named("right", &[])));
+/// A server with a certificate for `localhost`. `~/right` has its CA, `~/wrong` another.
+async fn server(rules: &str) -> (Server, TestCa, Pair) {
+    let (server, right) = (Server::start().await, ca(named("right", &[])));
     server.file("right", &right.pem());
-    server.file("wrong", &authority(named("wrong", &[])).pem());
+    server.file("wrong", &ca(named("wrong", &[])).pem());
     let certificate = issue(&right, &named("database", &["localhost"]));
     server.restart(Some(&certificate), rules, "").await;
     (server, right, certificate)
@@ -62,7 +62,7 @@ enum Expected {
 }
 use Expected::{BothConnect, BothRefuse, OnlyPsqlConnects};
 
-const UNTRUSTED: &str = "not signed by a trusted authority: name its authority in sslrootcert";
+const UNTRUSTED: &str = "not signed by a trusted CA: name its CA in sslrootcert";
 
 async fn compare(server: &Server, cases: &[(&str, Expected)]) {
     for (parameters, expected) in cases {
@@ -149,11 +149,11 @@ async fn revoked_certificates_and_old_protocols_are_refused_on_request() {
 async fn a_self_signed_certificate_is_trusted_if_it_is_the_root() {
     let (server, ..) = server(ONLY_TLS).await;
     let mut params = named("database", &["localhost"]);
-    let serve = async |own: Authority| {
+    let serve = async |own: TestCa| {
         server.file("own", &own.pem());
         server.restart(Some(&Pair { certificate: own.pem(), key: own.key().serialize_pem() }), ONLY_TLS, "").await;
     };
-    serve(authority(params.clone())).await;
+    serve(ca(params.clone())).await;
     let cases = [
         ("sslmode=require&sslrootcert=~/own", BothConnect),
         ("sslmode=verify-full&sslrootcert=~/own", BothConnect),
@@ -162,7 +162,7 @@ async fn a_self_signed_certificate_is_trusted_if_it_is_the_root() {
     ];
     compare(&server, &cases).await;
     params.not_after = date_time_ymd(2001, 1, 1);
-    serve(authority(params)).await;
+    serve(ca(params)).await;
     compare(&server, &[("sslmode=verify-ca&sslrootcert=~/own", BothRefuse("expired"))]).await;
 }
 
@@ -221,7 +221,7 @@ async fn renewed_files_are_used_without_a_restart() {
             until(name, || async { store.database.ping().await.is_ok() }).await;
             store.cluster.listener().await.unwrap();
         }
-        trusted = authority(named(name, &[]));
+        trusted = ca(named(name, &[]));
     }
 }
 
@@ -246,10 +246,10 @@ async fn variables_and_default_files_count_for_a_source_too() {
     install("sslrootcert=system", &[], false).await;
     install("sslrootcert=system", &[("SSL_CERT_FILE", "~/right")], true).await;
     install("sslmode=verify-full", &[("SSL_CERT_FILE", "~/right")], true).await;
-    // The file replaces all other authorities.
+    // The file replaces all other CAs.
     install("sslmode=verify-ca&sslrootcert=~/wrong", &[("SSL_CERT_FILE", "~/right")], false).await;
     install("", &[("PGSSLMODE", "require"), ("PGSSLROOTCERT", "~/wrong")], false).await;
-    server.file(".postgresql/root.crt", &authority(named("wrong", &[])).pem());
+    server.file(".postgresql/root.crt", &ca(named("wrong", &[])).pem());
     install("sslmode=require", &[], false).await;
     server.file(".postgresql/root.crt", &right.pem());
     install("sslmode=verify-full", &[], true).await;

@@ -28,7 +28,7 @@ use tokio::process::Command;
 
 use crate::support::{
     caller::until,
-    certificates::Authority,
+    certificates::TestCa,
     documents::blocks,
     own_server::{own_server, program_of},
     program::{CommandOutput, run_with_input},
@@ -63,8 +63,8 @@ async fn start_postmark(subjects: Subjects) -> String {
 }
 
 /// Starts a relay that takes only `PASSWORD`, after STARTTLS.
-async fn start_relay(authority: &Authority) -> SmtpServer {
-    let pair = authority.issue("localhost");
+async fn start_relay(ca: &TestCa) -> SmtpServer {
+    let pair = ca.issue("localhost");
     let tls = Some(SmtpTls { certificate_pem: pair.certificate, key_pem: pair.key, implicit: false });
     let credentials = Some(SmtpCredentials { username: "postrider".to_owned(), password: PASSWORD.to_owned() });
     SmtpServer::start(SmtpOptions { tls, credentials, ..SmtpOptions::default() }).await.unwrap()
@@ -127,10 +127,10 @@ impl Machine {
     }
 
     /// Saves the page's settings with the hashes that were printed, and with the addresses of the providers.
-    fn write_settings(&self, printed: &str, postmark: &str, relay: &SmtpServer, authority: &Authority) {
+    fn write_settings(&self, printed: &str, postmark: &str, relay: &SmtpServer, ca: &TestCa) {
         let hashes: Vec<&str> = printed.split("sha256:").skip(1).map(|rest| &rest[..64]).collect();
         let ca_file = self.home.path().join("relay.crt");
-        fs::write(&ca_file, authority.pem()).unwrap();
+        fs::write(&ca_file, ca.pem()).unwrap();
         let mut settings = self.localized(&blocks(PAGE, "toml")[0]);
         for (from, to) in [
             ("0".repeat(64), hashes[0].to_owned()),
@@ -154,8 +154,8 @@ impl Machine {
 #[tokio::test]
 #[ignore = "needs curl"]
 async fn the_page_leads_to_an_email_and_an_alert_through_the_second_provider() {
-    let (at_postmark, authority) = (Subjects::default(), Authority::new());
-    let (postmark, relay) = (start_postmark(at_postmark.clone()).await, start_relay(&authority).await);
+    let (at_postmark, ca) = (Subjects::default(), TestCa::new());
+    let (postmark, relay) = (start_postmark(at_postmark.clone()).await, start_relay(&ca).await);
     let machine = Machine::new().await;
     let mut commands = blocks(PAGE, "sh");
     let events = commands.iter().position(|block| block.starts_with("postrider events")).unwrap();
@@ -166,7 +166,7 @@ async fn the_page_leads_to_an_email_and_an_alert_through_the_second_provider() {
     let (before, after) = commands.split_at(commands.iter().position(|block| block.contains(" migrate")).unwrap());
 
     let prepared = machine.follow(before, &format!("{TOKEN}\n{PASSWORD}\n")).await;
-    machine.write_settings(&prepared.err, &postmark, &relay, &authority);
+    machine.write_settings(&prepared.err, &postmark, &relay, &ca);
     let at_relay = || relay.inbox().all().iter().map(|mail| mail.subject.clone()).collect::<Vec<_>>();
     let at_either = || [at_relay(), at_postmark.lock().clone()].concat();
     let (CommandOutput { out, .. }, (), ()) = tokio::join!(

@@ -24,7 +24,7 @@ use super::{gateway, relay};
 use crate::support::{
     app::TestApp,
     caller::{email_to, emails, history, until},
-    certificates::Authority,
+    certificates::TestCa,
     checks::passing_checks,
     http_peer::{Behaviour, HttpPeer, response},
     postgres::Database,
@@ -105,11 +105,11 @@ async fn pair(database: &Database, gateway: &Counting, change: impl Fn(Setup) ->
 
 #[tokio::test]
 async fn the_reason_for_an_unavailable_provider_is_logged_and_reported_by_every_process() {
-    let (database, authority) = (Database::new().await, Authority::new());
-    let expired = authority.issue_expired("localhost").serving();
+    let (database, ca) = (Database::new().await, TestCa::new());
+    let expired = ca.issue_expired("localhost").serving();
     let peer = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], expired).await;
     let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(file.path(), authority.pem()).unwrap();
+    std::fs::write(file.path(), ca.pem()).unwrap();
     let setup = Setup::new().http("gateway", &peer.url());
     let setup = setup.set("providers.gateway.ca_file", file.path().to_str().unwrap());
     let one = Process::start(&database, &setup).await;

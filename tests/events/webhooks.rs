@@ -89,9 +89,9 @@ async fn pythons_library_verifies_a_webhook_with_either_secret() {
 
 #[tokio::test]
 async fn the_chosen_kinds_are_posted_over_tls_as_documented() {
-    let (authority, tls) = certificates("localhost");
+    let (ca, tls) = certificates("localhost");
     let ca_file = tempfile::NamedTempFile::new().unwrap();
-    fs::write(&ca_file, authority).unwrap();
+    fs::write(&ca_file, ca).unwrap();
     let mut endpoint = HttpPeer::start_tls(&[answer(202, "")], tls).await;
     let setup = posting_to(&endpoint).set("events.webhook.kinds", json!(["BOUNCED"]));
     let app = TestApp::start(&setup.set("events.webhook.ca_file", ca_file.path().to_str())).await;

@@ -1,12 +1,12 @@
 //! Verification of the gateway's certificate.
 
 use super::*;
-use crate::support::certificates::{Authority, Pair, certificates};
+use crate::support::certificates::{Pair, TestCa, certificates};
 
 async fn outcome_with(certified: &str, trusted: bool) -> Outcome {
-    let (authority, config) = certificates(certified);
+    let (ca, config) = certificates(certified);
     let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(file.path(), authority).unwrap();
+    std::fs::write(file.path(), ca).unwrap();
     let peer = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], config).await;
     let ca_file = trusted.then(|| file.path().to_owned());
     provider_with(&peer.url(), |s| s.ca_file = ca_file).send(send_request(message(), &[0])).await
@@ -19,7 +19,7 @@ async fn a_gateway_with_a_configured_certificate_is_trusted() {
 }
 
 #[tokio::test]
-async fn a_wrong_name_or_an_unknown_authority_is_a_misconfiguration() {
+async fn a_wrong_name_or_an_unknown_ca_is_a_misconfiguration() {
     for (certified, trusted) in [("other.example", true), ("localhost", false)] {
         let outcome = outcome_with(certified, trusted).await;
         assert_outcome(
@@ -34,15 +34,15 @@ async fn a_wrong_name_or_an_unknown_authority_is_a_misconfiguration() {
 
 #[tokio::test]
 async fn problems_with_a_certificate_are_reported_to_operators() {
-    let (authority, other) = (Authority::new(), Authority::new());
+    let (ca, other) = (TestCa::new(), TestCa::new());
     let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(file.path(), authority.pem()).unwrap();
+    std::fs::write(file.path(), ca.pem()).unwrap();
     for (shown, cause) in [
-        (authority.issue_expired("localhost"), "certificate expired"),
-        (authority.issue_early("localhost"), "certificate not yet valid"),
-        (authority.issue("other.example"), "certificate for another host name"),
+        (ca.issue_expired("localhost"), "certificate expired"),
+        (ca.issue_early("localhost"), "certificate not yet valid"),
+        (ca.issue("other.example"), "certificate for another host name"),
         (other.issue("localhost"), "certificate of an unknown issuer"),
-        (authority.itself(), "certificate for another host name"),
+        (ca.itself(), "certificate for another host name"),
         (other.itself(), "certificate of an authority, not of a server"),
     ] {
         let peer = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], shown.serving()).await;
@@ -71,7 +71,7 @@ async fn a_self_signed_certificate_in_the_file_is_trusted_for_its_name_and_time(
     .enumerate()
     {
         let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(file.path(), Authority::new().pem() + &shown.certificate).unwrap();
+        std::fs::write(file.path(), TestCa::new().pem() + &shown.certificate).unwrap();
         let peer = HttpPeer::start_tls(&[Behaviour::Answer(response(200, "", ""))], shown.serving()).await;
         let provider = provider_with(&peer.url(), |s| s.ca_file = Some(file.path().to_owned()));
         let outcome = provider.send(send_request(message(), &[0])).await;

@@ -14,7 +14,7 @@ use super::{Behaviour, HttpPeer, KEY, subject::SUBJECTS};
 use crate::support::{
     app::TestApp,
     caller::{emails, history, until},
-    certificates::{Authority, Pair},
+    certificates::{Pair, TestCa},
     setup::Setup,
     smtp_peer::{Script, SmtpPeer, say},
     token_server::{CLIENT_ID, CLIENT_SECRET, MAILBOX, SCOPE, TokenServer},
@@ -62,8 +62,8 @@ impl Backups {
 
 #[tokio::test]
 async fn each_kind_is_shown_as_broken_with_a_wrong_key_an_expired_certificate_and_a_closed_port() {
-    let (authority, ca_file) = (Authority::new(), NamedTempFile::new().unwrap());
-    std::fs::write(&ca_file, authority.pem()).unwrap();
+    let (ca, ca_file) = (TestCa::new(), NamedTempFile::new().unwrap());
+    std::fs::write(&ca_file, ca.pem()).unwrap();
     let primary = HttpServer::start(HttpOptions::default()).await.unwrap();
     // A second check would come long after the end of the test, so the one at the start must find everything.
     let setup = Setup::new().set("checks.interval", "1h").http("primary", &primary.url());
@@ -74,7 +74,7 @@ async fn each_kind_is_shown_as_broken_with_a_wrong_key_an_expired_certificate_an
     let socket = TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
     let closed = socket.local_addr().unwrap();
-    let expired = HttpPeer::start_tls(&[Behaviour::Silent], authority.issue_expired("localhost").serving()).await;
+    let expired = HttpPeer::start_tls(&[Behaviour::Silent], ca.issue_expired("localhost").serving()).await;
     let mut refusing = Vec::new();
     for subject in SUBJECTS {
         let peer = HttpPeer::start(&[Behaviour::Answer((subject.bad_credentials)())]).await;
@@ -88,7 +88,7 @@ async fn each_kind_is_shown_as_broken_with_a_wrong_key_an_expired_certificate_an
         let script = Script::default().starttls(TlsAcceptor::from(Arc::new(pair.serving())));
         SmtpPeer::start(iter::repeat_n(script.on("AUTH", say("535 5.7.8 Bad credentials")), 10))
     };
-    let relays = [relay(authority.issue("127.0.0.1")).await, relay(authority.issue_expired("127.0.0.1")).await];
+    let relays = [relay(ca.issue("127.0.0.1")).await, relay(ca.issue_expired("127.0.0.1")).await];
     backups = backups
         .add_relay("key", relays[0].address, "535 5.7.8 Bad credentials")
         .add_relay("certificate", relays[1].address, "certificate expired")

@@ -18,7 +18,7 @@ use crate::support::{
     app::TestApp,
     aws::{Aws, IDENTITY},
     caller::{email_to, history},
-    certificates::{Authority, certificates},
+    certificates::{TestCa, certificates},
     checks::{detail, steps},
     forward_proxy::{ForwardProxy, PASSWORD, ProxyMode, USERNAME},
     postgres::Database,
@@ -27,12 +27,12 @@ use crate::support::{
     smtp_peer::{Script, SmtpPeer, say},
 };
 
-/// An authority, and its certificate in a file.
-struct Trust(Authority, NamedTempFile);
+/// A CA, and its certificate in a file.
+struct Trust(TestCa, NamedTempFile);
 
 impl Trust {
     fn new() -> Self {
-        let trust = Self(Authority::new(), NamedTempFile::new().unwrap());
+        let trust = Self(TestCa::new(), NamedTempFile::new().unwrap());
         fs::write(&trust.1, trust.0.pem()).unwrap();
         trust
     }

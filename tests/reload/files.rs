@@ -14,7 +14,7 @@ use rcgen::{KeyPair, PKCS_ED25519};
 use super::{APPLIED, REFUSED, Server, relay, result_of, results, with_client, without_sending};
 use crate::support::{
     caller::{email_to, until},
-    certificates::{Authority, Pair},
+    certificates::{Pair, TestCa},
     setup::Setup,
 };
 
@@ -99,15 +99,15 @@ async fn a_changed_secret_does_not_hide_that_the_settings_file_was_refused() {
 }
 
 #[tokio::test]
-async fn authorities_and_dkim_keys_are_read_again_and_half_a_file_is_not_used() {
-    let (authority, inbox) = (Authority::new(), Inbox::default());
-    let Pair { certificate, key } = authority.issue("localhost");
+async fn cas_and_dkim_keys_are_read_again_and_half_a_file_is_not_used() {
+    let (ca, inbox) = (TestCa::new(), Inbox::default());
+    let Pair { certificate, key } = ca.issue("localhost");
     let tls = Some(SmtpTls { certificate_pem: certificate, key_pem: key, implicit: false });
     let relay = SmtpServer::start(SmtpOptions { inbox: inbox.clone(), tls, ..SmtpOptions::default() }).await.unwrap();
     let folder = tempfile::tempdir().unwrap();
     let (ca_file, key_file) = (folder.path().join("ca.crt"), folder.path().join("dkim.pem"));
     let dkim_key = || KeyPair::generate_for(&PKCS_ED25519).unwrap().serialize_pem();
-    fs::write(&ca_file, Authority::new().pem()).unwrap();
+    fs::write(&ca_file, TestCa::new().pem()).unwrap();
     fs::write(&key_file, dkim_key()).unwrap();
     let setup = Setup::new().smtp("relay", relay.address()).set("providers.relay.host", "localhost");
     let setup = setup.set("providers.relay.tls", "starttls").set("providers.relay.ca_file", ca_file.to_str());
@@ -117,7 +117,7 @@ async fn authorities_and_dkim_keys_are_read_again_and_half_a_file_is_not_used() 
     let id = server.send(email_to("ada@example.net")).await;
     server.wrote("provider left out").await;
 
-    let pem = authority.pem();
+    let pem = ca.pem();
     let line = result_of(&server, "file", || replace(&ca_file, &pem[..pem.len() / 2])).await;
     assert_eq!(line["message"], REFUSED);
     assert_eq!(result_of(&server, "file", || replace(&ca_file, &pem)).await["changed"], "providers.relay.ca_file");

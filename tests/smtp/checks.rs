@@ -19,7 +19,7 @@ use super::{
     verdict,
 };
 use crate::support::{
-    certificates::Authority,
+    certificates::TestCa,
     checks::{detail, steps},
     small_relay::SmallRelay,
 };
@@ -88,9 +88,9 @@ async fn a_missing_login_fails_only_if_the_relay_says_that_it_requires_one() {
 
 #[tokio::test]
 async fn tls_is_a_step_that_an_expired_certificate_fails() {
-    let (authority, file) = (Authority::new(), tempfile::NamedTempFile::new().unwrap());
-    std::fs::write(&file, authority.pem()).unwrap();
-    let (valid, expired) = (authority.issue("127.0.0.1"), authority.issue_expired("127.0.0.1"));
+    let (ca, file) = (TestCa::new(), tempfile::NamedTempFile::new().unwrap());
+    std::fs::write(&file, ca.pem()).unwrap();
+    let (valid, expired) = (ca.issue("127.0.0.1"), ca.issue_expired("127.0.0.1"));
     let table = [
         (SmtpTls::Starttls, &valid, "connection, greeting, TLS, login passed"),
         (SmtpTls::Implicit, &valid, "connection, TLS, greeting, login passed"),

@@ -34,7 +34,7 @@ impl Certificate {
     /// For a server that requires that client certificate.
     fn that_wants(client: &ClientCertificate) -> Self {
         let mut roots = rustls::RootCertStore::empty();
-        roots.add(client.authority.clone()).unwrap();
+        roots.add(client.ca.clone()).unwrap();
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build().unwrap();
         Self::with_clients(|builder| builder.with_client_cert_verifier(verifier))
@@ -62,32 +62,32 @@ impl Certificate {
     }
 }
 
-/// A client certificate with its key, and the authority that issued it.
+/// A client certificate with its key, and the CA that issued it.
 pub struct ClientCertificate {
     directory: TempDir,
-    authority: CertificateDer<'static>,
+    ca: CertificateDer<'static>,
 }
 
 impl ClientCertificate {
     pub fn new() -> Self {
-        let (authority_key, key) = (KeyPair::generate().unwrap(), KeyPair::generate().unwrap());
-        let mut authority = CertificateParams::default();
-        authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-        let authority_certificate = authority.self_signed(&authority_key).unwrap();
-        let issuer = Issuer::new(authority, authority_key);
+        let (ca_key, key) = (KeyPair::generate().unwrap(), KeyPair::generate().unwrap());
+        let mut ca = CertificateParams::default();
+        ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        let ca_certificate = ca.self_signed(&ca_key).unwrap();
+        let issuer = Issuer::new(ca, ca_key);
         let mut ours = CertificateParams::new(["client.example".to_owned()]).unwrap();
-        // With the name of its authority it would look self-signed.
+        // With the name of its CA it would look self-signed.
         ours.distinguished_name.push(DnType::CommonName, "client.example");
         let ours = ours.signed_by(&key, &issuer).unwrap();
         let directory = tempfile::tempdir().unwrap();
-        // A server reads the authority's certificate as another user.
+        // A server reads the CA's certificate as another user.
         std::fs::set_permissions(directory.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
         for (file, pem) in
-            [("cert.pem", ours.pem()), ("key.pem", key.serialize_pem()), ("authority.pem", authority_certificate.pem())]
+            [("cert.pem", ours.pem()), ("key.pem", key.serialize_pem()), ("ca.pem", ca_certificate.pem())]
         {
             std::fs::write(directory.path().join(file), pem).unwrap();
         }
-        Self { directory, authority: authority_certificate.der().clone() }
+        Self { directory, ca: ca_certificate.der().clone() }
     }
 
     pub fn certificate_file(&self) -> PathBuf {
@@ -98,8 +98,8 @@ impl ClientCertificate {
         self.directory.path().join("key.pem")
     }
 
-    pub fn authority_file(&self) -> PathBuf {
-        self.directory.path().join("authority.pem")
+    pub fn ca_file(&self) -> PathBuf {
+        self.directory.path().join("ca.pem")
     }
 }
 

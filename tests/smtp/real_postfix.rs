@@ -159,7 +159,7 @@ async fn it_relays_only_for_our_client_certificate() {
         "smtpd_tls_ask_ccert = yes\nsmtpd_tls_CAfile = {}\nmynetworks = 192.0.2.0/24\n\
          smtpd_relay_restrictions = permit_tls_all_clientcerts, reject_unauth_destination\n\
          default_transport = virtual\n",
-        ours.authority_file().display()
+        ours.ca_file().display()
     ));
     let message = || message_from_to("from@sender.example", &["a@elsewhere.example"]);
     let known = Settings {

@@ -8,7 +8,7 @@ use sqlx::AssertSqlSafe;
 
 use crate::support::{
     caller::until,
-    certificates::Authority,
+    certificates::TestCa,
     database_relay::DatabaseRelay,
     documents::read,
     intake_source::{ORDER, ORDERS, Shop, logical_server, reading_by, reports, reports_nothing},
@@ -175,15 +175,11 @@ async fn the_documented_grants_are_needed_and_suffice_over_tls_with_scram() {
 
 /// Admits the role `postrider` only with TLS and SCRAM, and returns its URL.
 async fn require_tls(shop: &Shop) -> String {
-    let (authority, folder) = (Authority::new(), shop.text("show data_directory").await);
-    let pair = authority.issue("localhost");
+    let (ca, folder) = (TestCa::new(), shop.text("show data_directory").await);
+    let pair = ca.issue("localhost");
     let access = "host all postgres all trust\nhostssl all postrider all scram-sha-256\n".to_owned();
-    let files = [
-        ("server.crt", pair.certificate),
-        ("server.key", pair.key),
-        ("ca.crt", authority.pem()),
-        ("pg_hba.conf", access),
-    ];
+    let files =
+        [("server.crt", pair.certificate), ("server.key", pair.key), ("ca.crt", ca.pem()), ("pg_hba.conf", access)];
     let private = fs::metadata(Path::new(&folder).join("pg_hba.conf")).unwrap();
     for (name, content) in files {
         let file = Path::new(&folder).join(name);

@@ -11,7 +11,7 @@ use tokio_rustls::rustls::{
 };
 
 /// A certificate authority.
-pub struct Authority(CertifiedIssuer<'static, KeyPair>);
+pub struct TestCa(CertifiedIssuer<'static, KeyPair>);
 
 /// A certificate and its key, in PEM.
 pub struct Pair {
@@ -19,7 +19,7 @@ pub struct Pair {
     pub key: String,
 }
 
-impl Authority {
+impl TestCa {
     pub fn new() -> Self {
         let mut params = CertificateParams::new(Vec::new()).unwrap();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -68,12 +68,12 @@ impl Authority {
 
 /// A certificate authority, and a server certificate of it for that name.
 pub fn certificates(name: &str) -> (String, ServerConfig) {
-    let authority = Authority::new();
-    (authority.pem(), authority.issue(name).serving())
+    let ca = TestCa::new();
+    (ca.pem(), ca.issue(name).serving())
 }
 
 impl Pair {
-    /// A self-signed certificate that is marked as an authority's, as those of `openssl req -x509` are.
+    /// A self-signed certificate that is marked as a CA's, as those of `openssl req -x509` are.
     pub fn self_signed(common_name: &str, change: impl FnOnce(&mut CertificateParams)) -> Self {
         let (mut params, key) = (CertificateParams::default(), KeyPair::generate().unwrap());
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -87,10 +87,10 @@ impl Pair {
         self.verifying(WebPkiClientVerifier::no_client_auth())
     }
 
-    /// The same for a server that requires a client certificate of that authority.
-    pub fn serving_clients_of(&self, authority: &Authority) -> ServerConfig {
+    /// The same for a server that requires a client certificate of that CA.
+    pub fn serving_clients_of(&self, ca: &TestCa) -> ServerConfig {
         let mut roots = RootCertStore::empty();
-        roots.add(authority.0.der().clone()).unwrap();
+        roots.add(ca.0.der().clone()).unwrap();
         let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), ring::default_provider().into());
         self.verifying(verifier.build().unwrap())
     }

@@ -64,7 +64,7 @@ impl Chromium {
         flags.extend(rustix::process::geteuid().is_root().then_some("--no-sandbox"));
         let javascript = if scripts == Scripts::On { 1 } else { 2 };
         let capabilities = json!({
-            // The certificates of the tests are signed by their own authority.
+            // The certificates of the tests are signed by their own CA.
             "acceptInsecureCerts": true,
             "timeouts": { "script": PATIENCE.as_millis(), "pageLoad": PATIENCE.as_millis() },
             "goog:loggingPrefs": { "browser": "WARNING" },

@@ -6,7 +6,7 @@ use postrider::config::{self, Settings};
 use rcgen::{KeyPair, PKCS_ED25519};
 use tempfile::TempDir;
 
-use super::certificates::{Authority, Pair};
+use super::certificates::{Pair, TestCa};
 
 /// The folders of secrets, in the settings of the files and in the variables of the systemd unit.
 const FOLDERS: [&str; 6] =
@@ -18,8 +18,8 @@ pub struct Secrets(TempDir);
 impl Secrets {
     pub fn new() -> Self {
         let secrets = Self(tempfile::tempdir().unwrap());
-        let authority = Authority::new();
-        let Pair { certificate, key } = authority.issue("postrider.example");
+        let ca = TestCa::new();
+        let Pair { certificate, key } = ca.issue("postrider.example");
         for (name, content) in [
             ("database-url", "postgres://postrider@localhost/of_the_secret"),
             ("backup-password", "secret"),
@@ -29,7 +29,7 @@ impl Secrets {
             ("relay-password", "secret"),
             ("smtp-password", "secret"),
             ("webhook-secret", "whsec_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"),
-            ("ca.crt", &authority.pem()),
+            ("ca.crt", &ca.pem()),
             ("dkim-shop.pem", &KeyPair::generate_for(&PKCS_ED25519).unwrap().serialize_pem()),
             ("tls.crt", &certificate),
             ("tls.key", &key),

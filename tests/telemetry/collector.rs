@@ -135,11 +135,11 @@ pub async fn start_tls(certificate: &Pair) -> (SocketAddr, Received) {
     start_on(Server::builder().tls_config(ServerTlsConfig::new().identity(identity)).unwrap()).await
 }
 
-/// Starts one that requires a client certificate of that authority.
-pub async fn start_mutual_tls(certificate: &Pair, authority: &str) -> (SocketAddr, Received) {
+/// Starts one that requires a client certificate of that CA.
+pub async fn start_mutual_tls(certificate: &Pair, ca: &str) -> (SocketAddr, Received) {
     drop(rustls::crypto::ring::default_provider().install_default());
     let tls = ServerTlsConfig::new().identity(Identity::from_pem(&certificate.certificate, &certificate.key));
-    start_on(Server::builder().tls_config(tls.client_ca_root(Certificate::from_pem(authority))).unwrap()).await
+    start_on(Server::builder().tls_config(tls.client_ca_root(Certificate::from_pem(ca))).unwrap()).await
 }
 
 async fn start_on(mut server: Server) -> (SocketAddr, Received) {

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::support::{
     caller::until,
-    certificates::Authority,
+    certificates::TestCa,
     http_peer::{Behaviour, HttpPeer, response},
 };
 
@@ -86,25 +86,25 @@ async fn requests_over_http_have_the_standard_paths_and_headers_and_are_retried(
 
 #[tokio::test]
 async fn a_collector_with_mutual_tls_gets_the_client_certificate() {
-    let (authority, folder) = (Authority::new(), tempfile::tempdir().unwrap());
-    let (server, client) = (authority.issue("localhost"), authority.issue("postrider.example"));
-    let [ca, certificate, key] = [("ca", authority.pem()), ("certificate", client.certificate), ("key", client.key)]
-        .map(|(name, pem)| {
+    let (ca, folder) = (TestCa::new(), tempfile::tempdir().unwrap());
+    let (server, client) = (ca.issue("localhost"), ca.issue("postrider.example"));
+    let [ca_file, certificate, key] =
+        [("ca", ca.pem()), ("certificate", client.certificate), ("key", client.key)].map(|(name, pem)| {
             std::fs::write(folder.path().join(name), pem).unwrap();
             folder.path().join(name).display().to_string()
         });
-    let trust = ("OTEL_EXPORTER_OTLP_CERTIFICATE", ca.as_str());
+    let trust = ("OTEL_EXPORTER_OTLP_CERTIFICATE", ca_file.as_str());
     let certificate = ("OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE", certificate.as_str());
     let key = ("OTEL_EXPORTER_OTLP_CLIENT_KEY", key.as_str());
 
-    let (address, received) = collector::start_mutual_tls(&server, &authority.pem()).await;
+    let (address, received) = collector::start_mutual_tls(&server, &ca.pem()).await;
     let endpoint = format!("https://localhost:{}", address.port());
     export(&endpoint, &[GRPC, trust]).await;
     assert!(received.names().is_empty());
     export(&endpoint, &[GRPC, trust, certificate, key]).await;
     assert_eq!(received.names(), [METHOD]);
 
-    let mut peer = HttpPeer::start_tls(&accepting(), server.serving_clients_of(&authority)).await;
+    let mut peer = HttpPeer::start_tls(&accepting(), server.serving_clients_of(&ca)).await;
     export(&peer.base(), &[HTTP, trust]).await;
     let untrusted = export(&peer.base(), &[HTTP, certificate, key]).await;
     assert!(untrusted.err.contains("UnknownIssuer") && peer.is_quiet(), "{}", untrusted.err);
@@ -114,9 +114,9 @@ async fn a_collector_with_mutual_tls_gets_the_client_certificate() {
 
 #[tokio::test]
 async fn a_client_certificate_that_cannot_be_used_is_named_and_does_not_stop_the_export() {
-    let (authority, folder) = (Authority::new(), tempfile::tempdir().unwrap());
+    let (ca, folder) = (TestCa::new(), tempfile::tempdir().unwrap());
     let file = folder.path().join("client.pem").display().to_string();
-    std::fs::write(&file, authority.issue("one.example").certificate + &authority.issue("other.example").key).unwrap();
+    std::fs::write(&file, ca.issue("one.example").certificate + &ca.issue("other.example").key).unwrap();
     let (certificate, key) = ("OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE", "OTEL_EXPORTER_OTLP_CLIENT_KEY");
     for (environment, expected) in [
         (&[(certificate, file.as_str())][..], format!("{key} is not set")),

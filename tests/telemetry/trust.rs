@@ -1,4 +1,4 @@
-//! Trusted certificates: a collector, a gateway and a relay whose certificates were issued by an authority of this
+//! Trusted certificates: a collector, a gateway and a relay whose certificates were issued by a CA of this
 //! machine, or are self-signed.
 
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use tokio_rustls::TlsAcceptor;
 use super::collector;
 use crate::support::{
     caller::{email_to, history, until},
-    certificates::{Authority, Pair},
+    certificates::{Pair, TestCa},
     http_peer::{Behaviour, HttpPeer, response},
     postgres::Database,
     process::Process,
@@ -18,13 +18,13 @@ use crate::support::{
 };
 
 #[tokio::test]
-async fn authorities_that_this_machine_trusts_are_trusted_for_every_connection() {
-    let authority = Authority::new();
+async fn cas_that_this_machine_trusts_are_trusted_for_every_connection() {
+    let ca = TestCa::new();
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("ca.pem");
-    std::fs::write(&file, authority.pem()).unwrap();
+    std::fs::write(&file, ca.pem()).unwrap();
     let file = file.to_str().unwrap();
-    let certificate = authority.issue("localhost");
+    let certificate = ca.issue("localhost");
     let (address, received) = collector::start_tls(&certificate).await;
     let busy = Behaviour::Answer(response(503, "", ""));
     let gateway = HttpPeer::start_tls(&[busy], certificate.serving()).await;

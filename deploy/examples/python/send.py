@@ -29,8 +29,8 @@ def connect() -> grpc.Channel:
     address = urlsplit(os.getenv("POSTRIDER_ADDRESS") or "http://127.0.0.1:50051")
     if address.scheme == "https":
         ca_file = os.getenv("POSTRIDER_CA_FILE")
-        authorities = Path(ca_file).read_bytes() if ca_file else None
-        return grpc.secure_channel(address.netloc, grpc.ssl_channel_credentials(authorities))
+        ca_certificates = Path(ca_file).read_bytes() if ca_file else None
+        return grpc.secure_channel(address.netloc, grpc.ssl_channel_credentials(ca_certificates))
     if address.scheme == "http" and address.hostname in ("127.0.0.1", "localhost"):
         return grpc.insecure_channel(address.netloc)
     raise ValueError("POSTRIDER_ADDRESS must begin with https://, or be http://127.0.0.1:PORT or http://localhost:PORT")

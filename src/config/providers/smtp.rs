@@ -7,7 +7,7 @@ use secrecy::SecretString;
 use super::{OAuth, Proxy, oauth};
 use crate::config::{
     addresses::{address, is_loopback},
-    credentials::{check_file, check_identity, read_authorities, read_private_key},
+    credentials::{check_file, check_identity, read_ca_certificates, read_private_key},
     reader::{DAY, EnumValue, HOUR, MINUTE, Problems, SECOND, is_domain, millis, section},
 };
 
@@ -155,7 +155,7 @@ pub(super) fn check(path: &str, smtp: &SmtpProvider, problems: &mut Problems) {
         problems.require(is_hello_name(name), &[&at("hello_name")], name, what);
     }
     check_credentials(path, smtp, problems);
-    check_file(&at("ca_file"), smtp.ca_file.as_deref(), read_authorities, problems);
+    check_file(&at("ca_file"), smtp.ca_file.as_deref(), read_ca_certificates, problems);
     check_identity(path, smtp.certificate_file.as_deref(), smtp.key_file.as_deref(), problems);
     let has_identity = smtp.certificate_file.is_some() && smtp.key_file.is_some();
     let what = "expected \"starttls\" or \"implicit\": a client certificate requires TLS";

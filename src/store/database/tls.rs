@@ -39,7 +39,7 @@ pub(super) fn explain(error: &Error) -> String {
     }
     let explanation = match refusal {
         CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-            "the server's certificate is not signed by a trusted authority: name its authority in sslrootcert"
+            "the server's certificate is not signed by a trusted CA: name its CA in sslrootcert"
         }
         _ if is_for_another_name(error) => {
             "the server's certificate does not have the host in its subjectAltName, and the common name does not \
@@ -65,7 +65,7 @@ fn explain_files(error: VerifierBuilderError) -> String {
             "sslcrl: a revocation list cannot be read ({cause:?}); version 1 is not supported: issue it again as \
              version 2 (set crlnumber in the configuration of openssl ca -gencrl)"
         ),
-        other => format!("{other}; expected authorities in sslrootcert"),
+        other => format!("{other}; expected CA certificates in sslrootcert"),
     }
 }
 

@@ -1,4 +1,4 @@
-//! The service that the examples call, with an API key and a certificate of a private authority.
+//! The service that the examples call, with an API key and a certificate of a private CA.
 
 use std::{
     net::SocketAddr,
@@ -117,16 +117,16 @@ async fn relay(mut client: TcpStream, service: SocketAddr, database: PgPool, los
     }
 }
 
-/// Writes the certificate and the key of the service. Returns the file of their authority.
+/// Writes the certificate and the key of the service. Returns the file of their CA.
 fn write_certificates(workspace: &Workspace) -> String {
-    let mut authority = CertificateParams::default();
-    authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    let mut ca = CertificateParams::default();
+    ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     // OpenSSL takes a certificate for self-signed if it has the name of its issuer.
-    authority.distinguished_name.push(DnType::CommonName, "The authority of the shop");
-    let authority = CertifiedIssuer::self_signed(authority, KeyPair::generate().expect("a key")).expect("an authority");
+    ca.distinguished_name.push(DnType::CommonName, "The CA of the shop");
+    let ca = CertifiedIssuer::self_signed(ca, KeyPair::generate().expect("a key")).expect("a CA");
     let key = KeyPair::generate().expect("a key");
     let service = CertificateParams::new(vec!["127.0.0.1".to_owned()]).expect("a name");
-    workspace.write("tls.crt", service.signed_by(&key, &authority).expect("a certificate").pem());
+    workspace.write("tls.crt", service.signed_by(&key, &ca).expect("a certificate").pem());
     workspace.write("tls.key", key.serialize_pem());
-    workspace.write("ca.crt", authority.pem()).display().to_string()
+    workspace.write("ca.crt", ca.pem()).display().to_string()
 }

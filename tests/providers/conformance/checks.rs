@@ -11,7 +11,7 @@ use crate::{
         Behaviour, HttpPeer, JSON, KEY, Subject, Way, build, health, response, send_request, subject::SUBJECTS, to_one,
     },
     support::{
-        certificates::Authority,
+        certificates::TestCa,
         checks::{detail, steps},
     },
 };
@@ -30,12 +30,12 @@ async fn check_with(subject: &Subject, answer: String) -> Check {
 
 #[tokio::test]
 async fn a_working_account_passes_and_an_expired_certificate_fails() {
-    let (authority, file) = (Authority::new(), NamedTempFile::new().unwrap());
-    std::fs::write(&file, authority.pem()).unwrap();
+    let (ca, file) = (TestCa::new(), NamedTempFile::new().unwrap());
+    std::fs::write(&file, ca.pem()).unwrap();
     for subject in SUBJECTS {
         let table = [
-            (authority.issue("localhost"), "connection, TLS, login passed", "healthy"),
-            (authority.issue_expired("localhost"), "connection, TLS failed", "misconfigured"),
+            (ca.issue("localhost"), "connection, TLS, login passed", "healthy"),
+            (ca.issue_expired("localhost"), "connection, TLS failed", "misconfigured"),
         ];
         for (pair, expected, signal) in table {
             let peer = HttpPeer::start_tls(&[Behaviour::Silent], pair.serving()).await;

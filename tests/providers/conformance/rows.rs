@@ -166,9 +166,9 @@ impl Row {
     }
 
     async fn certified(&self, subject: &Subject, name: &str) -> String {
-        let (authority, config) = certificates(name);
+        let (ca, config) = certificates(name);
         let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(file.path(), authority).unwrap();
+        std::fs::write(file.path(), ca).unwrap();
         let peer = HttpPeer::start_tls(&[Behaviour::Answer((subject.accept)())], config).await;
         let way = Way { ca_file: Some(file.path().to_owned()), ..Way::to(&peer.base()) };
         uniform(&send(&*build(&(subject.settings)(&way)), self.unknown).await)

@@ -13,24 +13,24 @@ use tokio_rustls::rustls::{
 use super::*;
 use crate::support::{
     app::TestApp,
-    certificates::{Authority, Pair},
+    certificates::{Pair, TestCa},
     smtp_client::SmtpClient,
 };
 
-/// An authority, and the files of a server that it has signed.
+/// A CA, and the files of a server that it has signed.
 struct Certificates {
-    authority: Authority,
+    ca: TestCa,
     folder: TempDir,
 }
 
 impl Certificates {
     fn new() -> Self {
-        let (authority, folder) = (Authority::new(), tempfile::tempdir().unwrap());
-        let Pair { certificate, key } = authority.issue("localhost");
-        for (name, content) in [("tls.crt", certificate), ("tls.key", key), ("ca.crt", authority.pem())] {
+        let (ca, folder) = (TestCa::new(), tempfile::tempdir().unwrap());
+        let Pair { certificate, key } = ca.issue("localhost");
+        for (name, content) in [("tls.crt", certificate), ("tls.key", key), ("ca.crt", ca.pem())] {
             fs::write(folder.path().join(name), content).unwrap();
         }
-        Self { authority, folder }
+        Self { ca, folder }
     }
 
     /// A service with both ports.
@@ -45,7 +45,7 @@ impl Certificates {
 
     fn client(&self, own: Option<&Pair>) -> ClientConfig {
         let mut roots = RootCertStore::empty();
-        roots.add(CertificateDer::from_pem_slice(self.authority.pem().as_bytes()).unwrap()).unwrap();
+        roots.add(CertificateDer::from_pem_slice(self.ca.pem().as_bytes()).unwrap()).unwrap();
         let builder = ClientConfig::builder_with_provider(ring::default_provider().into());
         let builder = builder.with_safe_default_protocol_versions().unwrap().with_root_certificates(roots);
         let mut config = match own {
@@ -121,7 +121,7 @@ async fn a_client_certificate_needs_no_login_and_a_key_decides_over_it() {
     let setup = with_client(certificates.setup(), "orders").set("server.tls.require_client_certificate", true);
     let app = TestApp::start(&setup.set("clients.billing.certificate_names", json!(["billing.internal"]))).await;
     let address = app.submission_address();
-    let [billing, stranger] = ["billing.internal", "other.internal"].map(|name| certificates.authority.issue(name));
+    let [billing, stranger] = ["billing.internal", "other.internal"].map(|name| certificates.ca.issue(name));
 
     let mut client = certificates.implicit(app.submission_tls_address(), Some(&billing)).await;
     client.expect("220 ").await;
@@ -136,7 +136,7 @@ async fn a_client_certificate_needs_no_login_and_a_key_decides_over_it() {
     let mut client = certificates.start_tls(address, Some(&stranger)).await.unwrap();
     client.say(MAIL, "535 5.7.8 CREDENTIALS_UNKNOWN: ").await;
     let (foreign, expired) =
-        (Authority::new().issue("billing.internal"), certificates.authority.issue_expired("billing.internal"));
+        (TestCa::new().issue("billing.internal"), certificates.ca.issue_expired("billing.internal"));
     for own in [None, Some(&foreign), Some(&expired)] {
         // In TLS 1.3 the client learns of the refusal only after its handshake.
         let mut client = certificates.start_tls(address, own).await.unwrap();
