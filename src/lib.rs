@@ -38,14 +38,16 @@
 //! | [`policy`] | validation: what may be sent | message |
 //! | [`eml`] | reads emails of RFC 5322: .eml files and MIME emails, with their repairs and their conversion to fields | policy, message |
 //! | [`provider_health`] | the health of providers, shared between processes, and the division of account limits | delivery, rfc3339 |
-//! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | eml, message, delivery, rfc3339, sha256, blocking |
-//! | [`content_store`] | the object store for the bodies of emails: encryption, uploads, reads, its check | provider, delivery, message, problem |
+//! | [`outbound`] | parts of outgoing connections: the HTTP client, trusted certificates, the forward proxy | delivery, message, sha256 |
+//! | [`credentials`] | OAuth tokens and AWS keys: requests, caches and renews them | outbound, delivery, message |
+//! | [`provider`] | the trait `Provider`, capabilities, registry, a folder per adapter | credentials, outbound, eml, message, delivery, rfc3339, sha256, blocking |
+//! | [`content_store`] | the object store for the bodies of emails: encryption, uploads, reads, its check | credentials, outbound, delivery, message, problem |
 //! | [`store`] | the tables in Postgres: the queue of messages, events, suppressions, webhooks, the audit log, sessions, statistics, the cluster | content_store, message, delivery, provider_health, problem, rfc3339, sha256, blocking, backoff |
 //! | [`suppression_csv`] | the suppression list as CSV | provider, delivery, message, rfc3339, sha256 |
 //! | [`chain`] | failover between providers, circuit breakers, rate and concurrency limits | provider, eml, delivery, message, provider_health, rfc3339, sha256, backoff |
 //! | [`checks`] | checks providers and sends test emails, regularly and on request; reports the results | store, chain, provider, policy, delivery, message, provider_health, backoff |
 //! | [`dispatcher`] | the claim loop, sending, settling, leases, draining | store, chain, provider, policy, delivery, message, provider_health, problem, backoff |
-//! | [`webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, provider, delivery, message, rfc3339, backoff |
+//! | [`webhooks`] | posts events to the endpoints of clients: signing, retries, allowed addresses | store, outbound, delivery, message, rfc3339, backoff |
 //! | [`notice`] | sends notices about problems by email and to a webhook | checks, webhooks, problem, chain, store, provider, provider_health, delivery, message, rfc3339 |
 //! | [`clients`] | the clients of the settings: keys, certificate names, scopes, rate limits | |
 //! | [`intake`] | accepts an email, whichever way it came in: quota, checks, route, idempotency, group commit | dispatcher, chain, store, eml, policy, delivery, message, problem, plural, sha256, blocking, byte_budget, backoff |
@@ -63,7 +65,7 @@
 //! | [`web`] | the HTTP port for metrics, health checks, the list of problems and the console | net, readiness, console, operator, problem, rfc3339 |
 //! | [`event_receiver`] | the HTTP port to which providers post delivery events; it faces the internet | net, store, provider, delivery, byte_budget |
 //! | [`sandbox`] | a private Postgres, and HTTP and SMTP test providers that can simulate faults | net, rfc3339, plural, backoff |
-//! | [`app`] | assembles the service; startup and shutdown order | alerts, notice, content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver, problem, sha256, file_watch, backoff |
+//! | [`app`] | assembles the service; startup and shutdown order | alerts, notice, content_store, net, checks, operator, clients, status, readiness, message, delivery, policy, store, provider, outbound, provider_health, chain, dispatcher, webhooks, intake, api, submission, sql_intake, console, web, event_receiver, problem, sha256, file_watch, backoff |
 //! | [`bench`] | load tests, baselines with SQL of their own, the table of results | app, sql_intake, sandbox, message, delivery, store, provider, provider_health, rfc3339, plural |
 //! | [`cli`] | the commands and their output | contract, app, sql_intake, web, sandbox, bench, suppression_csv, provider, provider_health, eml, policy, delivery, message, problem, rfc3339, plural, backoff |
 //!
@@ -91,6 +93,7 @@ pub mod config;
 pub mod console;
 pub mod content_store;
 pub mod contract;
+pub mod credentials;
 pub mod delivery;
 pub mod dispatcher;
 pub mod eml;
@@ -101,6 +104,7 @@ pub mod message;
 pub mod net;
 pub mod notice;
 pub mod operator;
+pub mod outbound;
 pub mod plural;
 pub mod policy;
 pub mod problem;

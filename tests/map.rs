@@ -51,7 +51,7 @@ fn every_module_is_in_the_map() {
 fn types_of_dependencies_stay_in_their_modules() {
     let homes: [(&str, &[&str]); 6] = [
         ("sqlx", &["store", "sql_intake", "bench"]),
-        ("reqwest", &["provider", "webhooks", "telemetry", "sandbox"]),
+        ("reqwest", &["outbound", "credentials", "provider", "webhooks", "telemetry", "sandbox"]),
         ("lettre", &["provider", "message"]),
         ("tonic", &["api", "cli", "bench", "telemetry", "lib"]),
         ("prost", &["contract", "api", "cli", "bench", "store"]),

@@ -32,7 +32,8 @@ use url::Url;
 use super::{RequestError, RequestErrorKind};
 use crate::{
     config::{AwsPartition, ContentStoreSettings, Reloadable},
-    provider::{AwsKeys, SettingsError, http_client_builder},
+    credentials::AwsKeys,
+    outbound::{SettingsError, http_client_builder},
     telemetry,
 };
 

@@ -32,7 +32,7 @@ use uuid::Uuid;
 use crate::{
     config::{ContentStoreSettings, WhenUnavailable},
     message::{Clock, MessageId},
-    provider::SettingsError,
+    outbound::SettingsError,
     telemetry,
 };
 use bucket::Bucket;

@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use crate::delivery::{Check, CheckStep, HealthCause, ProviderSignal, StepResult, Verdict};
+use crate::{
+    credentials::CredentialError,
+    delivery::{Check, CheckStep, HealthCause, ProviderSignal, StepResult, Verdict},
+};
 
 /// The longest wait for the result of a check. Shorter timeouts in the settings apply too.
 ///
@@ -49,6 +52,14 @@ impl CheckFinding {
     /// The check failed because our account is misconfigured.
     pub(super) fn misconfigured(cause: HealthCause) -> Self {
         Self::failed(cause.as_str(), ProviderSignal::Misconfigured, Some(cause.clone()))
+    }
+
+    /// The check got no temporary credentials.
+    pub(super) fn without_credentials(error: &CredentialError) -> Self {
+        match error.signal {
+            signal @ ProviderSignal::Cooldown { .. } => Self { signal, ..Self::inconclusive(error.cause.as_str()) },
+            signal => Self::failed(error.cause.as_str(), signal, Some(error.cause.clone())),
+        }
     }
 
     /// The account is a sandbox. This starts no cooldown, since a test system may use one on purpose.

@@ -12,29 +12,21 @@ mod http_api;
 mod login_gate;
 mod mailgun;
 mod postmark;
-mod proxy;
 pub mod registry;
 mod resend;
 mod sendgrid;
 mod ses;
 pub mod smtp;
 mod suppression_lists;
-mod temporary_credentials;
-mod tls;
 
 pub use capabilities::{AttachmentNames, Capabilities, Encoding, MissingCapability, OtherRecipients, RepeatedHeaders};
 pub(crate) use check::CHECK_TIMEOUT;
 pub use form::{ConversionCache, missing_for_all_providers};
 pub use http_api::{HttpApiProvider, Removal};
-pub(crate) use http_api::{
-    client::{RequestFailure, http_client_builder},
-    response::ApiResponse,
-};
 pub use login_gate::LoginGate;
-pub(crate) use ses::AwsKeys;
 pub use suppression_lists::ProviderLists;
 
-use std::{fmt::Display, sync::Arc};
+use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use tokio::time::Instant;
@@ -77,17 +69,6 @@ pub trait Provider: Send + Sync {
     /// Called when a reload has removed or replaced the adapter. It can still send, but should keep no idle
     /// connections. Dropping the adapter closes them too, but that happens only after its last send.
     fn retire(&self) {}
-}
-
-/// Why an adapter cannot be created: the setting, and what is wrong with it. A value that may be a secret is not shown.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct SettingsError(String);
-
-impl SettingsError {
-    pub(crate) fn new(setting: impl Display, reason: impl Display) -> Self {
-        Self(format!("{setting}: {reason}"))
-    }
 }
 
 /// The input of one send attempt: a message, the recipients to send it to, and a deadline.

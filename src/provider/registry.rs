@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use super::{
-    HttpApiProvider, Provider, SettingsError,
+    HttpApiProvider, Provider,
     brevo::{Brevo, events::BrevoEvents},
     events::EventSource,
     gateway::{self, events::GatewayEvents},
@@ -21,6 +21,7 @@ use super::{
 use crate::{
     config::{self, ApiProvider, ApiService, ProviderEvents, ProviderKind},
     delivery::ProviderName,
+    outbound::SettingsError,
 };
 
 /// Why an adapter could not be created from its settings.

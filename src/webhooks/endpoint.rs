@@ -14,7 +14,7 @@ use super::payload::payload;
 use crate::{
     config::{self, WebhookSecret},
     message::Clock,
-    provider::{ApiResponse, RequestFailure, http_client_builder},
+    outbound::{ApiResponse, RequestFailure, http_client_builder},
     store::ClientEvent,
 };
 

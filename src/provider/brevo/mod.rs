@@ -10,11 +10,10 @@ use reqwest::header::HeaderName;
 use serde_json::Value;
 
 use super::{
-    AttachmentNames, Capabilities, Encoding, RepeatedHeaders, SendRequest, SettingsError,
+    AttachmentNames, Capabilities, Encoding, RepeatedHeaders, SendRequest,
     check::CheckFinding,
     http_api::{
-        Api, ApiEndpoint, ApiResponse, Classification, JsonAttachments, List, RemovalRequests, Request, RequestContext,
-        UnsupportedMessage, classify,
+        Api, ApiEndpoint, Classification, List, RemovalRequests, RequestContext, UnsupportedMessage, classify,
         fields::{self, OUR_ID},
     },
 };
@@ -22,6 +21,7 @@ use crate::{
     config::ApiProvider,
     delivery::{HealthCause, OutcomeClass},
     message::{Attachment, EmailAddress, Mailbox, Message},
+    outbound::{ApiResponse, Request, SettingsError, api_key, body::JsonAttachments, secret_header},
 };
 
 /// How long Brevo remembers an idempotency key.
@@ -39,7 +39,7 @@ pub(super) struct Brevo(ApiEndpoint);
 
 impl Brevo {
     pub(super) fn new(settings: &ApiProvider) -> Result<Self, SettingsError> {
-        let key = fields::secret("key", fields::key(settings)?)?;
+        let key = secret_header("key", api_key(settings)?)?;
         let credentials = (HeaderName::from_static("api-key"), key);
         Ok(Self(ApiEndpoint::new(settings, "https://api.brevo.com", Some(credentials))?))
     }

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     config::{ProviderEvents, WebhookSecret},
-    provider::SettingsError,
+    outbound::SettingsError,
     sha256,
 };
 

@@ -10,9 +10,9 @@ use url::Url;
 use super::report_email::{EMAIL_TYPE, LONGEST_EMAIL};
 use crate::{
     config::WebhookSecret,
-    provider::{
-        SettingsError,
-        http_api::{Client, ClientOptions, Request, RequestBody, body::Piece},
+    outbound::{
+        Client, ClientOptions, Request, SettingsError,
+        body::{Piece, RequestBody},
     },
 };
 

@@ -12,10 +12,11 @@ use super::response::GatewayResponse;
 use crate::{
     delivery::{ProviderSignal, StepResult},
     message::MessageId,
-    provider::{
-        check::CheckFinding,
-        http_api::{ApiResponse, Request, RequestBody, body::Piece, fields},
+    outbound::{
+        ApiResponse, Request,
+        body::{Piece, RequestBody},
     },
+    provider::{check::CheckFinding, http_api::fields},
     rfc3339,
 };
 

@@ -8,13 +8,11 @@ use crate::{
     config::ProviderEvents,
     delivery::{Bounce, BounceReason, DeliveryEventKind},
     message::MessageId,
-    provider::{
-        SettingsError,
-        events::{
-            EventBatch, EventRefusal, EventRequest, EventSource,
-            authentication::StandardWebhooks,
-            batch::{CauseSource, RawEvent, Reported, has_permanent_code, rfc3339},
-        },
+    outbound::SettingsError,
+    provider::events::{
+        EventBatch, EventRefusal, EventRequest, EventSource,
+        authentication::StandardWebhooks,
+        batch::{CauseSource, RawEvent, Reported, has_permanent_code, rfc3339},
     },
 };
 

@@ -8,10 +8,10 @@ mod response;
 use reqwest::{Url, header::HeaderMap};
 
 use super::{
-    Capabilities, SendRequest, SettingsError,
+    Capabilities, SendRequest,
     check::CheckFinding,
     http_api::{
-        Api, ApiResponse, Classification, ClientOptions, HttpApiProvider, Request, RequestContext, UnsupportedMessage,
+        Api, Classification, HttpApiProvider, RequestContext, UnsupportedMessage,
         classify::{by_status, server_error},
         fields,
     },
@@ -20,14 +20,15 @@ use crate::{
     config,
     delivery::{Outcome, OutcomeClass, OutcomeScope, ProviderName, Verdict},
     message::{RecipientIndex, address_key},
+    outbound::{ApiResponse, ClientOptions, Request, SettingsError, authorization_header, parse_url},
 };
 use response::{GatewayError, GatewayResponse, RecipientResult};
 
 /// Creates the adapter. Reads `ca_file`; opens no connection.
 pub fn provider(name: ProviderName, settings: &config::HttpProvider) -> Result<HttpApiProvider, SettingsError> {
-    let authorization = settings.token.as_ref().map(|token| fields::authorization("Bearer", "token", token));
+    let authorization = settings.token.as_ref().map(|token| authorization_header("Bearer", "token", token));
     let gateway = MailGateway {
-        url: fields::parse_url(&settings.url)?,
+        url: parse_url(&settings.url)?,
         headers: fields::json(authorization.transpose()?),
         capabilities: Capabilities {
             max_bytes: settings.max_bytes,

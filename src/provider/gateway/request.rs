@@ -6,7 +6,7 @@ use serde::{Serialize, ser::Error as _};
 
 use crate::{
     message::{Attachment, EmailHeader, Mailbox, Message, RecipientIndex, mime},
-    provider::http_api::{JsonAttachments, RequestBody},
+    outbound::body::{JsonAttachments, RequestBody},
     rfc3339,
 };
 

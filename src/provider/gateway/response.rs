@@ -6,10 +6,8 @@ use serde_json::Value;
 
 use crate::{
     delivery::OutcomeClass,
-    provider::http_api::{
-        fields::{id_of, plain_code},
-        response::json_object,
-    },
+    outbound::response::json_object,
+    provider::http_api::fields::{id_of, plain_code},
 };
 
 #[derive(Debug, Default, PartialEq)]

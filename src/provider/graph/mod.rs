@@ -20,17 +20,20 @@ use url::form_urlencoded;
 
 use self::refusal::{GraphError, MailboxAccess, TOKEN_ACCEPTED};
 use super::{
-    Capabilities, Encoding, SendRequest, SettingsError,
+    Capabilities, Encoding, SendRequest,
     check::CheckFinding,
-    http_api::{
-        Api, ApiResponse, Classification, Request, RequestBody, RequestContext, UnsupportedMessage, body::Piece, fields,
-    },
-    temporary_credentials::{CredentialCache, CredentialError, oauth::TokenServer},
+    http_api::{Api, Classification, RequestContext, UnsupportedMessage, fields},
 };
 use crate::{
     config::{ApiProvider, GraphAccount, OAuth},
+    credentials::{CredentialCache, CredentialError, oauth::TokenServer},
     delivery::{OutcomeClass, ProviderName},
     message::mime,
+    outbound::{
+        ApiResponse, Request, SettingsError, authorization_header,
+        body::{Piece, RequestBody},
+        parse_url,
+    },
 };
 
 const GLOBAL_CLOUD: &str = "https://graph.microsoft.com";
@@ -52,7 +55,7 @@ impl Graph {
         settings: &ApiProvider,
         account: &GraphAccount,
     ) -> Result<Self, SettingsError> {
-        let url = fields::parse_url(settings.url.as_deref().unwrap_or(GLOBAL_CLOUD))?;
+        let url = parse_url(settings.url.as_deref().unwrap_or(GLOBAL_CLOUD))?;
         // Each national cloud has its own tokens. `.default` asks for the permissions that were granted.
         let scope =
             account.oauth.scope.clone().or_else(|| Some(format!("{}/.default", url.origin().ascii_serialization())));
@@ -105,7 +108,7 @@ impl Api for Graph {
 
     fn authorize(&self, mut request: Request) -> BoxFuture<'_, Result<Request, CredentialError>> {
         Box::pin(async move {
-            let header = fields::authorization("Bearer", "token", &*self.tokens.get().await?);
+            let header = authorization_header("Bearer", "token", &*self.tokens.get().await?);
             let (name, value) = header.map_err(|_| CredentialError::refused("the token is invalid in a header"))?;
             request.headers.insert(name, value);
             Ok(request)

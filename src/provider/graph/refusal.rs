@@ -5,9 +5,10 @@
 
 use crate::{
     delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal},
+    outbound::ApiResponse,
     provider::{
         check::CheckFinding,
-        http_api::{ApiResponse, Classification, RequestContext, classify, fields},
+        http_api::{Classification, RequestContext, classify, fields},
     },
 };
 

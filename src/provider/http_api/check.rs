@@ -4,10 +4,11 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 use reqwest::header::{HeaderMap, HeaderValue};
 use tokio::time::{Instant, timeout_at};
 
-use super::{Api, ApiResponse, HttpApiProvider, Request, RequestContext, body::BodyProgress, client::RequestFailure};
+use super::{Api, HttpApiProvider, RequestContext};
 use crate::{
     delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
     message::RecipientIndex,
+    outbound::{ApiResponse, Request, RequestFailure, body::BodyProgress},
     provider::check::{CHECK_TIMEOUT, CheckFinding, reply_line, without_secrets},
 };
 
@@ -49,14 +50,16 @@ impl HttpApiProvider {
     async fn renew_credentials(&self, end: Instant) -> Result<Option<(&'static str, String)>, CheckFinding> {
         let Some(renewal) = self.api.renew_credentials() else { return Ok(None) };
         let renewed = timeout_at(end, renewal).await.map_err(|_| by_failure(RequestFailure::Timeout))?;
-        renewed.map(|()| Some(("token", "issued".to_owned()))).map_err(|reason| reason.finding())
+        renewed
+            .map(|()| Some(("token", "issued".to_owned())))
+            .map_err(|reason| CheckFinding::without_credentials(&reason))
     }
 
     async fn authorize_check(&self, mut request: Request, end: Instant) -> Result<Request, CheckFinding> {
         request.headers.insert(CHECK_HEADER, HeaderValue::from_static("true"));
         match timeout_at(end, self.api.authorize(request)).await {
             Ok(Ok(request)) => Ok(request),
-            Ok(Err(reason)) => Err(reason.finding()),
+            Ok(Err(reason)) => Err(CheckFinding::without_credentials(&reason)),
             Err(_) => Err(by_failure(RequestFailure::Timeout)),
         }
     }

@@ -10,11 +10,11 @@ use super::{
     account::{AccountProblem, account_problem},
     fields,
     request_context::{List, RequestContext},
-    response::ApiResponse,
 };
 use crate::{
     delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
     message::{RecipientIndex, UnknownOutcome},
+    outbound::ApiResponse,
 };
 
 /// What a response means for the message and for single recipients.

@@ -1,17 +1,9 @@
-//! Headers, URLs and JSON fields that several HTTP APIs share. Secrets are marked, so that `Debug` does not show them.
+//! Headers and JSON fields that several HTTP APIs share.
 
-use reqwest::{
-    Url,
-    header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue},
-};
-use secrecy::{ExposeSecret, SecretString};
+use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use serde_json::{Map, Value};
 
-use crate::{
-    config::ApiProvider,
-    message::{Email, Mailbox, Message, mime, quoted},
-    provider::SettingsError,
-};
+use crate::message::{Email, Mailbox, Message, mime, quoted};
 
 /// Headers for a JSON request and a JSON response.
 pub(in crate::provider) fn json(credentials: Option<(HeaderName, HeaderValue)>) -> HeaderMap {
@@ -19,60 +11,11 @@ pub(in crate::provider) fn json(credentials: Option<(HeaderName, HeaderValue)>) 
     [(CONTENT_TYPE, json.clone()), (ACCEPT, json)].into_iter().chain(credentials).collect()
 }
 
-/// The header `Authorization`, with a scheme such as `Bearer`. `setting` names the secret in errors.
-pub(in crate::provider) fn authorization(
-    scheme: &str,
-    setting: &'static str,
-    secret: &SecretString,
-) -> Result<(HeaderName, HeaderValue), SettingsError> {
-    Ok((AUTHORIZATION, value(setting, secret, &format!("{scheme} {}", secret.expose_secret()))?))
-}
-
-/// A header value that is a secret. `setting` names it in errors.
-pub(in crate::provider) fn secret(setting: &'static str, secret: &SecretString) -> Result<HeaderValue, SettingsError> {
-    value(setting, secret, secret.expose_secret())
-}
-
-fn value(setting: &'static str, secret: &SecretString, text: &str) -> Result<HeaderValue, SettingsError> {
-    if secret.expose_secret().is_empty() {
-        return Err(SettingsError::new(setting, "is empty"));
-    }
-    let wrong = |_| SettingsError::new(setting, "contains characters that are invalid in a header");
-    let mut value = HeaderValue::from_str(text).map_err(wrong)?;
-    value.set_sensitive(true);
-    Ok(value)
-}
-
 /// Sets a header, or skips it if the text is empty or invalid in a header. A bad trace header must not delay an email.
 pub(in crate::provider) fn insert_text(headers: &mut HeaderMap, name: &'static str, text: &str) {
     if let (false, Ok(value)) = (text.is_empty(), HeaderValue::from_bytes(text.as_bytes())) {
         headers.insert(name, value);
     }
-}
-
-pub(in crate::provider) fn parse_url(text: &str) -> Result<Url, SettingsError> {
-    let url = Url::parse(text).map_err(|_| SettingsError::new("url", "not a URL"))?;
-    if !matches!(url.scheme(), "http" | "https") {
-        return Err(SettingsError::new("url", "neither http nor https"));
-    }
-    // Credentials in a URL would be visible wherever the settings are shown.
-    if !url.username().is_empty() || url.password().is_some() {
-        return Err(SettingsError::new("url", "contains a user name or password, which have their own settings"));
-    }
-    Ok(url)
-}
-
-pub(in crate::provider) fn key(settings: &ApiProvider) -> Result<&SecretString, SettingsError> {
-    settings.key.as_ref().ok_or_else(|| SettingsError::new("key", "is missing"))
-}
-
-/// Appends segments to the path of a URL; each is escaped.
-pub(in crate::provider) fn below(base: &Url, path: &[&str]) -> Url {
-    let mut url = base.clone();
-    if let Ok(mut steps) = url.path_segments_mut() {
-        steps.pop_if_empty().extend(path);
-    }
-    url
 }
 
 /// The field with our message id, which providers return in their events. Postmark allows 20 characters.
@@ -193,23 +136,6 @@ fn text_or_number(value: &Value) -> Option<String> {
 mod tests {
     use super::*;
     use crate::message::EmailAddress;
-
-    #[test]
-    fn path_segments_are_escaped_and_appended_to_the_base_url() {
-        for (base, path, expected) in [
-            ("https://api.example", &["v3", "mail"][..], "https://api.example/v3/mail"),
-            ("https://api.example/", &["v3"], "https://api.example/v3"),
-            ("https://gw.example/mail/", &["v3"], "https://gw.example/mail/v3"),
-            (
-                "https://api.example",
-                &["v3", "a/../b?c#d", "messages"],
-                "https://api.example/v3/a%2F..%2Fb%3Fc%23d/messages",
-            ),
-        ] {
-            let base = parse_url(base).expect("a URL");
-            assert_eq!(below(&base, path).as_str(), expected);
-        }
-    }
 
     #[test]
     fn display_names_are_quoted_and_escaped() {

@@ -2,46 +2,41 @@
 //! implements [`Api`].
 
 mod account;
-pub(super) mod body;
 mod check;
 pub(super) mod classify;
-pub(super) mod client;
 pub(super) mod fields;
 mod removal;
 pub(super) mod request_context;
-pub(super) mod response;
 mod separately;
 
 use std::fmt;
 
 use futures_util::future::{self, BoxFuture};
 use reqwest::{
-    Method, Url,
-    header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue},
+    Url,
+    header::{HeaderMap, HeaderName, HeaderValue},
 };
 use tokio::time::{Instant, timeout_at};
 
 pub use self::removal::Removal;
-use self::{
-    body::{BodyProgress, Piece},
-    client::RequestFailure,
-};
 pub(super) use self::{
-    body::{JsonAttachments, RequestBody},
     classify::Classification,
-    client::{Client, ClientOptions},
     removal::RemovalRequests,
     request_context::{List, RequestContext},
-    response::ApiResponse,
 };
 use super::{
-    Capabilities, MissingCapability, OtherRecipients, Provider, SendRequest, SettingsError, check::CheckFinding,
-    form::with_repairs, temporary_credentials::CredentialError,
+    Capabilities, MissingCapability, OtherRecipients, Provider, SendRequest, check::CheckFinding, form::with_repairs,
 };
 use crate::{
     config::ApiProvider,
+    credentials::CredentialError,
     delivery::{Check, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
     message::{EmailAddress, RecipientIndex, Repair},
+    outbound::{
+        ApiResponse, Client, ClientOptions, Request, RequestFailure, SettingsError,
+        body::{BodyProgress, RequestBody},
+        parse_url, url_below,
+    },
 };
 
 /// Builds the requests of one provider and classifies its responses. `HttpApiProvider` handles connections and
@@ -103,36 +98,6 @@ pub(super) trait Api: Send + Sync {
     }
 }
 
-/// A request to a provider, without credentials that differ from request to request.
-#[derive(Debug)]
-pub(super) struct Request {
-    pub(super) method: Method,
-    pub(super) url: Url,
-    pub(super) headers: HeaderMap,
-    pub(super) body: RequestBody,
-    /// The size that is compared with [`Capabilities::max_bytes`].
-    pub(super) size: u64,
-}
-
-impl Request {
-    /// A POST whose whole body counts as its size.
-    pub(super) fn post(url: Url, headers: HeaderMap, body: RequestBody) -> Self {
-        let size = body.remaining();
-        Self { method: Method::POST, url, headers, body, size }
-    }
-
-    /// A POST of URL-encoded fields.
-    pub(super) fn post_form(url: Url, fields: String) -> Self {
-        let form = HeaderValue::from_static("application/x-www-form-urlencoded");
-        let body = RequestBody::new(vec![Piece::Plain(fields.into())]);
-        Self::post(url, HeaderMap::from_iter([(CONTENT_TYPE, form)]), body)
-    }
-
-    pub(super) fn get(url: Url, headers: HeaderMap) -> Self {
-        Self { method: Method::GET, ..Self::post(url, headers, RequestBody::new(Vec::new())) }
-    }
-}
-
 /// The base URL of a provider's API, and the headers of every request.
 pub(super) struct ApiEndpoint {
     url: Url,
@@ -148,15 +113,15 @@ impl ApiEndpoint {
         credentials: Option<(HeaderName, HeaderValue)>,
     ) -> Result<Self, SettingsError> {
         let headers = fields::json(credentials);
-        Ok(Self { url: fields::parse_url(settings.url.as_deref().unwrap_or(usual))?, headers })
+        Ok(Self { url: parse_url(settings.url.as_deref().unwrap_or(usual))?, headers })
     }
 
     pub(super) fn post(&self, path: &[&str], body: RequestBody) -> Request {
-        Request::post(fields::below(&self.url, path), self.headers.clone(), body)
+        Request::post(url_below(&self.url, path), self.headers.clone(), body)
     }
 
     pub(super) fn get(&self, path: &[&str]) -> Request {
-        Request::get(fields::below(&self.url, path), self.headers.clone())
+        Request::get(url_below(&self.url, path), self.headers.clone())
     }
 }
 

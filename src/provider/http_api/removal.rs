@@ -5,8 +5,11 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::Method;
 use tokio::time::{Instant, timeout_at};
 
-use super::{ApiEndpoint, ApiResponse, HttpApiProvider, Request, client::RequestFailure};
-use crate::message::EmailAddress;
+use super::{ApiEndpoint, HttpApiProvider};
+use crate::{
+    message::EmailAddress,
+    outbound::{ApiResponse, Request, RequestFailure},
+};
 
 /// All but the unreserved characters (RFC 3986, section 2.3). Some servers read a "+" in a path as a space.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');

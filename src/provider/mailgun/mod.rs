@@ -13,12 +13,10 @@ use reqwest::header::CONTENT_TYPE;
 use secrecy::{ExposeSecret, SecretString};
 
 use super::{
-    Capabilities, Encoding, SendRequest, SettingsError,
+    Capabilities, Encoding, SendRequest,
     check::CheckFinding,
     http_api::{
-        Api, ApiEndpoint, ApiResponse, Classification, RemovalRequests, Request, RequestContext, UnsupportedMessage,
-        body::MultipartForm,
-        classify,
+        Api, ApiEndpoint, Classification, RemovalRequests, RequestContext, UnsupportedMessage, classify,
         fields::{self, OUR_ID},
     },
 };
@@ -26,6 +24,7 @@ use crate::{
     config::{ApiProvider, MailgunRegion},
     delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, StepResult},
     message::{EmailAddress, Requirement},
+    outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::MultipartForm},
 };
 
 /// The `url` of the settings has a wrong path.
@@ -48,12 +47,12 @@ impl Mailgun {
             MailgunRegion::Us => "https://api.mailgun.net",
             MailgunRegion::Eu => "https://api.eu.mailgun.net",
         };
-        let key = fields::key(settings)?.expose_secret();
+        let key = api_key(settings)?.expose_secret();
         if key.is_empty() {
             return Err(SettingsError::new("key", "is empty"));
         }
         let login = SecretString::from(BASE64_STANDARD.encode(format!("api:{key}")));
-        let credentials = fields::authorization("Basic", "key", &login)?;
+        let credentials = authorization_header("Basic", "key", &login)?;
         let endpoint = ApiEndpoint::new(settings, usual, Some(credentials))?;
         Ok(Self { endpoint, domain: domain.map(str::to_owned) })
     }

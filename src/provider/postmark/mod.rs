@@ -7,13 +7,10 @@ use reqwest::header::HeaderName;
 use serde_json::{Value, json};
 
 use super::{
-    AttachmentNames, Capabilities, SendRequest, SettingsError,
+    AttachmentNames, Capabilities, SendRequest,
     check::CheckFinding,
     http_api::{
-        Api, ApiEndpoint, ApiResponse, Classification, JsonAttachments, List, Removal, RemovalRequests, Request,
-        RequestBody, RequestContext, UnsupportedMessage,
-        body::Piece,
-        classify,
+        Api, ApiEndpoint, Classification, List, Removal, RemovalRequests, RequestContext, UnsupportedMessage, classify,
         fields::{self, OUR_ID},
     },
 };
@@ -21,6 +18,11 @@ use crate::{
     config::ApiProvider,
     delivery::{HealthCause, OutcomeClass},
     message::{Attachment, EmailAddress, Message, mime},
+    outbound::{
+        ApiResponse, Request, SettingsError, api_key,
+        body::{JsonAttachments, Piece, RequestBody},
+        secret_header,
+    },
 };
 
 /// File extensions that Postmark refuses.
@@ -37,7 +39,7 @@ pub(super) struct Postmark {
 
 impl Postmark {
     pub(super) fn new(settings: &ApiProvider, message_stream: Option<&str>) -> Result<Self, SettingsError> {
-        let token = fields::secret("key", fields::key(settings)?)?;
+        let token = secret_header("key", api_key(settings)?)?;
         let credentials = (HeaderName::from_static("x-postmark-server-token"), token);
         Ok(Self {
             endpoint: ApiEndpoint::new(settings, "https://api.postmarkapp.com", Some(credentials))?,

@@ -11,8 +11,8 @@ use super::HAS_COPIES;
 use crate::{
     config::ProviderEvents,
     delivery::BounceReason,
+    outbound::SettingsError,
     provider::{
-        SettingsError,
         events::{
             EventBatch, EventRefusal, EventRequest, EventSource,
             authentication::StandardWebhooks,

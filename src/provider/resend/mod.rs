@@ -8,11 +8,10 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::{
-    AttachmentNames, Capabilities, RepeatedHeaders, SendRequest, SettingsError,
+    AttachmentNames, Capabilities, RepeatedHeaders, SendRequest,
     check::CheckFinding,
     http_api::{
-        Api, ApiEndpoint, ApiResponse, Classification, JsonAttachments, List, RemovalRequests, Request, RequestContext,
-        UnsupportedMessage, classify, fields,
+        Api, ApiEndpoint, Classification, List, RemovalRequests, RequestContext, UnsupportedMessage, classify, fields,
     },
     ses,
 };
@@ -20,6 +19,7 @@ use crate::{
     config::ApiProvider,
     delivery::{HealthCause, OutcomeClass},
     message::{Attachment, EmailAddress, Mailbox},
+    outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::JsonAttachments},
 };
 
 /// How long Resend remembers an idempotency key (<https://resend.com/docs/dashboard/emails/idempotency-keys>).
@@ -37,7 +37,7 @@ pub(super) struct Resend(ApiEndpoint);
 
 impl Resend {
     pub(super) fn new(settings: &ApiProvider) -> Result<Self, SettingsError> {
-        let credentials = fields::authorization("Bearer", "key", fields::key(settings)?)?;
+        let credentials = authorization_header("Bearer", "key", api_key(settings)?)?;
         Ok(Self(ApiEndpoint::new(settings, "https://api.resend.com", Some(credentials))?))
     }
 }

@@ -9,11 +9,10 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 use serde_json::{Value, json};
 
 use super::{
-    Capabilities, RepeatedHeaders, SendRequest, SettingsError,
+    Capabilities, RepeatedHeaders, SendRequest,
     check::CheckFinding,
     http_api::{
-        Api, ApiEndpoint, ApiResponse, Classification, JsonAttachments, List, RemovalRequests, Request, RequestContext,
-        UnsupportedMessage, classify,
+        Api, ApiEndpoint, Classification, List, RemovalRequests, RequestContext, UnsupportedMessage, classify,
         fields::{self, OUR_ID},
     },
 };
@@ -21,6 +20,7 @@ use crate::{
     config::{ApiProvider, SendgridRegion},
     delivery::{HealthCause, OutcomeClass, StepResult},
     message::{Attachment, EmailAddress, Mailbox, MediaType, RecipientIndex, mime},
+    outbound::{ApiResponse, Request, SettingsError, api_key, authorization_header, body::JsonAttachments},
 };
 
 pub(super) struct Sendgrid(ApiEndpoint);
@@ -31,7 +31,7 @@ impl Sendgrid {
             SendgridRegion::Global => "https://api.sendgrid.com",
             SendgridRegion::Eu => "https://api.eu.sendgrid.com",
         };
-        let credentials = fields::authorization("Bearer", "key", fields::key(settings)?)?;
+        let credentials = authorization_header("Bearer", "key", api_key(settings)?)?;
         Ok(Self(ApiEndpoint::new(settings, usual, Some(credentials))?))
     }
 }

@@ -7,12 +7,10 @@ use super::sns::SnsEndpoint;
 use crate::{
     config::{ApiProvider, ProviderEvents},
     delivery::{Bounce, BounceReason, EventCause},
-    provider::{
-        SettingsError,
-        events::{
-            EventBatch, EventRefusal, EventRequest, EventSource,
-            batch::{CauseSource, RawEvent, Reported, permanent, rfc3339, temporary},
-        },
+    outbound::SettingsError,
+    provider::events::{
+        EventBatch, EventRefusal, EventRequest, EventSource,
+        batch::{CauseSource, RawEvent, Reported, permanent, rfc3339, temporary},
     },
 };
 

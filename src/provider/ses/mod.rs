@@ -3,9 +3,6 @@
 //!
 //! With MIME the envelope is separate, and the content is the same as over SMTP. SES replaces our Message-ID.
 
-mod aws_endpoint;
-mod aws_keys;
-mod aws_role;
 pub(super) mod events;
 pub(super) mod identity;
 mod sns;
@@ -21,25 +18,23 @@ use futures_util::future::BoxFuture;
 use reqwest::header::{HeaderName, HeaderValue};
 use serde_json::{Value, json};
 
-pub(crate) use self::aws_keys::AwsKeys;
-use self::{
-    aws_endpoint::{AwsService, environment},
-    identity::RefusedIdentity,
-};
+use self::identity::RefusedIdentity;
 use super::{
-    AttachmentNames, Capabilities, Encoding, RepeatedHeaders, SendRequest, SettingsError,
+    AttachmentNames, Capabilities, Encoding, RepeatedHeaders, SendRequest,
     check::CheckFinding,
     http_api::{
-        Api, ApiEndpoint, ApiResponse, Classification, JsonAttachments, List, RemovalRequests, Request, RequestContext,
-        UnsupportedMessage, classify, fields,
+        Api, ApiEndpoint, Classification, List, RemovalRequests, RequestContext, UnsupportedMessage, classify, fields,
     },
-    proxy::require_https,
-    temporary_credentials::CredentialError,
 };
 use crate::{
     config::{ApiProvider, SesAccount},
+    credentials::{
+        AwsKeys, CredentialError,
+        aws_endpoint::{AwsService, environment},
+    },
     delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderName, StepResult},
     message::{EmailAddress, RecipientIndex, Requirement},
+    outbound::{ApiResponse, Request, SettingsError, body::JsonAttachments, parse_url, proxy::require_https},
 };
 
 /// Error types for unknown or unauthorized credentials.
@@ -156,7 +151,7 @@ impl Ses {
         let region = &account.region;
         let keys = AwsKeys::of_ses(name, settings, account)?;
         let url = match &settings.url {
-            Some(url) => fields::parse_url(url)?,
+            Some(url) => parse_url(url)?,
             None => AwsService::Ses.url(region, environment)?,
         };
         require_https(&settings.proxy, &url)?;

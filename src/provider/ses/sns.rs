@@ -23,15 +23,12 @@ use webpki::EndEntityCert;
 
 use crate::{
     config::{ApiProvider, ProviderEvents},
-    provider::{
-        SettingsError,
-        events::{
-            EventRefusal::{self, Unauthenticated, Unavailable},
-            EventRequest,
-            authentication::{WRONG_SIGNATURE, check_age},
-            batch::rfc3339,
-        },
-        http_api::{ApiResponse, Client, Request},
+    outbound::{ApiResponse, Client, Request, SettingsError},
+    provider::events::{
+        EventRefusal::{self, Unauthenticated, Unavailable},
+        EventRequest,
+        authentication::{WRONG_SIGNATURE, check_age},
+        batch::rfc3339,
     },
 };
 

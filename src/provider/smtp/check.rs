@@ -10,11 +10,9 @@ use super::{
     stream::StageTimeouts,
 };
 use crate::{
+    credentials::CredentialError,
     delivery::{Check, HealthCause, OutcomeClass, ProviderSignal},
-    provider::{
-        check::{CHECK_TIMEOUT, CheckFinding, reply_line},
-        temporary_credentials::CredentialError,
-    },
+    provider::check::{CHECK_TIMEOUT, CheckFinding, reply_line},
 };
 
 impl SmtpProvider {
@@ -76,9 +74,11 @@ async fn without_login(session: &mut Session, limits: &StageTimeouts) -> CheckFi
 /// The step at which a session could not be opened, and what that means.
 fn by_failure(failure: &SmtpFailure) -> (&'static str, CheckFinding) {
     let step = match (&failure.cause, failure.stage) {
-        (Cause::Local(LocalRefusal::NoToken(reason)), _) => return ("token", reason.finding()),
+        (Cause::Local(LocalRefusal::NoToken(reason)), _) => {
+            return ("token", CheckFinding::without_credentials(reason));
+        }
         (Cause::Local(LocalRefusal::TooLate), _) => {
-            return ("token", CredentialError::failing("no token in time").finding());
+            return ("token", CheckFinding::without_credentials(&CredentialError::failing("no token in time")));
         }
         (_, Stage::Connect) => "connection",
         (_, Stage::Banner | Stage::Hello) => "greeting",

@@ -17,14 +17,10 @@ use super::{
 };
 use crate::{
     config::{self, SmtpAuth, SmtpTls},
+    credentials::{CredentialCache, oauth::TokenServer},
     delivery::ProviderName,
-    provider::{
-        LoginGate, SettingsError,
-        http_api::ClientOptions,
-        login_gate::LoginAttempt,
-        temporary_credentials::{CredentialCache, oauth::TokenServer},
-        tls,
-    },
+    outbound::{ClientOptions, SettingsError, tls},
+    provider::{LoginGate, login_gate::LoginAttempt},
 };
 
 pub(super) struct SmtpServer {

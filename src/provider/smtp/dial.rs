@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     config,
-    provider::{
+    outbound::{
         SettingsError,
         proxy::{Proxy, ProxyFailure},
         tls,

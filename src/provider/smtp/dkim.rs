@@ -15,7 +15,7 @@ use time::OffsetDateTime;
 use crate::{
     config,
     message::{EmailAddress, header_section},
-    provider::{SettingsError, tls::bad_file},
+    outbound::{SettingsError, tls::bad_file},
     sha256,
 };
 

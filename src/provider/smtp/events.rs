@@ -11,8 +11,8 @@ use crate::{
     config::ProviderEvents,
     delivery::IncomingEvent,
     message::MessageId,
+    outbound::SettingsError,
     provider::{
-        SettingsError,
         events::{
             EventBatch, EventRefusal, EventRequest, EventSource,
             authentication::StandardWebhooks,

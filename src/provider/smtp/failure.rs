@@ -5,9 +5,7 @@ use std::io;
 
 use super::reply::Reply;
 use crate::{
-    delivery::HealthCause,
-    message::ConversionError,
-    provider::{proxy::ProxyFailure, temporary_credentials::CredentialError},
+    credentials::CredentialError, delivery::HealthCause, message::ConversionError, outbound::proxy::ProxyFailure,
 };
 
 /// The stages of a session, in order.

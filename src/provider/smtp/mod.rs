@@ -45,13 +45,14 @@ use self::{
     verp::Verp,
 };
 use super::{
-    Capabilities, LoginGate, Provider, SendRequest, SettingsError,
+    Capabilities, LoginGate, Provider, SendRequest,
     form::{may_need_conversion, with_repairs},
 };
 use crate::{
     config,
     delivery::{Check, Outcome, ProviderName, ProviderSignal},
     message::{RecipientIndex, Requirement},
+    outbound::SettingsError,
 };
 
 /// An account at an SMTP server.

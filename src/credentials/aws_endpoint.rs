@@ -4,38 +4,38 @@ use reqwest::Url;
 
 use crate::{
     config::AwsPartition,
-    provider::{SettingsError, http_api::fields},
+    outbound::{SettingsError, parse_url},
 };
 
 /// A service that Postrider calls.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum AwsService {
+pub(crate) enum AwsService {
     Ses,
     Sts,
 }
 
 /// An environment variable; an empty one counts as not set.
-pub(super) fn environment(name: &str) -> Option<String> {
+pub(crate) fn environment(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
 /// Whether an environment variable is set to "true", in any case.
-pub(super) fn is_true(value: Option<String>) -> bool {
+pub(crate) fn is_true(value: Option<String>) -> bool {
     value.is_some_and(|value| value.eq_ignore_ascii_case("true"))
 }
 
 impl AwsService {
     /// The URL that a variable names, or else the service's host in the region.
-    pub(super) fn url(self, region: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Url, SettingsError> {
+    pub(crate) fn url(self, region: &str, variable: impl Fn(&str) -> Option<String>) -> Result<Url, SettingsError> {
         let own = match self {
             Self::Ses => "AWS_ENDPOINT_URL_SESV2",
             Self::Sts => "AWS_ENDPOINT_URL_STS",
         };
         let named = [own, "AWS_ENDPOINT_URL"].into_iter().find_map(|name| Some((name, variable(name)?)));
         match named.filter(|_| !is_true(variable("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"))) {
-            Some((name, url)) => fields::parse_url(&url)
+            Some((name, url)) => parse_url(&url)
                 .map_err(|_| SettingsError::new(name, "expected an http:// or https:// URL without credentials")),
-            None => fields::parse_url(&format!("https://{}", self.host(region, variable))),
+            None => parse_url(&format!("https://{}", self.host(region, variable))),
         }
     }
 

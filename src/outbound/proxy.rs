@@ -7,33 +7,33 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use reqwest::{Url, header::HeaderValue};
 use secrecy::{ExposeSecret, SecretString};
 
-use super::{SettingsError, http_api::fields};
+use super::{SettingsError, parse_url, secret_header};
 use crate::{
     config,
     delivery::{HealthCause, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
 };
 
-pub(super) struct Proxy {
-    pub(super) url: Url,
+pub(crate) struct Proxy {
+    pub(crate) url: Url,
     /// The value of `Proxy-Authorization`.
-    pub(super) authorization: Option<HeaderValue>,
+    pub(crate) authorization: Option<HeaderValue>,
 }
 
 impl Proxy {
     /// The proxy in the settings, if there is one.
-    pub(super) fn new(settings: &config::Proxy) -> Result<Option<Self>, SettingsError> {
+    pub(crate) fn new(settings: &config::Proxy) -> Result<Option<Self>, SettingsError> {
         let Some(url) = &settings.url else { return Ok(None) };
-        let url = fields::parse_url(url).map_err(|error| SettingsError::new("proxy", error))?;
+        let url = parse_url(url).map_err(|error| SettingsError::new("proxy", error))?;
         let basic = |(username, password): (&String, &SecretString)| {
             let credentials = STANDARD.encode(format!("{username}:{}", password.expose_secret()));
-            fields::secret("proxy.password", &format!("Basic {credentials}").into())
+            secret_header("proxy.password", &format!("Basic {credentials}").into())
         };
         let authorization = settings.username.as_ref().zip(settings.password.as_ref()).map(basic).transpose()?;
         Ok(Some(Self { url, authorization }))
     }
 
     /// Converts the proxy for reqwest. It applies only to https:// URLs, for which the client opens a tunnel.
-    pub(super) fn for_https(self) -> Result<reqwest::Proxy, SettingsError> {
+    pub(crate) fn for_https(self) -> Result<reqwest::Proxy, SettingsError> {
         let proxy = reqwest::Proxy::https(self.url).map_err(|error| SettingsError::new("proxy.url", error))?;
         Ok(match self.authorization {
             Some(authorization) => proxy.custom_http_auth(authorization),
@@ -44,7 +44,7 @@ impl Proxy {
 
 /// Refuses a URL from the environment that would bypass the proxy. URLs in the settings are checked when those are
 /// validated.
-pub(super) fn require_https(proxy: &config::Proxy, url: &Url) -> Result<(), SettingsError> {
+pub(crate) fn require_https(proxy: &config::Proxy, url: &Url) -> Result<(), SettingsError> {
     match proxy.url.is_some() && url.scheme() != "https" {
         true => Err(SettingsError::new("proxy", format_args!("expected an https:// URL to connect to, not {url}"))),
         false => Ok(()),
@@ -65,7 +65,7 @@ pub(crate) enum ProxyFailure {
 }
 
 impl ProxyFailure {
-    pub(super) fn verdict(&self) -> Verdict {
+    pub(crate) fn verdict(&self) -> Verdict {
         let cause = self.cause();
         let detail = match self {
             Self::Unreachable(reason) | Self::Untrusted(reason) => format!("{cause}: {reason}"),
@@ -79,7 +79,7 @@ impl ProxyFailure {
         Verdict::new(class, OutcomeScope::Provider, "proxy", &detail)
     }
 
-    pub(super) fn signal(&self) -> ProviderSignal {
+    pub(crate) fn signal(&self) -> ProviderSignal {
         match self {
             Self::Untrusted(_) | Self::CredentialsRefused => ProviderSignal::Misconfigured,
             Self::Unreachable(_) | Self::Refused(_) => ProviderSignal::Failing { retry_after: None },

@@ -5,27 +5,24 @@ use tokio::time::Instant;
 use super::CredentialError;
 use crate::{
     delivery::ProviderSignal,
-    provider::{
-        RequestFailure, SettingsError,
-        http_api::{ApiResponse, Client, ClientOptions, Request},
-    },
+    outbound::{ApiResponse, Client, ClientOptions, Request, RequestFailure, SettingsError},
 };
 
-pub(in crate::provider) struct Server {
+pub(super) struct Server {
     /// Its name in error messages, such as "the token server".
-    pub(in crate::provider) name: &'static str,
+    pub(super) name: &'static str,
     client: Client,
 }
 
 impl Server {
     /// Reads the trusted certificates; opens no connection.
-    pub(in crate::provider) fn new(name: &'static str, options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
+    pub(super) fn new(name: &'static str, options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
         Ok(Self { name, client: Client::new(options)? })
     }
 
     /// Sends a request. Fails if the server is unreachable, fails itself or limits the rate; the caller reads other
     /// refusals.
-    pub(in crate::provider) async fn ask(&self, request: Request) -> Result<ApiResponse, CredentialError> {
+    pub(super) async fn ask(&self, request: Request) -> Result<ApiResponse, CredentialError> {
         let error = |signal, what: &str| CredentialError::new(signal, &format!("{} {what}", self.name));
         let response =
             self.client.exchange(request, Instant::now() + self.client.timeout).await.map_err(|failure| {
@@ -52,7 +49,7 @@ impl Server {
     }
 
     /// A refusal, with the error code of the server.
-    pub(in crate::provider) fn refuses(&self, what: &str, code: &str) -> CredentialError {
+    pub(super) fn refuses(&self, what: &str, code: &str) -> CredentialError {
         let refusal = format!("{} refused {what}", self.name);
         let with_code = CredentialError::refused(&format!("{refusal}, {code}"));
         // `CredentialError` drops a text that could hold an address or a secret. In that case, leave out the code.
@@ -61,7 +58,7 @@ impl Server {
 
     /// The error for a response that has neither credentials nor a known error, as if it came from another kind of
     /// server.
-    pub(in crate::provider) fn unexpected(&self, response: &ApiResponse) -> CredentialError {
+    pub(super) fn unexpected(&self, response: &ApiResponse) -> CredentialError {
         CredentialError::refused(&format!("{} gave an answer without credentials, {}", self.name, response.status))
     }
 }

@@ -21,24 +21,24 @@ use serde::Serialize;
 
 use crate::sha256;
 
-pub(in crate::provider) struct MultipartForm {
+pub(crate) struct MultipartForm {
     boundary: String,
     pieces: Vec<Piece>,
 }
 
 impl MultipartForm {
     /// No field may contain the boundary, which must consist of ASCII letters, digits and `-`.
-    pub(in crate::provider) fn new(boundary: String) -> Self {
+    pub(crate) fn new(boundary: String) -> Self {
         Self { boundary, pieces: Vec::new() }
     }
 
-    pub(in crate::provider) fn field(self, name: &str, value: &str) -> Self {
+    pub(crate) fn field(self, name: &str, value: &str) -> Self {
         let head = format!("--{}\r\nContent-Disposition: form-data; name=\"{}\"", self.boundary, escape(name));
         self.with(format!("{head}\r\n\r\n{value}\r\n").into(), None)
     }
 
     /// Adds a file, which is sent as it is.
-    pub(in crate::provider) fn file(self, name: &str, filename: &str, content_type: &str, content: Bytes) -> Self {
+    pub(crate) fn file(self, name: &str, filename: &str, content_type: &str, content: Bytes) -> Self {
         let disposition = format!("form-data; name=\"{}\"; filename=\"{}\"", escape(name), escape(filename));
         let boundary = &self.boundary;
         let head =
@@ -47,7 +47,7 @@ impl MultipartForm {
     }
 
     /// The value of Content-Type, and the body.
-    pub(in crate::provider) fn finish(self) -> (HeaderValue, RequestBody) {
+    pub(crate) fn finish(self) -> (HeaderValue, RequestBody) {
         let content_type = HeaderValue::from_str(&format!("multipart/form-data; boundary={}", self.boundary));
         let end = format!("--{}--\r\n", self.boundary);
         let body = RequestBody::new(self.with(end.into(), None).pieces);
@@ -72,7 +72,7 @@ fn escape(name: &str) -> String {
 const STEP: usize = 48 * 1024;
 
 #[derive(Clone, Debug)]
-pub(in crate::provider) enum Piece {
+pub(crate) enum Piece {
     /// Sent as it is.
     Plain(Bytes),
     /// Sent in base64 (RFC 4648, section 4).
@@ -91,42 +91,42 @@ impl Piece {
 
 /// The body of a request, whose length is known before it is sent.
 #[derive(Debug)]
-pub(in crate::provider) struct RequestBody {
+pub(crate) struct RequestBody {
     pieces: VecDeque<Piece>,
     body_started: BodyStarted,
 }
 
 /// A flag that is set when the connection first reads from the body.
 #[derive(Clone, Debug, Default)]
-pub(in crate::provider) struct BodyStarted(Arc<AtomicBool>);
+pub(crate) struct BodyStarted(Arc<AtomicBool>);
 
 /// How much of a body the connection took.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::provider) enum BodyProgress {
+pub(crate) enum BodyProgress {
     Nothing,
     /// Part or all of the body. How much reached the server is unknown.
     Something,
 }
 
 impl BodyStarted {
-    pub(in crate::provider) fn progress(&self) -> BodyProgress {
+    pub(crate) fn progress(&self) -> BodyProgress {
         if self.0.load(Ordering::Acquire) { BodyProgress::Something } else { BodyProgress::Nothing }
     }
 }
 
 impl RequestBody {
-    pub(in crate::provider) fn new(pieces: Vec<Piece>) -> Self {
+    pub(crate) fn new(pieces: Vec<Piece>) -> Self {
         let pieces = pieces.into_iter().filter(|piece| piece.encoded_len() > 0).collect();
         Self { pieces, body_started: BodyStarted::default() }
     }
 
     /// How many bytes are still to be sent.
-    pub(in crate::provider) fn remaining(&self) -> u64 {
+    pub(crate) fn remaining(&self) -> u64 {
         self.pieces.iter().map(Piece::encoded_len).sum()
     }
 
     /// The SHA-256 of the encoded body, in hexadecimal digits.
-    pub(in crate::provider) fn sha256(&self) -> String {
+    pub(crate) fn sha256(&self) -> String {
         let mut copy = Self { pieces: self.pieces.clone(), body_started: BodyStarted::default() };
         let mut hash = sha256::Hasher::default();
         while let Some(chunk) = copy.next_chunk() {
@@ -136,7 +136,7 @@ impl RequestBody {
     }
 
     /// Returns a flag that still shows the progress after the HTTP client has taken ownership of the body.
-    pub(in crate::provider) fn body_started(&self) -> BodyStarted {
+    pub(crate) fn body_started(&self) -> BodyStarted {
         self.body_started.clone()
     }
 
@@ -156,26 +156,26 @@ impl RequestBody {
 
 /// Attachments inside JSON, which are encoded in base64 only while they are sent.
 #[derive(Debug)]
-pub(in crate::provider) struct JsonAttachments {
+pub(crate) struct JsonAttachments {
     /// Random, so that no text of a message can contain it.
     mark: String,
     held: Vec<Bytes>,
 }
 
 impl JsonAttachments {
-    pub(in crate::provider) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self { mark: format!("content-{:032x}-", rand::random::<u128>()), held: Vec::new() }
     }
 
     /// Stores the content of an attachment and returns its placeholder for the JSON.
-    pub(in crate::provider) fn hold(&mut self, content: &Bytes) -> String {
+    pub(crate) fn hold(&mut self, content: &Bytes) -> String {
         self.held.push(content.clone());
         // Digits of a fixed length, so that no placeholder is the beginning of another.
         format!("{}{:08}", self.mark, self.held.len() - 1)
     }
 
     /// Replaces the placeholders in the JSON by the contents.
-    pub(in crate::provider) fn put_into(self, json: &impl Serialize) -> serde_json::Result<RequestBody> {
+    pub(crate) fn put_into(self, json: &impl Serialize) -> serde_json::Result<RequestBody> {
         let mut json = Bytes::from(serde_json::to_vec(json)?);
         let mut pieces = Vec::new();
         while let Some(start) = memmem::find(&json, self.mark.as_bytes()) {

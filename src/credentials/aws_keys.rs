@@ -5,15 +5,11 @@ use std::sync::Arc;
 use aws_credential_types::Credentials;
 use secrecy::{ExposeSecret as _, SecretString};
 
-use super::{aws_endpoint::environment, aws_role::RoleKeys};
+use super::{CredentialCache, CredentialError, aws_endpoint::environment, aws_role::RoleKeys};
 use crate::{
     config::{ApiProvider, ContentStoreSettings, SesAccount},
     delivery::ProviderName,
-    provider::{
-        SettingsError,
-        http_api::{ClientOptions, fields},
-        temporary_credentials::{CredentialCache, CredentialError},
-    },
+    outbound::{ClientOptions, SettingsError, api_key},
 };
 
 /// The keys of an account at Amazon SES, or of the content store.
@@ -25,17 +21,13 @@ enum Keys {
 }
 
 impl AwsKeys {
-    pub(super) fn of_ses(
+    pub(crate) fn of_ses(
         name: &ProviderName,
         settings: &ApiProvider,
         account: &SesAccount,
     ) -> Result<Self, SettingsError> {
         let Some(role) = account.role else {
-            return Self::fixed(
-                account.access_key_id.as_deref(),
-                fields::key(settings)?,
-                account.session_token.as_ref(),
-            );
+            return Self::fixed(account.access_key_id.as_deref(), api_key(settings)?, account.session_token.as_ref());
         };
         let keys = RoleKeys::new(role, &account.region, &settings.into(), environment)?;
         Ok(Self(Keys::OfRole(CredentialCache::new(name.clone(), keys))))
@@ -68,7 +60,7 @@ impl AwsKeys {
     }
 
     /// Stops using the current keys of a role.
-    pub(super) fn forget(&self) {
+    pub(crate) fn forget(&self) {
         if let Keys::OfRole(keys) = &self.0 {
             keys.forget_all();
         }

@@ -3,54 +3,61 @@
 //! All connections of a provider share one credential. It is renewed well before it expires, while messages still use
 //! it. Each source of credentials implements [`Issuer`].
 
-pub(super) mod oauth;
-pub(super) mod token_server;
+pub(crate) mod aws_endpoint;
+mod aws_keys;
+mod aws_role;
+pub(crate) mod oauth;
+mod token_server;
+
+pub(crate) use aws_keys::AwsKeys;
 
 use std::{sync::Arc, time::Duration};
 
 use parking_lot::Mutex;
 use tokio::{sync::OwnedMutexGuard, time::Instant};
 
-use super::check::CheckFinding;
 use crate::{
     delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderName, ProviderSignal, Verdict},
     message::RecipientIndex,
 };
 
-pub(super) trait Issuer: Send + Sync + 'static {
+/// The released name of this module in logs and log filters.
+const LOG_TARGET: &str = "postrider::provider::temporary_credentials";
+
+pub(crate) trait Issuer: Send + Sync + 'static {
     type Credential: Send + Sync + 'static;
 
     /// Requests a credential. Must time out by itself, since a message waits for it.
     fn issue(&self) -> impl Future<Output = Result<IssuedCredential<Self::Credential>, CredentialError>> + Send;
 }
 
-pub(super) struct IssuedCredential<T> {
-    pub(super) credential: T,
-    pub(super) lifetime: Duration,
+pub(crate) struct IssuedCredential<T> {
+    pub(crate) credential: T,
+    pub(crate) lifetime: Duration,
 }
 
 /// Why there is no credential. The message was not sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CredentialError {
     /// What this says about the provider, which cannot be used without a credential.
-    pub(super) signal: ProviderSignal,
+    pub(crate) signal: ProviderSignal,
     /// Who refused it and why, without secrets.
-    pub(super) cause: HealthCause,
+    pub(crate) cause: HealthCause,
 }
 
 impl CredentialError {
     /// Our account is misconfigured, so a retry does not help.
-    pub(super) fn refused(why: &str) -> Self {
+    pub(crate) fn refused(why: &str) -> Self {
         Self::new(ProviderSignal::Misconfigured, why)
     }
 
     /// The credential may be issued later.
-    pub(super) fn failing(why: &str) -> Self {
+    pub(crate) fn failing(why: &str) -> Self {
         Self::new(ProviderSignal::Failing { retry_after: None }, why)
     }
 
     /// The issuer throttles us, without naming a delay.
-    pub(super) fn throttled(why: &str) -> Self {
+    pub(crate) fn throttled(why: &str) -> Self {
         Self::new(ProviderSignal::Cooldown { retry_after: None }, why)
     }
 
@@ -64,7 +71,7 @@ impl CredentialError {
         self.cause.as_str()
     }
 
-    pub(super) fn verdict(&self) -> Verdict {
+    pub(crate) fn verdict(&self) -> Verdict {
         let (class, scope) = match self.signal {
             ProviderSignal::Misconfigured => (OutcomeClass::Misconfigured, OutcomeScope::Account),
             ProviderSignal::Cooldown { .. } => (OutcomeClass::Throttled, OutcomeScope::Provider),
@@ -73,23 +80,13 @@ impl CredentialError {
         Verdict::new(class, scope, "credentials", self.cause.as_str())
     }
 
-    /// What this means for a check.
-    pub(super) fn finding(&self) -> CheckFinding {
-        match self.signal {
-            signal @ ProviderSignal::Cooldown { .. } => {
-                CheckFinding { signal, ..CheckFinding::inconclusive(self.cause.as_str()) }
-            }
-            signal => CheckFinding::failed(self.cause.as_str(), signal, Some(self.cause.clone())),
-        }
-    }
-
-    pub(super) fn outcome(&self, recipients: &[RecipientIndex]) -> Outcome {
+    pub(crate) fn outcome(&self, recipients: &[RecipientIndex]) -> Outcome {
         Outcome::uniform(recipients, &self.verdict(), self.signal).with_cause(self.cause.clone())
     }
 }
 
 /// The current credential of a provider, renewed as needed.
-pub(super) struct CredentialCache<I: Issuer> {
+pub(crate) struct CredentialCache<I: Issuer> {
     provider: ProviderName,
     issuer: I,
     held: Mutex<Option<Held<I::Credential>>>,
@@ -112,12 +109,12 @@ struct Failed {
 
 impl<I: Issuer> CredentialCache<I> {
     /// Creates an empty cache. The first credential is requested on first use.
-    pub(super) fn new(provider: ProviderName, issuer: I) -> Arc<Self> {
+    pub(crate) fn new(provider: ProviderName, issuer: I) -> Arc<Self> {
         Arc::new(Self { provider, issuer, held: Mutex::default(), renewal: Arc::default() })
     }
 
     /// The credential to use. One that is due for renewal is still returned, and renewed in the background.
-    pub(super) async fn get(self: &Arc<Self>) -> Result<Arc<I::Credential>, CredentialError> {
+    pub(crate) async fn get(self: &Arc<Self>) -> Result<Arc<I::Credential>, CredentialError> {
         let requested_at = Instant::now();
         if let Some((credential, is_due)) = self.valid() {
             if is_due && let Ok(last_failure) = self.renewal.clone().try_lock_owned() {
@@ -137,13 +134,13 @@ impl<I: Issuer> CredentialCache<I> {
     }
 
     /// The credential in use, without requesting one.
-    pub(super) fn current(&self) -> Option<Arc<I::Credential>> {
+    pub(crate) fn current(&self) -> Option<Arc<I::Credential>> {
         self.valid().map(|(credential, _)| credential)
     }
 
     /// Replaces the credential although it is not due. A refusal does not make the account misconfigured while the
     /// previous one is valid: messages can still be sent.
-    pub(super) async fn renew_now(self: &Arc<Self>) -> Result<(), CredentialError> {
+    pub(crate) async fn renew_now(self: &Arc<Self>) -> Result<(), CredentialError> {
         let last_failure = self.renewal.clone().lock_owned().await;
         match self.renew_apart(last_failure).await {
             Err(reason) if self.valid().is_some() && reason.signal == ProviderSignal::Misconfigured => {
@@ -154,12 +151,12 @@ impl<I: Issuer> CredentialCache<I> {
     }
 
     /// Stops using a credential that the provider refused.
-    pub(super) fn forget(&self, refused: &Arc<I::Credential>) {
+    pub(crate) fn forget(&self, refused: &Arc<I::Credential>) {
         self.held.lock().take_if(|held| Arc::ptr_eq(&held.credential, refused));
     }
 
     /// Stops using the current credential.
-    pub(super) fn forget_all(&self) {
+    pub(crate) fn forget_all(&self) {
         *self.held.lock() = None;
     }
 
@@ -193,7 +190,7 @@ impl<I: Issuer> CredentialCache<I> {
                     let left = held.end - now;
                     held.due = now + (left / 4).max(Duration::from_secs(1));
                     let (provider, cause) = (&self.provider, &reason.cause);
-                    tracing::warn!(%provider, %cause, valid_s = left.as_secs(), "credentials were not renewed; will retry");
+                    tracing::warn!(target: LOG_TARGET, %provider, %cause, valid_s = left.as_secs(), "credentials were not renewed; will retry");
                 }
                 *last_failure = Some(Failed { at: now, reason: reason.clone() });
                 Err(reason)

@@ -9,12 +9,12 @@ use super::SettingsError;
 use crate::{config, delivery::HealthCause};
 
 /// TLS that trusts the public CAs, those of this machine and those in `ca_file`.
-pub(super) fn client_config(ca_file: Option<&Path>) -> Result<ClientConfig, SettingsError> {
+pub(crate) fn client_config(ca_file: Option<&Path>) -> Result<ClientConfig, SettingsError> {
     Ok(trusting(ca_file)?.with_no_client_auth())
 }
 
 /// Like [`client_config`], with a client certificate (mutual TLS).
-pub(super) fn client_config_with_identity(
+pub(crate) fn client_config_with_identity(
     ca_file: Option<&Path>,
     certificate_file: &Path,
     key_file: &Path,
@@ -27,12 +27,12 @@ pub(super) fn client_config_with_identity(
 }
 
 /// The error for a file that cannot be used.
-pub(super) fn bad_file(setting: &str, path: &Path, reason: &dyn Display) -> SettingsError {
+pub(crate) fn bad_file(setting: &str, path: &Path, reason: &dyn Display) -> SettingsError {
     SettingsError::new(setting, format_args!("{}: {reason}", path.display()))
 }
 
 /// Why the certificate of a server was refused; `None` for other errors.
-pub(super) fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
+pub(crate) fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
     let rustls::Error::InvalidCertificate(refusal) = error else { return None };
     Some(match refusal {
         Refused::Expired | Refused::ExpiredContext { .. } => HealthCause::CERTIFICATE_EXPIRED,
@@ -47,7 +47,7 @@ pub(super) fn cause_of(error: &rustls::Error) -> Option<HealthCause> {
 }
 
 /// The text of an error, with advice where that of rustls has none.
-pub(super) fn describe(error: &rustls::Error) -> String {
+pub(crate) fn describe(error: &rustls::Error) -> String {
     // rustls prints times as seconds since 1970.
     let day = |time: &UnixTime| (OffsetDateTime::UNIX_EPOCH + Duration::from_secs(time.as_secs())).date();
     match error {

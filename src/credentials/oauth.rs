@@ -17,10 +17,7 @@ use url::form_urlencoded;
 use super::{CredentialError, IssuedCredential, Issuer, token_server::Server};
 use crate::{
     config::OAuth,
-    provider::{
-        SettingsError,
-        http_api::{ApiResponse, ClientOptions, Request, fields},
-    },
+    outbound::{ApiResponse, ClientOptions, Request, SettingsError, parse_url},
 };
 
 /// The longest wait for a response of the token server.
@@ -29,7 +26,7 @@ const LONGEST_WAIT: Duration = Duration::from_secs(30);
 /// The lifetime of a token if the server does not tell.
 const USUAL_LIFETIME: Duration = Duration::from_secs(5 * 60);
 
-pub(in crate::provider) struct TokenServer {
+pub(crate) struct TokenServer {
     server: Server,
     url: Url,
     /// The fields of every request, except the grant.
@@ -40,10 +37,7 @@ pub(in crate::provider) struct TokenServer {
 
 impl TokenServer {
     /// The token server in the settings, if there is one.
-    pub(in crate::provider) fn new(
-        settings: &OAuth,
-        options: ClientOptions<'_>,
-    ) -> Result<Option<Self>, SettingsError> {
+    pub(crate) fn new(settings: &OAuth, options: ClientOptions<'_>) -> Result<Option<Self>, SettingsError> {
         let OAuth { token_url, client_id, client_secret, scope, refresh_token, .. } = settings;
         let Some(url) = token_url else { return Ok(None) };
         let missing = |setting| SettingsError::new(setting, "is missing");
@@ -57,7 +51,7 @@ impl TokenServer {
         let options = ClientOptions { timeout: LONGEST_WAIT.min(options.timeout), ..options };
         Ok(Some(Self {
             server: Server::new("the token server", &options)?,
-            url: fields::parse_url(url)?,
+            url: parse_url(url)?,
             client_fields: form.finish().into(),
             refresh_token: refresh_token.clone().map(Mutex::new),
         }))

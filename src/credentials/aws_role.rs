@@ -20,15 +20,14 @@ use secrecy::{ExposeSecret, SecretString};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use url::form_urlencoded;
 
-use super::aws_endpoint::{AwsService, is_true};
+use super::{
+    CredentialError, IssuedCredential, Issuer,
+    aws_endpoint::{AwsService, is_true},
+    token_server::Server,
+};
 use crate::{
     config::{self, AwsRole},
-    provider::{
-        SettingsError,
-        http_api::{ApiResponse, ClientOptions, Request, fields},
-        proxy::require_https,
-        temporary_credentials::{CredentialError, IssuedCredential, Issuer, token_server::Server},
-    },
+    outbound::{ApiResponse, ClientOptions, Request, SettingsError, parse_url, proxy::require_https, url_below},
 };
 
 /// The instance metadata service.
@@ -110,10 +109,10 @@ impl RoleKeys {
     /// Requests a token, the name of the role, and its keys
     /// (<https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/instance-metadata-security-credentials.html>).
     async fn ask_instance(&self, base: &Url) -> Result<IssuedCredential<Credentials>, CredentialError> {
-        let of_role = |name| fields::below(base, &["latest", "meta-data", "iam", "security-credentials", name]);
+        let of_role = |name| url_below(base, &["latest", "meta-data", "iam", "security-credentials", name]);
         let lifetime = HeaderName::from_static("x-aws-ec2-metadata-token-ttl-seconds");
         let headers = HeaderMap::from_iter([(lifetime, HeaderValue::from_static(METADATA_TOKEN_S))]);
-        let request = Request::get(fields::below(base, &["latest", "api", "token"]), headers);
+        let request = Request::get(url_below(base, &["latest", "api", "token"]), headers);
         let token = self.text(&self.server.ask(Request { method: Method::PUT, ..request }).await?)?;
         let token =
             HeaderMap::from_iter([(HeaderName::from_static("x-aws-ec2-metadata-token"), header(&token.into())?)]);
@@ -221,14 +220,14 @@ impl Source {
                     _ => return Err(wrong("AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE is neither IPv4 nor IPv6")),
                 };
                 let wrong = wrong("AWS_EC2_METADATA_SERVICE_ENDPOINT is not an http:// or https:// URL");
-                Ok(Self::Ec2 { base: fields::parse_url(&base).or(Err(wrong))? })
+                Ok(Self::Ec2 { base: parse_url(&base).or(Err(wrong))? })
             }
             AwsRole::Container => {
                 let relative = variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI").map(|path| format!("{ECS}{path}"));
                 let url = relative.or_else(|| variable("AWS_CONTAINER_CREDENTIALS_FULL_URI")).ok_or(wrong(
                     "neither AWS_CONTAINER_CREDENTIALS_RELATIVE_URI nor AWS_CONTAINER_CREDENTIALS_FULL_URI is set",
                 ))?;
-                let url = fields::parse_url(&url).or(Err(wrong("AWS_CONTAINER_CREDENTIALS_FULL_URI is not a URL")))?;
+                let url = parse_url(&url).or(Err(wrong("AWS_CONTAINER_CREDENTIALS_FULL_URI is not a URL")))?;
                 if !is_private(&url) {
                     return Err(wrong("AWS_CONTAINER_CREDENTIALS_FULL_URI needs https:// for another machine"));
                 }

@@ -12,12 +12,12 @@ use tokio::time::{Instant, timeout_at};
 /// A response. The status and the headers are complete; the body may not be.
 #[derive(Debug)]
 pub struct ApiResponse {
-    pub(in crate::provider) status: u16,
-    pub(in crate::provider) headers: HeaderMap,
+    pub(crate) status: u16,
+    pub(crate) headers: HeaderMap,
     /// The body, truncated at `BODY_LIMIT`; `None` if the connection broke or timed out before its end.
-    pub(in crate::provider) body: Option<Vec<u8>>,
+    pub(crate) body: Option<Vec<u8>>,
     /// When the response arrived, by the local clock.
-    pub(in crate::provider) received_at: SystemTime,
+    pub(crate) received_at: SystemTime,
 }
 
 /// How many bytes of a body are read.
@@ -42,21 +42,21 @@ impl ApiResponse {
     }
 
     /// The body; empty if it is incomplete.
-    pub(in crate::provider) fn bytes(&self) -> &[u8] {
+    pub(crate) fn bytes(&self) -> &[u8] {
         self.body.as_deref().unwrap_or_default()
     }
 
     /// The body, if it is a JSON object.
-    pub(in crate::provider) fn json(&self) -> Option<Value> {
+    pub(crate) fn json(&self) -> Option<Value> {
         json_object(self.bytes())
     }
 
-    pub(in crate::provider) fn header(&self, name: &str) -> Option<&str> {
+    pub(crate) fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name)?.to_str().ok().map(str::trim)
     }
 
     /// The time of the response. Uses the provider's Date header if there is one, so that clock skew does not matter.
-    pub(in crate::provider) fn given_at(&self) -> SystemTime {
+    pub(crate) fn given_at(&self) -> SystemTime {
         self.header("date").and_then(|date| httpdate::parse_http_date(date).ok()).unwrap_or(self.received_at)
     }
 
@@ -75,7 +75,7 @@ impl ApiResponse {
 
     /// The delay that a provider-specific header asks for. The value is either seconds to wait, or a Unix timestamp in
     /// seconds or milliseconds. No delay lasts for years, so the size of the number tells which.
-    pub(in crate::provider) fn delay_in(&self, name: &str) -> Option<Duration> {
+    pub(crate) fn delay_in(&self, name: &str) -> Option<Duration> {
         let number: u64 = self.header(name)?.parse().ok()?;
         let now = self.given_at().duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs();
         let now = Duration::from_secs(now);
@@ -88,12 +88,12 @@ impl ApiResponse {
         (!retry_after.is_zero()).then_some(retry_after)
     }
 
-    pub(in crate::provider) fn is_broken(&self) -> bool {
+    pub(crate) fn is_broken(&self) -> bool {
         self.body.is_none()
     }
 
     /// Whether the body is a web page. That comes from a proxy or a login portal, for example, and not from the API.
-    pub(in crate::provider) fn is_page(&self) -> bool {
+    pub(crate) fn is_page(&self) -> bool {
         let starts_with = |text: &[u8], word: &str| {
             text.get(..word.len()).is_some_and(|start| start.eq_ignore_ascii_case(word.as_bytes()))
         };
@@ -109,7 +109,7 @@ impl ApiResponse {
 
 /// Reads a body as a JSON object. Lenient, since a refusal that cannot be read would be taken for an acceptance: some
 /// bodies start with a byte order mark (RFC 8259, section 8.1, allows to ignore it), some are not in UTF-8.
-pub(in crate::provider) fn json_object(body: &[u8]) -> Option<Value> {
+pub(crate) fn json_object(body: &[u8]) -> Option<Value> {
     let body = body.strip_prefix(b"\xef\xbb\xbf").unwrap_or(body);
     serde_json::from_str(&String::from_utf8_lossy(body)).ok().filter(Value::is_object)
 }
@@ -117,7 +117,7 @@ pub(in crate::provider) fn json_object(body: &[u8]) -> Option<Value> {
 #[cfg(test)]
 impl ApiResponse {
     /// A complete response at the beginning of 1970.
-    pub(in crate::provider) fn example(status: u16, headers: &[(&'static str, &'static str)], body: &str) -> Self {
+    pub(crate) fn example(status: u16, headers: &[(&'static str, &'static str)], body: &str) -> Self {
         use reqwest::header::{HeaderName, HeaderValue};
         let header = |&(name, value)| (HeaderName::from_static(name), HeaderValue::from_static(value));
         let (headers, body) = (headers.iter().map(header).collect(), Some(body.as_bytes().to_vec()));

@@ -13,16 +13,16 @@ use reqwest::{
 };
 use tokio::time::{Instant, timeout_at};
 
-use super::{Request, body::BodyProgress, response::ApiResponse};
+use super::{
+    ApiResponse, Request, SettingsError,
+    body::BodyProgress,
+    proxy::{Proxy, ProxyFailure},
+    tls,
+};
 use crate::{
     config::{self, ApiProvider},
     delivery::{HealthCause, Outcome, OutcomeClass, OutcomeScope, ProviderSignal, Verdict},
     message::RecipientIndex,
-    provider::{
-        SettingsError,
-        proxy::{Proxy, ProxyFailure},
-        tls,
-    },
     telemetry,
 };
 
@@ -31,13 +31,13 @@ use crate::{
 const IDLE: Duration = Duration::from_secs(4);
 
 #[derive(Clone, Copy)]
-pub(in crate::provider) struct ClientOptions<'a> {
-    pub(in crate::provider) connect_timeout: Duration,
+pub(crate) struct ClientOptions<'a> {
+    pub(crate) connect_timeout: Duration,
     /// The longest wait for the complete response.
-    pub(in crate::provider) timeout: Duration,
+    pub(crate) timeout: Duration,
     /// Certificates that are trusted in addition to the public ones.
-    pub(in crate::provider) ca_file: Option<&'a Path>,
-    pub(in crate::provider) proxy: Option<&'a config::Proxy>,
+    pub(crate) ca_file: Option<&'a Path>,
+    pub(crate) proxy: Option<&'a config::Proxy>,
 }
 
 impl<'a> From<&'a ApiProvider> for ClientOptions<'a> {
@@ -48,22 +48,22 @@ impl<'a> From<&'a ApiProvider> for ClientOptions<'a> {
 }
 
 /// A client whose connections belong to one account.
-pub(in crate::provider) struct Client {
+pub(crate) struct Client {
     http: reqwest::Client,
     /// The longest wait for a complete response, by the settings.
-    pub(in crate::provider) timeout: Duration,
-    pub(super) connect_timeout: Duration,
-    pub(super) has_proxy: bool,
+    pub(crate) timeout: Duration,
+    pub(crate) connect_timeout: Duration,
+    pub(crate) has_proxy: bool,
 }
 
 impl Client {
     /// Reads the trusted certificates; opens no connection.
-    pub(in crate::provider) fn new(options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
+    pub(crate) fn new(options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
         Self::build(http_client_builder(options.ca_file)?, options)
     }
 
     /// A client that opens a connection for each request.
-    pub(super) fn without_pool(options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
+    pub(crate) fn without_pool(options: &ClientOptions<'_>) -> Result<Self, SettingsError> {
         Self::build(http_client_builder(options.ca_file)?.pool_max_idle_per_host(0), options)
     }
 
@@ -81,11 +81,7 @@ impl Client {
     }
 
     /// Sends a request and reads the response, giving up at `end`. A response with an incomplete body is not an error.
-    pub(in crate::provider) async fn exchange(
-        &self,
-        request: Request,
-        end: Instant,
-    ) -> Result<ApiResponse, RequestFailure> {
+    pub(crate) async fn exchange(&self, request: Request, end: Instant) -> Result<ApiResponse, RequestFailure> {
         let Request { method, url, headers, body, .. } = request;
         let sent = self.http.request(method, url).headers(headers).body(Body::wrap(body)).send();
         match timeout_at(end, sent).await {
@@ -162,14 +158,14 @@ impl RequestFailure {
     }
 
     /// What the failure says about the provider if no message was sent.
-    pub(in crate::provider) fn signal(self) -> (ProviderSignal, Option<HealthCause>) {
+    pub(crate) fn signal(self) -> (ProviderSignal, Option<HealthCause>) {
         let outcome = self.outcome(&[], BodyProgress::Nothing);
         (outcome.signal, outcome.cause)
     }
 
     /// The message counts as not sent if the connection read no byte of the body. Otherwise the outcome is unknown,
     /// since we cannot tell how much was sent.
-    pub(in crate::provider) fn outcome(self, recipients: &[RecipientIndex], progress: BodyProgress) -> Outcome {
+    pub(crate) fn outcome(self, recipients: &[RecipientIndex], progress: BodyProgress) -> Outcome {
         let failing = ProviderSignal::Failing { retry_after: None };
         let late = ("timeout", "no answer in time".to_owned(), failing, Some(HealthCause::new("no answer in time")));
         let (code, detail, signal, cause) = match self {

@@ -1,0 +1,19 @@
+//! Parts of outgoing connections: the HTTP client, trusted certificates and the forward proxy.
+//!
+//! Provider adapters, webhooks, the content store and the requests for credentials all use them.
+
+pub(crate) mod body;
+mod client;
+pub(crate) mod proxy;
+mod request;
+pub(crate) mod response;
+mod settings;
+pub(crate) mod tls;
+
+pub use self::settings::SettingsError;
+pub(crate) use self::{
+    client::{Client, ClientOptions, RequestFailure, http_client_builder},
+    request::{Request, url_below},
+    response::ApiResponse,
+    settings::{api_key, authorization_header, parse_url, secret_header},
+};

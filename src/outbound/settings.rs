@@ -1,0 +1,62 @@
+//! Converts settings to URLs and headers. Secrets are marked as sensitive, so that `Debug` does not show them.
+
+use std::fmt::Display;
+
+use reqwest::{
+    Url,
+    header::{AUTHORIZATION, HeaderName, HeaderValue},
+};
+use secrecy::{ExposeSecret, SecretString};
+
+use crate::config::ApiProvider;
+
+/// Why a client cannot be created: the setting, and what is wrong with it. A value that may be a secret is not shown.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct SettingsError(String);
+
+impl SettingsError {
+    pub(crate) fn new(setting: impl Display, reason: impl Display) -> Self {
+        Self(format!("{setting}: {reason}"))
+    }
+}
+
+/// The header `Authorization`, with a scheme such as `Bearer`. `setting` names the secret in errors.
+pub(crate) fn authorization_header(
+    scheme: &str,
+    setting: &'static str,
+    secret: &SecretString,
+) -> Result<(HeaderName, HeaderValue), SettingsError> {
+    Ok((AUTHORIZATION, value(setting, secret, &format!("{scheme} {}", secret.expose_secret()))?))
+}
+
+/// A header value that is a secret. `setting` names it in errors.
+pub(crate) fn secret_header(setting: &'static str, secret: &SecretString) -> Result<HeaderValue, SettingsError> {
+    value(setting, secret, secret.expose_secret())
+}
+
+pub(crate) fn parse_url(text: &str) -> Result<Url, SettingsError> {
+    let url = Url::parse(text).map_err(|_| SettingsError::new("url", "not a URL"))?;
+    if !matches!(url.scheme(), "http" | "https") {
+        return Err(SettingsError::new("url", "neither http nor https"));
+    }
+    // Credentials in a URL would be visible wherever the settings are shown.
+    if !url.username().is_empty() || url.password().is_some() {
+        return Err(SettingsError::new("url", "contains a user name or password, which have their own settings"));
+    }
+    Ok(url)
+}
+
+pub(crate) fn api_key(settings: &ApiProvider) -> Result<&SecretString, SettingsError> {
+    settings.key.as_ref().ok_or_else(|| SettingsError::new("key", "is missing"))
+}
+
+fn value(setting: &'static str, secret: &SecretString, text: &str) -> Result<HeaderValue, SettingsError> {
+    if secret.expose_secret().is_empty() {
+        return Err(SettingsError::new(setting, "is empty"));
+    }
+    let wrong = |_| SettingsError::new(setting, "contains characters that are invalid in a header");
+    let mut value = HeaderValue::from_str(text).map_err(wrong)?;
+    value.set_sensitive(true);
+    Ok(value)
+}
