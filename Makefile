@@ -23,7 +23,7 @@ threads = $(shell echo $$(($(1) < 16 ? $(1) : 16)))
 MODEL_TEST := model::exhaustive::larger_worlds_have_the_same_properties
 SIMULATION_TESTS := _at_every_size
 
-.PHONY: help postgres run demo test test-peers check dist sqlx endurance fuzz model simulation newest bench
+.PHONY: help postgres run demo test test-peers check lint-tests dist sqlx endurance fuzz model simulation newest bench
 
 help:
 	@sed -n 's/^# make/make/p' Makefile
@@ -48,17 +48,19 @@ test-peers: postgres
 	@.ci/peers
 	cargo test --locked -- --ignored --skip $(MODEL_TEST) --skip $(SIMULATION_TESTS)
 
-check: postgres
+check: postgres lint-tests
 	@.ci/packages shellcheck=shellcheck
 	.ci/top-level
 	shellcheck $(filter-out %.binpb,$(wildcard .ci/*)) deploy/packages/build deploy/packages/debian/* \
 	  tests/deploy/production.sh
 	cargo fmt --check
-	cargo clippy --locked --all-targets -- --deny warnings
-	RUSTDOCFLAGS="--deny warnings" cargo doc --locked --no-deps --document-private-items
 	.ci/sqlx --check
+	RUSTDOCFLAGS="--deny warnings" cargo doc --locked --no-deps --document-private-items
 	.ci/buf
 	.ci/node
+
+lint-tests:
+	cargo clippy --locked --tests -- --deny warnings
 
 dist:
 	@.ci/packages dpkg-shlibdeps=dpkg-dev git=git
