@@ -18,8 +18,8 @@ use super::{
     errors,
     health::GrpcHealth,
     layers::{
-        auth::Auth, deadline::Deadline, memory_limit::MemoryLimit, refusals::RecordRefusals, span::Traced,
-        wire_check::Requests,
+        access::OPEN_REQUEST_BYTES, auth::Auth, deadline::Deadline, memory_limit::MemoryLimit,
+        refusals::RecordRefusals, span::Traced, wire_check::Requests,
     },
     operator_service::OperatorApi,
     stream_events::EventStreams,
@@ -30,12 +30,11 @@ use crate::{
     config::{self, Reloadable},
     net::AnswerMemory,
     problem::ProblemSources,
-    proto,
-    proto::v1::{email_service_server::EmailServiceServer, operator_service_server::OperatorServiceServer},
+    proto::{
+        self,
+        v1::{email_service_server::EmailServiceServer, operator_service_server::OperatorServiceServer},
+    },
 };
-
-/// The size limit for health and reflection requests. They hold only a name, and unauthenticated clients may send them.
-pub(super) const OPEN_REQUEST_BYTES: usize = 4 * 1024;
 
 /// Why the server could not serve.
 #[derive(Debug, thiserror::Error)]

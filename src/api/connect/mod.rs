@@ -30,7 +30,10 @@ use self::{
     body::{Limits, Upload},
     body_drainer::BodyDrainer,
 };
-use super::{errors, layers::auth::RequiredAccess, server::OPEN_REQUEST_BYTES};
+use super::{
+    errors,
+    layers::access::{OPEN_REQUEST_BYTES, RequiredAccess},
+};
 use crate::{blocking, clients::ClientDirectory, config::Reloadable, net::MemoryBudget};
 
 const TIMEOUT: &str = "connect-timeout-ms";

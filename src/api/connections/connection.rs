@@ -1,30 +1,24 @@
-//! The parts of a connection that HTTP/1.1 and HTTP/2 share: its peer, open calls, maximum age and graceful shutdown.
+//! The parts of a connection that HTTP/1.1 and HTTP/2 share: its open calls, maximum age and graceful shutdown.
 //!
 //! tonic's own server is not used. Its maximum age is the same for all connections, so clients that connected together
 //! reconnect together. It also either waits forever for the last watch, or cuts off calls that have just begun.
 
-use std::{convert::Infallible, net::SocketAddr, pin::pin, sync::Arc, time::Duration};
+use std::{convert::Infallible, pin::pin, time::Duration};
 
-use bytes::Bytes;
 use futures_util::{Stream, StreamExt as _, future::select, stream};
 use http::{Extensions, Request, Response};
-use tokio::{
-    io::{AsyncRead, AsyncWrite},
-    time::{Instant, sleep, timeout, timeout_at},
-};
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tonic::{Status, body::Body};
 use tower::{Service, ServiceExt as _};
 
 use super::{
     activity::{Activity, CancellableBody, QUIET},
-    http1, http2,
-    stream::{TrackedStream, Version, read_version},
+    peer::Peer,
 };
 use crate::{
     api::{errors, layers::grant::Grant},
     config,
-    net::UnauthenticatedConnection,
 };
 
 /// The most bytes of metadata that hyper reads. The auth layer refuses calls with far less, with an error that the
@@ -40,34 +34,6 @@ pub(super) const LAST_REQUESTS: Duration = Duration::from_secs(2);
 
 /// How long a client may go on sending an HTTP request that was refused.
 pub(in crate::api) const LINGER: Duration = Duration::from_secs(30);
-
-/// The client side of a connection. Each call gets it as an extension.
-#[derive(Clone, Debug)]
-pub(in crate::api) struct Peer {
-    pub(in crate::api) address: SocketAddr,
-    /// The names in the client's certificate, if it has presented a valid one.
-    pub(in crate::api) certificate_names: Option<Arc<[String]>>,
-    /// Cancelled when the connection is about to be closed.
-    pub(in crate::api) closing: CancellationToken,
-    /// Counts the connection as unauthenticated until one of its calls is authenticated. It also gives out the permits
-    /// for calls that need no authentication.
-    pub(in crate::api) unauthenticated: Arc<UnauthenticatedConnection>,
-}
-
-impl Peer {
-    pub(in crate::api) fn new(
-        address: SocketAddr,
-        certificate_names: Option<Vec<String>>,
-        unauthenticated: Arc<UnauthenticatedConnection>,
-    ) -> Self {
-        Self {
-            address,
-            certificate_names: certificate_names.map(Into::into),
-            closing: CancellationToken::new(),
-            unauthenticated,
-        }
-    }
-}
 
 /// One client connection, and the service that answers its calls.
 pub(super) struct Connection<S> {
@@ -136,36 +102,6 @@ where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
     S::Future: Send + 'static,
 {
-    /// Answers calls until the client closes the connection, it reaches its maximum age, or the server stops. `agreed`
-    /// is the HTTP version from ALPN; without one, the first bytes decide.
-    pub(super) async fn serve(
-        self,
-        mut stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-        agreed: Option<Version>,
-        settings: &config::Server,
-    ) {
-        let handshake_end = Instant::now() + settings.handshake_timeout;
-        let (version, first_bytes) = match agreed {
-            Some(version) => (version, Bytes::new()),
-            None => tokio::select! {
-                read = timeout_at(handshake_end, read_version(&mut stream)) => match read {
-                    Ok(Ok(beginning)) => beginning,
-                    // The client is silent or gone, like a probe that only connects.
-                    _ => return,
-                },
-                () = self.stopped_for(QUIET) => return,
-            },
-        };
-        let stream = TrackedStream::new(stream, first_bytes, self.activity.clone());
-        match version {
-            Version::Http1 => Box::pin(http1::serve(Arc::new(self), stream, handshake_end)).await,
-            Version::Http2 => {
-                let stream = stream.with_http2(self.peer.unauthenticated.clone(), handshake_end);
-                http2::serve(Arc::new(self), stream, settings.max_connection_calls).await;
-            }
-        }
-    }
-
     /// Passes a request to the service, as a call of this connection.
     pub(super) fn answer(
         &self,

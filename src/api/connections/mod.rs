@@ -5,6 +5,8 @@ mod authority;
 pub(super) mod connection;
 mod http1;
 mod http2;
+pub(super) mod peer;
+mod serve;
 mod stream;
 
 use std::{convert::Infallible, io, sync::Arc};
@@ -16,10 +18,7 @@ use tokio_util::{either::Either, sync::CancellationToken};
 use tonic::body::Body;
 use tower::Service;
 
-use self::{
-    connection::{Connection, Peer},
-    stream::Version,
-};
+use self::{connection::Connection, peer::Peer, stream::Version};
 use crate::{
     config::{self, CertificateError},
     net::{AcceptedConnection, OpenConnections, Protocol, Tls},

@@ -3,9 +3,9 @@
 use http::{HeaderValue, Request, header::AUTHORIZATION};
 use tonic::Status;
 
-use super::auth::RequiredAccess;
+use super::access::RequiredAccess;
 use crate::{
-    api::{connections::connection::Peer, errors},
+    api::{connections::peer::Peer, errors},
     clients::{ClientDirectory, Credential, KnownClient},
     config::{KeyHash, Reloadable},
     message::ClientId,

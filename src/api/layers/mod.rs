@@ -1,5 +1,6 @@
 //! The layers around the gRPC services: refusals, spans, authentication, deadlines and memory limits.
 
+pub(super) mod access;
 pub(super) mod auth;
 pub(super) mod deadline;
 pub(super) mod grant;

@@ -16,7 +16,7 @@ use tower::Service;
 
 use super::span::is_server_error;
 use crate::{
-    api::{connections::connection::Peer, context::client_id, errors},
+    api::{connections::peer::Peer, context::client_id, errors},
     clients::{ClientDirectory, Credential},
     config::Reloadable,
     intake::{CallResults, Protocol, RefusalLog},

@@ -1,0 +1,56 @@
+//! Finds out which version of HTTP a connection speaks, and serves it with that version.
+
+use std::{convert::Infallible, sync::Arc};
+
+use bytes::Bytes;
+use http::{Request, Response};
+use tokio::{
+    io::{AsyncRead, AsyncWrite},
+    time::{Instant, timeout_at},
+};
+use tonic::body::Body;
+use tower::Service;
+
+use super::{
+    activity::QUIET,
+    connection::Connection,
+    http1, http2,
+    stream::{TrackedStream, Version, read_version},
+};
+use crate::config;
+
+impl<S> Connection<S>
+where
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
+    S::Future: Send + 'static,
+{
+    /// Answers calls until the client closes the connection, it reaches its maximum age, or the server stops. `agreed`
+    /// is the HTTP version from ALPN; without one, the first bytes decide.
+    pub(super) async fn serve(
+        self,
+        mut stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+        agreed: Option<Version>,
+        settings: &config::Server,
+    ) {
+        let handshake_end = Instant::now() + settings.handshake_timeout;
+        let (version, first_bytes) = match agreed {
+            Some(version) => (version, Bytes::new()),
+            None => tokio::select! {
+                read = timeout_at(handshake_end, read_version(&mut stream)) => match read {
+                    Ok(Ok(beginning)) => beginning,
+                    // The client is silent or gone, like a probe that only connects.
+                    _ => return,
+                },
+                () = self.stopped_for(QUIET) => return,
+            },
+        };
+        let stream = TrackedStream::new(stream, first_bytes, self.activity.clone());
+        match version {
+            Version::Http1 => Box::pin(http1::serve(Arc::new(self), stream, handshake_end)).await,
+            Version::Http2 => {
+                let stream = stream.with_http2(self.peer.unauthenticated.clone(), handshake_end);
+                http2::serve(Arc::new(self), stream, settings.max_connection_calls).await;
+            }
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! What each call requires of its client: nothing, a known client, or a scope.
+
+use crate::config::ClientScope;
+
+/// The size limit for health and reflection requests. They hold only a name, and unauthenticated clients may send them.
+pub(in crate::api) const OPEN_REQUEST_BYTES: usize = 4 * 1024;
+
+/// What a call requires of its client. A call that is not listed requires a known client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::api) enum RequiredAccess {
+    /// No authentication. Load balancer probes have no key, and reflection only returns the contract, which is public.
+    Nothing,
+    /// A known client.
+    Client,
+    /// A client with that scope, or one that includes it.
+    Scope(ClientScope),
+}
+
+impl RequiredAccess {
+    /// Takes the path of a call, such as `/postrider.v1.EmailService/SendEmail`.
+    pub(in crate::api) fn of(path: &str) -> Self {
+        let (service, method) = path.strip_prefix('/').and_then(|path| path.split_once('/')).unwrap_or_default();
+        match (service, method) {
+            ("postrider.v1.EmailService", "SendEmail" | "SendEmailBatch" | "CancelEmail") => {
+                Self::Scope(ClientScope::Send)
+            }
+            ("postrider.v1.EmailService", "GetStatus" | "BatchGetStatus" | "WatchStatus" | "StreamEvents") => {
+                Self::Scope(ClientScope::Read)
+            }
+            ("postrider.v1.OperatorService", _) => Self::Scope(match method {
+                "GetOverview" | "ListProblems" | "ListProviders" | "ListLanes" => ClientScope::Monitor,
+                "ListMessages" | "GetMessage" | "ListFailedWebhooks" | "ListSuppressions" | "ExportSuppressions" => {
+                    ClientScope::Inspect
+                }
+                "RetryMessages" | "ResendMessage" => ClientScope::Support,
+                _ => ClientScope::Operate,
+            }),
+            ("grpc.health.v1.Health", _) => Self::Nothing,
+            ("grpc.reflection.v1.ServerReflection" | "grpc.reflection.v1alpha.ServerReflection", _) => Self::Nothing,
+            _ => Self::Client,
+        }
+    }
+}
