@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::{
-    bulk_resend,
+    address_link, bulk_resend,
     message_list::{MessageList, Rows},
     suppressions,
 };
@@ -19,7 +19,7 @@ use crate::{
     delivery::SuppressionEntry,
     message::EmailAddress,
     operator::{PAGE_LIMIT, input},
-    store::{ERASED_ADDRESS, Filter, ListQuery, SuppressionFilter},
+    store::{Filter, ListQuery, SuppressionFilter},
 };
 
 pub async fn show(context: &PageContext) -> Result<PageReply, PageError> {
@@ -72,20 +72,9 @@ pub async fn summary(context: &PageContext, address: &EmailAddress) -> Result<Ma
         p.notice.(severity.class()) {
             (address.as_str())
             @if entries.is_empty() { " is not suppressed. " } @else { " is suppressed for " (clients(&entries)) ". " }
-            a href=(url(address.as_str())) { "Show the address" }
+            a href=(address_link::url(address.as_str())) { "Show the address" }
         }
     })
-}
-
-/// The relative URL of the page of an address.
-pub fn url(address: &str) -> String {
-    link("address", &[("address", address)])
-}
-
-/// An address as a link to its page. An erased or invalid address has no page.
-pub fn link_to(address: &str) -> Markup {
-    let has_page = address != ERASED_ADDRESS && EmailAddress::parse(address).is_ok();
-    html! { @if has_page { a.address href=(url(address)) { (address) } } @else { (address) } }
 }
 
 async fn entries(context: &PageContext, address: &EmailAddress) -> Result<Vec<SuppressionEntry>, PageError> {

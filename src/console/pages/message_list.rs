@@ -7,7 +7,7 @@ use time::OffsetDateTime;
 use tokio::time::Instant;
 
 use super::{
-    PAGE_SIZE, address,
+    PAGE_SIZE, address_link,
     message::{answer, delivery_event},
 };
 use crate::{
@@ -214,7 +214,7 @@ fn recipients(context: &PageContext, message: &Summary, search: Option<&SearchTe
     let shown = searched.or(reported).or_else(|| containing("recipient_domain")).or(recipients.first());
     html! {
         @if let Some(shown) = shown {
-            (address::link_to(shown))
+            (address_link::link_to(shown))
             @if recipients.len() > 1 { " " small { "and " (recipients.len() - 1) " more" } }
         }
     }

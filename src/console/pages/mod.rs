@@ -1,6 +1,7 @@
 //! The pages. Each file has one page, or one part of a page, with the actions that belong to it.
 
 pub mod address;
+mod address_link;
 pub mod audit;
 pub mod bulk;
 pub mod bulk_resend;

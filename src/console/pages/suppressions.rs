@@ -3,7 +3,7 @@
 use http::StatusCode;
 use maud::{Markup, html};
 
-use super::address;
+use super::address_link;
 use crate::{
     console::{
         error::PageError,
@@ -67,7 +67,7 @@ fn table(context: &PageContext, found: ListPage<SuppressionEntry>) -> Markup {
                     tbody {
                         @for entry in &found.entries {
                             tr {
-                                td data-label="Address" { (address::link_to(&entry.address)) }
+                                td data-label="Address" { (address_link::link_to(&entry.address)) }
                                 (cells(context, entry, ""))
                             }
                         }
@@ -84,7 +84,7 @@ pub fn table_of_address(context: &PageContext, entries: &[SuppressionEntry]) -> 
     html! {
         table.rows {
             thead { tr { (headings()) } }
-            tbody { @for entry in entries { tr { (cells(context, entry, &address::url(&entry.address))) } } }
+            tbody { @for entry in entries { tr { (cells(context, entry, &address_link::url(&entry.address))) } } }
         }
     }
 }
