@@ -7,9 +7,8 @@ use super::{
         AllowedTypes, DOMAIN_EXTENSIONS, MediaTypeCheck, OCTET_STREAM, ProgramExtension, check, check_exempt,
         is_executable, parameters::parameters_of, refused_extension,
     },
-    mime_email::{DraftPart, PartRole},
     non_empty,
-    request::{DraftAttachment, Violations, check_bytes},
+    request::{DraftAttachment, DraftPart, PartRole, Violations, check_bytes},
 };
 use crate::message::{Attachment, EMAIL_TYPE, MAX_CONTENT_ID, MediaType, is_content_id};
 

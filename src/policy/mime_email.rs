@@ -1,11 +1,11 @@
 //! Checks a MIME email. Its violations name the header or the part at fault.
 
-use bytes::Bytes;
 use time::OffsetDateTime;
 
 use super::{
     AllowedTypes, DraftAttachment, EmailRequest, Policy, Violations, attachments, content,
     mailboxes::{RECIPIENT_NOT_ALLOWED, SENDER_NOT_ALLOWED},
+    request::{DraftPart, PartRole},
 };
 use crate::message::{Email, EmailAddress};
 
@@ -50,38 +50,6 @@ pub struct MimeDraft {
     pub parts: Vec<DraftPart>,
     /// Whether the client wrote both Message-ID and Date.
     pub has_id_and_date: bool,
-}
-
-/// A part of a MIME email.
-pub struct DraftPart {
-    /// The name of the part in a violation, such as `part 2.1`.
-    pub label: String,
-    /// What it is for.
-    pub role: PartRole,
-    /// Whether it is inside a forwarded email, which is a part too.
-    pub is_forwarded: bool,
-    /// Type and subtype in lower case; empty if it declares no valid ones.
-    pub content_type: String,
-    /// Every name that a mail client may give it, the usual one first.
-    pub filenames: Vec<String>,
-    /// Its decoded content. A body may still be encoded, if the email is within the size limit anyway and has no
-    /// idempotency key.
-    pub content: Bytes,
-}
-
-/// What a part is for, which decides whether `policy.attachment_types` applies to it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PartRole {
-    /// The text, the HTML, or another form of them. It has no file name.
-    Body,
-    /// An attachment or an inline image.
-    File,
-    /// An S/MIME or PGP signature beside its text.
-    Signature,
-    /// A part of a report such as a bounce: the delivery status, or the email that it is about.
-    Report,
-    /// Encrypted content, which cannot be checked. The settings must allow this type by name.
-    Encrypted(&'static str),
 }
 
 impl Policy {

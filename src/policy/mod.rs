@@ -19,8 +19,10 @@ use std::{
 
 use time::OffsetDateTime;
 
-pub use self::mime_email::{DraftPart, MAX_OTHER_ADDRESSES, MimeDraft, MimeRequest, PartRole};
-pub use self::request::{Draft, DraftAttachment, DraftHeader, DraftMailbox, EmailRequest, Violation, Violations};
+pub use self::mime_email::{MAX_OTHER_ADDRESSES, MimeDraft, MimeRequest};
+pub use self::request::{
+    Draft, DraftAttachment, DraftHeader, DraftMailbox, DraftPart, EmailRequest, PartRole, Violation, Violations,
+};
 use self::{attachments::AttachmentRules, mailboxes::RecipientAllowlist, media_type::AllowedTypes};
 pub(crate) use self::{
     content::{

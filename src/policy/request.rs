@@ -295,6 +295,38 @@ pub(super) fn is_control(c: char) -> bool {
     c.is_control() || matches!(c, '\u{2028}' | '\u{2029}')
 }
 
+/// A part of a MIME email.
+pub struct DraftPart {
+    /// The name of the part in a violation, such as `part 2.1`.
+    pub label: String,
+    /// What it is for.
+    pub role: PartRole,
+    /// Whether it is inside a forwarded email, which is a part too.
+    pub is_forwarded: bool,
+    /// Type and subtype in lower case; empty if it declares no valid ones.
+    pub content_type: String,
+    /// Every name that a mail client may give it, the usual one first.
+    pub filenames: Vec<String>,
+    /// Its decoded content. A body may still be encoded, if the email is within the size limit anyway and has no
+    /// idempotency key.
+    pub content: Bytes,
+}
+
+/// What a part is for, which decides whether `policy.attachment_types` applies to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PartRole {
+    /// The text, the HTML, or another form of them. It has no file name.
+    Body,
+    /// An attachment or an inline image.
+    File,
+    /// An S/MIME or PGP signature beside its text.
+    Signature,
+    /// A part of a report such as a bounce: the delivery status, or the email that it is about.
+    Report,
+    /// Encrypted content, which cannot be checked. The settings must allow this type by name.
+    Encrypted(&'static str),
+}
+
 #[cfg(test)]
 mod tests {
     use time::macros::datetime;
