@@ -7,9 +7,7 @@ use time::{Duration, OffsetDateTime, format_description::well_known::Rfc3339};
 use super::{
     EventRequest,
     bounce_reason::{self, cause::cause_of_reply},
-    email_events,
     reply_text::{SmtpStatus, addresses},
-    report_email::ReportEmail,
 };
 use crate::{
     delivery::{Bounce, BounceReason, DeliveryEvent, DeliveryEventKind, EventCause, IncomingEvent},
@@ -124,13 +122,6 @@ impl EventBatch {
                 Err(error) => batch.add_unreadable(index, &error.to_string()),
             }
         }
-        batch
-    }
-
-    /// The events in a bounce or a complaint about the message `id`.
-    pub(in crate::provider) fn of_email(request: &EventRequest<'_>, email: &ReportEmail, id: MessageId) -> Self {
-        let mut batch = Self::default();
-        batch.add(request, 0, email_events::events(email, id));
         batch
     }
 

@@ -7,7 +7,8 @@ use mail_parser::DateTime;
 use time::OffsetDateTime;
 
 use super::{
-    batch::{CauseSource, RawEvent, Reported, address},
+    EventRequest,
+    batch::{CauseSource, EventBatch, RawEvent, Reported, address},
     bounce_reason::{gives_reason, reason_in},
     notice::{BounceText, Explanation},
     reply_text::{SmtpStatus, addresses},
@@ -27,8 +28,17 @@ const SERVER_NAMES: [&str; 7] =
 const REPLY_SUBJECTS: [&str; 9] =
     ["re:", "fw:", "fwd:", "auto:", "autoreply", "auto reply", "auto-reply", "automatic reply", "out of"];
 
+impl EventBatch {
+    /// The events in a bounce or a complaint about the message `id`.
+    pub(in crate::provider) fn of_email(request: &EventRequest<'_>, email: &ReportEmail, id: MessageId) -> Self {
+        let mut batch = Self::default();
+        batch.add(request, 0, events(email, id));
+        batch
+    }
+}
+
 /// The events of an email about this message. Their recipients are not verified.
-pub(super) fn events(email: &ReportEmail, id: MessageId) -> Vec<RawEvent> {
+fn events(email: &ReportEmail, id: MessageId) -> Vec<RawEvent> {
     let event = RawEvent {
         kind: Reported::Complained,
         cause: CauseSource::Never,
