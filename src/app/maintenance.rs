@@ -13,7 +13,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::{faults::JobFailures, problem_sources::SweepFailures};
+use super::{faults::JobFailures, problem_sources::SweepFailures, readiness::FEW_PARTITIONS};
 use crate::{
     config::{Events, Reloadable, Retention, Role, Roles, SentContent, Settings},
     operator::{Operator, resending_clients},
@@ -24,9 +24,6 @@ use crate::{
     },
     telemetry::{self, OutboxGauges},
 };
-
-/// If fewer days than this have partitions in advance, an operator is warned.
-pub(super) const FEW_PARTITIONS: u32 = 2;
 
 /// The delay before the next check while there is no partition for new messages.
 const SHORTEST_INTERVAL: Duration = Duration::from_secs(1);

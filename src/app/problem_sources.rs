@@ -6,7 +6,10 @@ use parking_lot::Mutex;
 use time::OffsetDateTime;
 use tokio::sync::watch;
 
-use super::{faults::concerns_all_statements, maintenance::FEW_PARTITIONS, readiness::ReadinessInputs};
+use super::{
+    faults::concerns_all_statements,
+    readiness::{FEW_PARTITIONS, ReadinessInputs},
+};
 use crate::{
     content_store::ContentStore,
     intake::CallResults,

@@ -8,7 +8,7 @@ use tokio::{
     time::{Instant, sleep},
 };
 
-use super::{faults::concerns_all_statements, maintenance::FEW_PARTITIONS};
+use super::faults::concerns_all_statements;
 use crate::{
     api::GrpcHealth,
     chain::{Chain, ChainCapacity, Chains},
@@ -20,6 +20,9 @@ use crate::{
     telemetry,
     web::LifecycleHandle,
 };
+
+/// If fewer days than this have partitions in advance, an operator is warned.
+pub(super) const FEW_PARTITIONS: u32 = 2;
 
 /// What readiness depends on.
 #[derive(Clone)]

@@ -18,29 +18,6 @@ use crate::{
 /// At most one in this many emails that a demotion diverts is used as a trial.
 const EMAILS_PER_TRIAL: u32 = 10;
 
-/// The providers that are demoted for one message, each with its demotion.
-#[derive(Clone, Default)]
-pub(super) struct DemotedProviders(Vec<(Arc<ManagedProvider>, Demotion)>);
-
-impl DemotedProviders {
-    pub(super) fn of(chain: &Chain, offer: &Offer) -> Self {
-        let candidates = chain.providers().filter(|provider| !offer.avoids(provider.name()));
-        let demoted = candidates.filter_map(|provider| {
-            let demotion = provider.health.demotion_for(&offer.message.email, &offer.open)?;
-            Some((provider.clone(), demotion))
-        });
-        Self(demoted.collect())
-    }
-
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    pub(super) fn get(&self, provider: &ProviderName) -> Option<&Demotion> {
-        self.0.iter().find(|(demoted, _)| demoted.name() == provider).map(|(_, demotion)| demotion)
-    }
-}
-
 impl Chain {
     /// Whether this provider is demoted for all emails, and another one is available to take them.
     pub(super) fn bypasses(&self, provider: &ManagedProvider) -> bool {

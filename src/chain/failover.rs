@@ -15,7 +15,7 @@ use tower::Service;
 
 use super::{
     Chain, Offer, Proceed,
-    demotions::DemotedProviders,
+    demoted_providers::DemotedProviders,
     managed_provider::{ManagedProvider, admission::Permits, cooldown::Unavailable, health_tracker::CallContext},
 };
 use crate::{

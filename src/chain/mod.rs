@@ -3,6 +3,7 @@
 mod block_reason;
 mod capacity;
 mod clock_pair;
+mod demoted_providers;
 mod demotions;
 mod failover;
 mod health_sync;

@@ -7,15 +7,11 @@ use std::sync::Arc;
 
 use time::OffsetDateTime;
 
-use super::{Chain, ManagedProviders, managed_provider::ManagedProvider};
+use super::{
+    Chain, ManagedProviders,
+    managed_provider::{ManagedProvider, SandboxFinding},
+};
 use crate::{delivery::ProviderName, provider::Provider};
-
-/// What the latest conclusive check has shown.
-#[derive(Clone, Copy)]
-pub(super) struct SandboxFinding {
-    at: OffsetDateTime,
-    is_sandbox: bool,
-}
 
 impl ManagedProviders {
     /// Whether this process knows that the provider accepts emails and discards them.

@@ -9,7 +9,10 @@ use parking_lot::Mutex;
 use time::OffsetDateTime;
 use tokio::time::sleep;
 
-use super::refused_clients::{RefusedClients, RefusedEmail};
+use super::{
+    protocol::Protocol,
+    refused_clients::{RefusedClients, RefusedEmail},
+};
 use crate::{
     message::{ClientId, may_hold_address},
     problem::Problem,
@@ -38,19 +41,6 @@ pub struct RefusalLog {
     series: Arc<Mutex<HashMap<SeriesKey, Series>>>,
     clients: Arc<Mutex<RefusedClients>>,
     statistics: Option<StatisticsStore>,
-}
-
-/// The protocol by which an email came in.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Protocol {
-    /// A call by gRPC.
-    Grpc,
-    /// A call by plain HTTP.
-    Http,
-    /// The SMTP server.
-    Smtp,
-    /// The SQL function.
-    Sql,
 }
 
 type SeriesKey = (ClientId, Protocol, &'static str);
@@ -177,18 +167,6 @@ impl Line {
             from = self.from.map(tracing::field::display),
             "an email was refused"
         );
-    }
-}
-
-impl Protocol {
-    /// The protocol's label in logs and metrics.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Grpc => "grpc",
-            Self::Http => "http",
-            Self::Smtp => "smtp",
-            Self::Sql => "sql",
-        }
     }
 }
 

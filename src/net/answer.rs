@@ -6,7 +6,6 @@
 use std::{
     future::poll_fn,
     pin::{Pin, pin},
-    sync::Arc,
     task::{Context, Poll, ready},
     time::Duration,
 };
@@ -14,26 +13,16 @@ use std::{
 use axum::BoxError;
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
-use tokio::sync::{OwnedSemaphorePermit, mpsc};
+use tokio::sync::mpsc;
 
-use super::ReservedMemory;
+use super::memory::AnswerMemory;
 
 const PIECE_BYTES: usize = 64 * 1024;
 
 /// A response is aborted if the client reads no piece for this long.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The memory reserved for a response, released when the last clone is dropped. It is passed as a response extension.
-#[derive(Clone, Debug)]
-pub(crate) struct AnswerMemory {
-    _held: Arc<(ReservedMemory, Option<OwnedSemaphorePermit>)>,
-}
-
 impl AnswerMemory {
-    pub(super) fn new(memory: ReservedMemory, turn: Option<OwnedSemaphorePermit>) -> Self {
-        Self { _held: Arc::new((memory, turn)) }
-    }
-
     /// Wraps the body, so that the reservation is held until hyper has taken its last piece.
     pub(crate) fn hold_until_sent<B>(self, body: B) -> PacedBody
     where

@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::AnswerMemory;
 use crate::byte_budget::{ByteBudget, ReservedBytes};
 
 /// Requests up to this size may also use the last part of the budget, so that large ones do not block the many small
@@ -107,6 +106,18 @@ impl ReservedMemory {
 
 fn permits(bytes: usize) -> u32 {
     u32::try_from(bytes.div_ceil(PERMIT_BYTES)).unwrap_or(u32::MAX)
+}
+
+/// The memory reserved for a response, released when the last clone is dropped. It is passed as a response extension.
+#[derive(Clone, Debug)]
+pub(crate) struct AnswerMemory {
+    _held: Arc<(ReservedMemory, Option<OwnedSemaphorePermit>)>,
+}
+
+impl AnswerMemory {
+    fn new(memory: ReservedMemory, turn: Option<OwnedSemaphorePermit>) -> Self {
+        Self { _held: Arc::new((memory, turn)) }
+    }
 }
 
 #[cfg(test)]

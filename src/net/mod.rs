@@ -11,10 +11,9 @@ mod tls;
 mod unauthenticated;
 
 pub(crate) use self::http::{HttpHandler, HttpLimits, serve_http};
-pub(crate) use answer::AnswerMemory;
 pub(crate) use listener::{AcceptedConnection, OpenConnections, Protocol};
 pub use memory::MemoryBudget;
-pub(crate) use memory::{MemoryFull, ReservedMemory};
+pub(crate) use memory::{AnswerMemory, MemoryFull, ReservedMemory};
 pub(crate) use tls::Tls;
 #[cfg(test)]
 pub(crate) use unauthenticated::UnauthenticatedConnections;

@@ -2,7 +2,7 @@
 //! or a panic.
 
 use super::ResendRefusal;
-use crate::{net::MemoryFull, policy::Violations, status::NotFound, store::StoreError};
+use crate::{intake, message::ClientId, net::MemoryFull, policy::Violations, status::NotFound, store::StoreError};
 
 /// The released name of this module in logs and log filters.
 const LOG_TARGET: &str = "postrider::api::errors";
@@ -40,6 +40,26 @@ impl Error {
     pub fn panicked() -> Self {
         tracing::error!(target: LOG_TARGET, "a call failed: one of its tasks panicked");
         Self::Internal(SEE_THE_LOG.to_owned())
+    }
+
+    /// Converts the error with which intake has refused a copy for `client`.
+    pub(super) fn of_refused_copy(error: intake::Error, client: &ClientId) -> Self {
+        let client = client.clone();
+        Self::Resend(match error {
+            intake::Error::Invalid(violations) => ResendRefusal::Policy(client, violations),
+            intake::Error::KeyReused(id) => ResendRefusal::KeyReused(id),
+            intake::Error::ScopeMissing(_) => ResendRefusal::ClientGone(client),
+            intake::Error::QuotaUsedUp { messages_per_day, retry_after } => {
+                ResendRefusal::QuotaUsedUp { client, messages_per_day, retry_after }
+            }
+            // This does not happen in practice: copies do not count toward the limit per recipient.
+            intake::Error::RecipientLimited(limited) => {
+                ResendRefusal::Policy(client, Violations::one("email", limited.to_string()))
+            }
+            intake::Error::Overloaded { retry_after } => ResendRefusal::Overloaded { retry_after },
+            intake::Error::Outbox(error) => return error.into(),
+            intake::Error::Panicked => return Self::panicked(),
+        })
     }
 }
 

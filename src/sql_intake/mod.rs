@@ -13,9 +13,11 @@ mod problems;
 mod readers;
 mod replication;
 mod setup;
+mod setup_error;
 mod source;
 mod table_reader;
 
 pub use accept::{Acceptor, SqlRequest};
 pub use readers::Readers;
-pub use setup::{ResumeResult, SetupError, install, resume, script};
+pub use setup::{ResumeResult, install, resume, script};
+pub use setup_error::SetupError;

@@ -5,12 +5,13 @@ use time::OffsetDateTime;
 
 use super::{
     inspect::SourceState,
-    problems::{Reason, SourceFault},
+    problems::Reason,
+    setup_error::SetupError,
     source::{Source, SourceConnection},
 };
 use crate::{
     config::{IntakeReader, Settings},
-    store::{Store, StoreError},
+    store::Store,
 };
 
 /// Names of slots are unique in a server, so they contain the OID of the database. From Postgres 17 on, a standby can
@@ -27,20 +28,6 @@ const DROP_SLOT: &str = "select pg_drop_replication_slot('postrider_intake_' || 
 const PEEK_SLOT: &str = "select count(*) from pg_logical_slot_peek_binary_changes(\
     (select 'postrider_intake_' || oid from pg_database where datname = current_database()), \
     null, null, 'proto_version', '1', 'publication_names', 'postrider_intake')";
-
-/// Why a source could not be set up.
-#[derive(Debug, thiserror::Error)]
-pub enum SetupError {
-    /// The settings have to be changed.
-    #[error("{0}")]
-    Settings(&'static str),
-    /// The failure is temporary, so a retry may succeed.
-    #[error("{0}")]
-    Unavailable(String),
-    /// A database has refused, and something in it has to be changed before a retry.
-    #[error("{0}")]
-    Refused(String),
-}
 
 /// What [`resume`] has found.
 #[derive(Debug, PartialEq, Eq)]
@@ -119,32 +106,4 @@ async fn create_slot(connection: &mut SourceConnection<'_>) -> Result<(), SetupE
         )),
         cause => SetupError::Refused(format!("the replication slot was not created: {cause}")),
     })
-}
-
-impl From<sqlx::Error> for SetupError {
-    fn from(error: sqlx::Error) -> Self {
-        // The classes for connection errors, insufficient resources and operator intervention.
-        let code = error.as_database_error().and_then(|error| error.code());
-        let is_temporary = code.is_none_or(|code| matches!(code.get(..2), Some("08" | "53" | "57")));
-        let detail = SourceFault::from(error).detail;
-        if is_temporary { Self::Unavailable(detail) } else { Self::Refused(detail) }
-    }
-}
-
-impl From<StoreError> for SetupError {
-    fn from(error: StoreError) -> Self {
-        match error {
-            StoreError::Unavailable(_) => Self::Unavailable(error.to_string()),
-            _ => Self::Refused(error.to_string()),
-        }
-    }
-}
-
-impl From<SourceFault> for SetupError {
-    fn from(SourceFault { reason, detail }: SourceFault) -> Self {
-        match reason {
-            Reason::Unreadable | Reason::NotAccepted => Self::Unavailable(detail),
-            _ => Self::Refused(detail),
-        }
-    }
 }

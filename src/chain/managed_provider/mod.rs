@@ -32,7 +32,6 @@ use self::{
     layers::{Call, ProviderStack},
     refusal_log::RefusalLog,
 };
-use super::sandboxes::SandboxFinding;
 use crate::{
     config::{self, Reloadable, WhenBusy},
     delivery::{Attempt, Outcome, ProviderName, Skip},
@@ -215,4 +214,11 @@ impl ManagedProvider {
     pub(super) fn database_time(&self, moment: Instant) -> OffsetDateTime {
         self.clock.now() + moment.saturating_duration_since(Instant::now())
     }
+}
+
+/// Whether the latest conclusive check has shown that the account is a sandbox.
+#[derive(Clone, Copy)]
+pub(super) struct SandboxFinding {
+    pub(super) at: OffsetDateTime,
+    pub(super) is_sandbox: bool,
 }

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{ResendRefusal, refusal};
+use super::ResendRefusal;
 use crate::{
     delivery::{DeliveryEventKind, ProviderName, RecipientState},
     intake::{CopyOptions, CopyRecipients, ProviderExclusion, copy_key},
@@ -185,7 +185,7 @@ impl Operator {
             match stored {
                 Ok(CopyResult::Stored { .. }) => None,
                 Ok(_) => results.remove(&first.id),
-                Err(error) => results.insert(first.id, Err(skip_of(refusal::of_intake(error, &first.client))?)),
+                Err(error) => results.insert(first.id, Err(skip_of(Error::of_refused_copy(error, &first.client))?)),
             };
         }
         Ok(())

@@ -161,7 +161,7 @@ impl Operator {
         if !may_send && !settings.clients.is_empty() {
             return Err(ResendRefusal::ClientGone(client).into());
         }
-        self.intake.check_copy(first, options).await.map_err(|error| refusal::of_intake(error, &client))
+        self.intake.check_copy(first, options).await.map_err(|error| Error::of_refused_copy(error, &client))
     }
 
     /// Rejects an unknown provider. With a misspelled name, copies would go through the provider they should avoid.
@@ -215,7 +215,7 @@ impl Operator {
             Some(Ok(CopyResult::Duplicate(id))) => Ok((id, true)),
             Some(Ok(CopyResult::KeyReused(id))) => Err(ResendRefusal::KeyReused(id).into()),
             Some(Ok(CopyResult::Conflict(earlier))) => Err(ResendRefusal::AlreadySent(earlier).into()),
-            Some(Err(error)) => Err(refusal::of_intake(error, &first.client)),
+            Some(Err(error)) => Err(Error::of_refused_copy(error, &first.client)),
             None => Err(Error::panicked()),
         };
         let (copy, is_duplicate) = match stored {

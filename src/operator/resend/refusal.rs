@@ -4,9 +4,7 @@ use std::time::Duration;
 
 use crate::{
     delivery::SuppressionEntry,
-    intake,
     message::{ClientId, MessageId},
-    operator::Error,
     plural::counted,
     policy::Violations,
 };
@@ -40,26 +38,6 @@ pub(crate) enum ResendRefusal {
     QuotaUsedUp { client: ClientId, messages_per_day: u64, retry_after: Duration },
     #[error("too many messages are waiting to be stored; try again later")]
     Overloaded { retry_after: Duration },
-}
-
-/// Converts the error with which intake has refused a copy for `client`.
-pub(super) fn of_intake(error: intake::Error, client: &ClientId) -> Error {
-    let client = client.clone();
-    Error::Resend(match error {
-        intake::Error::Invalid(violations) => ResendRefusal::Policy(client, violations),
-        intake::Error::KeyReused(id) => ResendRefusal::KeyReused(id),
-        intake::Error::ScopeMissing(_) => ResendRefusal::ClientGone(client),
-        intake::Error::QuotaUsedUp { messages_per_day, retry_after } => {
-            ResendRefusal::QuotaUsedUp { client, messages_per_day, retry_after }
-        }
-        // This does not happen in practice: copies do not count toward the limit per recipient.
-        intake::Error::RecipientLimited(limited) => {
-            ResendRefusal::Policy(client, Violations::one("email", limited.to_string()))
-        }
-        intake::Error::Overloaded { retry_after } => ResendRefusal::Overloaded { retry_after },
-        intake::Error::Outbox(error) => return error.into(),
-        intake::Error::Panicked => return Error::panicked(),
-    })
 }
 
 fn earlier(copy: Option<MessageId>) -> String {

@@ -12,7 +12,7 @@ use std::{
 
 use super::{
     AddressResult, DecisionInput, DecisionState, Demotion, DemotionReason, DemotionScope, ReportedEvent, ResultWindow,
-    decide::Cutoffs,
+    input::Cutoffs,
 };
 use crate::delivery::{DeliveryEventKind, EventCause};
 

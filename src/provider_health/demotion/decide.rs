@@ -23,7 +23,7 @@ use time::OffsetDateTime;
 
 use super::{
     DecisionInput, DecisionState, Demotion, DemotionReason, DemotionScope, EVIDENCE_LASTS, EmailFacts, RememberedEnd,
-    causes, silence, trials,
+    causes, input::Cutoffs, silence, trials,
 };
 use crate::delivery::{DeliveryEventKind, EventCause};
 
@@ -187,26 +187,6 @@ fn confirm(demotion: &mut Demotion, input: &DecisionInput, cutoffs: &Cutoffs) {
             demotion.since = demotion.since.min(email.accepted_at);
             demotion.confirmed_at = demotion.confirmed_at.max(seen_at);
         }
-    }
-}
-
-/// The times up to which sent emails are ignored as evidence, because they are too old or a demotion for them has ended
-/// since.
-pub(super) struct Cutoffs {
-    for_all: OffsetDateTime,
-    ended: Vec<RememberedEnd>,
-}
-
-impl Cutoffs {
-    fn new(memory: &DecisionState, input: &DecisionInput) -> Self {
-        let ends = memory.ended.iter().filter(|ended| ended.scope.is_all()).map(|ended| ended.ended_at);
-        let for_all = ends.chain(input.reenabled_at).fold(input.now - EVIDENCE_LASTS, OffsetDateTime::max);
-        Self { for_all, ended: memory.ended.clone() }
-    }
-
-    pub(super) fn is_evidence(&self, email: &EmailFacts) -> bool {
-        let predates = |ended: &RememberedEnd| email.sent_at <= ended.ended_at && email.is_in(&ended.scope);
-        email.sent_at > self.for_all && !self.ended.iter().any(predates)
     }
 }
 

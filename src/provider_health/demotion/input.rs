@@ -164,3 +164,23 @@ impl EmailFacts {
         scope.covers(&self.sender_domain, &self.recipient_domain)
     }
 }
+
+/// The times up to which sent emails are ignored as evidence, because they are too old or a demotion for them has ended
+/// since.
+pub(super) struct Cutoffs {
+    pub(super) for_all: OffsetDateTime,
+    ended: Vec<RememberedEnd>,
+}
+
+impl Cutoffs {
+    pub(super) fn new(memory: &DecisionState, input: &DecisionInput) -> Self {
+        let ends = memory.ended.iter().filter(|ended| ended.scope.is_all()).map(|ended| ended.ended_at);
+        let for_all = ends.chain(input.reenabled_at).fold(input.now - EVIDENCE_LASTS, OffsetDateTime::max);
+        Self { for_all, ended: memory.ended.clone() }
+    }
+
+    pub(super) fn is_evidence(&self, email: &EmailFacts) -> bool {
+        let predates = |ended: &RememberedEnd| email.sent_at <= ended.ended_at && email.is_in(&ended.scope);
+        email.sent_at > self.for_all && !self.ended.iter().any(predates)
+    }
+}

@@ -12,7 +12,7 @@ use std::{
 use time::OffsetDateTime;
 
 use super::{
-    DecisionInput, DecisionState, Demotion, DemotionReason, DemotionScope, MAX_EMAILS, SentEmail, decide::Cutoffs,
+    DecisionInput, DecisionState, Demotion, DemotionReason, DemotionScope, MAX_EMAILS, SentEmail, input::Cutoffs,
 };
 
 /// A provider is demoted for all emails if at least `overdue` addresses are overdue, and at least `elsewhere` of them

@@ -11,21 +11,12 @@ use super::{
     Outbox,
     accept::{NewRow, StoredMessages, insert_unclaimed},
     content,
-    copy_links::{self, CopyKind},
+    copy_links::{self, NewCopy},
 };
 use crate::{
-    message::{MessageId, RecipientIndex},
+    message::MessageId,
     store::{AcceptResult, LaneId, NewMessage, StoreError, database::transaction::COPIES},
 };
-
-pub(crate) struct NewCopy {
-    /// The copy itself. It must have an idempotency key, because the link refers to it by that key.
-    pub new: NewMessage,
-    pub first: MessageId,
-    /// The recipients of the first message that this copy goes to.
-    pub recipients: Vec<RecipientIndex>,
-    pub kind: CopyKind,
-}
 
 /// The result of storing a [`NewCopy`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,11 +6,20 @@ use std::collections::HashMap;
 use sqlx::PgExecutor;
 use uuid::Uuid;
 
-use super::{NewCopy, Outbox};
+use super::Outbox;
 use crate::{
     message::{MessageId, RecipientIndex},
-    store::{StoreError, database::Tx, day::Day},
+    store::{NewMessage, StoreError, database::Tx, day::Day},
 };
+
+pub(crate) struct NewCopy {
+    /// The copy itself. It must have an idempotency key, because the link refers to it by that key.
+    pub new: NewMessage,
+    pub first: MessageId,
+    /// The recipients of the first message that this copy goes to.
+    pub recipients: Vec<RecipientIndex>,
+    pub kind: CopyKind,
+}
 
 /// The kind of a copy, which determines the other copies for the same recipient that it conflicts with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

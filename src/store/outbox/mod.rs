@@ -28,10 +28,10 @@ use lanes::LaneCache;
 use write_probe::WriteHealth;
 
 pub(crate) use accept::{CommitError, NewRow, StoredMessages};
-pub(crate) use accept_copies::{CopyResult, NewCopy};
+pub(crate) use accept_copies::CopyResult;
 pub(super) use content::NEWEST_VERSION;
 pub(crate) use content::{MessageRead, RowContent, encode_message as encode_content, with_call_limit};
-pub(crate) use copy_links::{CopyKind, CopyLinks};
+pub(crate) use copy_links::{CopyKind, CopyLinks, NewCopy};
 pub use dispatch::block_reasons::{ContentFault, UnblockedLane};
 pub(super) use dispatch::history::{VerdictColumns, read_provider};
 pub use dispatch::{AcceptResult, IdempotencyKey, Lane, LaneId};

@@ -6,10 +6,9 @@ use std::{
     time::Duration,
 };
 
-use serde_json::{Value, json};
 use time::OffsetDateTime;
 
-use super::{Period, STEPS, StatisticsStore, counters::Minutes, minute_of, unsigned};
+use super::{Period, StatisticsStore, minute_of, unsigned};
 use crate::{
     message::{ClientId, Message},
     store::{StoreError, day::Day},
@@ -71,7 +70,7 @@ pub(super) struct CountedClients {
 }
 
 impl ClientCounts {
-    fn add(&mut self, other: Self) {
+    pub(super) fn add(&mut self, other: Self) {
         self.accepted += other.accepted;
         self.bounced += other.bounced;
         self.refused += other.refused;
@@ -184,31 +183,6 @@ impl StatisticsStore {
         let minute = minute.min(minute_of(now));
         self.counters.update(minute, |all| all.clients.entry((client, reason)).or_default().add(counts));
     }
-}
-
-/// The rows of `statistics_client`, as `write.sql` reads them.
-pub(super) fn rows(minutes: &Minutes) -> Value {
-    let mut rows: BTreeMap<(i64, i64, &ClientKey), ClientCounts> = BTreeMap::new();
-    for (minute, all) in minutes {
-        for (key, counts) in &all.clients {
-            for step in STEPS {
-                rows.entry((step, minute / step * step, key)).or_default().add(*counts);
-            }
-        }
-    }
-    rows.into_iter().map(|((step, minute, key), counts)| row(step, minute, key, counts)).collect()
-}
-
-fn row(step: i64, minute: i64, (client, reason): &ClientKey, counts: ClientCounts) -> Value {
-    json!({
-        "step": step,
-        "minute": minute,
-        "client": client.as_str(),
-        "reason": reason,
-        "accepted": counts.accepted,
-        "bounced": counts.bounced,
-        "refused": counts.refused,
-    })
 }
 
 #[cfg(test)]

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::json;
 use uuid::Uuid;
 
 use super::{
-    AttemptCounts, DeliveryCounts, KEPT_INTERVALS, KEPT_MINUTES, STEPS, StatisticsStore, clients, counters::Minutes,
-    deliveries, traffic::LatestActivity,
+    AttemptCounts, ClientCounts, DeliveryCounts, KEPT_INTERVALS, KEPT_MINUTES, STEPS, StatisticsStore,
+    clients::ClientKey, counters::Minutes, deliveries, traffic::LatestActivity,
 };
 use crate::store::{StoreError, checks::FAILED_ATTEMPTS};
 
@@ -42,7 +43,7 @@ impl StatisticsWriter {
         let (minutes, accepted): (Vec<i64>, Vec<i64>) = accepted.filter(|(_, messages)| *messages > 0).unzip();
         let attempts = ProviderColumns::of(&self.unconfirmed);
         let (traffic, reported) = (traffic_rows(&self.unconfirmed), delivery_rows(&self.unconfirmed));
-        let clients = clients::rows(&self.unconfirmed);
+        let clients = client_rows(&self.unconfirmed);
         let statement = || {
             sqlx::query_file!(
                 "src/store/statistics/write.sql",
@@ -129,4 +130,29 @@ impl ProviderColumns {
         }
         columns
     }
+}
+
+/// The rows of `statistics_client`, as `write.sql` reads them.
+fn client_rows(minutes: &Minutes) -> serde_json::Value {
+    let mut rows: BTreeMap<(i64, i64, &ClientKey), ClientCounts> = BTreeMap::new();
+    for (minute, all) in minutes {
+        for (key, counts) in &all.clients {
+            for step in STEPS {
+                rows.entry((step, minute / step * step, key)).or_default().add(*counts);
+            }
+        }
+    }
+    rows.into_iter().map(|((step, minute, key), counts)| client_row(step, minute, key, counts)).collect()
+}
+
+fn client_row(step: i64, minute: i64, (client, reason): &ClientKey, counts: ClientCounts) -> serde_json::Value {
+    json!({
+        "step": step,
+        "minute": minute,
+        "client": client.as_str(),
+        "reason": reason,
+        "accepted": counts.accepted,
+        "bounced": counts.bounced,
+        "refused": counts.refused,
+    })
 }

@@ -1,0 +1,26 @@
+//! The ways by which an email comes in.
+
+/// The protocol by which an email came in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Protocol {
+    /// A call by gRPC.
+    Grpc,
+    /// A call by plain HTTP.
+    Http,
+    /// The SMTP server.
+    Smtp,
+    /// The SQL function.
+    Sql,
+}
+
+impl Protocol {
+    /// The protocol's label in logs and metrics.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Grpc => "grpc",
+            Self::Http => "http",
+            Self::Smtp => "smtp",
+            Self::Sql => "sql",
+        }
+    }
+}
