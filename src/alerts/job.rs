@@ -1,5 +1,4 @@
-//! Polls the list of problems and sends notices. Only the process that holds the lease does this. One poll is called a
-//! poll.
+//! Polls the list of problems and sends notices. Only the process that holds the lease does this.
 //!
 //! The ledger is saved before a notice is sent, and again after it. So a notice is sent twice only if, between the two
 //! saves, its process is killed, loses the database for longer than the lease, or shuts down while the send outlasts

@@ -42,11 +42,12 @@ impl Chain {
             priority: Priority::Normal,
             is_retry: block_reason.bound_to.is_some(),
         };
-        let fit = self
+        let capable = self
             .providers()
-            .filter(|provider| !is_bound_elsewhere(provider) && !block_reason.unfit.contains(provider.name()));
+            .filter(|provider| !is_bound_elsewhere(provider) && !block_reason.incapable.contains(provider.name()));
         let (mut clear, mut probes) = (0, 0);
-        for provider in fit.filter(|provider| !self.excludes(provider) && provider.health.admits(call_context).is_ok())
+        for provider in
+            capable.filter(|provider| !self.excludes(provider) && provider.health.admits(call_context).is_ok())
         {
             let health = &provider.health;
             let tries_domain =
@@ -84,7 +85,7 @@ impl FailoverRound {
         let can_carry = |provider: &Arc<ManagedProvider>| {
             !declined.contains(provider.name()) && self.incapable_reason(provider, &self.offered, others).is_none()
         };
-        let (fit, unfit): (Vec<_>, Vec<_>) = self.provider_order.iter().cloned().partition(can_carry);
+        let (capable, incapable): (Vec<_>, Vec<_>) = self.provider_order.iter().cloned().partition(can_carry);
         // A provider that is down may already admit another probe, but this message has just failed there.
         let can_be_asked = |provider: &Arc<ManagedProvider>| {
             provider.admission.has_slots()
@@ -92,24 +93,24 @@ impl FailoverRound {
                 && !down.contains(provider.name())
                 && provider.health.admits(self.call_context(provider)).is_ok()
         };
-        if fit.is_empty() || fit.iter().any(can_be_asked) {
+        if capable.is_empty() || capable.iter().any(can_be_asked) {
             return;
         }
-        let mut unfit: Vec<_> = unfit.into_iter().map(|provider| provider.name().clone()).collect();
-        unfit.sort();
+        let mut incapable: Vec<_> = incapable.into_iter().map(|provider| provider.name().clone()).collect();
+        incapable.sort();
         let domain = email.from.address.domain();
-        let is_about_domain = fit.iter().any(|provider| provider.health.is_misconfigured_for(domain));
+        let is_about_domain = capable.iter().any(|provider| provider.health.is_misconfigured_for(domain));
         // Messages are still claimed for a chain with an excluded sandbox. So their block reason must be narrower than
         // the whole chain, and it must also clear when the account stops being a sandbox.
-        let has_sandbox = fit.iter().any(|provider| self.chain.excludes(provider));
+        let has_sandbox = capable.iter().any(|provider| self.chain.excludes(provider));
         self.round.block_reason = Some(BlockReason {
             chain: self.chain.name().to_owned(),
             bound_to: self.offer.ask_first.clone().filter(|_| self.offer.only_first),
-            unfit,
+            incapable,
             sender_domain: (is_about_domain || has_sandbox).then(|| domain.to_owned()),
         });
         if !declined.is_empty() {
-            self.record_skips_again(&fit);
+            self.record_skips_again(&capable);
             declined.iter().for_each(|provider| self.skip(provider, "declined it", SkipEnd::Never));
         }
     }
@@ -186,7 +187,7 @@ mod tests {
         let expected = BlockReason {
             chain: "default".into(),
             bound_to: None,
-            unfit: vec![name("small")],
+            incapable: vec![name("small")],
             sender_domain: Some("example.org".into()),
         };
         assert_eq!(block_reason, expected);

@@ -145,7 +145,7 @@ pub struct BlockReason {
     /// The only provider that may be tried, because it may already have the messages.
     pub bound_to: Option<ProviderName>,
     /// The providers that cannot carry the messages, sorted by name.
-    pub unfit: Vec<ProviderName>,
+    pub incapable: Vec<ProviderName>,
     /// The sender domain, if it is not set up with one of the other providers.
     pub sender_domain: Option<String>,
 }
@@ -153,6 +153,6 @@ pub struct BlockReason {
 impl BlockReason {
     /// Whether it blocks all messages of the chain: none of its providers is available.
     pub fn is_of_whole_chain(&self) -> bool {
-        self.bound_to.is_none() && self.unfit.is_empty() && self.sender_domain.is_none()
+        self.bound_to.is_none() && self.incapable.is_empty() && self.sender_domain.is_none()
     }
 }

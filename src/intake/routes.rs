@@ -48,18 +48,19 @@ impl Routes {
         email: &Email,
     ) -> Result<&str, Violations> {
         let name = self.chain(client, priority, email);
-        let unfit = self.chains.get(name).map(|chain| chain.missing_capabilities(email)).unwrap_or_default();
-        if unfit.is_empty() {
+        let incapable = self.chains.get(name).map(|chain| chain.missing_capabilities(email)).unwrap_or_default();
+        if incapable.is_empty() {
             return Ok(name);
         }
         let mut violations = Violations::default();
         if email.original().is_some() {
             // A MIME email has no API fields to point at, and an SMTP reply has only one line for all providers.
-            let each: Vec<String> = unfit.iter().map(|(provider, missing)| format!("{provider} ({missing})")).collect();
+            let each: Vec<String> =
+                incapable.iter().map(|(provider, missing)| format!("{provider} ({missing})")).collect();
             violations.add("email", format!("cannot be carried by any provider of chain {name}: {}", each.join(", ")));
             return Err(violations);
         }
-        for (provider, missing) in unfit {
+        for (provider, missing) in incapable {
             let description =
                 format!("cannot be carried by provider {provider} ({missing}), nor by any other of chain {name}");
             violations.add(missing.field(email), description);

@@ -280,8 +280,8 @@ pub(super) mod tests {
 
     #[test]
     fn a_message_that_no_provider_can_carry_says_why() {
-        let unfit = skip("primary", "does not show images inside the HTML", SkipEnd::Never);
-        let failed = MessageStatus { skipped: vec![unfit], ..message(Status::FailedNotRetryable, NOW, None) };
+        let incapable = skip("primary", "does not show images inside the HTML", SkipEnd::Never);
+        let failed = MessageStatus { skipped: vec![incapable], ..message(Status::FailedNotRetryable, NOW, None) };
         let words = "manual action: no provider of chain default can carry it: \
                      provider primary: does not show images inside the HTML";
         assert_eq!(pending_reason(&failed, &registry(None), NOW).unwrap(), words);

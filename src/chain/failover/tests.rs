@@ -568,7 +568,7 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
     assert_eq!(summary(&round), "b:UNFIT_HERE a(circuit is open) a(circuit is open) b(declined it)");
     assert!(!round.counts());
     let block_reason = round.block_reason.expect("the message waits for a");
-    assert_eq!(block_reason.unfit, [ProviderName::new("b")]);
+    assert_eq!(block_reason.incapable, [ProviderName::new("b")]);
     assert_eq!(test.chain.check_block(&block_reason), BlockState::Blocked, "even though b is available");
     advance(Duration::from_secs(10)).await;
     assert_eq!(test.chain.check_block(&block_reason), BlockState::Probe(2));
@@ -579,7 +579,10 @@ async fn a_message_declined_by_others_waits_for_the_unavailable_provider_without
     test.mock("b").will([answer(Declined, HEALTHY)]);
     let round = test.send(offer(1)).await;
     assert_eq!(summary(&round), "a:QUOTA_USED_UP b:UNFIT_HERE a(quota used up) b(declined it)");
-    assert_eq!((round.counts(), round.block_reason.map(|met| met.unfit)), (false, Some(vec![ProviderName::new("b")])));
+    assert_eq!(
+        (round.counts(), round.block_reason.map(|met| met.incapable)),
+        (false, Some(vec![ProviderName::new("b")]))
+    );
 }
 
 #[tokio::test(start_paused = true)]

@@ -260,7 +260,7 @@ fn not_the_provider(response: &ApiResponse) -> Option<Classification> {
 
 /// Classifies a response by its status alone.
 ///
-/// A refusal for an unknown reason makes the message unfit for this provider only: each provider has its own limits.
+/// A refusal for an unknown reason declines the message for this provider only: each provider has its own limits.
 pub(in crate::provider) fn by_status(unknown: UnknownOutcome, response: &ApiResponse) -> Classification {
     if let Some(classification) = not_the_provider(response) {
         return classification;

@@ -151,7 +151,7 @@ pub(in crate::store) fn write(block_reason: &BlockReason) -> Option<String> {
     let stored = StoredBlockReason {
         chain: block_reason.chain.clone(),
         bound_to: block_reason.bound_to.as_ref().map(name),
-        unfit: block_reason.unfit.iter().map(name).collect(),
+        unfit: block_reason.incapable.iter().map(name).collect(),
         sender_domain: block_reason.sender_domain.clone(),
     };
     let word = serde_json::to_string(&stored).expect("texts can be written as JSON");
@@ -163,7 +163,7 @@ fn read(word: &str) -> Option<BlockReason> {
     Some(BlockReason {
         chain: stored.chain,
         bound_to: stored.bound_to.as_deref().map(ProviderName::new),
-        unfit: stored.unfit.iter().map(|provider| ProviderName::new(provider)).collect(),
+        incapable: stored.unfit.iter().map(|provider| ProviderName::new(provider)).collect(),
         sender_domain: stored.sender_domain,
     })
 }
@@ -174,10 +174,10 @@ mod tests {
 
     #[test]
     fn a_block_reason_is_always_stored_in_the_same_way_and_read_back() {
-        let plain = BlockReason { chain: "default".into(), bound_to: None, unfit: Vec::new(), sender_domain: None };
+        let plain = BlockReason { chain: "default".into(), bound_to: None, incapable: Vec::new(), sender_domain: None };
         let full = BlockReason {
             bound_to: Some(ProviderName::new("primary")),
-            unfit: ["backup", "other"].map(ProviderName::new).to_vec(),
+            incapable: ["backup", "other"].map(ProviderName::new).to_vec(),
             sender_domain: Some("shop.example".into()),
             ..plain.clone()
         };
