@@ -120,8 +120,8 @@ impl<'a> Testbed<'a> {
     }
 
     /// A service with a schema of its own and one provider, which is named after its protocol. It is not started yet.
-    pub(super) async fn service(&self, protocol: Protocol, keep: InboxLimits) -> Result<TestService, BenchError> {
-        let inbox = Inbox::new(keep);
+    pub(super) async fn service(&self, protocol: Protocol, limits: InboxLimits) -> Result<TestService, BenchError> {
+        let inbox = Inbox::new(limits);
         let mut service = TestService::new(self.schema(&inbox).await?, inbox);
         service.add_provider(protocol, protocol.as_str()).await?;
         Ok(service)

@@ -23,7 +23,7 @@ pub struct Inbox {
 }
 
 struct Shared {
-    keep: InboxLimits,
+    limits: InboxLimits,
     store: Mutex<InboxStore>,
     arrived: Notify,
 }
@@ -36,8 +36,8 @@ impl Default for Inbox {
 
 impl Inbox {
     /// An empty inbox.
-    pub fn new(keep: InboxLimits) -> Self {
-        Self { shared: Arc::new(Shared { keep, store: Mutex::default(), arrived: Notify::new() }) }
+    pub fn new(limits: InboxLimits) -> Self {
+        Self { shared: Arc::new(Shared { limits, store: Mutex::default(), arrived: Notify::new() }) }
     }
 
     /// Every email that is kept, oldest first.
@@ -91,7 +91,7 @@ impl Inbox {
     /// `identity`: the idempotency key, X-Postrider-Id, or else the Message-ID. An empty `identity` turns deduplication
     /// off.
     pub(super) fn receive(&self, mail: Mail, identity: &str) -> u64 {
-        let number = self.shared.store.lock().receive(mail, identity, self.shared.keep);
+        let number = self.shared.store.lock().receive(mail, identity, self.shared.limits);
         self.shared.arrived.notify_waiters();
         number
     }
@@ -254,7 +254,7 @@ struct StoredMail {
 impl InboxStore {
     /// Stores an email for the recipients that have not received it yet, and returns its number. If all have received
     /// it, returns the number of the original.
-    fn receive(&mut self, mut mail: Mail, identity: &str, keep: InboxLimits) -> u64 {
+    fn receive(&mut self, mut mail: Mail, identity: &str, limits: InboxLimits) -> u64 {
         let mut earlier = None;
         let mut keys = Vec::with_capacity(mail.recipients.len());
         if !identity.is_empty() {
@@ -274,7 +274,7 @@ impl InboxStore {
                 return number;
             }
         }
-        self.store(mail, keys, keep)
+        self.store(mail, keys, limits)
     }
 
     fn count_duplicate(&mut self, number: u64) {
@@ -285,25 +285,25 @@ impl InboxStore {
         }
     }
 
-    fn store(&mut self, mail: Mail, keys: Vec<u64>, keep: InboxLimits) -> u64 {
+    fn store(&mut self, mail: Mail, keys: Vec<u64>, limits: InboxLimits) -> u64 {
         let number = self.counts.mails;
         self.counts.mails += 1;
         self.counts.recipients += mail.recipients.len() as u64;
         self.numbers.extend(keys.iter().map(|key| (*key, number)));
-        let mail = keep.listed.then(|| {
+        let mail = limits.listed.then(|| {
             self.bytes += mail.content.len();
             Arc::new(Mail { number, ..mail })
         });
         self.stored.push_back(StoredMail { keys, mail });
-        self.enforce_limits(keep);
+        self.enforce_limits(limits);
         number
     }
 
-    fn enforce_limits(&mut self, keep: InboxLimits) {
-        while self.stored.len() > keep.mails {
+    fn enforce_limits(&mut self, limits: InboxLimits) {
+        while self.stored.len() > limits.mails {
             self.forget_oldest();
         }
-        while self.bytes > keep.bytes {
+        while self.bytes > limits.bytes {
             let Some(index) = self.index(self.first_with_content) else { return };
             if let Some(mail) = self.stored[index].mail.as_mut() {
                 self.bytes -= mail.content.len();

@@ -13,9 +13,9 @@ async fn an_email_from_pythons_client_is_read_by_pythons_email_package() {
     let mut server = Aiosmtpd::start().await;
     let program = Program::serve(&relay(&server, "plain")).await;
     let ids = send_specimens(&program, 1, &[]).await;
-    let handed = server.received().await;
-    assert_eq!(handed.to, RECIPIENTS);
-    judge(&handed.content, &ids[0], &[]).await;
+    let received = server.received().await;
+    assert_eq!(received.to, RECIPIENTS);
+    judge(&received.content, &ids[0], &[]).await;
     program.stop().await;
 }
 
@@ -26,9 +26,9 @@ async fn many_messages_arrive_once_and_complete() {
     let program = Program::serve(&relay(&server, "login")).await;
     let mut ids = send_specimens(&program, 20, &[]).await;
     for _ in 0..20 {
-        let handed = server.received().await;
-        assert_eq!(handed.to, RECIPIENTS);
-        let content = String::from_utf8(handed.content).expect("ASCII");
+        let received = server.received().await;
+        assert_eq!(received.to, RECIPIENTS);
+        let content = String::from_utf8(received.content).expect("ASCII");
         let place = ids.iter().position(|id| content.contains(&format!("<{id}@shop.example>")));
         ids.swap_remove(place.expect("a message that has not arrived before"));
         assert_eq!(content.matches("Content-Disposition:").count(), 3);

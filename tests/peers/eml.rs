@@ -15,9 +15,9 @@ async fn an_eml_file_of_another_program_arrives_unchanged() {
 
     let sent = program.run(["send", "--eml", "specimen.eml", "--bcc", "archive@shop.example", "--wait"]).await;
     let id = sent.expect_success().split(' ').next().expect("an id");
-    let handed = server.received().await;
-    assert_eq!(handed.to.last().map(String::as_str), Some("archive@shop.example"));
+    let received = server.received().await;
+    assert_eq!(received.to.last().map(String::as_str), Some("archive@shop.example"));
     // Only those headers of an .eml file are kept that are meant for the recipient.
-    judge(&handed.content, id, &["X-Order", "X-Campaign"]).await;
+    judge(&received.content, id, &["X-Order", "X-Campaign"]).await;
     program.stop().await;
 }

@@ -87,7 +87,7 @@ pub struct World {
     sample: VecDeque<Row>,
     trials: Vec<Row>,
     moved_since_trial: u32,
-    memory: DecisionState,
+    state: DecisionState,
     decided_at: Duration,
 }
 
@@ -115,7 +115,7 @@ impl World {
             sample: VecDeque::new(),
             trials: Vec::new(),
             moved_since_trial: 0,
-            memory: DecisionState::default(),
+            state: DecisionState::default(),
             decided_at: start,
         }
     }
@@ -281,8 +281,8 @@ impl World {
             suspended_at: self.suspended_at.filter(|at| *at <= self.now).map(time_at),
             reenabled_at: None,
         };
-        let decision = decide(mem::take(&mut self.demotions), mem::take(&mut self.memory), &input);
-        (self.demotions, self.memory, self.decided_at) = (decision.demotions, decision.memory, self.now);
+        let decision = decide(mem::take(&mut self.demotions), mem::take(&mut self.state), &input);
+        (self.demotions, self.state, self.decided_at) = (decision.demotions, decision.state, self.now);
         self.started.extend(decision.started);
         let is_open = |id| self.demotions.iter().any(|demotion| demotion.trial.is_some_and(|trial| trial.id == id));
         self.trials.retain(|row| is_open(row.borrow().id));

@@ -54,9 +54,9 @@ async fn takes_messages(mut server: Aiosmtpd, tls: SmtpTls) {
             [OutcomeClass::Accepted, OutcomeClass::RecipientRejected, OutcomeClass::Accepted]
         );
         assert_eq!(outcome.provider_message_id.as_deref(), Some("AIO12345"));
-        let handed = server.received().await;
-        assert_eq!(handed.to, ["one@there.example", "three@there.example"]);
-        assert_eq!(handed.content, expected);
+        let received = server.received().await;
+        assert_eq!(received.to, ["one@there.example", "three@there.example"]);
+        assert_eq!(received.content, expected);
     }
     assert_eq!(verdict(&wrong.send(message()).await), (OutcomeClass::Misconfigured, "535 5.7.8".to_owned()));
 }

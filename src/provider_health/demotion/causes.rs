@@ -41,20 +41,20 @@ const AT_LEAST_ONE_IN: usize = 4;
 const MAX_WINDOWS: usize = 200;
 
 /// Adds the results since the last decision to the windows. Returns a demotion for each that meets a rule.
-pub(super) fn find(memory: &mut DecisionState, input: &DecisionInput, cutoffs: &Cutoffs) -> Vec<Demotion> {
-    let mut new = new_results(memory, input);
+pub(super) fn find(state: &mut DecisionState, input: &DecisionInput, cutoffs: &Cutoffs) -> Vec<Demotion> {
+    let mut new = new_results(state, input);
     new.retain(|result| cutoffs.is_evidence(&result.email));
     for result in &new {
         for scope in scopes_hit_by(result) {
             let since = result.email.accepted_at;
-            let window = memory.windows.entry(scope).or_insert(ResultWindow { since, results: Vec::new() });
+            let window = state.windows.entry(scope).or_insert(ResultWindow { since, results: Vec::new() });
             window.since = window.since.min(since);
         }
     }
 
-    let has_several_senders = memory.sender_changed_at.is_some();
+    let has_several_senders = state.sender_changed_at.is_some();
     let mut found = Vec::new();
-    for (scope, window) in &mut memory.windows {
+    for (scope, window) in &mut state.windows {
         let rules = if scope.recipient_domain.is_some() { FOR_A_DOMAIN } else { FOR_ALL };
         let in_scope: Vec<&AddressResult> = new.iter().filter(|result| result.email.is_in(scope)).collect();
         window.add(&in_scope, rules.iter().map(|rule| rule.of).fold(0, usize::max), cutoffs);
@@ -64,12 +64,12 @@ pub(super) fn find(memory: &mut DecisionState, input: &DecisionInput, cutoffs: &
             found.push(Demotion { since: window.since, ..hits.demotion(scope, has_several_senders, input) });
         }
     }
-    drop_windows(memory);
+    drop_windows(state);
     found
 }
 
 /// What has become of emails since the last decision, newest first.
-fn new_results(memory: &DecisionState, input: &DecisionInput) -> Vec<AddressResult> {
+fn new_results(state: &DecisionState, input: &DecisionInput) -> Vec<AddressResult> {
     // A late delivery or bounce does not show that the provider works, and must not hide the deferral before it.
     let is_evidence = |report: &&ReportedEvent| {
         report.cause.is_some() || report.received_at <= report.email.sent_at + input.settings.slow_after
@@ -80,9 +80,9 @@ fn new_results(memory: &DecisionState, input: &DecisionInput) -> Vec<AddressResu
         is_deferral: report.kind == DeliveryEventKind::Delayed,
     });
     let mut results: Vec<AddressResult> = reported.collect();
-    if !memory.expects_deliveries(input) {
+    if !state.expects_deliveries(input) {
         // If only bounces are reported, an email counts as delivered until it bounces.
-        let quiet = input.emails.iter().filter(|sent| !sent.has_event && memory.is_newly_sampled(&sent.email));
+        let quiet = input.emails.iter().filter(|sent| !sent.has_event && state.is_newly_sampled(&sent.email));
         results.extend(quiet.map(|sent| AddressResult { email: sent.email.clone(), cause: None, is_deferral: false }));
     }
     results
@@ -110,14 +110,14 @@ fn has_enough_hits(new: &[&AddressResult]) -> bool {
 }
 
 /// Drops the windows without a hit. If too many are left, those with the fewest and oldest hits go too.
-fn drop_windows(memory: &mut DecisionState) {
-    memory.windows.retain(|_, window| window.hits().next().is_some());
-    if memory.windows.len() > MAX_WINDOWS {
-        let mut windows = Vec::from_iter(mem::take(&mut memory.windows));
+fn drop_windows(state: &mut DecisionState) {
+    state.windows.retain(|_, window| window.hits().next().is_some());
+    if state.windows.len() > MAX_WINDOWS {
+        let mut windows = Vec::from_iter(mem::take(&mut state.windows));
         windows.sort_by_cached_key(|(_, window)| {
             Reverse((window.hits().count(), window.hits().map(|hit| hit.email.sent_at).max()))
         });
-        memory.windows.extend(windows.into_iter().take(MAX_WINDOWS));
+        state.windows.extend(windows.into_iter().take(MAX_WINDOWS));
     }
 }
 

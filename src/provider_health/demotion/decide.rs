@@ -51,7 +51,7 @@ pub struct Decision {
     /// The demotions that are in effect.
     pub demotions: Vec<Demotion>,
     /// The state to pass to the next decision.
-    pub memory: DecisionState,
+    pub state: DecisionState,
     /// The demotions that this decision has begun.
     pub started: Vec<Demotion>,
     /// The demotions that this decision has ended, each with the reason.
@@ -86,31 +86,31 @@ impl DemotionEnd {
     }
 }
 
-/// Makes the next decision about a provider, from the demotions and the memory of the last one.
-pub fn decide(demotions: Vec<Demotion>, memory: DecisionState, input: &DecisionInput) -> Decision {
+/// Makes the next decision about a provider, from the demotions and the state of the last one.
+pub fn decide(demotions: Vec<Demotion>, state: DecisionState, input: &DecisionInput) -> Decision {
     if input.settings.slow_after.is_zero() {
         let ended = demotions.into_iter().map(|demotion| (demotion, DemotionEnd::TurnedOff)).collect();
         return Decision { ended, ..Decision::default() };
     }
-    let mut decision = Decision { memory, ..Decision::default() };
-    decision.memory.forget_old(input.now);
-    decision.memory.record_events(input);
-    decision.memory.record_on_time_domains(input);
+    let mut decision = Decision { state, ..Decision::default() };
+    decision.state.forget_old(input.now);
+    decision.state.record_events(input);
+    decision.state.record_on_time_domains(input);
     for demotion in demotions {
         decision.keep_or_end(demotion, input);
     }
 
-    let cutoffs = Cutoffs::new(&decision.memory, input);
+    let cutoffs = Cutoffs::new(&decision.state, input);
     let suspension = find_suspension(input, &cutoffs);
-    let blocks = causes::find(&mut decision.memory, input, &cutoffs);
-    let silence = silence::find(&decision.memory, input, &cutoffs);
+    let blocks = causes::find(&mut decision.state, input, &cutoffs);
+    let silence = silence::find(&decision.state, input, &cutoffs);
     for found in suspension.into_iter().chain(blocks).chain(silence) {
         decision.begin(found, input);
     }
     for demotion in &mut decision.demotions {
         confirm(demotion, input, &cutoffs);
     }
-    decision.memory.sampled_until = Some(input.settings.sample_until(input.now));
+    decision.state.sampled_until = Some(input.settings.sample_until(input.now));
     decision
 }
 
@@ -118,14 +118,14 @@ impl Decision {
     fn keep_or_end(&mut self, mut demotion: Demotion, input: &DecisionInput) {
         // A demotion for silence always needs a reported delivery to pass a trial, however long the silence lasts.
         let is_silent = input.settings.can_report_deliveries && demotion.reason == DemotionReason::Silent;
-        trials::advance(&mut demotion, input, is_silent || self.memory.expects_deliveries(input));
+        trials::advance(&mut demotion, input, is_silent || self.state.expects_deliveries(input));
         let Some(end) = end_of(&demotion, input) else {
             self.demotions.push(demotion);
             return;
         };
         if end != DemotionEnd::Reenabled {
             let (scope, trial_interval) = (demotion.scope.clone(), demotion.trial_interval);
-            self.memory.ended.push(RememberedEnd { scope, ended_at: input.now, trial_interval });
+            self.state.ended.push(RememberedEnd { scope, ended_at: input.now, trial_interval });
         }
         self.ended.push((demotion, end));
     }
@@ -143,7 +143,7 @@ impl Decision {
             found.since = found.since.min(old.since);
             self.ended.push((old, DemotionEnd::Widened));
         }
-        found.trial_interval = self.memory.trial_interval_for(&found.scope, input);
+        found.trial_interval = self.state.trial_interval_for(&found.scope, input);
         found.next_trial_at = input.now + found.trial_interval;
         self.started.push(found.clone());
         self.demotions.push(found);

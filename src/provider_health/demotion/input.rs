@@ -173,10 +173,10 @@ pub(super) struct Cutoffs {
 }
 
 impl Cutoffs {
-    pub(super) fn new(memory: &DecisionState, input: &DecisionInput) -> Self {
-        let ends = memory.ended.iter().filter(|ended| ended.scope.is_all()).map(|ended| ended.ended_at);
+    pub(super) fn new(state: &DecisionState, input: &DecisionInput) -> Self {
+        let ends = state.ended.iter().filter(|ended| ended.scope.is_all()).map(|ended| ended.ended_at);
         let for_all = ends.chain(input.reenabled_at).fold(input.now - EVIDENCE_LASTS, OffsetDateTime::max);
-        Self { for_all, ended: memory.ended.clone() }
+        Self { for_all, ended: state.ended.clone() }
     }
 
     pub(super) fn is_evidence(&self, email: &EmailFacts) -> bool {

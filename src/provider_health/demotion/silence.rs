@@ -42,21 +42,21 @@ const MIN_ON_TIME_DOMAINS: usize = 10;
 const UNNOTICED_FOR: Duration = Duration::from_secs(60);
 
 /// Returns a demotion for each rule that is met.
-pub(super) fn find(memory: &DecisionState, input: &DecisionInput, cutoffs: &Cutoffs) -> Vec<Demotion> {
-    let Some((first_delivery, _)) = memory.deliveries.filter(|_| memory.expects_deliveries(input)) else {
+pub(super) fn find(state: &DecisionState, input: &DecisionInput, cutoffs: &Cutoffs) -> Vec<Demotion> {
+    let Some((first_delivery, _)) = state.deliveries.filter(|_| state.expects_deliveries(input)) else {
         return Vec::new();
     };
     // Emails before the first reported delivery may have been sent before the webhook was set up.
     let is_evidence = |sent: &&SentEmail| sent.email.sent_at >= first_delivery && cutoffs.is_evidence(&sent.email);
     let emails: Vec<&SentEmail> = input.emails.iter().filter(is_evidence).collect();
-    let is_unanswered = |sent: &SentEmail| memory.reported_until.is_none_or(|until| sent.email.sent_at > until);
+    let is_unanswered = |sent: &SentEmail| state.reported_until.is_none_or(|until| sent.email.sent_at > until);
     let unanswered = emails.iter().take_while(|sent| is_unanswered(sent)).count();
 
     let found =
         [SINCE_THE_LAST_EVENT.apply(&emails[..unanswered], input), AMONG_THE_LAST.apply(&emails, input)].into_iter();
-    let unseen = unseen_time(memory, input);
+    let unseen = unseen_time(state, input);
     let is_unusual =
-        |found: &Demotion| !found.scope.recipient_domain.as_ref().is_some_and(|domain| memory.is_always_slow(domain));
+        |found: &Demotion| !found.scope.recipient_domain.as_ref().is_some_and(|domain| state.is_always_slow(domain));
     found.flatten().filter(is_unusual).map(|found| Demotion { since: found.since - unseen, ..found }).collect()
 }
 
@@ -106,8 +106,8 @@ impl Rule {
 
 /// How long before the oldest sampled email a silence may have begun. A busy provider gets more emails between two
 /// decisions than a decision samples.
-fn unseen_time(memory: &DecisionState, input: &DecisionInput) -> time::Duration {
+fn unseen_time(state: &DecisionState, input: &DecisionInput) -> time::Duration {
     let oldest: Option<OffsetDateTime> = input.emails.get(MAX_EMAILS - 1).map(|sent| sent.email.sent_at);
-    let Some((oldest, seen_until)) = oldest.zip(memory.sampled_until) else { return time::Duration::ZERO };
+    let Some((oldest, seen_until)) = oldest.zip(state.sampled_until) else { return time::Duration::ZERO };
     (oldest - (seen_until - UNNOTICED_FOR)).max(time::Duration::ZERO)
 }

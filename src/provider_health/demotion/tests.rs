@@ -110,10 +110,10 @@ impl World {
         let until = self.input.settings.sample_until(self.input.now);
         let sampled = self.sent.iter().rev().filter(|sent| sent.email.sent_at <= until);
         self.input.emails = sampled.take(MAX_EMAILS).cloned().collect();
-        let Decision { demotions, memory, .. } = std::mem::take(&mut self.last);
+        let Decision { demotions, state, .. } = std::mem::take(&mut self.last);
         let trials: Vec<Uuid> = demotions.iter().filter_map(|demotion| Some(demotion.trial?.id)).collect();
         self.input.trials = self.sent.iter().filter(|sent| trials.contains(&sent.id)).cloned().collect();
-        self.last = decide(demotions, memory, &self.input);
+        self.last = decide(demotions, state, &self.input);
         self.input.reports.clear();
     }
 
@@ -232,7 +232,7 @@ fn hits_that_are_more_than_a_day_apart_do_not_add_up() {
     let mut world = World::new();
     world.play("2*ip@a");
     world.wait(EVIDENCE_LASTS);
-    assert!(world.last.memory.windows.is_empty());
+    assert!(world.last.state.windows.is_empty());
     world.play("ip@a");
     assert_eq!(world.demoted(), "");
 }
@@ -383,5 +383,5 @@ fn demotions_and_windows_are_limited() {
     }
     assert_eq!(world.last.demotions.len(), 100);
     world.play("300*ip@?+300*ip@?");
-    assert_eq!((world.demoted().as_str(), world.last.memory.windows.len()), ("all emails: IP", 200));
+    assert_eq!((world.demoted().as_str(), world.last.state.windows.len()), ("all emails: IP", 200));
 }

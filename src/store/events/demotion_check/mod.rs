@@ -3,7 +3,7 @@
 //! Every read follows an index and has a limit. So the work of a run does not depend on how many messages are stored,
 //! and grows with the traffic only up to those limits.
 
-mod memory;
+mod state;
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ use crate::{
         error::interval,
     },
 };
-use memory::{read_memory, write_memory};
+use state::{read_state, write_state};
 
 /// How many recent messages of all providers are scanned to find the latest ones of one provider.
 const MAX_SCANNED: i64 = 2_000;
@@ -52,7 +52,7 @@ impl EventLog {
         self.database.general.with_retries("demotion", statement).await
     }
 
-    /// Removes demotions that ended over a day ago, and the memory of providers without a decision for a week, after
+    /// Removes demotions that ended over a day ago, and the decision state of providers without a decision for a week, after
     /// which none of it matters. Both contain recipient domains. One statement.
     pub async fn remove_old_demotions(&self) -> Result<(), StoreError> {
         let statement = || {
@@ -110,7 +110,7 @@ impl DemotionCheck {
         let stored = lock_demotions(&mut tx, &self.provider).await?;
         input.reenabled_at = stored.put_back_at;
         let before = stored.all();
-        let decision = decide(before.clone(), read_memory(&check.memory), &input);
+        let decision = decide(before.clone(), read_state(&check.memory), &input);
         let has_changed = decision.demotions != before;
         if has_changed {
             save_demotions(&mut tx, &self.provider, &decision.demotions).await?;
@@ -119,7 +119,7 @@ impl DemotionCheck {
             "update demotion_check set event_position = $2, memory = $3 where provider = $1",
             self.provider,
             last_position,
-            write_memory(&decision.memory)
+            write_state(&decision.state)
         );
         save.execute(&mut tx).await?;
         tx.commit().await?;

@@ -11,9 +11,9 @@ use crate::{
     store::cluster::demotions::StoredTime,
 };
 
-/// Falls back to an empty memory if the JSON is unreadable, since later events rebuild it.
-pub(super) fn read_memory(json: &Value) -> DecisionState {
-    let stored = StoredMemory::deserialize(json).unwrap_or_default();
+/// Falls back to an empty state if the JSON is unreadable, since later events rebuild it.
+pub(super) fn read_state(json: &Value) -> DecisionState {
+    let stored = StoredState::deserialize(json).unwrap_or_default();
     DecisionState {
         sampled_until: stored.sampled_until.map(|at| at.0),
         reported_until: stored.reported_until.map(|at| at.0),
@@ -26,23 +26,23 @@ pub(super) fn read_memory(json: &Value) -> DecisionState {
     }
 }
 
-pub(super) fn write_memory(memory: &DecisionState) -> Value {
-    let stored = StoredMemory {
-        sampled_until: memory.sampled_until.map(StoredTime),
-        reported_until: memory.reported_until.map(StoredTime),
-        deliveries: memory.deliveries.map(|(first, last)| (StoredTime(first), StoredTime(last))),
-        on_time_domains: memory.on_time_domains.clone(),
-        last_sender_domain: memory.last_sender_domain.clone(),
-        sender_changed_at: memory.sender_changed_at.map(StoredTime),
-        windows: memory.windows.iter().map(|(scope, window)| StoredWindow::of(scope, window)).collect(),
-        ended: memory.ended.iter().map(StoredEnd::of).collect(),
+pub(super) fn write_state(state: &DecisionState) -> Value {
+    let stored = StoredState {
+        sampled_until: state.sampled_until.map(StoredTime),
+        reported_until: state.reported_until.map(StoredTime),
+        deliveries: state.deliveries.map(|(first, last)| (StoredTime(first), StoredTime(last))),
+        on_time_domains: state.on_time_domains.clone(),
+        last_sender_domain: state.last_sender_domain.clone(),
+        sender_changed_at: state.sender_changed_at.map(StoredTime),
+        windows: state.windows.iter().map(|(scope, window)| StoredWindow::of(scope, window)).collect(),
+        ended: state.ended.iter().map(StoredEnd::of).collect(),
     };
     serde_json::to_value(stored).expect("texts and numbers can be written as JSON")
 }
 
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
-struct StoredMemory {
+struct StoredState {
     sampled_until: Option<StoredTime>,
     reported_until: Option<StoredTime>,
     deliveries: Option<(StoredTime, StoredTime)>,
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn a_memory_is_read_back_as_it_was_written() {
+    fn a_state_is_read_back_as_it_was_written() {
         let (sender_domain, recipient_domain) = ("shop.example".to_owned(), "mail.example".to_owned());
         let scope = DemotionScope {
             recipient_domain: Some(recipient_domain.clone()),
@@ -158,7 +158,7 @@ mod tests {
         };
         let email = EmailFacts { sender_domain, recipient_domain, address_hash: 7, accepted_at: at(1), sent_at: at(2) };
         let results = vec![AddressResult { email, cause: Some(EventCause::Authentication), is_deferral: true }];
-        let memory = DecisionState {
+        let state = DecisionState {
             sampled_until: Some(at(3)),
             reported_until: Some(at(4)),
             deliveries: Some((at(5), at(6))),
@@ -168,7 +168,7 @@ mod tests {
             windows: [(scope.clone(), ResultWindow { since: at(8), results })].into(),
             ended: vec![RememberedEnd { scope, ended_at: at(9), trial_interval: Duration::from_millis(1_500) }],
         };
-        assert_eq!(read_memory(&write_memory(&memory)), memory);
-        assert_eq!(read_memory(&serde_json::json!({ "windows": 1 })), DecisionState::default());
+        assert_eq!(read_state(&write_state(&state)), state);
+        assert_eq!(read_state(&serde_json::json!({ "windows": 1 })), DecisionState::default());
     }
 }
