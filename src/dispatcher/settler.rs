@@ -28,6 +28,9 @@ use crate::{
     telemetry,
 };
 
+/// The released target of one line. The others have the path of this module.
+const SEND_LOG_TARGET: &str = "postrider::dispatcher::send";
+
 /// Data for the metrics and logs about a sent message.
 pub(super) struct SendTiming {
     pub(super) priority: Priority,
@@ -237,9 +240,8 @@ impl Worker {
             let postpone = || self.outbox.postpone(&leases, delay, fault);
             if let Err(error) = self.retry_while_unavailable("postpone", postpone).await {
                 for lease in &leases {
-                    // The log target keeps its released name, which log filters may use.
                     tracing::warn!(
-                        target: "postrider::dispatcher::send", message_id = %lease.id, %error,
+                        target: SEND_LOG_TARGET, message_id = %lease.id, %error,
                         "the message cannot be postponed; it is reclaimed when its lease expires"
                     );
                 }

@@ -21,6 +21,9 @@ use tonic::transport::{ClientTlsConfig, Endpoint, Identity};
 
 use crate::config::{self, ServerVerifier};
 
+/// The target of OpenTelemetry's own HTTP client.
+const HTTP_LOG_TARGET: &str = "opentelemetry_http";
+
 /// How a signal is sent to the collector.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OtlpProtocol {
@@ -193,7 +196,7 @@ impl HttpClient for Http {
         let response = self.runtime.spawn(async move { client.send_bytes(request).await }).await?;
         if let Err(error) = &response {
             // The exporter reports only "network error". This target makes the exporter's rate limit apply to the line.
-            tracing::warn!(target: "opentelemetry_http", error = %innermost(&**error), "the collector does not answer");
+            tracing::warn!(target: HTTP_LOG_TARGET, error = %innermost(&**error), "the collector does not answer");
         }
         response
     }

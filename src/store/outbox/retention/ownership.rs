@@ -10,11 +10,14 @@ use std::time::Duration;
 
 use uuid::Uuid;
 
-use super::{LOG_TARGET, RetentionJob};
+use super::RetentionJob;
 use crate::{
     content_store::{ContentStore, Mark},
     store::{Outbox, StoreError, error::interval},
 };
+
+/// The released name of this module in logs and log filters.
+const LOG_TARGET: &str = "postrider::outbox::retention";
 
 /// How long a server deletes nothing after it was started or promoted, in addition to one `retention.interval`. If it
 /// is a copy, the original writes a mark during that time.
