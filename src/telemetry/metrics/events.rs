@@ -1,10 +1,11 @@
-//! Metrics of delivery events.
+//! Metrics of delivery events, and of the suppression list that they fill.
 
 use std::sync::LazyLock;
 
 use opentelemetry::{KeyValue, metrics::Counter};
 
 use super::counter;
+use crate::delivery::SuppressionReason;
 
 static EVENTS: LazyLock<Counter<u64>> =
     LazyLock::new(|| counter("postrider.delivery.events", "Delivery events, without duplicates.", "{event}"));
@@ -30,4 +31,32 @@ static REQUESTS: LazyLock<Counter<u64>> = LazyLock::new(|| {
 /// Counts requests to the endpoint of a provider.
 pub fn count_event_requests(provider: &str, result: &'static str, count: u64) {
     REQUESTS.add(count, &[KeyValue::new("provider", provider.to_owned()), KeyValue::new("result", result)]);
+}
+
+static REJECTIONS: LazyLock<Counter<u64>> = LazyLock::new(|| {
+    let description = "Recipients that were rejected because they are on the suppression list.";
+    counter("postrider.suppression.rejections", description, "{recipient}")
+});
+
+static FAILED_MESSAGES: LazyLock<Counter<u64>> = LazyLock::new(|| {
+    let description = "Messages that failed because all their recipients are on the suppression list.";
+    counter("postrider.suppression.failed_messages", description, "{message}")
+});
+
+/// Starts the counters at zero, so that the first rejections show as an increase.
+pub fn observe_suppression() {
+    FAILED_MESSAGES.add(0, &[]);
+    for reason in SuppressionReason::ALL {
+        REJECTIONS.add(0, &[KeyValue::new("reason", reason.as_str())]);
+    }
+}
+
+/// Counts a recipient that was rejected because of an entry with this reason.
+pub fn count_suppressed_recipient(reason: SuppressionReason) {
+    REJECTIONS.add(1, &[KeyValue::new("reason", reason.as_str())]);
+}
+
+/// Counts a message that failed because all its recipients are suppressed.
+pub fn count_suppressed_message() {
+    FAILED_MESSAGES.add(1, &[]);
 }

@@ -1,10 +1,12 @@
-//! Metrics of the emails that each client submits, by any protocol.
+//! Metrics of incoming emails: those of each client, of the SMTP server and of the SQL intake.
+//!
+//! The attribute `source` has only names from the settings.
 
 use std::sync::LazyLock;
 
 use opentelemetry::{KeyValue, metrics::Counter};
 
-use super::counter;
+use super::{counter, gauge, gauge_by};
 
 /// Counts emails that were stored as messages.
 pub fn count_accepted(client: &str, count: u64) {
@@ -27,4 +29,75 @@ pub fn count_duplicate(client: &str) {
         counter("postrider.intake.duplicates", "Emails that were answered with the ID of an earlier one.", "{email}")
     });
     DUPLICATES.add(1, &[KeyValue::new("client", client.to_owned())]);
+}
+
+/// Exports the number of open sessions.
+pub fn observe_submission_sessions(open: impl Fn() -> usize + Send + Sync + 'static) {
+    gauge("postrider.submission.sessions", "SMTP sessions that are open.", "{session}", move || Some(open() as u64));
+}
+
+/// Counts replies that accept an email or refuse something, by their SMTP reply code and the API's reason.
+pub fn count_submission_reply(code: &'static str, reason: &'static str, count: u64) {
+    static REPLIES: LazyLock<Counter<u64>> = LazyLock::new(|| {
+        counter("postrider.submission.replies", "SMTP replies that accept an email or refuse something.", "{reply}")
+    });
+    REPLIES.add(count, &[KeyValue::new("code", code), KeyValue::new("reason", reason)]);
+}
+
+/// The last observed state of a source: a database that the SQL intake reads.
+#[derive(Clone, Debug)]
+pub struct SourceGauges {
+    /// The source's name in the settings.
+    pub source: String,
+    /// Each possible problem, and whether the source has it.
+    pub problems: Vec<(&'static str, bool)>,
+    /// The age of the oldest request in its table.
+    pub oldest_seconds: u64,
+    /// The bytes of write-ahead log that its replication slot retains.
+    pub retained_bytes: u64,
+}
+
+/// Exports the gauges of all sources.
+pub fn observe_sources(read: impl Fn() -> Vec<SourceGauges> + Clone + Send + Sync + 'static) {
+    let export = |name, description, unit, value: fn(&SourceGauges) -> u64| {
+        let read = read.clone();
+        let series = move |seen: SourceGauges| (value(&seen), [KeyValue::new("source", seen.source)]);
+        gauge_by(name, description, unit, move || read().into_iter().map(series));
+    };
+    export("postrider.source.oldest", "Age of the oldest request in the table.", "s", |seen| seen.oldest_seconds);
+    export("postrider.source.retained", "Write-ahead log that the slot retains.", "By", |seen| seen.retained_bytes);
+    let series = |SourceGauges { source, problems, .. }| {
+        problems.into_iter().map(move |(reason, is_so)| {
+            (u64::from(is_so), [KeyValue::new("source", source.clone()), KeyValue::new("reason", reason)])
+        })
+    };
+    let description = "1 while a source has the problem.";
+    gauge_by("postrider.source.problem", description, "{problem}", move || read().into_iter().flat_map(series));
+}
+
+/// Counts messages in a source's write-ahead log that have the prefix of requests, but were not written by
+/// `send_email`.
+pub fn count_unsigned_requests(source: &str, count: u64) {
+    static UNSIGNED: LazyLock<Counter<u64>> =
+        LazyLock::new(|| counter("postrider.source.unsigned", "Log messages without a valid signature.", "{message}"));
+    UNSIGNED.add(count, &[KeyValue::new("source", source.to_owned())]);
+}
+
+static SOURCE_REFUSALS: LazyLock<Counter<u64>> = LazyLock::new(|| {
+    let description = "Requests by SQL that were refused and stored as failed messages.";
+    counter("postrider.source.refusals", description, "{request}")
+});
+
+/// Starts the counters of a source at zero, so that its first refusals show as an increase.
+pub fn observe_intake_refusals(source: &str, reasons: &[&'static str]) {
+    reasons.iter().for_each(|reason| SOURCE_REFUSALS.add(0, &source_labels(source, reason)));
+}
+
+/// Counts a refused request of a source.
+pub fn count_intake_refusal(source: &str, reason: &'static str) {
+    SOURCE_REFUSALS.add(1, &source_labels(source, reason));
+}
+
+fn source_labels(source: &str, reason: &'static str) -> [KeyValue; 2] {
+    [KeyValue::new("source", source.to_owned()), KeyValue::new("reason", reason)]
 }

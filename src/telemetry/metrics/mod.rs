@@ -17,9 +17,6 @@ mod events;
 mod intake;
 mod outbox;
 mod settings;
-mod sources;
-mod submission;
-mod suppression;
 mod webhooks;
 
 use std::{
@@ -44,17 +41,18 @@ pub use delivery::{
     count_lease_lost, count_sent, count_settle, observe_providers, observe_send_slots, record_attempt,
     start_circuit_changes,
 };
-pub use events::{count_bounce, count_delivery_events, count_event_requests};
-pub use intake::{count_accepted, count_duplicate, count_refusal};
+pub use events::{
+    count_bounce, count_delivery_events, count_event_requests, count_suppressed_message, count_suppressed_recipient,
+    observe_suppression,
+};
+pub use intake::{
+    SourceGauges, count_accepted, count_duplicate, count_intake_refusal, count_refusal, count_submission_reply,
+    count_unsigned_requests, observe_intake_refusals, observe_sources, observe_submission_sessions,
+};
 pub use outbox::{
     OutboxGauges, PoolUsage, UnreportedMessages, observe_connections, observe_database, record_statement,
 };
 pub use settings::{count_reload, observe_reloads, record_provider_added, record_provider_removed};
-pub use sources::{
-    SourceGauges, count_intake_refusal, count_unsigned_requests, observe_intake_refusals, observe_sources,
-};
-pub use submission::{count_submission_reply, observe_submission_sessions};
-pub use suppression::{count_suppressed_message, count_suppressed_recipient, observe_suppression};
 pub use webhooks::{WebhookBacklog, WebhookGauges, count_webhook_attempts};
 
 /// Histogram buckets for calls and statements: from half a millisecond to a minute.
