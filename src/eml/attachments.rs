@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use bytes::Bytes;
 use mail_parser::{Message, MessagePart, MessagePartId, MimeHeaders as _, PartType};
 
-use super::{Source, content, declared_charset, images, on_one_line};
+use super::{Source, declared_charset, decoded_content, images, on_one_line};
 use crate::{message::MediaType, policy::DraftAttachment};
 
 /// Alternative text formats that only some programs show.
@@ -65,7 +65,7 @@ fn attachment(source: &Source, message: &Message<'_>, part: &MessagePart<'_>, sh
     DraftAttachment {
         filename: part.attachment_name().map_or_else(|| default_name(&content_type), file_name),
         content_type,
-        content: Bytes::from(content(message, part)),
+        content: Bytes::from(decoded_content(message, part)),
         content_id: id.unwrap_or_default().to_owned(),
     }
 }

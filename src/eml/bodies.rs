@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use mail_parser::{Message, MessagePart, MessagePartId, MimeHeaders as _, decoders::html::html_to_text};
 
-use super::{Source, charset, content, declared_charset, flowed, images};
+use super::{Source, charset, declared_charset, decoded_content, flowed, images};
 
 /// A decoded body.
 pub(super) enum Body {
@@ -77,7 +77,7 @@ pub(super) fn escaped_length(text: &str) -> usize {
 fn read(source: &Source, message: &Message<'_>, parts: &[MessagePartId]) -> Result<Vec<Body>, String> {
     let mut bodies = Vec::new();
     for part in parts.iter().filter_map(|id| message.part(*id)).filter(|part| part.is_text()) {
-        let content = content(message, part);
+        let content = decoded_content(message, part);
         let of_page = || charset::of_page(&content).filter(|_| part.is_text_html());
         let charset = declared_charset(source, part).map(str::to_owned).or_else(of_page);
         let text = charset::decode(&content, charset.as_deref())?;

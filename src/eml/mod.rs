@@ -155,7 +155,7 @@ fn declared_charset<'a>(source: &Source, part: &'a MessagePart<'_>) -> Option<&'
 }
 
 /// The original bytes of a part. Texts and forwarded emails are decoded here, since the parser changes them.
-fn content(message: &Message<'_>, part: &MessagePart<'_>) -> Vec<u8> {
+fn decoded_content(message: &Message<'_>, part: &MessagePart<'_>) -> Vec<u8> {
     let (start, end) = (part.raw_body_offset() as usize, part.raw_end_offset() as usize);
     let raw = message.raw_message.get(start..end).filter(|_| part.is_text() || part.is_message());
     let decoded = raw.and_then(|raw| match part.encoding {
