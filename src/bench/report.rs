@@ -61,7 +61,7 @@ impl ReportRow {
     }
 
     /// Whether the row has a goal or failed. Otherwise nothing is met or missed.
-    fn is_judged(&self) -> bool {
+    fn has_verdict(&self) -> bool {
         self.failure.is_some() || !self.goal().is_empty()
     }
 
@@ -82,7 +82,7 @@ impl ReportRow {
             "figures": figures,
             "ratio": self.ratio,
             "goal": self.goal(),
-            "met": self.is_judged().then(|| self.is_met()),
+            "met": self.has_verdict().then(|| self.is_met()),
             "failure": self.failure,
         })
     }
@@ -129,7 +129,7 @@ impl fmt::Display for BenchReport {
 fn row(line: &ReportRow) -> [String; 6] {
     let measured = line.failure.as_ref().map_or_else(|| join(&line.measured), |failure| format!("failed: {failure}"));
     let ratio = line.ratio.map_or_else(String::new, |ratio| format!("{ratio:.2}"));
-    let met = match line.is_judged() {
+    let met = match line.has_verdict() {
         true if line.is_met() => "met",
         true => "missed",
         false => "",

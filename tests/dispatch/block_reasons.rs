@@ -1,5 +1,5 @@
-//! Messages that are blocked for a reason of their own while others of their lane are sent: they are not touched until it
-//! is gone, and then they are sent immediately.
+//! Messages that are blocked for a reason of their own while others of their lane are sent: they are not touched until
+//! it is gone, and then they are sent immediately.
 
 use std::{
     sync::{Arc, Mutex},
