@@ -88,13 +88,13 @@ pub(super) fn classify(failure: &SmtpFailure) -> ClassifiedReply {
 }
 
 fn refused(stage: Stage, reply: &Reply) -> ClassifiedReply {
-    let topic = RefusalReason::of(reply);
-    let meaning = refusal(stage, reply, topic);
+    let reason = RefusalReason::of(reply);
+    let meaning = refusal(stage, reply, reason);
     let general = ClassifiedReply::new(meaning, &reply.code_text(), &reply.text());
-    let is_spam = meaning == DECLINED && (topic == Some(RefusalReason::Content) || reply.enhanced == Some((7, 1)));
+    let is_spam = meaning == DECLINED && (reason == Some(RefusalReason::Content) || reply.enhanced == Some((7, 1)));
     ClassifiedReply {
         verdict: if is_spam { general.verdict.about_content() } else { general.verdict },
-        cause: topic.map(RefusalReason::cause),
+        cause: reason.map(RefusalReason::cause),
         ..general
     }
 }
@@ -209,8 +209,8 @@ fn refused_locally(refusal: &LocalRefusal) -> ClassifiedReply {
     ClassifiedReply { cause, ..ClassifiedReply::new(meaning, code, detail) }
 }
 
-fn refusal(stage: Stage, reply: &Reply, topic: Option<RefusalReason>) -> Classification {
-    match (topic, stage) {
+fn refusal(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classification {
+    match (reason, stage) {
         // The recipient gets another envelope.
         _ if stage == Stage::Rcpt && is_envelope_full(reply) => DEFERRED,
         (Some(RefusalReason::Connections), _) => CONNECTION_LIMIT,
@@ -225,14 +225,14 @@ fn refusal(stage: Stage, reply: &Reply, topic: Option<RefusalReason>) -> Classif
         (Some(RefusalReason::Access(_)), _) => REFUSING,
         (Some(RefusalReason::SomeAccount), Stage::Mail | Stage::Data | Stage::Body | Stage::FinalDot) => ACCOUNT,
         (Some(RefusalReason::Size), _) => DECLINED,
-        _ if reply.is_temporary() => refused_temporarily(stage, reply, topic),
-        _ => refused_permanently(stage, reply, topic),
+        _ if reply.is_temporary() => refused_temporarily(stage, reply, reason),
+        _ => refused_permanently(stage, reply, reason),
     }
 }
 
 /// A 4yz reply to a message, if it is not about our account or sender.
-fn refused_temporarily(stage: Stage, reply: &Reply, topic: Option<RefusalReason>) -> Classification {
-    match topic {
+fn refused_temporarily(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classification {
+    match reason {
         Some(RefusalReason::Greylisting | RefusalReason::Recipient | RefusalReason::SomeAccount) => DEFERRED,
         Some(RefusalReason::ClientAddress | RefusalReason::BlockList) => THROTTLED,
         // Messages must not wait for a server with an internal error.
@@ -244,8 +244,8 @@ fn refused_temporarily(stage: Stage, reply: &Reply, topic: Option<RefusalReason>
 }
 
 /// A 5yz reply to a message, if it is not about our account or sender.
-fn refused_permanently(stage: Stage, reply: &Reply, topic: Option<RefusalReason>) -> Classification {
-    match (topic, stage) {
+fn refused_permanently(stage: Stage, reply: &Reply, reason: Option<RefusalReason>) -> Classification {
+    match (reason, stage) {
         // After the content, a block list may be about a link in it.
         (Some(RefusalReason::BlockList), Stage::Body | Stage::FinalDot) => DECLINED,
         (Some(RefusalReason::ClientAddress | RefusalReason::BlockList), _) => REFUSING,
@@ -257,7 +257,7 @@ fn refused_permanently(stage: Stage, reply: &Reply, topic: Option<RefusalReason>
         _ if reply.code == 503 => UNAVAILABLE,
         // A refusal that says "try again" is transient, so it is not about the recipient or the content.
         (None, _) if own_words(reply).contains("try again") => REFUSING,
-        (_, Stage::Mail) => sender_refused(reply, topic),
+        (_, Stage::Mail) => sender_refused(reply, reason),
         (Some(RefusalReason::Recipient | RefusalReason::SomeAccount), Stage::Rcpt | Stage::FinalDot) => {
             RECIPIENT_REJECTED
         }
@@ -269,11 +269,11 @@ fn refused_permanently(stage: Stage, reply: &Reply, topic: Option<RefusalReason>
 }
 
 /// Classifies a permanent refusal of MAIL. A reply that blames an address can only mean the sender's.
-fn sender_refused(reply: &Reply, topic: Option<RefusalReason>) -> Classification {
+fn sender_refused(reply: &Reply, reason: Option<RefusalReason>) -> Classification {
     const SENDER: [&str; 3] = ["sender", "mail from", "originator"];
     let text = own_words(reply);
     let is_policy = matches!(reply.code, 550 | 553) && reply.enhanced == Some((7, 1));
-    let is_about_address = topic == Some(RefusalReason::Recipient) || reply.is_about(1) || reply.code == 553;
+    let is_about_address = reason == Some(RefusalReason::Recipient) || reply.is_about(1) || reply.code == 553;
     if is_policy || is_about_address || SENDER.iter().any(|word| text.contains(word)) {
         SENDER_DOMAIN
     } else {

@@ -48,7 +48,7 @@ impl RefusalReason {
     /// Finds the reason, if the reply has a known one.
     pub(in crate::provider) fn of(reply: &Reply) -> Option<Self> {
         let text = own_words(reply);
-        let named = RESTRICTION_LISTS.iter().find_map(|(list, topic)| Some((text.split_once(list)?, *topic)));
+        let named = RESTRICTION_LISTS.iter().find_map(|(list, kind)| Some((text.split_once(list)?, *kind)));
         let Some(((before, reason), named)) = named else { return Self::by_rules(reply, &text) };
         let found = Self::by_rules(reply, &format!("{before}{reason}"));
         Some(found.filter(|found| found.outweighs(named, reply)).unwrap_or(named))
@@ -61,7 +61,7 @@ impl RefusalReason {
             };
             reply.enhanced.is_some_and(has_code) || rule.phrases.iter().any(|phrase| has(text, phrase))
         };
-        RULES.iter().find(fits).map(|rule| rule.topic)
+        RULES.iter().find(fits).map(|rule| rule.reason)
     }
 
     /// The reason for operators.
@@ -83,7 +83,7 @@ impl RefusalReason {
         })
     }
 
-    /// Whether this reason takes precedence over `named`, the topic of Postfix's prefix.
+    /// Whether this reason takes precedence over `named`, the reason in Postfix's prefix.
     fn outweighs(self, named: Self, reply: &Reply) -> bool {
         match self {
             RefusalReason::Greylisting

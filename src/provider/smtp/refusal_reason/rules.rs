@@ -10,7 +10,7 @@ use super::RefusalReason;
 
 /// How to recognize a reason.
 pub(super) struct Rule {
-    pub(super) topic: RefusalReason,
+    pub(super) reason: RefusalReason,
     /// Enhanced codes without their class: the subject and a range of details.
     pub(super) codes: &'static [(u16, RangeInclusive<u16>)],
     /// Lowercase phrases. `*` matches any text between two parts, `_` one optional word.
@@ -20,20 +20,20 @@ pub(super) struct Rule {
 /// The first match wins, so specific rules come before general ones.
 pub(super) const RULES: &[Rule] = &[
     Rule {
-        topic: RefusalReason::Greylisting,
+        reason: RefusalReason::Greylisting,
         codes: &[],
         phrases: &["greylist", "graylist", "grey list", "gray list", "grey-list", "gray-list"],
     },
     // These use codes for mailboxes or addresses, but are about us.
     Rule {
-        topic: RefusalReason::Quota,
+        reason: RefusalReason::Quota,
         codes: &[(1, 90..=90), (7, 232..=233)],
         phrases: &["submissionquota", "smtp relay limit", "smtp relay sending limit"],
     },
-    Rule { topic: RefusalReason::Sender, codes: &[(1, 7..=8), (2, 252..=252)], phrases: &[] },
+    Rule { reason: RefusalReason::Sender, codes: &[(1, 7..=8), (2, 252..=252)], phrases: &[] },
     // These use words for spam or accounts, but are about a recipient.
     Rule {
-        topic: RefusalReason::Recipient,
+        reason: RefusalReason::Recipient,
         codes: &[],
         phrases: &[
             "address no longer",
@@ -49,7 +49,7 @@ pub(super) const RULES: &[Rule] = &[
     },
     // These use words for blocked addresses, but are about the message.
     Rule {
-        topic: RefusalReason::Content,
+        reason: RefusalReason::Content,
         codes: &[],
         phrases: &[
             "message not accepted",
@@ -67,7 +67,7 @@ pub(super) const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: RefusalReason::Size,
+        reason: RefusalReason::Size,
         codes: &[(2, 3..=3), (3, 4..=4)],
         phrases: &[
             "too large",
@@ -81,7 +81,7 @@ pub(super) const RULES: &[Rule] = &[
     },
     // These use codes for mailboxes or words for rates, but are about our account.
     Rule {
-        topic: RefusalReason::Account(ACCOUNT_MAY_NOT_SEND),
+        reason: RefusalReason::Account(ACCOUNT_MAY_NOT_SEND),
         codes: &[],
         phrases: &[
             "sending account",
@@ -94,14 +94,14 @@ pub(super) const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: RefusalReason::Recipient,
+        reason: RefusalReason::Recipient,
         // 2.121 and 2.122: Exchange Online, for recipients that get too much. 7.124 and 7.133 to 7.136: Exchange Online,
         // for recipients that accept only some senders.
         codes: &[(1, 1..=999), (2, 1..=4), (2, 121..=122), (7, 124..=124), (7, 133..=136)],
         phrases: &["storedrv.deliver", "send to this", "send to the"],
     },
     Rule {
-        topic: RefusalReason::Quota,
+        reason: RefusalReason::Quota,
         codes: &[],
         phrases: &[
             "daily*quota",
@@ -133,13 +133,13 @@ pub(super) const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: RefusalReason::Rate,
+        reason: RefusalReason::Rate,
         // 7.28 is a flood of mail (RFC 7372); the others are from Exchange Online.
         codes: &[(7, 28..=28), (7, 500..=500), (7, 508..=508), (7, 650..=699)],
         phrases: &["connection rate", "connections per minute", "connections per second", "too frequent"],
     },
     Rule {
-        topic: RefusalReason::Connections,
+        reason: RefusalReason::Connections,
         codes: &[],
         phrases: &[
             "too many connections",
@@ -167,7 +167,7 @@ pub(super) const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: RefusalReason::Rate,
+        reason: RefusalReason::Rate,
         codes: &[],
         phrases: &[
             "throttl",
@@ -192,12 +192,12 @@ pub(super) const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: RELAYING_DENIED,
+        reason: RELAYING_DENIED,
         codes: &[(7, 54..=54), (7, 64..=64)],
         phrases: &["relay access denied", "relaying denied"],
     },
     Rule {
-        topic: RefusalReason::Sender,
+        reason: RefusalReason::Sender,
         // Sender authentication (RFC 7372, section 3), a domain without mail (RFC 7505), and codes of Exchange Online.
         codes: &[(7, 20..=24), (7, 26..=27), (7, 60..=60), (7, 509..=509), (7, 750..=750)],
         phrases: &[
@@ -245,7 +245,7 @@ pub(super) const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: RELAYING_DENIED,
+        reason: RELAYING_DENIED,
         codes: &[],
         phrases: &[
             "relay*denied",
@@ -263,7 +263,7 @@ pub(super) const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: RefusalReason::Account("credentials refused"),
+        reason: RefusalReason::Account("credentials refused"),
         codes: &[(7, 8..=9), (7, 30..=30), (7, 57..=57), (7, 139..=139)],
         phrases: &[
             "authentication required",
@@ -278,7 +278,7 @@ pub(super) const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: RefusalReason::Account(ACCOUNT_MAY_NOT_SEND),
+        reason: RefusalReason::Account(ACCOUNT_MAY_NOT_SEND),
         codes: &[(7, 501..=503), (7, 700..=702), (7, 704..=707), (7, 709..=749)],
         phrases: &[
             "your _ account",
@@ -294,7 +294,7 @@ pub(super) const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: RefusalReason::SomeAccount,
+        reason: RefusalReason::SomeAccount,
         codes: &[],
         phrases: &[
             "this account",
@@ -311,13 +311,13 @@ pub(super) const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: RefusalReason::Access("account in the sandbox, recipient not verified"),
+        reason: RefusalReason::Access("account in the sandbox, recipient not verified"),
         codes: &[],
         phrases: &["free account", "test purposes"],
     },
-    Rule { topic: RefusalReason::Content, codes: &[], phrases: &["message is likely"] },
+    Rule { reason: RefusalReason::Content, codes: &[], phrases: &["message is likely"] },
     Rule {
-        topic: RefusalReason::ClientAddress,
+        reason: RefusalReason::ClientAddress,
         // 7.25 is about the reverse DNS name of our address. Exchange Online uses 7.606 to 7.649 for banned addresses.
         codes: &[(7, 25..=25), (7, 511..=511), (7, 513..=513), (7, 606..=649), (7, 708..=708)],
         phrases: &[
@@ -332,7 +332,7 @@ pub(super) const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: RefusalReason::BlockList,
+        reason: RefusalReason::BlockList,
         codes: &[],
         phrases: &[
             "blocked using",
@@ -347,9 +347,9 @@ pub(super) const RULES: &[Rule] = &[
             "black list",
         ],
     },
-    Rule { topic: HELLO_NAME_REFUSED, codes: &[(7, 506..=506)], phrases: &["bad helo", "invalid helo"] },
+    Rule { reason: HELLO_NAME_REFUSED, codes: &[(7, 506..=506)], phrases: &["bad helo", "invalid helo"] },
     Rule {
-        topic: RefusalReason::Content,
+        reason: RefusalReason::Content,
         codes: &[],
         phrases: &[
             "spam",
@@ -365,16 +365,16 @@ pub(super) const RULES: &[Rule] = &[
             "abuse",
         ],
     },
-    Rule { topic: RefusalReason::BlockList, codes: &[], phrases: &["reputation"] },
+    Rule { reason: RefusalReason::BlockList, codes: &[], phrases: &["reputation"] },
     Rule {
-        topic: RefusalReason::Form,
+        reason: RefusalReason::Form,
         codes: &[(6, 0..=999), (7, 512..=512)],
         phrases: &["rfc 5322", "rfc5322", "rfc 2822", "rfc2822", "malformed", "bare lf", "invalid header"],
     },
     // Any fault of a recipient. Whether the address is also suppressed is decided by the stricter phrases of
     // `events::bounce_reason`.
     Rule {
-        topic: RefusalReason::Recipient,
+        reason: RefusalReason::Recipient,
         codes: &[],
         phrases: &[
             "user unknown",
@@ -406,7 +406,7 @@ pub(super) const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: RefusalReason::Quota,
+        reason: RefusalReason::Quota,
         codes: &[],
         phrases: &[
             "limit exceeded",
@@ -419,7 +419,7 @@ pub(super) const RULES: &[Rule] = &[
         ],
     },
     Rule {
-        topic: RefusalReason::Outage,
+        reason: RefusalReason::Outage,
         codes: &[(3, 0..=999), (4, 0..=999)],
         phrases: &[
             "service failure",
