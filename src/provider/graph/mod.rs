@@ -103,7 +103,7 @@ impl Api for Graph {
         let mut http_request =
             self.send_mail(self.mailbox.as_deref().unwrap_or(context.sender), Piece::Base64(content.into()));
         http_request.headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/plain"));
-        Ok(Request { size, ..request })
+        Ok(Request { size, ..http_request })
     }
 
     fn authorize(&self, mut request: Request) -> BoxFuture<'_, Result<Request, CredentialError>> {
