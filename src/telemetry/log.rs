@@ -107,8 +107,8 @@ where
     let has = |fields: &Fields, name: &str| fields.iter().any(|(known, _)| *known == name);
     for span in ctx.event_scope().into_iter().flatten() {
         let extensions = span.extensions();
-        let Some(fields) = extensions.get::<FormattedFields<SpanFields>>() else { continue };
-        for (name, value) in fields.fields.lines().filter_map(|line| line.split_once('=')) {
+        let Some(span_fields) = extensions.get::<FormattedFields<SpanFields>>() else { continue };
+        for (name, value) in span_fields.fields.lines().filter_map(|line| line.split_once('=')) {
             let name = SUBJECTS.iter().find(|(_, known)| *known == name).map(|(_, known)| *known);
             if let Some(name) = name.filter(|name| !has(fields, name)) {
                 fields.push((name, serde_json::from_str(value).unwrap_or_default()));

@@ -52,7 +52,7 @@ impl EventLog {
         self.database.general.with_retries("demotion", statement).await
     }
 
-    /// Removes demotions that ended over a day ago, and the decision state of providers without a decision for a week, after
+    /// Removes demotions that ended over a day ago, and the state of providers without a decision for a week, after
     /// which none of it matters. Both contain recipient domains. One statement.
     pub async fn remove_old_demotions(&self) -> Result<(), StoreError> {
         let statement = || {

@@ -1,4 +1,4 @@
-//! Serializes the `DecisionState` that the demotion check keeps between runs. The field names are part of the stored data.
+//! Serializes the `DecisionState` that the demotion check keeps between runs. The field names are stored data.
 
 use std::time::Duration;
 
