@@ -140,7 +140,7 @@ pub(super) async fn send(
     is_suppressed: bool,
     deadline: Instant,
 ) -> TestEmailResult {
-    let refused = |why: &str| TestEmailResult::wrong_address(format!("not sent: {health_cause}"));
+    let refused = |why: &str| TestEmailResult::wrong_address(format!("not sent: {why}"));
     let message = match message {
         Ok(_) if is_suppressed => return refused("the recipient is on the suppression list"),
         Ok(message) => message,

@@ -33,7 +33,7 @@ impl Server {
                 };
                 let (signal, cause) = failure.signal();
                 let why = cause.map(|cause| format!(", {cause}")).unwrap_or_default();
-                error(signal, &format!("{what}{health_cause}"))
+                error(signal, &format!("{what}{why}"))
             })?;
         let retry_after = response.retry_after();
         match response.status {

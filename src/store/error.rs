@@ -293,7 +293,7 @@ impl ConnectError {
     }
 
     pub(super) fn with_note(self, note: &str) -> Self {
-        Self { message: format!("{}; {record}", self.message), ..self }
+        Self { message: format!("{}; {note}", self.message), ..self }
     }
 
     pub(super) fn read_only(server: &str, takes: &str) -> Self {

@@ -207,7 +207,7 @@ async fn an_event_is_removed_when_it_is_old_and_its_message_is_gone() {
     let last_removed: i64 = database.scalar("select max(position) from delivery_event").await;
     let (late, kept) = (old_event(&database, 25, 1).await, old_event(&database, 15, 15).await);
     database.outbox.create_partitions_of(kept.time().date()).await.unwrap();
-    database.execute(&format!("update message set id = '{backlog}'")).await;
+    database.execute(&format!("update message set id = '{kept}'")).await;
 
     let messages = config::Retention { batch: 2, ..Default::default() };
     EventRetention::new(database.store.events.clone(), &config::Events::default(), messages).run_once().await.unwrap();

@@ -77,7 +77,7 @@ fn model_and_postgres_agree_on_random_walks() {
                 assert_eq!(reached.kinds, KINDS.map(HistoryKind::as_str).into(), "the walks reach everything");
             }
         }
-        Err(why) => panic!("POSTRIDER_MODEL_SEED={seed}: {health_cause}"),
+        Err(why) => panic!("POSTRIDER_MODEL_SEED={seed}: {why}"),
     }
 }
 
@@ -120,7 +120,7 @@ fn go(environment: &mut Environment, config: Config, seed: u64, broken: Option<B
     let result = runner.run(&(setups(), vec(dice(), 1..STEPS)), |(setup, dice)| {
         let mut walk = Walk::new(processes, Setup { broken, ..setup });
         let walked = runtime.block_on(walk.go(&dice, &mut reached.borrow_mut()));
-        walked.map_err(|why| TestCaseError::fail(format!("{health_cause}\nafter {:#?}\nof {setup:?}", walk.path)))
+        walked.map_err(|why| TestCaseError::fail(format!("{why}\nafter {:#?}\nof {setup:?}", walk.path)))
     });
     match result {
         Ok(()) => Ok(reached.into_inner()),

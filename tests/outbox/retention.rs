@@ -97,10 +97,8 @@ async fn the_links_to_copies_are_removed_with_the_first_message() {
     make_day(&db, 8).await;
     let old = aged(&db, &Draft::default(), 8, Some(OutcomeClass::Accepted)).await;
     let kept = aged(&db, &Draft::default(), 8, Some(OutcomeClass::MessageRejected)).await;
-    db.execute(&format!(
-        "insert into copy_link values ('a', '1', '{old}'), ('a', '2', '{old}'), ('a', '3', '{backlog}')"
-    ))
-    .await;
+    db.execute(&format!("insert into copy_link values ('a', '1', '{old}'), ('a', '2', '{old}'), ('a', '3', '{kept}')"))
+        .await;
     assert_eq!(turn(&db.outbox).await, finished(1));
     assert_eq!(db.scalar::<String>("select string_agg(idempotency_key, ',') from copy_link").await, "3");
 }

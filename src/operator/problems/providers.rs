@@ -118,7 +118,7 @@ fn cause(view: &ProviderView) -> String {
 }
 
 /// Whether this provider's state leaves a chain unable to send. A provider that throttles, or that waits for its next
-/// call, has not failed. `PartlyAvailable` never stops a chain, since one email with a wrong sender is enough to cause it.
+/// call, has not failed. `PartlyAvailable` never stops a chain, since one email with a wrong sender can cause it.
 fn stops_chain(state: Availability, condition: Condition, fallback: Fallback) -> bool {
     match state {
         Availability::Off | Availability::Draining => fallback == Fallback::None,

@@ -27,7 +27,7 @@ struct Index {
     definition: &'static str,
 }
 
-/// `list/look_up.sql` must use the same expressions and conditions. Writing an index entry takes about 10 µs of
+/// `list/find_by_index.sql` must use the same expressions and conditions. Writing an index entry takes about 10 µs of
 /// database CPU, so the conditions leave out entries that are not needed.
 const INDEXES: [Index; 4] = [
     Index { parent: "message", name: "recipient", definition: "(hashtext(lower(recipients[1])), id)" },

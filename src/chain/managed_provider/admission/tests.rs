@@ -493,7 +493,7 @@ async fn claimed_messages_of_the_lowest_priority_become_probes() {
         });
         let taken: String =
             join_all(sends).await.iter().map(|round| round.attempts[0].provider.as_ref().unwrap().as_str()).collect();
-        assert_eq!(taken, expected, "{health_cause}");
+        assert_eq!(taken, expected, "{why}");
     }
 }
 

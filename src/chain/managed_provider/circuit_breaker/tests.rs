@@ -76,7 +76,7 @@ fn it_opens_at_the_failure_ratio_after_the_minimum_number_of_calls() {
     for (calls, expected, why) in table {
         let mut test = BreakerTest::new(breaker_settings());
         test.calls(calls);
-        assert_eq!(test.circuit(), expected, "{calls}: {health_cause}");
+        assert_eq!(test.circuit(), expected, "{calls}: {why}");
     }
 }
 
@@ -92,7 +92,7 @@ fn it_opens_after_consecutive_failures_despite_earlier_successes() {
         let mut test = BreakerTest::new(config::Breaker { consecutive_failures: 3, ..breaker_settings() });
         (0..100).for_each(|_| test.call(CallResult::Success));
         test.calls(calls);
-        assert_eq!(test.circuit(), expected, "{calls}: {health_cause}");
+        assert_eq!(test.circuit(), expected, "{calls}: {why}");
     }
 }
 

@@ -186,8 +186,7 @@ impl StatusRow {
     }
 
     fn into_status(self, id: MessageId, event: Option<HistoryEntry>) -> Result<MessageStatus, StoreError> {
-        let address =
-            |text: &String| EmailAddress::parse(text).map_err(|why| unreadable(format!("an address {health_cause}")));
+        let address = |text: &String| EmailAddress::parse(text).map_err(|why| unreadable(format!("an address {why}")));
         let read_id = |id: Uuid| MessageId::from_uuid(id).map_err(unreadable);
         let mut copies = self.copies.into_iter().flatten().flatten().map(read_id).collect::<Result<Vec<_>, _>>()?;
         copies.sort_unstable();

@@ -5,7 +5,7 @@
 --  $4        how many are returned at most
 --  $5 … $16  what they have to match; null: anything. Addresses, here and in $18, are patterns
 --  $17       whether they have to be exact matches of a search, or must not be; null without a search
---  $18 … $21 what an exact match has, as in `look_up.sql`. A match that only this statement took for an exact one
+--  $18 … $21 what an exact match has, as in `find_by_index.sql`. A match that only this statement took for an exact one
 --            would be missing from both parts of a search
 --  $22 … $24 the domain, the cause and the provider of a recipient; null: any
 --

@@ -104,7 +104,7 @@ impl Outbox {
             return Ok(None);
         };
         let day = Day::of_id(bounds.min_id);
-        let sql = include_str!("look_up.sql").replace("MESSAGES", &day.table("message"));
+        let sql = include_str!("find_by_index.sql").replace("MESSAGES", &day.table("message"));
         let sql = sql.replace("EVENTS", &day.table("event"));
         let statement = || async {
             let mut tx = self.database.slow.begin(LOOK_UP_SETTINGS).await?;
