@@ -86,7 +86,7 @@ async fn resume(settings: &Settings, name: &str) -> Result<(), CommandError> {
     let done = match sql_intake::resume(settings, name).await.map_err(|error| failure(name, &error))? {
         ResumeResult::NothingSkipped => "no problem of the slot is known, and nothing was skipped".to_owned(),
         ResumeResult::AfterGap(since) => {
-            let since = since.and_then(|time| rfc3339::seconds(time.to_utc()).ok());
+            let since = since.and_then(|time| rfc3339::seconds(time.to_utc().into()).ok());
             let since = since.as_deref().unwrap_or("the installation");
             format!("the slot can be read again. Requests committed since {since} may be missing")
         }

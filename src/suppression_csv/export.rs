@@ -58,7 +58,7 @@ pub fn csv_rows(entries: &[SuppressionEntry]) -> Vec<u8> {
             &entry.address,
             entry.client.as_ref().map_or("", ClientId::as_str),
             entry.reason.as_str(),
-            &rfc3339::exact(entry.created_at.to_utc()).unwrap_or_default(),
+            &rfc3339::exact(entry.created_at.to_utc().into()).unwrap_or_default(),
             entry.provider.as_ref().map_or("", ProviderName::as_str),
             &entry.message_id.map(|id| id.to_string()).unwrap_or_default(),
             &entry.code,

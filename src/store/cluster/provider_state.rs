@@ -230,7 +230,7 @@ fn read_causes(causes: &Value) -> BTreeMap<UnavailableReason, HealthCause> {
 }
 
 fn written(time: OffsetDateTime) -> Result<String, StoreError> {
-    rfc3339::exact(time.to_utc()).map_err(unreadable)
+    rfc3339::exact(time.to_utc().into()).map_err(unreadable)
 }
 
 /// The names under which reasons are stored. A misconfigured sender domain is stored as `@` and the domain.

@@ -232,7 +232,7 @@ pub(in crate::store) fn skips_to_json(skipped: &[Skip]) -> Option<String> {
             provider: skip.provider.as_str().to_owned(),
             reason: text(&skip.reason),
             // A time that cannot be formatted is never reached.
-            until: skip.until.time().and_then(|until| rfc3339::exact(until.to_utc()).ok()),
+            until: skip.until.time().and_then(|until| rfc3339::exact(until.to_utc().into()).ok()),
             until_unknown: skip.until == SkipEnd::Unknown,
             cause: skip.cause.as_ref().map(ToString::to_string),
         })
