@@ -13,10 +13,10 @@ use crate::{
 };
 
 /// The most bytes of a tag or a document type that is kept of an invalid request.
-const LABEL_BYTES: usize = 256;
+const MAX_LABEL_BYTES: usize = 256;
 
 /// How long a request may take to arrive after its id was assigned.
-const EXPECTED_FOR: time::Duration = time::Duration::minutes(10);
+const MAX_ARRIVAL_DELAY: time::Duration = time::Duration::minutes(10);
 
 /// Why a request became a failed message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ impl RefusalCode {
     }
 
     /// Returns `None` if the request did not cause the error. The request must then be retried.
-    fn of(error: &Error) -> Option<Self> {
+    fn from_error(error: &Error) -> Option<Self> {
         match error {
             Error::Invalid(_) => Some(Self::INVALID),
             Error::KeyReused(_) => Some(Self::KEY_REUSED),
@@ -72,7 +72,7 @@ struct RequestRecord {
 
 impl Intake {
     /// Stores the answer to each request under its id, and calls `on_refusal` for each failed message that it stores.
-    /// `read` decodes a request. The call is idempotent: it can be retried with the same requests, also by several
+    /// `decode` parses a request. The call is idempotent: it can be retried with the same requests, also by several
     /// processes concurrently.
     ///
     /// The content of a request never causes an error. After an error, some of the answers may already be stored.
@@ -80,36 +80,41 @@ impl Intake {
         &self,
         client: &ClientId,
         mut requests: Vec<(MessageId, T)>,
-        read: fn(&[u8]) -> Result<EmailRequest, Violations>,
+        decode: fn(&[u8]) -> Result<EmailRequest, Violations>,
         on_refusal: impl Fn(MessageId, RefusalCode),
     ) -> Result<(), Error> {
         let ids: Vec<MessageId> = requests.iter().map(|(id, _)| *id).collect();
         self.outbox.create_partitions_for(&ids).await?;
-        let mut known: HashSet<MessageId> = self.outbox.known_ids(&ids).await?;
-        requests.retain(|(id, _)| known.insert(*id));
+        let mut known_ids: HashSet<MessageId> = self.outbox.known_ids(&ids).await?;
+        // This drops the requests that are stored already, and those that occur twice in `requests`.
+        requests.retain(|(id, _)| known_ids.insert(*id));
 
         let size_bytes = requests.iter().map(|(_, encoded)| encoded.as_ref().len()).sum();
         let caller = Caller { client: client.clone(), correlation_id: None, trace: TraceContext::default() };
         let parser = self.parser(&self.rules.get(), caller);
-        let parsed = requests.into_iter().map(move |(id, encoded)| parser.parse_assigned(id, read(encoded.as_ref())));
+        let parsed = requests.into_iter().map(move |(id, encoded)| parser.parse_assigned(id, decode(encoded.as_ref())));
         let (records, parsed): (Vec<_>, Vec<_>) = parse_requests(parsed, size_bytes).await?.into_iter().unzip();
         let answers = self.answer_all(client, parsed, IdOrigin::Assigned).await;
 
         let mut aliases = Vec::new();
         for (record, answer) in records.into_iter().zip(answers) {
-            let original = match answer {
+            let earlier_id = match answer {
                 Ok(IntakeResult::Duplicate { id, .. }) => Some(id),
                 Ok(IntakeResult::New(_) | IntakeResult::Valid) => None,
                 Err(error) => self.refuse(client, &record, error, &on_refusal).await?,
             };
-            aliases.extend(original.filter(|&original| original != record.id).map(|original| (record.id, original)));
+            if let Some(earlier_id) = earlier_id
+                && earlier_id != record.id
+            {
+                aliases.push((record.id, earlier_id));
+            }
         }
         Ok(self.outbox.store_aliases(&aliases).await?)
     }
 
     /// Whether the client sends by SQL, and the id is so recent that its request may not have been read yet.
     pub fn may_still_arrive(&self, client: &ClientId, id: MessageId) -> bool {
-        self.with_source.contains(client) && (self.outbox.clock().now() - id.time()).abs() < EXPECTED_FOR
+        self.sql_clients.contains(client) && (self.outbox.clock().now() - id.time()).abs() < MAX_ARRIVAL_DELAY
     }
 
     /// Stores a failed message. If an equal request has taken the idempotency key meanwhile, returns its id instead.
@@ -122,8 +127,8 @@ impl Intake {
     ) -> Result<Option<MessageId>, Error> {
         // Runs at most twice: a request that reuses a key is stored without it.
         loop {
-            let Some(code) = RefusalCode::of(&error) else { return Err(error) };
-            let retryable = record.message.as_ref().filter(|_| code != RefusalCode::KEY_REUSED);
+            let Some(code) = RefusalCode::from_error(&error) else { return Err(error) };
+            let retryable = if code == RefusalCode::KEY_REUSED { None } else { record.message.as_ref() };
             let RequestRecord { id, fields, .. } = record;
             let detail = &describe(&error);
             let refused = RefusedRequest { id: *id, client, fields, retryable, code: code.0, detail };
@@ -135,6 +140,8 @@ impl Intake {
                 on_refusal(*id, code);
                 return Ok(None);
             }
+
+            // Nothing was stored, because the id or the idempotency key is taken.
             let Some(key) = retryable.and_then(|new| new.idempotency.as_ref()) else { return Ok(None) };
             error = match self.outbox.find_by_key(client, &[key]).await?.pop().flatten() {
                 Some(AcceptResult::Duplicate { id, .. }) => return Ok(Some(id)),
@@ -150,8 +157,8 @@ impl Intake {
     async fn store_refused(&self, refused: RefusedRequest<'_>) -> Result<bool, StoreError> {
         match self.outbox.store_refused(refused).await {
             Err(error) if error.is_refusal() => {
-                let (fields, detail) =
-                    (&SearchFields::default(), &refused.detail.replace(|c: char| !c.is_ascii(), "?"));
+                let fields = &SearchFields::default();
+                let detail = &refused.detail.replace(|c: char| !c.is_ascii(), "?");
                 self.outbox.store_refused(RefusedRequest { fields, detail, retryable: None, ..refused }).await
             }
             result => result,
@@ -177,8 +184,9 @@ impl RequestParser {
                 (SearchFields::default(), ParsedRequest { key: None, message, validate_only: false })
             }
         };
-        let message =
-            parsed.message.as_ref().ok().map(|new| NewMessage { idempotency: parsed.key.clone(), ..new.clone() });
+
+        let valid = parsed.message.as_ref().ok();
+        let message = valid.map(|new| NewMessage { idempotency: parsed.key.clone(), ..new.clone() });
         let fields = message.as_ref().map_or(fields, search_fields_of_valid);
         (RequestRecord { id, fields, message }, parsed)
     }
@@ -201,25 +209,39 @@ fn search_fields_of_valid(new: &NewMessage) -> SearchFields {
 fn search_fields(request: &EmailRequest, limits: ListLimits) -> SearchFields {
     let correlation_id = Some(&request.correlation_id).filter(|id| is_correlation_id(id)).cloned();
     let Some(email) = &request.email else { return SearchFields { correlation_id, ..SearchFields::default() } };
-    let address = |mailbox: &DraftMailbox| EmailAddress::parse(&mailbox.address).ok();
-    let is_label = |text: &&String| (1..=LABEL_BYTES).contains(&text.len()) && !text.contains(char::is_control);
+
     let recipients = email.to.iter().chain(&email.cc).chain(&email.bcc);
     SearchFields {
-        sender: email.from.as_ref().and_then(address),
-        recipients: recipients.take(limits.recipients).filter_map(address).collect(),
-        tags: email.tags.iter().take(limits.tags).filter(is_label).cloned().collect(),
-        document_type: Some(&email.document_type).filter(is_label).cloned(),
+        sender: email.from.as_ref().and_then(valid_address),
+        recipients: recipients.take(limits.recipients).filter_map(valid_address).collect(),
+        tags: email.tags.iter().take(limits.tags).filter(|tag| is_label(tag)).cloned().collect(),
+        document_type: is_label(&email.document_type).then(|| email.document_type.clone()),
         correlation_id,
     }
+}
+
+fn valid_address(mailbox: &DraftMailbox) -> Option<EmailAddress> {
+    EmailAddress::parse(&mailbox.address).ok()
+}
+
+/// Whether the text can be stored as a tag or a document type.
+fn is_label(text: &str) -> bool {
+    (1..=MAX_LABEL_BYTES).contains(&text.len()) && !text.contains(char::is_control)
 }
 
 /// Describes the error for the message's history. Callers can read the history, so database errors are not quoted.
 fn describe(error: &Error) -> String {
     match error {
         Error::Invalid(violations) => {
-            let listed = violations.listed().iter().map(|each| format!("{}: {}", each.field, each.description));
+            let mut parts = Vec::new();
+            for violation in violations.listed() {
+                parts.push(format!("{}: {}", violation.field, violation.description));
+            }
             let unlisted = violations.count() - violations.listed().len();
-            listed.chain((unlisted > 0).then(|| format!("and {unlisted} more"))).collect::<Vec<_>>().join("; ")
+            if unlisted > 0 {
+                parts.push(format!("and {unlisted} more"));
+            }
+            parts.join("; ")
         }
         Error::Outbox(error @ StoreError::Unencodable) => error.to_string(),
         Error::Outbox(_) => "the database refused to store the message; the server's log has the details".to_owned(),

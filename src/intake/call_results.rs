@@ -61,12 +61,12 @@ struct Sample {
 }
 
 impl CallResults {
-    /// Counts a call that was accepted, or refused by a fault of its caller.
+    /// Counts a call that was accepted, or refused through a fault of its caller.
     pub fn count_answered(&self) {
         self.0.answered.fetch_add(1, Relaxed);
     }
 
-    /// Counts a call that has failed by a fault of the server.
+    /// Counts a call that failed through a fault of the server.
     pub fn count_failed(&self) {
         self.0.failed.fetch_add(1, Relaxed);
     }
@@ -111,7 +111,9 @@ impl ProblemSource for CallResults {
 impl Window {
     fn add(&mut self, sample: Sample) {
         self.samples.retain(|old| sample.at - old.at < WINDOW);
-        if let Some(last) = self.samples.back_mut().filter(|last| sample.at - last.at < Duration::SECOND) {
+        if let Some(last) = self.samples.back_mut()
+            && sample.at - last.at < Duration::SECOND
+        {
             last.answered += sample.answered;
             last.failed += sample.failed;
         } else {
@@ -120,17 +122,22 @@ impl Window {
     }
 
     fn problem(&self) -> Option<Problem> {
-        let first = self.samples.iter().find(|sample| sample.failed > 0)?.at;
-        let last = self.samples.iter().rfind(|sample| sample.failed > 0)?.at;
+        let first_failure = self.samples.iter().find(|sample| sample.failed > 0)?.at;
+        let last_failure = self.samples.iter().rfind(|sample| sample.failed > 0)?.at;
         let failed: u64 = self.samples.iter().map(|sample| sample.failed).sum();
-        let all = failed + self.samples.iter().map(|sample| sample.answered).sum::<u64>();
-        if failed < MIN_FAILURES || failed * 100 <= all * FAILURE_PERCENT || last - first < MIN_SPAN {
+        let answered: u64 = self.samples.iter().map(|sample| sample.answered).sum();
+        let total = failed + answered;
+
+        let is_large_share = failed * 100 > total * FAILURE_PERCENT;
+        if failed < MIN_FAILURES || !is_large_share || last_failure - first_failure < MIN_SPAN {
             return None;
         }
-        let (summary, minutes) = ("Many calls that send emails fail, and have to be retried", WINDOW.whole_minutes());
+
+        let summary = "Many calls that send emails fail, and have to be retried";
+        let minutes = WINDOW.whole_minutes();
         Some(Problem {
-            since: self.since.or(Some(first)),
-            detail: format!("{failed} of {all} calls to one process failed or timed out in {minutes} minutes."),
+            since: self.since.or(Some(first_failure)),
+            detail: format!("{failed} of {total} calls to one process failed or timed out in {minutes} minutes."),
             ..Problem::new(ProblemCode::CallsFailing, Severity::Critical, summary, NEXT_STEP)
         })
     }

@@ -30,18 +30,18 @@ use crate::{
 /// | CPU of Postgres per message, in µs | 75 | 91 | 104 | 98 | 119 |
 /// | accepted per second | 7,800 | 8,900 | 8,500 | 9,700 | 8,500 |
 /// | the same on the slow disk | 3,300 | 3,800 | 4,000 | 4,000 | 4,800 |
-const FLUSHES: usize = 2;
+const MAX_FLUSHES: usize = 2;
 
-const FLUSH_ROWS: usize = 128;
-const FLUSH_BYTES: usize = 1024 * 1024;
+const MAX_FLUSH_ROWS: usize = 128;
+const MAX_FLUSH_BYTES: usize = 1024 * 1024;
 
-/// Content above this size is committed alone, so that it delays no other message. At most `LARGE_FLUSHES` such commits
-/// run concurrently.
+/// Content above this size is committed alone, so that it delays no other message. At most `MAX_LARGE_FLUSHES` such
+/// commits run concurrently.
 const LARGE_BYTES: usize = 256 * 1024;
-const LARGE_FLUSHES: usize = 2;
+const MAX_LARGE_FLUSHES: usize = 2;
 
 /// The maximum number of waiting messages. Their total size has a separate limit.
-const WAITING_MESSAGES: usize = 20_000;
+const MAX_WAITING_MESSAGES: usize = 20_000;
 
 /// How long a caller should wait before it retries, if the queue is full.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -69,14 +69,14 @@ pub(super) struct Shared {
     /// The bytes of all messages that wait or are being stored, before compression.
     budget: ByteBudget,
     queue: Mutex<Queue>,
-    large: Arc<Semaphore>,
+    large_flushes: Arc<Semaphore>,
     tasks: TaskTracker,
 }
 
 #[derive(Default)]
 struct Queue {
     entries: VecDeque<PendingCommit>,
-    flushes: usize,
+    running_flushes: usize,
 }
 
 /// Where the id of a message comes from.
@@ -109,7 +109,7 @@ impl CommitQueue {
             notifier,
             budget: ByteBudget::new(waiting_bytes),
             queue: Mutex::default(),
-            large: Arc::new(Semaphore::new(LARGE_FLUSHES)),
+            large_flushes: Arc::new(Semaphore::new(MAX_LARGE_FLUSHES)),
             tasks: TaskTracker::new(),
         };
         Self { shared: Arc::new(shared) }
@@ -136,12 +136,16 @@ impl CommitQueue {
         let reserved = self.shared.reserve(plain.bytes.len())?;
         let content = match self.shared.outbox.pack(new.message.id, plain).await {
             Ok(content) => content,
-            Err(error) => return Ok(self.find_earlier(&new).await?.ok_or(error)?),
+            Err(error) => {
+                let earlier = self.find_earlier(&new).await?;
+                return Ok(earlier.ok_or(error)?);
+            }
         };
-        let (answer, answered) = oneshot::channel();
-        self.shared.admit(PendingCommit { origin, new, content, reserved, recipients, answer })?;
-        match answered.await {
-            Ok(answer) => Ok(answer?),
+
+        let (answer, receiver) = oneshot::channel();
+        self.shared.enqueue(PendingCommit { origin, new, content, reserved, recipients, answer })?;
+        match receiver.await {
+            Ok(result) => Ok(result?),
             Err(_) => Err(StoreError::Unavailable("the process is stopping".into()).into()),
         }
     }
@@ -150,7 +154,8 @@ impl CommitQueue {
     /// must get the answer of the first request.
     pub(super) async fn find_earlier(&self, new: &NewMessage) -> Result<Option<Receipt>, StoreError> {
         let Some(key) = &new.idempotency else { return Ok(None) };
-        let earlier = self.shared.outbox.find_by_key(&new.message.client, &[key]).await?.into_iter().next().flatten();
+        let results = self.shared.outbox.find_by_key(&new.message.client, &[key]).await?;
+        let earlier = results.into_iter().next().flatten();
         Ok(earlier.map(|accepted| Receipt { id: new.message.id, accepted }))
     }
 
@@ -169,9 +174,9 @@ impl Shared {
     }
 
     /// Adds a message to the queue, and starts a flush if another one may run.
-    fn admit(self: &Arc<Self>, entry: PendingCommit) -> Result<(), Error> {
+    fn enqueue(self: &Arc<Self>, entry: PendingCommit) -> Result<(), Error> {
         let mut queue = self.queue.lock();
-        if queue.entries.len() >= WAITING_MESSAGES {
+        if queue.entries.len() >= MAX_WAITING_MESSAGES {
             return Err(Error::Overloaded { retry_after: RETRY_AFTER });
         }
         if entry.content.row_bytes() > LARGE_BYTES {
@@ -180,8 +185,8 @@ impl Shared {
             return Ok(());
         }
         queue.entries.push_back(entry);
-        if queue.flushes < FLUSHES {
-            queue.flushes += 1;
+        if queue.running_flushes < MAX_FLUSHES {
+            queue.running_flushes += 1;
             drop(queue);
             self.tasks.spawn(self.clone().flush_all());
         }
@@ -189,7 +194,7 @@ impl Shared {
     }
 
     async fn flush_all(self: Arc<Self>) {
-        let mut flushing = FlushGuard { shared: self.clone(), is_over: false };
+        let mut guard = FlushGuard { shared: self.clone(), is_finished: false };
         loop {
             // Calls that have arrived but were not processed yet can still join the group.
             tokio::task::yield_now().await;
@@ -197,11 +202,11 @@ impl Shared {
             self.flush(group).await;
         }
         // `next_group` has counted this flush as ended, under the same lock under which it found the queue empty.
-        flushing.is_over = true;
+        guard.is_finished = true;
     }
 
     async fn flush_large(self: Arc<Self>, entry: PendingCommit) {
-        let permit = self.large.acquire().await;
+        let permit = self.large_flushes.acquire().await;
         self.flush(vec![entry]).await;
         drop(permit);
     }
@@ -213,13 +218,13 @@ impl Shared {
         let mut group = Vec::new();
         while let Some(entry) = queue.entries.front() {
             bytes += entry.content.row_bytes();
-            if group.len() >= FLUSH_ROWS || (bytes > FLUSH_BYTES && !group.is_empty()) {
+            if group.len() >= MAX_FLUSH_ROWS || (bytes > MAX_FLUSH_BYTES && !group.is_empty()) {
                 break;
             }
             group.extend(queue.entries.pop_front());
         }
         if group.is_empty() {
-            queue.flushes -= 1;
+            queue.running_flushes -= 1;
             return None;
         }
         Some(group)
@@ -229,17 +234,17 @@ impl Shared {
 /// A guard for a running flush. If the flush panics, the guard starts another one for the waiting messages.
 struct FlushGuard {
     shared: Arc<Shared>,
-    is_over: bool,
+    is_finished: bool,
 }
 
 impl Drop for FlushGuard {
     fn drop(&mut self) {
-        if self.is_over {
+        if self.is_finished {
             return;
         }
         let mut queue = self.shared.queue.lock();
         if queue.entries.is_empty() {
-            queue.flushes -= 1;
+            queue.running_flushes -= 1;
         } else {
             drop(queue);
             self.shared.tasks.spawn(self.shared.clone().flush_all());

@@ -42,11 +42,11 @@ pub(crate) enum CopyRecipients {
 /// The provider that a copy must not use.
 #[derive(Clone)]
 pub(crate) enum ProviderExclusion {
-    /// The copy is refused if no other provider of its chain can carry it.
+    /// The copy is refused if no other provider of its chain can send it.
     Required(ProviderName),
-    /// The provider is avoided only if another provider of the chain is known to be able to carry the copy.
+    /// The provider is avoided only if another provider of the chain is known to be able to send the copy.
     IfPossible(ProviderName),
-    /// The first message avoids this provider. So does the copy, unless no other provider of the chain can carry it.
+    /// The first message avoids this provider. So does the copy, unless no other provider of the chain can send it.
     Inherited(ProviderName),
 }
 
@@ -54,7 +54,9 @@ pub(crate) enum ProviderExclusion {
 /// duplicates if they name the same recipient. An empty `key` gives a random key each time.
 pub(crate) fn copy_key(first: MessageId, key: &str, to: Option<&EmailAddress>) -> IdempotencyKey {
     let key = if key.is_empty() { rand::random::<u128>().to_string() } else { key.to_owned() };
-    let key = format!("copy:{}", hex::encode(&of_copy_key(first, &key)[1..17]));
+    let hash = of_copy_key(first, &key);
+    // The first byte is the version of the hash's format.
+    let key = format!("copy:{}", hex::encode(&hash[1..17]));
     IdempotencyKey { key, fingerprint: of_copy(to), ..IdempotencyKey::default() }
 }
 
@@ -62,7 +64,7 @@ impl Intake {
     /// Checks a copy, and returns it without an idempotency key. It stores nothing.
     pub(crate) async fn check_copy(&self, first: Message, options: CopyOptions) -> Result<NewMessage, Error> {
         let caller = Caller { client: first.client.clone(), correlation_id: None, trace: TraceContext::default() };
-        let parser = self.parser_of_known(caller)?;
+        let parser = self.parser_for_known_client(caller)?;
         let size_bytes = usize::try_from(first.email.content_bytes()).unwrap_or(usize::MAX);
         let parsed = parse_requests(iter::once_with(move || parser.parse_copy(first, options)), size_bytes).await?;
         parsed.into_iter().next().ok_or(Error::Panicked)?.map_err(Error::Invalid)
@@ -73,18 +75,21 @@ impl Intake {
     pub(crate) async fn accept_copies(&self, copies: Vec<NewCopy>) -> Vec<Result<CopyResult, Error>> {
         let quotas = self.rules.get().quotas.clone();
         let mut results = vec![Err(Error::Panicked); copies.len()];
-        let (mut indexes, mut counted) = (Vec::new(), Vec::new());
+
+        let mut indexes = Vec::new();
+        let mut within_quota = Vec::new();
         for (index, copy) in copies.into_iter().enumerate() {
             match quotas.count(&copy.new.message.client, &self.outbox).await {
                 Ok(()) => {
                     indexes.push(index);
-                    counted.push(copy);
+                    within_quota.push(copy);
                 }
                 Err(refusal) => results[index] = Err(refusal),
             }
         }
-        let stored = Box::pin(self.outbox.accept_copies(&counted)).await;
-        for (position, copy) in counted.iter().enumerate() {
+
+        let stored = Box::pin(self.outbox.accept_copies(&within_quota)).await;
+        for (position, copy) in within_quota.iter().enumerate() {
             let result = match &stored {
                 Ok(stored) => Ok(stored[position]),
                 Err(error) => Err(Error::Outbox(error.clone())),
@@ -106,7 +111,7 @@ impl RequestParser {
         let to = set_recipients(&mut email, options.recipients);
         let mut new = match email.original() {
             Some(original) => self.copy_mime(request, &email, original, to.as_ref())?,
-            None => self.message(EmailRequest { email: Some(draft(email)), ..request }, None)?,
+            None => self.message(EmailRequest { email: Some(to_draft(email)), ..request }, None)?,
         };
         let not_through = self.provider_to_avoid(&new, options.not_through)?;
         // An expiry in the past is moved to the present, because claims seldom scan the past part of a lane.
@@ -123,21 +128,21 @@ impl RequestParser {
         copy: &NewMessage,
         not_through: Option<ProviderExclusion>,
     ) -> Result<Option<ProviderName>, Violations> {
-        let has_other =
-            |provider: &ProviderName| self.routes.has_alternative_to(&copy.chain, provider, &copy.message.email);
-        match not_through {
-            None => Ok(None),
-            Some(ProviderExclusion::IfPossible(provider)) => {
-                Ok(Some(provider).filter(|it| has_other(it) == Some(true)))
-            }
-            Some(ProviderExclusion::Inherited(provider)) => {
-                Ok(Some(provider).filter(|it| has_other(it) != Some(false)))
-            }
-            Some(ProviderExclusion::Required(provider)) if has_other(&provider) == Some(false) => {
+        let Some(exclusion) = not_through else { return Ok(None) };
+        let (ProviderExclusion::Required(provider)
+        | ProviderExclusion::IfPossible(provider)
+        | ProviderExclusion::Inherited(provider)) = &exclusion;
+
+        let has_alternative = self.routes.has_alternative_to(&copy.chain, provider, &copy.message.email);
+        match (exclusion, has_alternative) {
+            (ProviderExclusion::Required(_), Some(false)) => {
                 let cause = format!("names the only provider of chain {} that can carry the email", copy.chain);
                 Err(Violations::one("not_through", cause))
             }
-            Some(ProviderExclusion::Required(provider)) => Ok(Some(provider)),
+            (ProviderExclusion::Required(provider), _)
+            | (ProviderExclusion::IfPossible(provider), Some(true))
+            | (ProviderExclusion::Inherited(provider), Some(true) | None) => Ok(Some(provider)),
+            (ProviderExclusion::IfPossible(_) | ProviderExclusion::Inherited(_), _) => Ok(None),
         }
     }
 
@@ -172,14 +177,16 @@ fn set_recipients(email: &mut Email, recipients: CopyRecipients) -> Option<Mailb
     match recipients {
         CopyRecipients::All => None,
         CopyRecipients::Only(address) => {
-            let to = mailbox_of(email, address);
-            (email.to, email.cc, email.bcc) = (vec![to.clone()], Vec::new(), Vec::new());
+            let to = find_mailbox(email, address);
+            email.to = vec![to.clone()];
+            email.cc = Vec::new();
+            email.bcc = Vec::new();
             Some(to)
         }
-        CopyRecipients::Among(kept) => {
+        CopyRecipients::Among(selected) => {
             let mut indexes = (0..).map(RecipientIndex);
             for list in [&mut email.to, &mut email.cc, &mut email.bcc] {
-                list.retain(|_| indexes.next().is_some_and(|index| kept.contains(&index)));
+                list.retain(|_| indexes.next().is_some_and(|index| selected.contains(&index)));
             }
             // Some providers cannot send an email without To.
             if email.to.is_empty() {
@@ -192,19 +199,17 @@ fn set_recipients(email: &mut Email, recipients: CopyRecipients) -> Option<Mailb
 }
 
 /// The mailbox for an address, with its display name if the address is a recipient of the email.
-fn mailbox_of(email: &Email, address: EmailAddress) -> Mailbox {
-    let wanted = address.key();
-    let own = email.recipients().find(|(_, mailbox)| mailbox.address.key() == wanted);
-    own.map_or(Mailbox { name: None, address }, |(_, mailbox)| mailbox.clone())
+fn find_mailbox(email: &Email, address: EmailAddress) -> Mailbox {
+    let key = address.key();
+    match email.recipients().find(|(_, mailbox)| mailbox.address.key() == key) {
+        Some((_, mailbox)) => mailbox.clone(),
+        None => Mailbox { name: None, address },
+    }
 }
 
 /// Converts a stored email back into a draft, so that it can be checked like a caller's request.
-fn draft(email: Email) -> Draft {
-    let mailbox = |mailbox: Mailbox| DraftMailbox {
-        address: mailbox.address.as_str().to_owned(),
-        name: mailbox.name.unwrap_or_default(),
-    };
-    let mailboxes = |list: Vec<Mailbox>| list.into_iter().map(mailbox).collect();
+fn to_draft(email: Email) -> Draft {
+    let headers = email.headers.into_iter().map(|header| DraftHeader { name: header.name, value: header.value });
     let attachments = email.attachments.into_iter().map(|attachment| DraftAttachment {
         filename: attachment.filename,
         content_type: attachment.content_type,
@@ -212,18 +217,26 @@ fn draft(email: Email) -> Draft {
         content_id: attachment.content_id.unwrap_or_default(),
     });
     Draft {
-        from: Some(mailbox(email.from)),
-        to: mailboxes(email.to),
-        cc: mailboxes(email.cc),
-        bcc: mailboxes(email.bcc),
-        reply_to: mailboxes(email.reply_to),
+        from: Some(to_draft_mailbox(email.from)),
+        to: to_draft_mailboxes(email.to),
+        cc: to_draft_mailboxes(email.cc),
+        bcc: to_draft_mailboxes(email.bcc),
+        reply_to: to_draft_mailboxes(email.reply_to),
         subject: email.subject,
         text: email.text.unwrap_or_default(),
         html: email.html.unwrap_or_default(),
         attachments: attachments.collect(),
-        headers: email.headers.into_iter().map(|it| DraftHeader { name: it.name, value: it.value }).collect(),
+        headers: headers.collect(),
         tags: email.tags,
         metadata: email.metadata,
         document_type: email.document_type.unwrap_or_default(),
     }
+}
+
+fn to_draft_mailbox(mailbox: Mailbox) -> DraftMailbox {
+    DraftMailbox { address: mailbox.address.as_str().to_owned(), name: mailbox.name.unwrap_or_default() }
+}
+
+fn to_draft_mailboxes(mailboxes: Vec<Mailbox>) -> Vec<DraftMailbox> {
+    mailboxes.into_iter().map(to_draft_mailbox).collect()
 }

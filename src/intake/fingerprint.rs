@@ -32,7 +32,10 @@ pub(super) fn fingerprint(request: &EmailRequest) -> Vec<u8> {
 
 /// The [`fingerprint`] of a sensitive request without its body; `None` for other requests.
 pub(super) fn redacted(request: &EmailRequest) -> Option<Vec<u8>> {
-    let email = request.email.as_ref().filter(|_| request.sensitive)?;
+    if !request.sensitive {
+        return None;
+    }
+    let email = request.email.as_ref()?;
     let visible = Draft {
         from: email.from.clone(),
         to: email.to.clone(),
@@ -61,134 +64,137 @@ fn of_request(request: &EmailRequest, email: Option<&Draft>) -> Vec<u8> {
         unreadable: _,
     } = request;
 
-    let mut form = FieldHasher::default();
+    let mut hasher = FieldHasher::default();
     if let Some(email) = email {
-        form.nested(2, |form| write_email(form, email));
+        hasher.nested(2, |hasher| hash_email(hasher, email));
     }
-    form.time(3, *send_at);
-    form.time(4, *expire_at);
+    hasher.time(3, *send_at);
+    hasher.time(4, *expire_at);
     // The defaults are left out.
     match priority {
-        Priority::High => form.bytes(5, &1_i32.to_be_bytes()),
+        Priority::High => hasher.bytes(5, &1_i32.to_be_bytes()),
         Priority::Normal => {}
-        Priority::Bulk => form.bytes(5, &3_i32.to_be_bytes()),
+        Priority::Bulk => hasher.bytes(5, &3_i32.to_be_bytes()),
     }
     match unknown_outcome {
         UnknownOutcome::Resend => {}
-        UnknownOutcome::Hold => form.bytes(6, &2_i32.to_be_bytes()),
+        UnknownOutcome::Hold => hasher.bytes(6, &2_i32.to_be_bytes()),
     }
     if *ignore_suppression {
-        form.bytes(9, &[1]);
+        hasher.bytes(9, &[1]);
     }
     if *sensitive {
-        form.bytes(10, &[1]);
+        hasher.bytes(10, &[1]);
     }
-    form.finish()
+    hasher.finish()
 }
 
 /// The fingerprint of a MIME email with an idempotency key. Mail libraries generate different boundaries, dates, IDs
 /// and signatures on each retry, so it covers only the sender, the recipients, the subject, the decoded parts, and
 /// whether the email is sensitive.
 pub(super) fn of_parts(draft: &MimeDraft) -> Vec<u8> {
-    let mut form = with_addresses(&draft.email);
-    form.bytes(102, draft.email.subject.as_bytes());
+    let mut hasher = hash_addresses(&draft.email);
+    hasher.bytes(102, draft.email.subject.as_bytes());
     for part in draft.parts.iter().filter(|part| !part.is_forwarded && part.role != PartRole::Signature) {
-        form.nested(103, |form| {
-            form.bytes(1, part.filenames.first().map(String::as_bytes).unwrap_or_default());
-            form.bytes(2, part.content_type.as_bytes());
-            form.bytes(3, &part.content);
+        hasher.nested(103, |hasher| {
+            hasher.bytes(1, part.filenames.first().map(String::as_bytes).unwrap_or_default());
+            hasher.bytes(2, part.content_type.as_bytes());
+            hasher.bytes(3, &part.content);
         });
     }
     if draft.request.sensitive {
-        form.bytes(105, &[1]);
+        hasher.bytes(105, &[1]);
     }
-    form.finish()
+    hasher.finish()
 }
 
 /// [`of_parts`] of a sensitive email without its parts; `None` for other emails.
 pub(super) fn redacted_of_parts(draft: &MimeDraft) -> Option<Vec<u8>> {
-    draft.request.sensitive.then(|| {
-        let mut form = with_addresses(&draft.email);
-        form.bytes(102, draft.email.subject.as_bytes());
-        form.bytes(105, &[1]);
-        form.finish()
-    })
+    if !draft.request.sensitive {
+        return None;
+    }
+    let mut hasher = hash_addresses(&draft.email);
+    hasher.bytes(102, draft.email.subject.as_bytes());
+    hasher.bytes(105, &[1]);
+    Some(hasher.finish())
 }
 
 /// The fingerprint of a MIME email without an idempotency key. It covers the raw data, the recipients and the sender,
 /// which may come from `MAIL FROM`.
 pub(super) fn of_bytes(email: &Email, data: &[u8]) -> Vec<u8> {
-    let mut form = with_addresses(email);
-    form.bytes(104, data);
-    form.finish()
+    let mut hasher = hash_addresses(email);
+    hasher.bytes(104, data);
+    hasher.finish()
 }
 
-/// The fingerprint of a copy. It covers only the single recipient, or "all" if the copy has none of its own.
+/// The fingerprint of a copy. It covers only `to`, the address that replaces the recipients, or "all" without one.
 pub(super) fn of_copy(to: Option<&EmailAddress>) -> Vec<u8> {
-    let mut form = FieldHasher::default();
-    form.bytes(200, to.map_or("all".to_owned(), EmailAddress::key).as_bytes());
-    form.finish()
+    let mut hasher = FieldHasher::default();
+    hasher.bytes(200, to.map_or("all".to_owned(), EmailAddress::key).as_bytes());
+    hasher.finish()
 }
 
 /// Hashes the id of the first message and the operator's key. The idempotency key of a copy is derived from this hash.
 pub(super) fn of_copy_key(first: MessageId, key: &str) -> Vec<u8> {
-    let mut form = FieldHasher::default();
-    form.bytes(201, first.as_uuid().as_bytes());
-    form.bytes(202, key.as_bytes());
-    form.finish()
+    let mut hasher = FieldHasher::default();
+    hasher.bytes(201, first.as_uuid().as_bytes());
+    hasher.bytes(202, key.as_bytes());
+    hasher.finish()
 }
 
-fn with_addresses(email: &Email) -> FieldHasher {
-    let mut form = FieldHasher::default();
-    form.bytes(100, email.from.address.as_str().as_bytes());
-    let mut recipients: Vec<String> = email.recipients().map(|(_, it)| it.address.key()).collect();
+fn hash_addresses(email: &Email) -> FieldHasher {
+    let mut hasher = FieldHasher::default();
+    hasher.bytes(100, email.from.address.as_str().as_bytes());
+    let mut recipients: Vec<String> = email.recipients().map(|(_, mailbox)| mailbox.address.key()).collect();
     recipients.sort_unstable();
-    recipients.iter().for_each(|address| form.bytes(101, address.as_bytes()));
-    form
+    for address in &recipients {
+        hasher.bytes(101, address.as_bytes());
+    }
+    hasher
 }
 
-fn write_email(form: &mut FieldHasher, email: &Draft) {
+fn hash_email(hasher: &mut FieldHasher, email: &Draft) {
     let Draft { from, to, cc, bcc, reply_to, subject, text, html, attachments, headers, tags, metadata, document_type } =
         email;
     for (number, mailboxes) in [(1, from.as_slice()), (2, to), (3, cc), (4, bcc), (5, reply_to)] {
         for mailbox in mailboxes {
-            form.nested(number, |form| {
-                form.bytes(1, mailbox.address.as_bytes());
-                form.bytes(2, mailbox.name.as_bytes());
+            hasher.nested(number, |hasher| {
+                hasher.bytes(1, mailbox.address.as_bytes());
+                hasher.bytes(2, mailbox.name.as_bytes());
             });
         }
     }
-    form.bytes(6, subject.as_bytes());
-    form.bytes(7, text.as_bytes());
-    form.bytes(8, html.as_bytes());
+    hasher.bytes(6, subject.as_bytes());
+    hasher.bytes(7, text.as_bytes());
+    hasher.bytes(8, html.as_bytes());
     for attachment in attachments {
-        form.nested(9, |form| {
-            form.bytes(1, attachment.filename.as_bytes());
-            form.bytes(2, attachment.content_type.as_bytes());
-            form.bytes(3, &attachment.content);
-            form.bytes(4, attachment.content_id.as_bytes());
+        hasher.nested(9, |hasher| {
+            hasher.bytes(1, attachment.filename.as_bytes());
+            hasher.bytes(2, attachment.content_type.as_bytes());
+            hasher.bytes(3, &attachment.content);
+            hasher.bytes(4, attachment.content_id.as_bytes());
         });
     }
     for header in headers {
-        form.nested(10, |form| {
-            form.bytes(1, header.name.as_bytes());
-            form.bytes(2, header.value.as_bytes());
+        hasher.nested(10, |hasher| {
+            hasher.bytes(1, header.name.as_bytes());
+            hasher.bytes(2, header.value.as_bytes());
         });
     }
     for tag in tags {
-        form.nested(11, |form| form.bytes(1, tag.as_bytes()));
+        hasher.nested(11, |hasher| hasher.bytes(1, tag.as_bytes()));
     }
     for (key, value) in metadata {
-        form.nested(12, |form| {
-            form.bytes(1, key.as_bytes());
-            form.bytes(2, value.as_bytes());
+        hasher.nested(12, |hasher| {
+            hasher.bytes(1, key.as_bytes());
+            hasher.bytes(2, value.as_bytes());
         });
     }
-    form.bytes(13, document_type.as_bytes());
+    hasher.bytes(13, document_type.as_bytes());
 }
 
-/// Hashes fields. Groups end with a number that no field has, so that a field cannot move into the next group
-/// unnoticed.
+/// Hashes numbered fields. A nested field ends with a number that no field has, so that the hash shows which fields are
+/// inside it.
 #[derive(Default)]
 struct FieldHasher {
     hash: sha256::Hasher,
@@ -209,7 +215,9 @@ impl FieldHasher {
 
     fn time(&mut self, number: u32, time: Option<OffsetDateTime>) {
         if let Some(time) = time {
-            self.bytes(number, &[&time.unix_timestamp().to_be_bytes()[..], &time.nanosecond().to_be_bytes()].concat());
+            let seconds = time.unix_timestamp().to_be_bytes();
+            let nanoseconds = time.nanosecond().to_be_bytes();
+            self.bytes(number, &[&seconds[..], &nanoseconds[..]].concat());
         }
     }
 
@@ -308,18 +316,18 @@ mod tests {
 
     #[test]
     fn a_redacted_fingerprint_depends_on_no_part_of_the_body() {
-        let of = |change: fn(&mut Draft)| {
+        let redacted_after = |change: fn(&mut Draft)| {
             let mut request = EmailRequest { sensitive: true, ..request() };
             change(request.email.as_mut().expect("an email"));
             redacted(&request).expect("it is sensitive")
         };
-        let other_body = of(|email| {
+        let other_body = redacted_after(|email| {
             (email.text, email.html) = ("123456".into(), "123456".into());
             (email.attachments, email.headers, email.metadata) = Default::default();
         });
-        assert_eq!(other_body, of(|_| {}));
-        assert_ne!(of(|email| email.to.truncate(1)), other_body);
-        assert_ne!(of(|email| email.subject.push('!')), other_body);
+        assert_eq!(other_body, redacted_after(|_| {}));
+        assert_ne!(redacted_after(|email| email.to.truncate(1)), other_body);
+        assert_ne!(redacted_after(|email| email.subject.push('!')), other_body);
         assert_eq!(redacted(&request()), None);
     }
 

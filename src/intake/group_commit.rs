@@ -21,15 +21,15 @@ use crate::{
 };
 
 /// The maximum number of times that a message is stored again because of a wrong clock or a changing idempotency key.
-const TRIES: u32 = 3;
+const MAX_TRIES: u32 = 3;
 
-const SHORTEST_DELAY: Duration = Duration::from_millis(20);
-const LONGEST_DELAY: Duration = Duration::from_secs(1);
+const MIN_BACKOFF: Duration = Duration::from_millis(20);
+const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// How long a commit is retried in total, such as during a database failover. The longer limit below applies if it is
 /// unknown whether the messages were stored.
-const RETRY_FOR: Duration = Duration::from_secs(5);
-const RETRY_FOR_IN_DOUBT: Duration = Duration::from_secs(20);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(5);
+const IN_DOUBT_RETRY_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A message of a group, with its express claim if it got one.
 struct GroupMember {
@@ -50,64 +50,77 @@ impl Shared {
     pub(super) async fn flush(self: &Arc<Self>, group: Vec<PendingCommit>) {
         // Messages whose callers have gone are not stored.
         let group: Vec<PendingCommit> = group.into_iter().filter(|entry| !entry.answer.is_closed()).collect();
-        if !group.is_empty() {
-            match self.outbox.lanes_of(group.iter().map(|entry| &entry.new)).await {
-                Ok(lanes) => self.store_all(self.members(group, &lanes)).await,
-                Err(error) => fail_all(group, &error),
-            }
+        if group.is_empty() {
+            return;
+        }
+
+        match self.outbox.lanes_of(group.iter().map(|entry| &entry.new)).await {
+            Ok(lanes) => self.store_all(self.to_members(group, &lanes)).await,
+            Err(error) => fail_all(group, &error),
         }
     }
 
-    /// Reserves send slots for messages that the dispatcher of this process can take immediately.
-    fn members(&self, group: Vec<PendingCommit>, lanes: &[LaneId]) -> Vec<GroupMember> {
+    /// Pairs each message with its lane, and with an express claim if it gets one.
+    fn to_members(&self, group: Vec<PendingCommit>, lanes: &[LaneId]) -> Vec<GroupMember> {
         let now = self.outbox.clock().now();
-        let claim = |lane: LaneId, new: &NewMessage| {
-            let is_due = new.send_at <= now && new.expire_at.is_none_or(|at| at > new.send_at);
-            let express = self.express.as_ref().filter(|_| is_due)?;
-            Some(ExpressClaim { slot: express.reserve(lane, new)?, token: rand::random() })
-        };
-        let member = |(entry, &lane): (PendingCommit, &LaneId)| GroupMember {
-            claim: claim(lane, &entry.new),
-            lane,
-            entry,
-            tries: 0,
-        };
-        group.into_iter().zip(lanes).map(member).collect()
+        let mut members = Vec::with_capacity(group.len());
+        for (entry, &lane) in group.into_iter().zip(lanes) {
+            let claim = self.express_claim(lane, &entry.new, now);
+            members.push(GroupMember { entry, lane, claim, tries: 0 });
+        }
+        members
+    }
+
+    /// Reserves a send slot for a message, if the dispatcher of this process can take it immediately.
+    fn express_claim(&self, lane: LaneId, new: &NewMessage, now: time::OffsetDateTime) -> Option<ExpressClaim> {
+        let is_expired = new.expire_at.is_some_and(|at| at <= new.send_at);
+        if new.send_at > now || is_expired {
+            return None;
+        }
+        let slot = self.express.as_ref()?.reserve(lane, new)?;
+        Some(ExpressClaim { slot, token: rand::random() })
     }
 
     /// Stores the members in one commit. If the database rejects it, bisects the group until the bad message is alone.
     async fn store_all(&self, members: Vec<GroupMember>) {
         let mut groups = vec![members];
         while let Some(mut members) = groups.pop() {
-            let began = self.outbox.clock().now();
+            let started_at = self.outbox.clock().now();
             match self.store_with_retries(&members).await {
-                Ok(fresh) => {
-                    telemetry::count_flush(fresh.len());
-                    groups.extend(self.answer_group(members, &fresh, began).await);
+                Ok(stored_rows) => {
+                    telemetry::count_flush(stored_rows.len());
+                    groups.extend(self.answer_group(members, &stored_rows, started_at).await);
                 }
                 Err(CommitError { error, .. }) if error.is_refusal() && members.len() > 1 => {
                     let half = members.split_off(members.len() / 2);
                     groups.extend([half, members]);
                 }
-                Err(CommitError { error, may_be_stored: true, .. }) => self.fail_in_doubt(members, &error, began),
+                Err(CommitError { error, may_be_stored: true, .. }) => self.fail_in_doubt(members, &error, started_at),
                 Err(CommitError { error, .. }) => fail_all(members.into_iter().map(|member| member.entry), &error),
             }
         }
     }
 
     /// Returns an error to the callers of messages that may or may not have been stored.
-    fn fail_in_doubt(&self, members: Vec<GroupMember>, error: &StoreError, began: time::OffsetDateTime) {
-        self.release_unconfirmed(&members, began);
+    fn fail_in_doubt(&self, members: Vec<GroupMember>, error: &StoreError, started_at: time::OffsetDateTime) {
+        self.release_unconfirmed(&members, started_at);
         fail_all(members.into_iter().map(|member| member.entry), error);
     }
 
     /// Asks the dispatcher to release the leases that these messages may have been stored with, since nobody will send
     /// under those leases.
-    fn release_unconfirmed(&self, members: &[GroupMember], began: time::OffsetDateTime) {
-        let claimed = members.iter().filter_map(|member| Some((member.lane.as_i32(), member.claim.as_ref()?.token)));
-        let (lanes, tokens): (Vec<i32>, Vec<i64>) = claimed.unzip();
+    fn release_unconfirmed(&self, members: &[GroupMember], started_at: time::OffsetDateTime) {
+        let mut lanes: Vec<i32> = Vec::new();
+        let mut tokens: Vec<i64> = Vec::new();
+        for member in members {
+            if let Some(claim) = &member.claim {
+                lanes.push(member.lane.as_i32());
+                tokens.push(claim.token);
+            }
+        }
+
         if !tokens.is_empty() {
-            self.outbox.record_unconfirmed(lanes, tokens, began, self.lease());
+            self.outbox.record_unconfirmed(lanes, tokens, started_at, self.lease());
         }
         self.notifier.rescan();
     }
@@ -117,22 +130,23 @@ impl Shared {
     /// stored.
     async fn store_with_retries(&self, members: &[GroupMember]) -> Result<StoredMessages, CommitError> {
         let rows: Vec<NewRow<'_>> = members.iter().map(GroupMember::row).collect();
-        let began = Instant::now();
-        let mut backoff = Backoff::new(SHORTEST_DELAY, LONGEST_DELAY);
+        let started_at = Instant::now();
+        let mut backoff = Backoff::new(MIN_BACKOFF, MAX_BACKOFF);
         let mut is_in_doubt = false;
         loop {
             let failure = match self.outbox.store(&rows, self.lease()).await {
-                Ok(fresh) => return Ok(fresh),
+                Ok(stored_rows) => return Ok(stored_rows),
                 Err(failure) => failure,
             };
             is_in_doubt |= failure.may_be_stored;
-            let retry_for = if is_in_doubt { RETRY_FOR_IN_DOUBT } else { RETRY_FOR };
-            let is_waited_for = members.iter().any(|member| !member.entry.answer.is_closed());
-            if !failure.may_succeed_soon || !is_waited_for || began.elapsed() > retry_for {
+            let retry_for = if is_in_doubt { IN_DOUBT_RETRY_TIMEOUT } else { RETRY_TIMEOUT };
+            let has_waiting_caller = members.iter().any(|member| !member.entry.answer.is_closed());
+            if !failure.may_succeed_soon || !has_waiting_caller || started_at.elapsed() > retry_for {
                 return Err(CommitError { may_be_stored: is_in_doubt, ..failure });
             }
             tracing::debug!(error = %failure.error, messages = members.len(), "storing messages failed; will retry");
-            tokio::time::sleep(backoff.next_delay().mul_f64(rand::random_range(0.5..1.0))).await;
+            let delay = backoff.next_delay().mul_f64(rand::random_range(0.5..1.0));
+            tokio::time::sleep(delay).await;
         }
     }
 
@@ -146,38 +160,46 @@ impl Shared {
     async fn answer_group(
         &self,
         members: Vec<GroupMember>,
-        fresh: &StoredMessages,
-        began: time::OffsetDateTime,
+        stored_rows: &StoredMessages,
+        started_at: time::OffsetDateTime,
     ) -> Option<Vec<GroupMember>> {
         let (stored, others): (Vec<_>, Vec<_>) =
-            members.into_iter().partition(|member| fresh.contains_key(&member.uuid()));
-        self.answer_stored(stored, fresh, began).await;
-        let (keyed, mut again): (Vec<_>, Vec<_>) =
+            members.into_iter().partition(|member| stored_rows.contains_key(&member.uuid()));
+        self.answer_stored(stored, stored_rows, started_at).await;
+
+        let (with_key, mut to_retry): (Vec<_>, Vec<_>) =
             others.into_iter().partition(|member| member.entry.new.idempotency.is_some());
-        if !keyed.is_empty() {
-            again.extend(self.answer_used_keys(keyed, began).await);
+        if !with_key.is_empty() {
+            to_retry.extend(self.answer_key_conflicts(with_key, started_at).await);
         }
-        if again.is_empty() { None } else { self.with_new_ids(again).await }
+        if to_retry.is_empty() { None } else { self.with_new_ids(to_retry).await }
     }
 
-    async fn answer_stored(&self, stored: Vec<GroupMember>, fresh: &StoredMessages, began: time::OffsetDateTime) {
+    async fn answer_stored(
+        &self,
+        stored: Vec<GroupMember>,
+        stored_rows: &StoredMessages,
+        started_at: time::OffsetDateTime,
+    ) {
         let (stored, replayed): (Vec<_>, Vec<_>) = stored.into_iter().partition(|member| {
-            member.entry.origin == IdOrigin::Generated || fresh.get(&member.uuid()).is_some_and(|row| row.is_inserted)
+            member.entry.origin == IdOrigin::Generated
+                || stored_rows.get(&member.uuid()).is_some_and(|row| row.is_inserted)
         });
         if !replayed.is_empty() {
-            self.answer_replayed(replayed, began);
+            self.answer_replayed(replayed, started_at);
         }
+
         for member in stored {
-            let reasons = fresh.get(&member.uuid()).and_then(|row| row.suppression_reasons.as_deref());
+            let reasons = stored_rows.get(&member.uuid()).and_then(|row| row.suppression_reasons.as_deref());
             let suppressed = reasons.and_then(|reasons| read_suppressed(&member.entry.new.message, reasons));
-            self.answer(member, suppressed, began).await;
+            self.answer(member, suppressed, started_at).await;
         }
     }
 
     /// Answers the callers of messages whose assigned ids were already stored, either by a commit whose reply was lost
     /// or by another process. That process may have sent them, so they must not take the express path.
-    fn answer_replayed(&self, members: Vec<GroupMember>, began: time::OffsetDateTime) {
-        self.release_unconfirmed(&members, began);
+    fn answer_replayed(&self, members: Vec<GroupMember>, started_at: time::OffsetDateTime) {
+        self.release_unconfirmed(&members, started_at);
         for GroupMember { entry, .. } in members {
             let id = entry.new.message.id;
             drop(entry.answer.send(Ok(Receipt { id, accepted: AcceptResult::Duplicate { id, status: None } })));
@@ -186,7 +208,12 @@ impl Shared {
 
     /// Answers the caller of a stored message. A claimed message goes to the dispatcher of this process. For any other
     /// message, the dispatchers are notified.
-    async fn answer(&self, member: GroupMember, suppressed: Option<SuppressedRecipients>, began: time::OffsetDateTime) {
+    async fn answer(
+        &self,
+        member: GroupMember,
+        suppressed: Option<SuppressedRecipients>,
+        started_at: time::OffsetDateTime,
+    ) {
         let GroupMember { entry, lane, claim, .. } = member;
         let PendingCommit { new, answer, content, reserved, recipients, .. } = entry;
         // Free the bytes before answering, because the caller may then send its next message.
@@ -197,11 +224,13 @@ impl Shared {
         let receipt = Receipt { id: new.message.id, accepted: AcceptResult::New };
         // The caller may have gone.
         drop(answer.send(Ok(receipt)));
+
         let Some(ExpressClaim { slot, token }) = claim else {
             return self.notifier.accepted(lane, new.send_at);
         };
         // The lease is counted from before the statement, so that it never ends later here than in the database.
-        let claimed = claimed(&new, lane, content.size_bytes, token, &slot.provider, began + self.lease());
+        let leased_until = started_at + self.lease();
+        let claimed = to_claimed_message(&new, lane, content.size_bytes, token, &slot.provider, leased_until);
         if let Err(lease) = slot.deliver(claimed, new.message, suppressed)
             && let Err(error) = self.outbox.release(&[lease]).await
         {
@@ -210,17 +239,23 @@ impl Shared {
     }
 
     /// Answers callers whose keys were used before; returns the members whose keys are free again.
-    async fn answer_used_keys(&self, losers: Vec<GroupMember>, began: time::OffsetDateTime) -> Vec<GroupMember> {
-        let news: Vec<&NewMessage> = losers.iter().map(|member| &member.entry.new).collect();
-        let answers = match self.outbox.resolve_duplicates(&news).await {
+    async fn answer_key_conflicts(
+        &self,
+        members: Vec<GroupMember>,
+        started_at: time::OffsetDateTime,
+    ) -> Vec<GroupMember> {
+        let messages: Vec<&NewMessage> = members.iter().map(|member| &member.entry.new).collect();
+        let answers = match self.outbox.resolve_duplicates(&messages).await {
             Ok(answers) => answers,
             Err(error) => {
-                self.fail_in_doubt(losers, &error, began);
+                self.fail_in_doubt(members, &error, started_at);
                 return Vec::new();
             }
         };
-        let (mut stored, mut again) = (Vec::new(), Vec::new());
-        for (member, answer) in losers.into_iter().zip(answers) {
+
+        let mut stored = Vec::new();
+        let mut to_retry = Vec::new();
+        for (member, answer) in members.into_iter().zip(answers) {
             match answer {
                 // The key belongs to this very message: it was stored, but the database's reply was lost.
                 Some(AcceptResult::New) => stored.push(member),
@@ -228,25 +263,27 @@ impl Shared {
                     let receipt = Receipt { id: member.entry.new.message.id, accepted };
                     drop(member.entry.answer.send(Ok(receipt)));
                 }
-                None => again.push(member),
+                None => to_retry.push(member),
             }
         }
-        self.answer_stored(stored, &StoredMessages::new(), began).await;
-        again
+        self.answer_stored(stored, &StoredMessages::new(), started_at).await;
+        to_retry
     }
 
     /// Gives the members fresh ids based on the database's clock; an assigned id is kept. These members were not stored
     /// although nothing conflicts with them: their ids came from a wrong clock, or their keys have just become free.
-    async fn with_new_ids(&self, again: Vec<GroupMember>) -> Option<Vec<GroupMember>> {
-        let (mut again, given_up): (Vec<_>, Vec<_>) = again.into_iter().partition(|member| member.tries < TRIES);
-        let lasting = StoreError::Unavailable("the clock or an idempotency key keeps changing; try again".into());
-        fail_all(given_up.into_iter().map(|member| member.entry), &lasting);
+    async fn with_new_ids(&self, members: Vec<GroupMember>) -> Option<Vec<GroupMember>> {
+        let (mut to_retry, exhausted): (Vec<_>, Vec<_>) =
+            members.into_iter().partition(|member| member.tries < MAX_TRIES);
+        let error = StoreError::Unavailable("the clock or an idempotency key keeps changing; try again".into());
+        fail_all(exhausted.into_iter().map(|member| member.entry), &error);
+
         if let Err(error) = self.outbox.database().measure_clock().await {
-            fail_all(again.into_iter().map(|member| member.entry), &error);
+            fail_all(to_retry.into_iter().map(|member| member.entry), &error);
             return None;
         }
         let now = self.outbox.clock().now();
-        for member in &mut again {
+        for member in &mut to_retry {
             member.tries += 1;
             member.entry.new.set_accepted_at(now, member.entry.origin);
             // The message may have been due only because the clock was wrong.
@@ -254,26 +291,26 @@ impl Shared {
                 member.claim = None;
             }
         }
-        self.with_content_of_their_day(again).await
+
+        let uploads = to_retry.into_iter().map(|member| self.upload_again_if_needed(member));
+        let members: Vec<GroupMember> = join_all(uploads).await.into_iter().flatten().collect();
+        if members.is_empty() { None } else { Some(members) }
     }
 
-    /// Uploads a member's body again if its id has moved to another day.
-    async fn with_content_of_their_day(&self, members: Vec<GroupMember>) -> Option<Vec<GroupMember>> {
-        let upload = |mut member: GroupMember| async move {
-            let message = &member.entry.new.message;
-            if !member.entry.content.is_valid_for(message.id) {
-                match self.outbox.pack(message.id, encode_content(message)).await {
-                    Ok(content) => member.entry.content = content,
-                    Err(error) => {
-                        fail_all([member.entry], &error);
-                        return None;
-                    }
+    /// Uploads a member's body again if its id has moved to another day. If that fails, answers the caller with the
+    /// error and returns `None`.
+    async fn upload_again_if_needed(&self, mut member: GroupMember) -> Option<GroupMember> {
+        let message = &member.entry.new.message;
+        if !member.entry.content.is_valid_for(message.id) {
+            match self.outbox.pack(message.id, encode_content(message)).await {
+                Ok(content) => member.entry.content = content,
+                Err(error) => {
+                    fail_all([member.entry], &error);
+                    return None;
                 }
             }
-            Some(member)
-        };
-        let members: Vec<GroupMember> = join_all(members.into_iter().map(upload)).await.into_iter().flatten().collect();
-        Some(members).filter(|members| !members.is_empty())
+        }
+        Some(member)
     }
 }
 
@@ -293,10 +330,10 @@ impl GroupMember {
 }
 
 impl NewMessage {
-    /// Sets another accepted time, and an id of that time unless the id was assigned.
+    /// Sets the time of acceptance, and the times that follow from it. A generated id is replaced by one of that time.
     fn set_accepted_at(&mut self, now: time::OffsetDateTime, origin: IdOrigin) {
         let longest_wait = self.give_up_at - self.send_at;
-        self.send_at = self.scheduled_for.map_or(now, |asked_for| asked_for.max(now));
+        self.send_at = self.scheduled_for.map_or(now, |scheduled_for| scheduled_for.max(now));
         self.give_up_at = self.send_at.saturating_add(longest_wait);
         let message = Arc::make_mut(&mut self.message);
         let id = if origin == IdOrigin::Assigned { message.id } else { MessageId::new_at(now) };
@@ -309,7 +346,7 @@ impl NewMessage {
     }
 }
 
-fn claimed(
+fn to_claimed_message(
     new: &NewMessage,
     lane: LaneId,
     size_bytes: usize,

@@ -34,11 +34,13 @@ impl Intake {
     ///
     /// A commit that has begun is finished even if the future is dropped.
     pub async fn accept_mime(&self, caller: Caller, request: MimeRequest) -> Answer {
-        let (client, size_bytes) = (caller.client.clone(), request.data.len());
-        let parser = self.parser_of_known(caller)?;
+        let client = caller.client.clone();
+        let size_bytes = request.data.len();
+        let parser = self.parser_for_known_client(caller)?;
         let parsed = parse_requests(iter::once_with(move || parser.parse_mime(request)), size_bytes).await?;
         let ParsedMime { request, is_key_derived } = parsed.into_iter().next().ok_or(Error::Panicked)?;
-        let without_key = request.message.as_ref().ok().filter(|_| is_key_derived).cloned();
+
+        let without_key = if is_key_derived { request.message.as_ref().ok().cloned() } else { None };
         let answer = self.answer_all(&client, vec![request], IdOrigin::Generated).await.pop();
         match (answer.ok_or(Error::Panicked)?, without_key) {
             // The client happens to have used the derived key for another request. Accept the email without a key.
@@ -54,9 +56,11 @@ impl RequestParser {
     fn parse_mime(&self, request: MimeRequest) -> ParsedMime {
         let id = MessageId::new_at(self.now);
         let draft = eml::read_mime(&request, id, self.now, &self.policy);
-        let key = draft.as_ref().ok().and_then(|draft| key(draft, &request.data));
+        let key = draft.as_ref().ok().and_then(|draft| idempotency_key(draft, &request.data));
         drop(request);
-        let is_key_derived = key.is_some() && draft.as_ref().is_ok_and(|it| it.request.idempotency_key.is_empty());
+        let has_client_key = draft.as_ref().is_ok_and(|draft| !draft.request.idempotency_key.is_empty());
+        let is_key_derived = key.is_some() && !has_client_key;
+
         let message = draft.and_then(|draft| {
             self.policy.check_mime(&draft, self.now)?;
             // Choosing the chain may convert the email, which decodes the parts again.
@@ -70,21 +74,30 @@ impl RequestParser {
 
 /// Returns the client's idempotency key, or else derives one from the data. No key is derived unless the email has both
 /// Message-ID and Date, because equal data could then be a second email, such as the same warning an hour later.
-fn key(draft: &MimeDraft, data: &[u8]) -> Option<IdempotencyKey> {
-    match draft.request.idempotency_key.as_str() {
-        _ if !draft.request.unreadable.is_empty() => None,
-        "" => draft.has_id_and_date.then(|| {
-            let fingerprint = of_bytes(&draft.email, data);
-            let key = format!("{DERIVED_KEY_PREFIX}{}", hex::encode(&fingerprint[1..]));
-            IdempotencyKey { key, fingerprint, redacted_fingerprint: None, lifetime: Some(DERIVED_KEY_LIFETIME) }
-        }),
-        key => is_idempotency_key(key).then(|| IdempotencyKey {
-            key: key.to_owned(),
-            fingerprint: of_parts(draft),
-            redacted_fingerprint: redacted_of_parts(draft),
-            lifetime: None,
-        }),
+fn idempotency_key(draft: &MimeDraft, data: &[u8]) -> Option<IdempotencyKey> {
+    if !draft.request.unreadable.is_empty() {
+        return None;
     }
+
+    let client_key = draft.request.idempotency_key.as_str();
+    if client_key.is_empty() {
+        return draft.has_id_and_date.then(|| derive_key(draft, data));
+    }
+    if !is_idempotency_key(client_key) {
+        return None;
+    }
+    Some(IdempotencyKey {
+        key: client_key.to_owned(),
+        fingerprint: of_parts(draft),
+        redacted_fingerprint: redacted_of_parts(draft),
+        lifetime: None,
+    })
+}
+
+fn derive_key(draft: &MimeDraft, data: &[u8]) -> IdempotencyKey {
+    let fingerprint = of_bytes(&draft.email, data);
+    let key = format!("{DERIVED_KEY_PREFIX}{}", hex::encode(&fingerprint[1..]));
+    IdempotencyKey { key, fingerprint, redacted_fingerprint: None, lifetime: Some(DERIVED_KEY_LIFETIME) }
 }
 
 #[cfg(test)]
@@ -109,7 +122,7 @@ mod tests {
         let draft =
             eml::read_mime(&request, MessageId::new_at(now), now, &crate::policy::Policy::new(&Default::default()))
                 .expect("it can be read");
-        key(&draft, &request.data).map(|key| (key.key, key.fingerprint))
+        idempotency_key(&draft, &request.data).map(|key| (key.key, key.fingerprint))
     }
 
     #[test]

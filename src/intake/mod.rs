@@ -65,7 +65,7 @@ pub struct Intake {
     outbox: Outbox,
     rules: Reloadable<IntakeRules>,
     /// The clients that send by SQL.
-    with_source: Arc<HashSet<ClientId>>,
+    sql_clients: Arc<HashSet<ClientId>>,
     queue: CommitQueue,
     notifier: Notifier,
     refusals: RefusalLog,
@@ -77,7 +77,6 @@ pub struct Intake {
 /// The client that makes requests, and the ids by which its messages can be traced.
 #[derive(Clone, Debug)]
 pub struct Caller {
-    /// The client that the messages belong to.
     pub client: ClientId,
     /// The correlation id of messages whose request has none.
     pub correlation_id: Option<String>,
@@ -130,19 +129,16 @@ pub enum Error {
         /// How long the caller should wait before it retries.
         retry_after: Duration,
     },
-    /// The outbox has failed.
     #[error(transparent)]
     Outbox(#[from] StoreError),
-    /// A task has panicked.
     #[error("a task has panicked")]
     Panicked,
 }
 
-/// The answer to one request.
 pub type Answer = Result<IntakeResult, Error>;
 
-/// Some of the requests that arrived together, each with its index.
-type Numbered<T> = Vec<(usize, T)>;
+/// A subset of the requests of a call, each with its index in the call.
+type Indexed<T> = Vec<(usize, T)>;
 
 impl Intake {
     /// Creates the intake of a process. `express` is the express path to the dispatcher of this process, if it has one.
@@ -155,7 +151,7 @@ impl Intake {
     ) -> Self {
         Self {
             rules,
-            with_source: Arc::new(settings.intake.values().map(|source| ClientId::new(&source.client)).collect()),
+            sql_clients: Arc::new(settings.intake.values().map(|source| ClientId::new(&source.client)).collect()),
             queue: CommitQueue::new(outbox.clone(), settings.server.waiting_bytes, express, notifier.clone()),
             notifier,
             refusals: RefusalLog::default().with_statistics(outbox.statistics().clone()),
@@ -177,12 +173,12 @@ impl Intake {
         size_bytes: usize,
     ) -> Result<Vec<Answer>, Error> {
         let client = caller.client.clone();
-        let parser = self.parser_of_known(caller)?;
+        let parser = self.parser_for_known_client(caller)?;
         let requests = parse_requests(requests.map(move |request| parser.parse(request, None)), size_bytes).await?;
         Ok(self.answer_all(&client, requests, IdOrigin::Generated).await)
     }
 
-    /// Waits until all commits have finished, including those whose callers have gone.
+    /// Waits until all commits have finished, including those whose callers have disconnected.
     pub async fn finished(&self) {
         self.queue.finished().await;
     }
@@ -202,19 +198,19 @@ impl Intake {
         &self.refusals
     }
 
-    /// How the calls to this process have ended. Each server counts its own.
+    /// The results of the calls to this process. The servers record them.
     pub fn calls(&self) -> &CallResults {
         &self.calls
     }
 
     /// Creates the parser for a caller. Fails if a reload has removed the client since it was authenticated, because
     /// that client must not fall back to the general policy.
-    fn parser_of_known(&self, caller: Caller) -> Result<RequestParser, Error> {
+    fn parser_for_known_client(&self, caller: Caller) -> Result<RequestParser, Error> {
         let rules = self.rules.get();
-        match rules.has_client(&caller.client) {
-            true => Ok(self.parser(&rules, caller)),
-            false => Err(Error::ScopeMissing(ClientScope::Send)),
+        if !rules.has_client(&caller.client) {
+            return Err(Error::ScopeMissing(ClientScope::Send));
         }
+        Ok(self.parser(&rules, caller))
     }
 
     fn parser(&self, rules: &IntakeRules, caller: Caller) -> RequestParser {
@@ -230,21 +226,23 @@ impl Intake {
 
     async fn answer_all(&self, client: &ClientId, requests: Vec<ParsedRequest>, origin: IdOrigin) -> Vec<Answer> {
         let mut answers: Vec<Option<Answer>> = requests.iter().map(|_| None).collect();
-        let (first, rest) = split_duplicates(requests);
-        self.commit_all(first, origin, &mut answers).await;
-        let again = self.answer_duplicates(client, rest, &mut answers).await;
-        self.commit_all(again, origin, &mut answers).await;
+        let (messages, others) = split_duplicates(requests);
+        self.commit_all(messages, origin, &mut answers).await;
+
+        let with_free_keys = self.answer_duplicates(client, others, &mut answers).await;
+        self.commit_all(with_free_keys, origin, &mut answers).await;
+
         answers.into_iter().map(|answer| answer.unwrap_or(Err(Error::Panicked))).collect()
     }
 
-    async fn commit_all(&self, messages: Numbered<NewMessage>, origin: IdOrigin, answers: &mut [Option<Answer>]) {
+    async fn commit_all(&self, messages: Indexed<NewMessage>, origin: IdOrigin, answers: &mut [Option<Answer>]) {
         // The span records the message's ids only if the call has a single email.
         let span = if answers.len() == 1 { Span::current() } else { Span::none() };
-        let accept = |(index, message)| {
-            let span = &span;
-            async move { (index, self.commit(message, origin, span).await) }
-        };
-        for (index, answer) in join_all(messages.into_iter().map(accept)).await {
+        let span = &span;
+        let commits = messages
+            .into_iter()
+            .map(|(index, message)| async move { (index, self.commit(message, origin, span).await) });
+        for (index, answer) in join_all(commits).await {
             answers[index] = Some(answer);
         }
     }
@@ -279,6 +277,7 @@ impl Intake {
             let rules = self.rules.get();
             (rules.quotas.clone(), rules.policies.of(&client).emails_per_recipient_per_hour())
         };
+
         let recipients = match self.recipient_counts.reserve(&client, &new.message.email, limit).await {
             Ok(recipients) => recipients,
             Err(refusal) => {
@@ -293,6 +292,7 @@ impl Intake {
             drop(recipients);
             return self.queue.find_earlier(&new).await?.ok_or(refusal);
         }
+
         let receipt = self.queue.commit(new, origin, Some(recipients)).await;
         if !matches!(receipt, Ok(Receipt { accepted: AcceptResult::New, .. })) {
             quotas.refund(&client, &self.outbox).await;
@@ -305,26 +305,26 @@ impl Intake {
     async fn answer_duplicates(
         &self,
         client: &ClientId,
-        requests: Numbered<ParsedRequest>,
+        requests: Indexed<ParsedRequest>,
         answers: &mut [Option<Answer>],
-    ) -> Numbered<NewMessage> {
+    ) -> Indexed<NewMessage> {
         let keys: Vec<&IdempotencyKey> = requests.iter().filter_map(|(_, request)| request.key.as_ref()).collect();
-        let earlier = match keys.is_empty() {
-            true => Ok(Vec::new()),
-            false => self.outbox.find_by_key(client, &keys).await,
-        };
-        let mut earlier = earlier.map(Vec::into_iter);
-        let mut again = Vec::new();
+        let lookup = if keys.is_empty() { Ok(Vec::new()) } else { self.outbox.find_by_key(client, &keys).await };
+        // The lookup has one result for each request that has a key.
+        let mut lookup = lookup.map(Vec::into_iter);
+
+        let mut with_free_keys = Vec::new();
         for (index, ParsedRequest { key, message, validate_only }) in requests {
-            let earlier = match &mut earlier {
+            let earlier = match &mut lookup {
                 _ if key.is_none() => None,
-                Ok(earlier) => earlier.next().flatten(),
+                Ok(results) => results.next().flatten(),
                 Err(error) => {
                     answers[index] = Some(Err(error.clone().into()));
                     continue;
                 }
             };
-            answers[index] = Some(match (earlier, message) {
+
+            let answer = match (earlier, message) {
                 (Some(AcceptResult::Duplicate { id, status }), _) => {
                     if !validate_only {
                         telemetry::count_duplicate(client.as_str());
@@ -335,25 +335,26 @@ impl Intake {
                 (Some(AcceptResult::KeyReused { id }), Ok(_)) => Err(Error::KeyReused(id)),
                 (Some(AcceptResult::New) | None, Ok(_)) if validate_only => Ok(IntakeResult::Valid),
                 (Some(AcceptResult::New) | None, Ok(message)) => {
-                    again.push((index, NewMessage { idempotency: key, ..message }));
+                    with_free_keys.push((index, NewMessage { idempotency: key, ..message }));
                     continue;
                 }
-            });
+            };
+            answers[index] = Some(answer);
         }
-        again
+        with_free_keys
     }
 }
 
 impl ProblemSource for Intake {
     fn problems(&self, now: OffsetDateTime) -> Vec<Problem> {
-        let linger = self.rules.get().problem_lifetime;
-        [self.refusals.problems(now, linger), self.recipient_counts.problems(now, linger)].concat()
+        let lifetime = self.rules.get().problem_lifetime;
+        [self.refusals.problems(now, lifetime), self.recipient_counts.problems(now, lifetime)].concat()
     }
 }
 
 /// A request after its checks.
 struct ParsedRequest {
-    /// Its idempotency key, if it has a valid one.
+    /// `None` if the request has no valid idempotency key.
     key: Option<IdempotencyKey>,
     /// The message to store, still without the key.
     message: Result<NewMessage, Error>,
@@ -373,19 +374,13 @@ struct RequestParser {
 impl RequestParser {
     fn parse(&self, request: EmailRequest, assigned: Option<MessageId>) -> ParsedRequest {
         // Compute the key even if the request is refused: it may be a retry of an accepted request whose `expire_at`
-        // has since passed, or the settings may have changed. A request with unreadable values cannot be such a retry.
-        let key = Some(&request.idempotency_key).filter(|key| !key.is_empty() && is_idempotency_key(key));
-        let key = key.filter(|_| request.unreadable.is_empty());
-        let key = key.map(|key| IdempotencyKey {
-            key: key.clone(),
-            fingerprint: fingerprint(&request),
-            redacted_fingerprint: redacted(&request),
-            lifetime: None,
-        });
+        // has since passed, or the settings may have changed.
+        let key = idempotency_key(&request);
         let validate_only = request.validate_only;
-        let message = match request.ignore_suppression && !self.may_ignore_suppression {
-            true => Err(Error::ScopeMissing(ClientScope::IgnoreSuppression)),
-            false => self.message(request, assigned).map_err(Error::Invalid),
+        let message = if request.ignore_suppression && !self.may_ignore_suppression {
+            Err(Error::ScopeMissing(ClientScope::IgnoreSuppression))
+        } else {
+            self.message(request, assigned).map_err(Error::Invalid)
         };
         ParsedRequest { key, validate_only, message }
     }
@@ -394,7 +389,10 @@ impl RequestParser {
     fn message(&self, mut request: EmailRequest, assigned: Option<MessageId>) -> Result<NewMessage, Violations> {
         // A request that expired while it waited to be read is valid if it was valid when it was made.
         let has_expired = request.expire_at.is_some_and(|at| at <= self.now);
-        let checked_at = assigned.filter(|_| has_expired).map_or(self.now, MessageId::time);
+        let checked_at = match assigned {
+            Some(id) if has_expired => id.time(),
+            _ => self.now,
+        };
         let email = self.policy.check(&mut request, checked_at)?;
         self.route(request, email, assigned.unwrap_or_else(|| MessageId::new_at(self.now)))
     }
@@ -403,17 +401,23 @@ impl RequestParser {
     fn route(&self, request: EmailRequest, email: Email, id: MessageId) -> Result<NewMessage, Violations> {
         let Caller { client, correlation_id, trace } = &self.caller;
         let chain = self.routes.choose_chain(client, request.priority, &email)?.to_owned();
-        let own_correlation_id = Some(request.correlation_id).filter(|id| !id.is_empty());
+        let correlation_id = if request.correlation_id.is_empty() {
+            correlation_id.clone().unwrap_or_else(|| id.to_string())
+        } else {
+            request.correlation_id
+        };
+
         // The database stores microseconds.
         let scheduled_for = request.send_at.map(OffsetDateTime::truncate_to_microsecond);
         let send_at = scheduled_for.map_or(self.now, |at| at.max(self.now));
         // An expiry in the past is moved to the present, because claims seldom scan the past part of a lane.
         let expire_at = request.expire_at.map(|at| at.max(self.now).truncate_to_microsecond());
+
         let message = Message {
             id,
             client: client.clone(),
             accepted_at: self.now,
-            correlation_id: own_correlation_id.or_else(|| correlation_id.clone()).unwrap_or_else(|| id.to_string()),
+            correlation_id,
             trace: trace.clone(),
             priority: request.priority,
             unknown_outcome: request.unknown_outcome,
@@ -435,6 +439,21 @@ impl RequestParser {
     }
 }
 
+/// The valid idempotency key of a request, with its fingerprints. A request with unreadable values gets none, because
+/// it cannot be a retry of an accepted request.
+fn idempotency_key(request: &EmailRequest) -> Option<IdempotencyKey> {
+    let key = &request.idempotency_key;
+    if key.is_empty() || !is_idempotency_key(key) || !request.unreadable.is_empty() {
+        return None;
+    }
+    Some(IdempotencyKey {
+        key: key.clone(),
+        fingerprint: fingerprint(request),
+        redacted_fingerprint: redacted(request),
+        lifetime: None,
+    })
+}
+
 /// Collects an iterator that parses requests, on a blocking thread if their total `size_bytes` is large.
 fn parse_requests<T: Send + 'static>(
     parsed: impl Iterator<Item = T> + Send + 'static,
@@ -446,18 +465,19 @@ fn parse_requests<T: Send + 'static>(
 
 /// Separates messages to accept from the other requests. Of several requests with the same idempotency key, only the
 /// first valid one is accepted; the others are duplicates of it, or reuse the key by mistake.
-fn split_duplicates(requests: Vec<ParsedRequest>) -> (Numbered<NewMessage>, Numbered<ParsedRequest>) {
-    let (mut first, mut rest) = (Vec::new(), Vec::new());
+fn split_duplicates(requests: Vec<ParsedRequest>) -> (Indexed<NewMessage>, Indexed<ParsedRequest>) {
+    let mut messages = Vec::new();
+    let mut others = Vec::new();
     let mut keys = HashSet::new();
     for (index, request) in requests.into_iter().enumerate() {
         match request {
             ParsedRequest { key, message: Ok(message), validate_only: false }
                 if key.as_ref().is_none_or(|key| keys.insert(key.key.clone())) =>
             {
-                first.push((index, NewMessage { idempotency: key, ..message }));
+                messages.push((index, NewMessage { idempotency: key, ..message }));
             }
-            request => rest.push((index, request)),
+            request => others.push((index, request)),
         }
     }
-    (first, rest)
+    (messages, others)
 }

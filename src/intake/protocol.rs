@@ -3,11 +3,8 @@
 /// The protocol by which an email came in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Protocol {
-    /// A call by gRPC.
     Grpc,
-    /// A call by plain HTTP.
     Http,
-    /// The SMTP server.
     Smtp,
     /// The SQL function.
     Sql,

@@ -22,11 +22,11 @@ use crate::{
 const LOG_TARGET: &str = "postrider::intake::clients";
 
 /// A reservation that is unused for this long is returned, so that other processes can use it.
-const UNUSED_FOR: Duration = Duration::from_secs(15);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// How long a quota counts as used up before the outbox is asked again. Another process may have returned a reservation
 /// by then.
-const USED_UP_FOR: Duration = Duration::from_secs(5);
+const USED_UP_RECHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How long a shutdown waits for all reservations to be returned.
 const FINAL_RELEASE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -52,19 +52,19 @@ struct ReservedQuota {
     /// When something was last reserved or used.
     used_at: Instant,
     /// Whether a task is running that will return the reservation once it is idle.
-    is_watched: bool,
+    has_release_task: bool,
 }
 
 impl ReservedQuota {
     fn is_usable(&self, today: time::Date) -> bool {
-        let is_usable =
-            |part: QuotaReservation| part.day == today && (part.messages > 0 || self.used_at.elapsed() < USED_UP_FOR);
-        self.part.is_some_and(is_usable)
+        let Some(part) = self.part else { return false };
+        part.day == today && (part.messages > 0 || self.used_at.elapsed() < USED_UP_RECHECK_INTERVAL)
     }
 
     /// Starts a task that returns the reservation once it is idle, unless one is running.
-    fn watch(&mut self, shared: &Arc<Mutex<ReservedQuota>>, client: &ClientId, outbox: &Outbox) {
-        if !std::mem::replace(&mut self.is_watched, true) {
+    fn spawn_release_task(&mut self, shared: &Arc<Mutex<ReservedQuota>>, client: &ClientId, outbox: &Outbox) {
+        if !self.has_release_task {
+            self.has_release_task = true;
             tokio::spawn(release_when_unused(shared.clone(), client.clone(), outbox.clone()));
         }
     }
@@ -92,29 +92,34 @@ impl Quota {
         outbox: &Outbox,
         mut reserved: OwnedMutexGuard<ReservedQuota>,
     ) -> Result<OwnedMutexGuard<ReservedQuota>, Error> {
-        let (client, outbox, per_day, shared) = (client.clone(), outbox.clone(), self.per_day, self.reserved.clone());
-        let taking = tokio::spawn(async move {
-            if std::mem::replace(&mut reserved.per_day, per_day) != per_day {
+        let client = client.clone();
+        let outbox = outbox.clone();
+        let per_day = self.per_day;
+        let shared = self.reserved.clone();
+
+        let task = tokio::spawn(async move {
+            if reserved.per_day != per_day {
+                reserved.per_day = per_day;
                 reserved.release(&client, &outbox).await;
             }
             reserved.part = Some(outbox.reserve_quota(&client, per_day).await?);
             reserved.used_at = Instant::now();
-            reserved.watch(&shared, &client, &outbox);
+            reserved.spawn_release_task(&shared, &client, &outbox);
             Ok::<_, StoreError>(reserved)
         });
-        Ok(taking.await.map_err(|_| Error::Panicked)??)
+        Ok(task.await.map_err(|_| Error::Panicked)??)
     }
 }
 
 async fn release_when_unused(shared: Arc<Mutex<ReservedQuota>>, client: ClientId, outbox: Outbox) {
-    let mut delay = UNUSED_FOR;
+    let mut delay = IDLE_TIMEOUT;
     loop {
         sleep(delay).await;
         let mut reserved = shared.lock().await;
-        delay = UNUSED_FOR.saturating_sub(reserved.used_at.elapsed());
+        delay = IDLE_TIMEOUT.saturating_sub(reserved.used_at.elapsed());
         if delay.is_zero() {
             reserved.release(&client, &outbox).await;
-            reserved.is_watched = false;
+            reserved.has_release_task = false;
             return;
         }
     }
@@ -122,21 +127,23 @@ async fn release_when_unused(shared: Arc<Mutex<ReservedQuota>>, client: ClientId
 
 impl Quotas {
     pub(super) fn new(clients: &BTreeMap<String, config::Client>) -> Self {
-        let quota = |(name, client): (&String, &config::Client)| {
-            let per_day = client.messages_per_day?;
-            let reserved = ReservedQuota { part: None, per_day, used_at: Instant::now(), is_watched: false };
-            Some((name.clone(), Quota { per_day, reserved: Arc::new(Mutex::new(reserved)) }))
-        };
-        Self(Arc::new(clients.iter().filter_map(quota).collect()))
+        let mut quotas = BTreeMap::new();
+        for (name, client) in clients {
+            let Some(per_day) = client.messages_per_day else { continue };
+            let reserved = ReservedQuota { part: None, per_day, used_at: Instant::now(), has_release_task: false };
+            quotas.insert(name.clone(), Quota { per_day, reserved: Arc::new(Mutex::new(reserved)) });
+        }
+        Self(Arc::new(quotas))
     }
 
     /// Returns these quotas with the reservations of `earlier`, so that a reload keeps them.
     pub(super) fn with_reservations_of(&self, earlier: &Self) -> Self {
-        let quota = |(name, quota): (&String, &Quota)| {
+        let mut quotas = BTreeMap::new();
+        for (name, quota) in self.0.iter() {
             let reserved = earlier.0.get(name).unwrap_or(quota).reserved.clone();
-            (name.clone(), Quota { per_day: quota.per_day, reserved })
-        };
-        Self(Arc::new(self.0.iter().map(quota).collect()))
+            quotas.insert(name.clone(), Quota { per_day: quota.per_day, reserved });
+        }
+        Self(Arc::new(quotas))
     }
 
     /// Counts a message. Fails if the client's quota for today is used up.
@@ -147,10 +154,12 @@ impl Quotas {
         if !reserved.is_usable(now.date()) || reserved.per_day != quota.per_day {
             reserved = quota.reserve_more(client, outbox, reserved).await?;
         }
-        let Some((part, rest)) = reserved.part.and_then(|part| Some((part, part.messages.checked_sub(1)?))) else {
+
+        let Some(part) = reserved.part.filter(|part| part.messages > 0) else {
             return Err(Error::QuotaUsedUp { messages_per_day: quota.per_day, retry_after: until_tomorrow(now) });
         };
-        reserved.part = (rest > 0).then_some(QuotaReservation { messages: rest, ..part });
+        let remaining = part.messages - 1;
+        reserved.part = if remaining > 0 { Some(QuotaReservation { messages: remaining, ..part }) } else { None };
         reserved.used_at = Instant::now();
         Ok(())
     }
@@ -162,15 +171,15 @@ impl Quotas {
         let mut reserved = quota.reserved.lock().await;
         let messages = reserved.part.filter(|part| part.day == today).map_or(0, |part| part.messages);
         reserved.part = Some(QuotaReservation { day: today, messages: messages + 1 });
-        reserved.watch(&quota.reserved, client, outbox);
+        reserved.spawn_release_task(&quota.reserved, client, outbox);
     }
 
     /// Gives all reservations back to the outbox when the process stops.
     pub(super) async fn release(&self, outbox: &Outbox) {
-        let all = self.0.iter().map(|(client, quota)| async move {
+        let releases = self.0.iter().map(|(client, quota)| async move {
             quota.reserved.lock().await.release(&ClientId::new(client), outbox).await;
         });
-        if timeout(FINAL_RELEASE_TIMEOUT, join_all(all)).await.is_err() {
+        if timeout(FINAL_RELEASE_TIMEOUT, join_all(releases)).await.is_err() {
             tracing::warn!(
                 target: LOG_TARGET,
                 "unused quota could not be returned in time; the clients lose it for today"
@@ -181,8 +190,8 @@ impl Quotas {
 
 /// The time until the quota is reset, at midnight UTC.
 fn until_tomorrow(now: OffsetDateTime) -> Duration {
-    let passed = now.time() - time::Time::MIDNIGHT;
-    (time::Duration::DAY - passed).try_into().unwrap_or_default()
+    let since_midnight = now.time() - time::Time::MIDNIGHT;
+    (time::Duration::DAY - since_midnight).try_into().unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -220,7 +229,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn refunded_quota_is_returned_for_other_processes() {
         let (_silent, _outbox, quotas) = with_unused_quotas().await;
-        sleep(UNUSED_FOR * 2).await;
+        sleep(IDLE_TIMEOUT * 2).await;
         for client in CLIENTS {
             assert_eq!(quotas.0[client].reserved.lock().await.part, None, "{client}");
         }

@@ -1,7 +1,7 @@
 //! Logs and counts every email that is refused, whichever way it came in.
 //!
 //! Many programs ignore a refusal, so this may be the only trace of a lost email. Each server calls
-//! [`RefusalLog::record`] where it answers, so refusals from before the intake are included.
+//! [`RefusalLog::record`] where it answers, so an email that is refused before it reaches the intake is included.
 
 use std::{collections::HashMap, net::IpAddr, sync::Arc, time::Duration};
 
@@ -82,9 +82,10 @@ impl RefusalLog {
         if let Some(statistics) = &self.statistics {
             statistics.count_refusal(&client, reason);
         }
-        let (key, first) = self.add((client, protocol, reason), line);
+
+        let (key, first_line) = self.add((client, protocol, reason), line);
         telemetry::count_refusal(key.0.as_str(), protocol.as_str(), reason);
-        if let Some(line) = first {
+        if let Some(line) = first_line {
             line.write(&key);
             tokio::spawn(self.clone().write_after_each_interval(key));
         }
@@ -96,25 +97,27 @@ impl RefusalLog {
     }
 
     /// The clients whose emails are being refused.
-    pub(super) fn problems(&self, now: OffsetDateTime, linger: Duration) -> Vec<Problem> {
-        self.clients.lock().problems(now, linger)
+    pub(super) fn problems(&self, now: OffsetDateTime, lifetime: Duration) -> Vec<Problem> {
+        self.clients.lock().problems(now, lifetime)
     }
 
     /// Logs the refusals that wait for the end of their interval, when the process stops.
     pub fn flush(&self) {
         for (key, series) in self.series.lock().iter_mut() {
-            series.pending.take().into_iter().flatten().for_each(|line| line.write(key));
+            for line in series.pending.take().unwrap_or_default() {
+                line.write(key);
+            }
         }
     }
 
     /// Adds a refusal to its series, and returns the key of that series. If the refusal begins an interval, also
     /// returns its line, which must be logged immediately.
     fn add(&self, mut key: SeriesKey, line: Line) -> (SeriesKey, Option<Line>) {
-        let mut all = self.series.lock();
-        if all.len() >= MAX_SERIES && !all.contains_key(&key) {
+        let mut series_by_key = self.series.lock();
+        if series_by_key.len() >= MAX_SERIES && !series_by_key.contains_key(&key) {
             key.0 = ClientId::new(OTHER_CLIENTS);
         }
-        let series = all.entry(key.clone()).or_default();
+        let series = series_by_key.entry(key.clone()).or_default();
         let Some(pending) = &mut series.pending else {
             series.pending = Some(Vec::new());
             return (key, Some(line));
@@ -131,16 +134,20 @@ impl RefusalLog {
             if lines.is_empty() {
                 return;
             }
-            lines.iter().for_each(|line| line.write(&key));
+            for line in &lines {
+                line.write(&key);
+            }
         }
     }
 
     /// Takes the lines of an interval. If there are any, the next interval begins.
     fn end_interval(&self, key: &SeriesKey) -> Vec<Line> {
-        let mut all = self.series.lock();
-        let Some(series) = all.get_mut(key) else { return Vec::new() };
+        let mut series_by_key = self.series.lock();
+        let Some(series) = series_by_key.get_mut(key) else { return Vec::new() };
         let lines = series.pending.take().unwrap_or_default();
-        series.pending = (!lines.is_empty()).then(Vec::new);
+        if !lines.is_empty() {
+            series.pending = Some(Vec::new());
+        }
         lines
     }
 }
@@ -148,6 +155,7 @@ impl RefusalLog {
 impl Line {
     fn add_to(self, lines: &mut Vec<Self>) {
         let equal = lines.iter().position(|line| line.detail == self.detail && line.from == self.from);
+        // The line at index `MAX_LINES`, once it exists, counts all refusals that have no line of their own.
         if let Some(line) = lines.get_mut(equal.unwrap_or(MAX_LINES)) {
             line.count += self.count;
         } else if lines.len() < MAX_LINES {
@@ -190,8 +198,8 @@ mod tests {
 
     /// The lines that wait for the end of the interval, as `detail:count`.
     fn pending(log: &RefusalLog) -> Option<Vec<String>> {
-        let all = log.series.lock();
-        let lines = all.values().next()?.pending.as_ref()?;
+        let series_by_key = log.series.lock();
+        let lines = series_by_key.values().next()?.pending.as_ref()?;
         Some(lines.iter().map(|line| format!("{}:{}", line.detail, line.count)).collect())
     }
 

@@ -14,7 +14,7 @@ use crate::{
 };
 
 /// This many refusals in a row are a problem, until an email is accepted.
-const STREAK: u32 = 3;
+const MIN_STREAK: u32 = 3;
 
 /// The longest time between the refusals of a streak. It covers an application that sends one email a day.
 const MAX_GAP: Duration = Duration::from_secs(25 * 60 * 60);
@@ -24,11 +24,11 @@ const QUIET_GAPS: u32 = 3;
 
 /// Refusals this soon after an accepted email do not extend a streak, because the refusals of a batch are recorded
 /// after its accepted emails.
-const SAME_CALL: Duration = Duration::from_secs(1);
+const SAME_CALL_WINDOW: Duration = Duration::from_secs(1);
 
 /// This many refusals are a problem even if an email is accepted afterwards. They must come in a row, or make up at
 /// least one in `SHARE` emails of a window.
-const MANY: u32 = 10;
+const MANY_REFUSALS: u32 = 10;
 const SHARE: u32 = 10;
 const WINDOW: Duration = Duration::from_secs(10 * 60);
 
@@ -40,7 +40,7 @@ const MAX_DETAIL_CHARS: usize = 300;
 
 /// The recent results of each client. `None` stands for all callers that are not authenticated.
 #[derive(Default)]
-pub(super) struct RefusedClients(BTreeMap<Option<ClientId>, Results>);
+pub(super) struct RefusedClients(BTreeMap<Option<ClientId>, ClientResults>);
 
 /// One refusal. Email addresses in `detail` are already masked.
 pub(super) struct RefusedEmail<'a> {
@@ -52,12 +52,12 @@ pub(super) struct RefusedEmail<'a> {
 }
 
 #[derive(Default)]
-struct Results {
+struct ClientResults {
     window: Option<Window>,
     accepted_at: Option<Instant>,
     streak: Option<Streak>,
-    /// When the refusals last reached the `MANY` threshold.
-    many_at: Option<Instant>,
+    /// When the refusals last reached the `MANY_REFUSALS` threshold.
+    many_refusals_at: Option<Instant>,
     last: Option<LastRefusal>,
     /// The start of the problem, while there is one.
     since: Option<OffsetDateTime>,
@@ -90,11 +90,12 @@ impl RefusedClients {
         let now = Instant::now();
         let window = results.window(now);
         window.accepted = window.accepted.saturating_add(1);
-        (results.accepted_at, results.streak) = (Some(now), None);
+        results.accepted_at = Some(now);
+        results.streak = None;
     }
 
     pub(super) fn add_refused(&mut self, refused: &RefusedEmail<'_>) {
-        if refused.passes_with_a_retry() || refused.may_be_a_scanner() {
+        if refused.is_temporary() || refused.may_be_a_scanner() {
             return;
         }
         if let Some(results) = self.results(refused.client) {
@@ -102,25 +103,30 @@ impl RefusedClients {
         }
     }
 
-    /// Returns one problem for each client whose emails are being refused. After `MANY` refusals it lasts for `linger`.
-    pub(super) fn problems(&mut self, now: OffsetDateTime, linger: Duration) -> Vec<Problem> {
-        self.0.retain(|_, results| results.is_needed(linger));
-        let problems = self.0.iter_mut().filter_map(|(client, results)| results.problem(client.as_ref(), now, linger));
+    /// Returns one problem for each client whose emails are being refused. After `MANY_REFUSALS` it lasts for
+    /// `lifetime`.
+    pub(super) fn problems(&mut self, now: OffsetDateTime, lifetime: Duration) -> Vec<Problem> {
+        self.0.retain(|_, results| results.is_needed(lifetime));
+        let problems =
+            self.0.iter_mut().filter_map(|(client, results)| results.problem(client.as_ref(), now, lifetime));
         let mut problems: Vec<Problem> = problems.collect();
         problems.truncate(MAX_PROBLEMS);
         problems
     }
 
-    fn results(&mut self, client: Option<&ClientId>) -> Option<&mut Results> {
+    fn results(&mut self, client: Option<&ClientId>) -> Option<&mut ClientResults> {
         let key = client.cloned();
         let has_room = self.0.len() < MAX_CLIENTS || self.0.contains_key(&key);
-        has_room.then(|| self.0.entry(key).or_default())
+        if !has_room {
+            return None;
+        }
+        Some(self.0.entry(key).or_default())
     }
 }
 
 impl RefusedEmail<'_> {
-    /// Whether the refusal is temporary. The per-recipient limit and server faults are reported as separate problems.
-    fn passes_with_a_retry(&self) -> bool {
+    /// The per-recipient limit and server faults count as temporary. They are reported as separate problems.
+    fn is_temporary(&self) -> bool {
         matches!(self.reason, "RATE_LIMITED" | "OVERLOADED" | "STOPPING" | "DEADLINE_PASSED")
             || self.reason.ends_with("_UNAVAILABLE")
     }
@@ -131,41 +137,45 @@ impl RefusedEmail<'_> {
     }
 }
 
-impl Results {
+impl ClientResults {
     fn window(&mut self, now: Instant) -> &mut Window {
         self.window.take_if(|window| now - window.began_at >= WINDOW);
         self.window.get_or_insert(Window { began_at: now, accepted: 0, refused: 0 })
     }
 
     fn add_refused(&mut self, refused: &RefusedEmail<'_>, now: Instant) {
-        if self.accepted_at.is_none_or(|at| now - at >= SAME_CALL) {
+        let is_in_accepted_call = self.accepted_at.is_some_and(|at| now - at < SAME_CALL_WINDOW);
+        if !is_in_accepted_call {
             self.streak.take_if(|streak| now - streak.last_at > MAX_GAP);
             let streak = self.streak.get_or_insert(Streak { first_at: now, last_at: now, count: 0 });
-            (streak.last_at, streak.count) = (now, streak.count.saturating_add(1));
+            streak.last_at = now;
+            streak.count = streak.count.saturating_add(1);
         }
+
         let window = self.window(now);
         window.refused = window.refused.saturating_add(1);
-        let is_large_share = window.refused >= MANY && window.refused >= window.accepted / (SHARE - 1);
-        if is_large_share || self.streak.is_some_and(|streak| streak.count >= MANY) {
-            self.many_at = Some(now);
+        let is_large_share = window.refused >= MANY_REFUSALS && window.refused >= window.accepted / (SHARE - 1);
+        if is_large_share || self.streak.is_some_and(|streak| streak.count >= MANY_REFUSALS) {
+            self.many_refusals_at = Some(now);
         }
+
         let RefusedEmail { from, protocol, reason, detail, .. } = *refused;
         let detail = detail.chars().take(MAX_DETAIL_CHARS).collect();
         self.last = Some(LastRefusal { from, protocol, reason, detail });
     }
 
-    fn had_many(&self, linger: Duration) -> bool {
-        self.many_at.is_some_and(|at| at.elapsed() < linger)
+    fn had_many_refusals(&self, lifetime: Duration) -> bool {
+        self.many_refusals_at.is_some_and(|at| at.elapsed() < lifetime)
     }
 
-    fn is_needed(&self, linger: Duration) -> bool {
-        self.had_many(linger)
+    fn is_needed(&self, lifetime: Duration) -> bool {
+        self.had_many_refusals(lifetime)
             || self.window.as_ref().is_some_and(|window| window.began_at.elapsed() < WINDOW)
             || self.streak.is_some_and(|streak| streak.last_at.elapsed() <= MAX_GAP)
     }
 
-    fn problem(&mut self, client: Option<&ClientId>, now: OffsetDateTime, linger: Duration) -> Option<Problem> {
-        if !self.had_many(linger) && !self.streak.is_some_and(|streak| streak.is_problem(linger)) {
+    fn problem(&mut self, client: Option<&ClientId>, now: OffsetDateTime, lifetime: Duration) -> Option<Problem> {
+        if !self.had_many_refusals(lifetime) && !self.streak.is_some_and(|streak| streak.is_problem(lifetime)) {
             self.since = None;
             return None;
         }
@@ -195,12 +205,13 @@ impl Results {
 impl Streak {
     /// Whether the streak is long and recent enough to report. The allowed silence grows with the average gap, so that
     /// the problem of an application that seldom sends does not end between its emails.
-    fn is_problem(self, linger: Duration) -> bool {
-        if self.count < STREAK {
+    fn is_problem(self, lifetime: Duration) -> bool {
+        if self.count < MIN_STREAK {
             return false;
         }
         let average_gap = (self.last_at - self.first_at) / (self.count - 1);
-        self.last_at.elapsed() < (average_gap * QUIET_GAPS).min(MAX_GAP).max(linger)
+        let allowed_silence = (average_gap * QUIET_GAPS).min(MAX_GAP).max(lifetime);
+        self.last_at.elapsed() < allowed_silence
     }
 }
 
@@ -222,14 +233,14 @@ mod tests {
 
     use super::*;
 
-    const LINGER: Duration = Duration::from_secs(600);
+    const PROBLEM_LIFETIME: Duration = Duration::from_secs(600);
 
     fn invalid(client: Option<&ClientId>) -> RefusedEmail<'_> {
         RefusedEmail { client, from: None, protocol: Protocol::Grpc, reason: "INVALID_REQUEST", detail: "to: is empty" }
     }
 
     fn problems(clients: &mut RefusedClients) -> Vec<Problem> {
-        clients.problems(OffsetDateTime::UNIX_EPOCH, LINGER)
+        clients.problems(OffsetDateTime::UNIX_EPOCH, PROBLEM_LIFETIME)
     }
 
     /// Each step is a number and a letter: accepted emails, refused emails, or seconds that pass.
@@ -272,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_key_is_a_problem_and_scanners_and_passing_reasons_are_not() {
+    fn a_wrong_key_is_a_problem_and_scanners_and_temporary_reasons_are_not() {
         let shop = ClientId::new("shop");
         let cases = [
             (None, "203.0.113.7", Protocol::Http, "CREDENTIALS_UNKNOWN", true),
@@ -304,7 +315,7 @@ mod tests {
             detail: "no scope",
             ..invalid(Some(&shop))
         });
-        let later = clients.problems(OffsetDateTime::now_utc(), LINGER).remove(0);
+        let later = clients.problems(OffsetDateTime::now_utc(), PROBLEM_LIFETIME).remove(0);
         assert_eq!((later.key(), later.since), (first.key(), first.since));
         assert_eq!(later.summary, "Emails of client shop are being refused, the last one as SCOPE_MISSING");
         assert_eq!(later.detail, "It came by grpc from 10.0.0.7: no scope.");

@@ -10,7 +10,7 @@ use crate::{
     chain::Chain,
     config::{self, DEFAULT_CHAIN},
     delivery::ProviderName,
-    message::{ClientId, Email, Mailbox, Priority},
+    message::{ClientId, Email, Priority},
     policy::{DomainPatterns, Violations},
 };
 
@@ -55,9 +55,10 @@ impl Routes {
         let mut violations = Violations::default();
         if email.original().is_some() {
             // A MIME email has no API fields to point at, and an SMTP reply has only one line for all providers.
-            let each: Vec<String> =
+            let reasons: Vec<String> =
                 incapable.iter().map(|(provider, missing)| format!("{provider} ({missing})")).collect();
-            violations.add("email", format!("cannot be carried by any provider of chain {name}: {}", each.join(", ")));
+            let reasons = reasons.join(", ");
+            violations.add("email", format!("cannot be carried by any provider of chain {name}: {reasons}"));
             return Err(violations);
         }
         for (provider, missing) in incapable {
@@ -68,41 +69,39 @@ impl Routes {
         Err(violations)
     }
 
-    /// Whether a provider of the chain besides this one can carry the email; `None` if this process lacks the chain.
+    /// Whether a provider of the chain besides this one can send the email; `None` if this process lacks the chain.
     pub(super) fn has_alternative_to(&self, chain: &str, provider: &ProviderName, email: &Email) -> Option<bool> {
         Some(self.chains.get(chain)?.has_alternative_to(provider, email))
     }
 
     /// The chain of the first matching route, else the default chain.
     fn chain(&self, client: &ClientId, priority: Priority, email: &Email) -> &str {
-        let met = self.routes.iter().find(|route| route.is_met(client, priority, email));
-        met.map_or(DEFAULT_CHAIN, |route| &route.chain)
+        let route = self.routes.iter().find(|route| route.matches(client, priority, email));
+        route.map_or(DEFAULT_CHAIN, |route| &route.chain)
     }
 }
 
 impl Route {
     fn new(settings: &config::Route) -> Self {
-        let set = |words: &[String]| words.iter().cloned().collect();
         Self {
-            clients: set(&settings.clients),
+            clients: settings.clients.iter().cloned().collect(),
             senders: DomainPatterns::new(&settings.sender_domains),
             recipients: DomainPatterns::new(&settings.recipient_domains),
-            tags: set(&settings.tags),
-            document_types: set(&settings.document_types),
-            priorities: settings.priorities.iter().filter_map(|word| Priority::parse(word)).collect(),
+            tags: settings.tags.iter().cloned().collect(),
+            document_types: settings.document_types.iter().cloned().collect(),
+            priorities: settings.priorities.iter().filter_map(|name| Priority::parse(name)).collect(),
             chain: settings.chain.clone(),
         }
     }
 
-    fn is_met(&self, client: &ClientId, priority: Priority, email: &Email) -> bool {
-        let is_of_these = |(_, mailbox): (_, &Mailbox)| self.recipients.matches(mailbox.address.domain());
+    fn matches(&self, client: &ClientId, priority: Priority, email: &Email) -> bool {
         (self.clients.is_empty() || self.clients.contains(client.as_str()))
             && (self.priorities.is_empty() || self.priorities.contains(&priority))
             && (self.tags.is_empty() || email.tags.iter().any(|tag| self.tags.contains(tag)))
             && (self.document_types.is_empty()
-                || email.document_type.as_ref().is_some_and(|word| self.document_types.contains(word)))
+                || email.document_type.as_ref().is_some_and(|name| self.document_types.contains(name)))
             && self.senders.matches(email.from.address.domain())
-            && email.recipients().all(is_of_these)
+            && email.recipients().all(|(_, mailbox)| self.recipients.matches(mailbox.address.domain()))
     }
 }
 
@@ -112,7 +111,7 @@ mod tests {
     use super::*;
     use crate::{
         chain::ManagedProviders,
-        message::{Clock, EmailAddress},
+        message::{Clock, EmailAddress, Mailbox},
         provider::registry,
         provider_health::registry::ProviderRegistry,
     };
@@ -147,8 +146,8 @@ mod tests {
         email(|_| ())
     }
 
-    fn words<const N: usize>(words: [&str; N]) -> Vec<String> {
-        words.map(str::to_owned).to_vec()
+    fn strings<const N: usize>(strings: [&str; N]) -> Vec<String> {
+        strings.map(str::to_owned).to_vec()
     }
 
     /// A route to the chain `other`.
@@ -158,7 +157,7 @@ mod tests {
         route
     }
 
-    fn chosen(settings: &[config::Route], email: &Email) -> String {
+    fn chosen_chain(settings: &[config::Route], email: &Email) -> String {
         let routes = Routes::new(settings, BTreeMap::new());
         routes.choose_chain(&ClientId::new("shop"), Priority::Normal, email).unwrap().to_owned()
     }
@@ -170,12 +169,12 @@ mod tests {
             email(|e| e.to = to)
         };
         let from = |address: &str| email(|e| e.from = mailbox(address));
-        let senders = || route(|r| r.sender_domains = words(["Shop.example", "*.group.example"]));
-        let recipients = || route(|r| r.recipient_domains = words(["example.net", "*.xn--mnchen-3ya.example"]));
+        let senders = || route(|r| r.sender_domains = strings(["Shop.example", "*.group.example"]));
+        let recipients = || route(|r| r.recipient_domains = strings(["example.net", "*.xn--mnchen-3ya.example"]));
         let table = [
             (route(|_| ()), plain(), true),
-            (route(|r| r.clients = words(["web", "shop"])), plain(), true),
-            (route(|r| r.clients = words(["web"])), plain(), false),
+            (route(|r| r.clients = strings(["web", "shop"])), plain(), true),
+            (route(|r| r.clients = strings(["web"])), plain(), false),
             (senders(), plain(), true),
             (senders(), from("billing@a.shop.example"), false),
             (senders(), from("billing@a.group.example"), true),
@@ -187,18 +186,18 @@ mod tests {
             (recipients(), to(&["ada@example.net", "bob@example.org"]), false),
             (recipients(), to(&["ada@post.münchen.example"]), true),
             (recipients(), email(|e| e.bcc.push(mailbox("archive@example.org"))), false),
-            (route(|r| r.tags = words(["us", "eu"])), plain(), true),
-            (route(|r| r.tags = words(["us"])), plain(), false),
-            (route(|r| r.tags = words(["us"])), email(|e| e.tags.clear()), false),
-            (route(|r| r.document_types = words(["INVOICE"])), plain(), true),
-            (route(|r| r.document_types = words(["REMINDER"])), plain(), false),
-            (route(|r| r.document_types = words(["INVOICE"])), email(|e| e.document_type = None), false),
-            (route(|r| r.priorities = words(["BULK", "NORMAL"])), plain(), true),
-            (route(|r| r.priorities = words(["BULK"])), plain(), false),
+            (route(|r| r.tags = strings(["us", "eu"])), plain(), true),
+            (route(|r| r.tags = strings(["us"])), plain(), false),
+            (route(|r| r.tags = strings(["us"])), email(|e| e.tags.clear()), false),
+            (route(|r| r.document_types = strings(["INVOICE"])), plain(), true),
+            (route(|r| r.document_types = strings(["REMINDER"])), plain(), false),
+            (route(|r| r.document_types = strings(["INVOICE"])), email(|e| e.document_type = None), false),
+            (route(|r| r.priorities = strings(["BULK", "NORMAL"])), plain(), true),
+            (route(|r| r.priorities = strings(["BULK"])), plain(), false),
         ];
-        for (route, email, is_met) in table {
-            let expected = if is_met { "other" } else { "default" };
-            assert_eq!(chosen(std::slice::from_ref(&route), &email), expected, "{route:?}");
+        for (route, email, is_match) in table {
+            let expected = if is_match { "other" } else { "default" };
+            assert_eq!(chosen_chain(std::slice::from_ref(&route), &email), expected, "{route:?}");
         }
     }
 
@@ -206,21 +205,21 @@ mod tests {
     fn all_conditions_of_a_route_must_be_met() {
         let both = |tag: &str| {
             route(|r| {
-                r.clients = words(["shop"]);
-                r.tags = words([tag]);
+                r.clients = strings(["shop"]);
+                r.tags = strings([tag]);
             })
         };
-        assert_eq!(chosen(&[both("eu")], &plain()), "other");
-        assert_eq!(chosen(&[both("us")], &plain()), "default");
+        assert_eq!(chosen_chain(&[both("eu")], &plain()), "other");
+        assert_eq!(chosen_chain(&[both("us")], &plain()), "default");
     }
 
     #[test]
     fn the_first_matching_route_is_taken() {
         let to =
-            |chain: &str, tag: &str| config::Route { chain: chain.into(), tags: words([tag]), ..Default::default() };
-        assert_eq!(chosen(&[to("first", "us"), to("second", "eu"), to("third", "invoice")], &plain()), "second");
-        assert_eq!(chosen(&[to("third", "invoice"), to("second", "eu")], &plain()), "third");
-        assert_eq!(chosen(&[], &plain()), "default");
+            |chain: &str, tag: &str| config::Route { chain: chain.into(), tags: strings([tag]), ..Default::default() };
+        assert_eq!(chosen_chain(&[to("first", "us"), to("second", "eu"), to("third", "invoice")], &plain()), "second");
+        assert_eq!(chosen_chain(&[to("third", "invoice"), to("second", "eu")], &plain()), "third");
+        assert_eq!(chosen_chain(&[], &plain()), "default");
     }
 
     #[test]
@@ -231,7 +230,7 @@ mod tests {
         let adapter = registry::build("resend", &settings).unwrap();
         let providers = ManagedProviders::new([(adapter, settings)], &ProviderRegistry::default(), &Clock::default());
         let chain = Chain::new("other", &config::Chain::from_iter(["resend"]), &providers).unwrap();
-        let bulk_only = [route(|r| r.priorities = words(["BULK"]))];
+        let bulk_only = [route(|r| r.priorities = strings(["BULK"]))];
         let routes = Routes::new(&bulk_only, BTreeMap::from([("other".to_owned(), chain)]));
 
         let shop = ClientId::new("shop");

@@ -29,15 +29,17 @@ pub struct IntakeRules {
 impl IntakeRules {
     /// `chains` are those of the process: an email that none of its chain's providers can send is refused.
     pub fn new(settings: &Settings, chains: Chains) -> Self {
-        let clients = settings.clients.iter();
+        let mut clients = BTreeMap::new();
+        for (name, client) in &settings.clients {
+            clients.insert(name.clone(), client.scopes.contains(&ClientScope::IgnoreSuppression));
+        }
+
         Self {
             policies: Policies::new(settings),
             routes: Routes::new(&settings.routes, chains),
             quotas: Quotas::new(&settings.clients),
             problem_lifetime: settings.alerts.after * 3 / 2 + NOTICE_DELAY,
-            clients: clients
-                .map(|(name, client)| (name.clone(), client.scopes.contains(&ClientScope::IgnoreSuppression)))
-                .collect(),
+            clients,
         }
     }
 

@@ -1,4 +1,4 @@
-//! Counts the emails of each client to each address, for `policy.emails_per_recipient_per_hour` and to find loops.
+//! Counts the emails of each client to each address, for `policy.emails_per_recipient_per_hour` and to find mail loops.
 //!
 //! Each process counts for itself, and keeps only keyed hashes of addresses. Bcc counts only in an email without To
 //! and Cc, since a fixed Bcc to an archive gets every email of its client.
@@ -61,15 +61,15 @@ struct Shared {
 
 struct State {
     table: RecipientTable,
-    loops: BTreeMap<ClientId, Loop>,
+    loops: BTreeMap<ClientId, MailLoop>,
 }
 
 /// A client that sends unusually many emails to an address, or to several.
-struct Loop {
+struct MailLoop {
     began_at: Instant,
     /// `began_at` by the database's clock. It is computed once, so that it stays the same.
     since: Option<OffsetDateTime>,
-    seen_at: Instant,
+    last_email_at: Instant,
     example: Option<MessageId>,
     is_limited: bool,
 }
@@ -130,17 +130,17 @@ impl RecipientCounts {
         let Some(entry) = state.table.find(key) else { return };
         if entry.add_refused() >= MANY_REFUSALS {
             let example = entry.last_message;
-            if let Some(found) = state.record_loop(client, example) {
-                found.is_limited = true;
+            if let Some(mail_loop) = state.record_loop(client, example) {
+                mail_loop.is_limited = true;
             }
         }
     }
 
-    /// One problem for each client with a loop. It ends `linger` after the last email of the loop.
-    pub(super) fn problems(&self, now: OffsetDateTime, linger: Duration) -> Vec<Problem> {
+    /// One problem for each client with a loop. It ends `lifetime` after the last email of the loop.
+    pub(super) fn problems(&self, now: OffsetDateTime, lifetime: Duration) -> Vec<Problem> {
         let mut state = self.0.state.lock();
-        state.loops.retain(|_, found| found.seen_at.elapsed() < linger);
-        state.loops.iter_mut().map(|(client, found)| found.problem(client, now)).collect()
+        state.loops.retain(|_, mail_loop| mail_loop.last_email_at.elapsed() < lifetime);
+        state.loops.iter_mut().map(|(client, mail_loop)| mail_loop.problem(client, now)).collect()
     }
 
     fn keys(&self, client: &ClientId, email: &Email) -> Vec<(u64, usize)> {
@@ -173,16 +173,18 @@ impl RecipientCounts {
     fn try_hold(&self, keys: &[(u64, usize)], limit: u32) -> Admission {
         let mut state = self.0.state.lock();
         let now_ms = self.now_ms();
-        let (mut longest, mut is_undecided) = (None, false);
+        let mut longest_wait = None;
+        let mut is_undecided = false;
         for &(key, index) in keys {
             let Some(entry) = state.table.find(key) else { continue };
             let accepted = entry.accepted(now_ms);
             if accepted >= limit {
-                longest = longest.max(Some((entry.until_hour_ends(now_ms), index)));
+                longest_wait = longest_wait.max(Some((entry.until_hour_ends(now_ms), index)));
             }
             is_undecided |= accepted.saturating_add(entry.reserved) >= limit;
         }
-        if let Some((retry_after, index)) = longest {
+
+        if let Some((retry_after, index)) = longest_wait {
             return Admission::Refused(RecipientLimited { emails_per_hour: limit, index, retry_after });
         }
         if is_undecided {
@@ -238,19 +240,20 @@ impl Drop for Reservation {
 }
 
 impl State {
-    fn record_loop(&mut self, client: &ClientId, example: Option<MessageId>) -> Option<&mut Loop> {
+    fn record_loop(&mut self, client: &ClientId, example: Option<MessageId>) -> Option<&mut MailLoop> {
         if self.loops.len() >= MAX_LOOPS && !self.loops.contains_key(client) {
             return None;
         }
         let now = Instant::now();
-        let first = Loop { began_at: now, since: None, seen_at: now, example, is_limited: false };
-        let found = self.loops.entry(client.clone()).or_insert(first);
-        (found.seen_at, found.example) = (now, example);
-        Some(found)
+        let new_loop = MailLoop { began_at: now, since: None, last_email_at: now, example, is_limited: false };
+        let mail_loop = self.loops.entry(client.clone()).or_insert(new_loop);
+        mail_loop.last_email_at = now;
+        mail_loop.example = example;
+        Some(mail_loop)
     }
 }
 
-impl Loop {
+impl MailLoop {
     fn problem(&mut self, client: &ClientId, now: OffsetDateTime) -> Problem {
         let (summary, remedy) = if self.is_limited {
             (
@@ -263,12 +266,12 @@ impl Loop {
                 "If it is a loop, stop it with `policy.emails_per_recipient_per_hour`, and cancel the emails that wait.",
             )
         };
-        let look = self.example.map(|id| format!("`postrider status {id}` shows the address. ")).unwrap_or_default();
+        let hint = self.example.map(|id| format!("`postrider status {id}` shows the address. ")).unwrap_or_default();
         Problem {
             subject: ProblemSubject { client: Some(client.to_string()), ..ProblemSubject::default() },
             since: Some(*self.since.get_or_insert(now - self.began_at.elapsed())),
             example: self.example,
-            ..Problem::new(ProblemCode::ManyEmailsToOneAddress, Severity::Warning, summary, look + remedy)
+            ..Problem::new(ProblemCode::ManyEmailsToOneAddress, Severity::Warning, summary, hint + remedy)
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The counts of recipients in bounded memory, by a hash of client and address.
+//! A table of bounded size that counts emails, keyed by a hash of client and address.
 
 use std::time::Duration;
 
@@ -81,10 +81,13 @@ impl RecipientEntry {
     /// or 0.
     pub(super) fn add_accepted(&mut self, id: MessageId, limit: u32, now_ms: u64) -> bool {
         if now_ms >= self.hour_ends_ms {
-            (self.hour_ends_ms, self.accepted, self.refused) = (now_ms + HOUR_MS, 0, 0);
+            self.hour_ends_ms = now_ms + HOUR_MS;
+            self.accepted = 0;
+            self.refused = 0;
         }
         self.accepted = self.accepted.saturating_add(1);
         self.last_message = Some(id);
+
         let interval_ms = HOUR_MS / u64::from(limit.max(ORDINARY_PER_HOUR));
         let level_ms = (self.level_ms(now_ms) + interval_ms).min(BURST_MS);
         self.drained_ms = now_ms + level_ms;
@@ -97,6 +100,7 @@ impl RecipientEntry {
         self.refused
     }
 
+    /// The level of the leaky bucket, as the time that it needs to drain.
     fn level_ms(&self, now_ms: u64) -> u64 {
         self.drained_ms.saturating_sub(now_ms)
     }
@@ -105,8 +109,8 @@ impl RecipientEntry {
     /// emails in a window that has just begun.
     fn weight(&self, now_ms: u64) -> (bool, u64) {
         let in_hour = if now_ms < self.hour_ends_ms { self.accepted.saturating_add(self.refused) } else { 0 };
-        let ahead = self.level_ms(now_ms) * u64::from(ORDINARY_PER_HOUR) / HOUR_MS;
-        (self.reserved > 0, u64::from(in_hour) + ahead)
+        let in_bucket = self.level_ms(now_ms) * u64::from(ORDINARY_PER_HOUR) / HOUR_MS;
+        (self.reserved > 0, u64::from(in_hour) + in_bucket)
     }
 }
 

@@ -5,7 +5,7 @@ use super::*;
 use crate::message::{EmailAddress, Mailbox};
 
 const MINUTE: Duration = Duration::from_secs(60);
-const LINGER: Duration = Duration::from_secs(600);
+const PROBLEM_LIFETIME: Duration = Duration::from_secs(600);
 
 /// An email to `"TO; CC; BCC"`, each a list of local parts.
 fn email(recipients: &str) -> Email {
@@ -30,7 +30,7 @@ fn send(counts: &RecipientCounts, client: &str, recipients: &str, limit: u32) ->
 }
 
 fn problems(counts: &RecipientCounts) -> Vec<Problem> {
-    counts.problems(OffsetDateTime::now_utc(), LINGER)
+    counts.problems(OffsetDateTime::now_utc(), PROBLEM_LIFETIME)
 }
 
 #[test]
@@ -68,7 +68,7 @@ async fn a_refusal_says_when_the_hour_ends_and_does_not_extend_it() {
 }
 
 #[test]
-fn the_last_place_goes_to_an_email_that_is_stored() {
+fn only_a_stored_email_uses_up_the_limit() {
     let (counts, shop, email) = (RecipientCounts::new(), ClientId::new("shop"), email("ada"));
     let [first, mut second, mut third] = [(); 3].map(|()| Box::pin(counts.reserve(&shop, &email, 1)));
     let duplicate = first.now_or_never().unwrap().unwrap();
@@ -94,7 +94,7 @@ async fn a_loop_is_a_problem_that_leads_to_a_message_and_ends_by_itself() {
     assert_eq!(problem.example, ids.last().copied());
     assert!(![&problem.summary, &problem.detail, &problem.next_step].iter().any(|text| text.contains("lovelace")));
 
-    advance(LINGER - MINUTE).await;
+    advance(PROBLEM_LIFETIME - MINUTE).await;
     send(&counts, "shop", "lovelace", 0).unwrap();
     assert_eq!(problems(&counts), [problem]);
     advance(MINUTE).await;
