@@ -100,8 +100,8 @@ impl RoundProgress {
 
 impl AttemptInFlight {
     fn into_interrupted(self, chain: &Chain, now: OffsetDateTime) -> Attempt {
-        let words = "Postrider stopped before the provider answered";
-        let verdict = Verdict::new(OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, "stopped", words);
+        let detail = "Postrider stopped before the provider answered";
+        let verdict = Verdict::new(OutcomeClass::OutcomeUnknown, OutcomeScope::Connection, "stopped", detail);
         Attempt {
             recognizes_key_for: chain.idempotency_window(&self.provider),
             provider: Some(self.provider),
@@ -127,7 +127,7 @@ impl AttemptLog for LeasedAttemptLog {
                     self.progress.0.lock().in_flight = Some(AttemptInFlight {
                         provider: next.clone(),
                         started_at: self.outbox.clock().now(),
-                        offered: offered(finished, open),
+                        offered: offered_recipients(finished, open),
                         skipped: skipped.to_vec(),
                     });
                     Proceed::Continue
@@ -147,7 +147,8 @@ impl AttemptLog for LeasedAttemptLog {
             self.statistics.count_attempt(self.lease.lease.id, attempt);
         }
         let mut steps = self.progress.0.lock();
-        (steps.finished, steps.in_flight) = (finished.to_vec(), None);
+        steps.finished = finished.to_vec();
+        steps.in_flight = None;
     }
 
     fn claim_trial<'a>(&'a self, provider: &'a ProviderName, scope: &'a DemotionScope) -> BoxFuture<'a, bool> {
@@ -157,7 +158,7 @@ impl AttemptLog for LeasedAttemptLog {
 
 /// The open recipients that the next provider is offered: not those that another provider has deferred or may have
 /// accepted.
-fn offered(finished: &[Attempt], open: &[RecipientIndex]) -> Vec<RecipientIndex> {
+fn offered_recipients(finished: &[Attempt], open: &[RecipientIndex]) -> Vec<RecipientIndex> {
     let round = Round { attempts: finished.to_vec(), ..Round::default() };
     open.iter().copied().filter(|&recipient| round.last_class(recipient).is_none_or(OutcomeClass::fails_over)).collect()
 }
@@ -170,23 +171,27 @@ impl LeasedAttemptLog {
         next: &ProviderName,
     ) -> Result<(), StopReason> {
         self.check_lease().await?;
+
         let finished: Vec<Attempt> = self.rejection.iter().chain(finished).cloned().collect();
         let unwritten = &finished[self.progress.written()..];
         if unwritten.is_empty() && self.recorded_provider.as_ref() == Some(next) {
             return Ok(());
         }
+
         let account = self.chain.account(next);
-        let status = self
-            .outbox
-            .record_attempt_start(&self.lease.lease, self.round, unwritten, open, next, account)
-            .await
-            .map_err(|error| {
+        let result =
+            self.outbox.record_attempt_start(&self.lease.lease, self.round, unwritten, open, next, account).await;
+        let status = match result {
+            Ok(status) => status,
+            Err(error) => {
                 tracing::warn!(
                     message_id = %self.lease.lease.id, %error,
                     "the start of an attempt could not be recorded; the round stops"
                 );
-                StopReason::NotWritten
-            })?;
+                return Err(StopReason::NotWritten);
+            }
+        };
+
         self.lease.apply(status);
         if self.lease.is_lost() {
             return Err(StopReason::LeaseLost);
@@ -206,10 +211,12 @@ impl LeasedAttemptLog {
         if self.stop.is_cancelled() {
             return Err(StopReason::Draining);
         }
-        match self.leases.ensure_time_left(&self.lease).await {
-            true => Ok(()),
-            false if self.lease.is_lost() => Err(StopReason::LeaseLost),
-            false => Err(StopReason::NotWritten),
+        if self.leases.ensure_time_left(&self.lease).await {
+            Ok(())
+        } else if self.lease.is_lost() {
+            Err(StopReason::LeaseLost)
+        } else {
+            Err(StopReason::NotWritten)
         }
     }
 }

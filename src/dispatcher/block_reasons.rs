@@ -24,9 +24,9 @@ struct BlockedMessages {
     /// When some were last unblocked.
     unblocked_at: Option<Instant>,
     /// How often a message was reported as blocked.
-    reported: u64,
-    /// The value of `reported` when some were last unblocked.
-    reported_before: u64,
+    report_count: u64,
+    /// The value of `report_count` when some were last unblocked.
+    report_count_at_unblock: u64,
 }
 
 /// Messages that may be unblocked.
@@ -34,17 +34,20 @@ struct BlockedMessages {
 pub(super) struct UnblockedMessages {
     pub(super) block_reason: BlockReason,
     pub(super) count: usize,
-    reported: u64,
+    report_count: u64,
 }
 
 impl BlockReasonTracker {
     pub(super) fn record(&self, block_reason: BlockReason) {
-        self.0.lock().entry(block_reason).or_default().reported += 1;
+        self.0.lock().entry(block_reason).or_default().report_count += 1;
     }
 
-    pub(super) fn learn(&self, seen: Vec<BlockReason>) {
+    /// Adds block reasons that were read from the outbox.
+    pub(super) fn add_known(&self, block_reasons: Vec<BlockReason>) {
         let mut known = self.0.lock();
-        seen.into_iter().for_each(|block_reason| _ = known.entry(block_reason).or_default());
+        for block_reason in block_reasons {
+            known.entry(block_reason).or_default();
+        }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -55,36 +58,40 @@ impl BlockReasonTracker {
     pub(super) fn take_unblocked(&self, chains: &BTreeMap<String, Chain>, max: usize) -> Vec<UnblockedMessages> {
         let now = Instant::now();
         let mut known = self.0.lock();
-        let unblocked = known.iter_mut().filter_map(|(block_reason, blocked)| {
-            let count = match chains.get(&block_reason.chain)?.check_block(block_reason) {
-                BlockState::Clear(count) if !blocked.is_recent(now) || blocked.reported == blocked.reported_before => {
-                    count
-                }
-                BlockState::Probe(count) if !blocked.is_recent(now) => count,
-                BlockState::Blocked | BlockState::Probe(_) | BlockState::Clear(_) => return None,
+        let mut unblocked = Vec::new();
+        for (block_reason, blocked) in known.iter_mut() {
+            let Some(chain) = chains.get(&block_reason.chain) else { continue };
+            let awaits_result = blocked.was_unblocked_recently(now);
+            let was_blocked_again = blocked.report_count != blocked.report_count_at_unblock;
+            let count = match chain.check_block(block_reason) {
+                BlockState::Clear(count) if !awaits_result || !was_blocked_again => count,
+                BlockState::Probe(count) if !awaits_result => count,
+                BlockState::Blocked | BlockState::Probe(_) | BlockState::Clear(_) => continue,
             };
-            (blocked.unblocked_at, blocked.reported_before) = (Some(now), blocked.reported);
-            Some(UnblockedMessages {
+
+            blocked.unblocked_at = Some(now);
+            blocked.report_count_at_unblock = blocked.report_count;
+            unblocked.push(UnblockedMessages {
                 block_reason: block_reason.clone(),
                 count: count.min(max),
-                reported: blocked.reported,
-            })
-        });
-        unblocked.collect()
+                report_count: blocked.report_count,
+            });
+        }
+        unblocked
     }
 
     /// Forgets a block reason that has no messages left, unless another message was reported as blocked by it
     /// meanwhile.
     pub(super) fn forget(&self, unblocked: &UnblockedMessages) {
         let mut known = self.0.lock();
-        if known.get(&unblocked.block_reason).is_some_and(|blocked| blocked.reported == unblocked.reported) {
+        if known.get(&unblocked.block_reason).is_some_and(|blocked| blocked.report_count == unblocked.report_count) {
             known.remove(&unblocked.block_reason);
         }
     }
 }
 
 impl BlockedMessages {
-    fn is_recent(&self, now: Instant) -> bool {
+    fn was_unblocked_recently(&self, now: Instant) -> bool {
         self.unblocked_at.is_some_and(|last| now - last < RESULT_WAIT)
     }
 }

@@ -33,7 +33,7 @@ const OVERHEAD_BYTES: u64 = 4096;
 #[derive(Clone)]
 pub(super) struct ContentMemory {
     units: Arc<Semaphore>,
-    all: u32,
+    total_units: u32,
     chains: Reloadable<ChainLimits>,
 }
 
@@ -48,53 +48,68 @@ pub(super) type ContentMemoryPermit = [OwnedSemaphorePermit; 2];
 
 impl ContentMemory {
     pub(super) fn new(bytes: u64, chains: Vec<String>) -> Self {
-        let all = u32::try_from(bytes.div_ceil(UNIT_BYTES).max(1)).unwrap_or(u32::MAX);
-        let all = all.min(u32::try_from(Semaphore::MAX_PERMITS).unwrap_or(u32::MAX));
-        let memory = Self { units: Arc::new(Semaphore::new(all as usize)), all, chains: Reloadable::default() };
+        let total_units = u32::try_from(bytes.div_ceil(UNIT_BYTES).max(1)).unwrap_or(u32::MAX);
+        let total_units = total_units.min(u32::try_from(Semaphore::MAX_PERMITS).unwrap_or(u32::MAX));
+        let memory =
+            Self { units: Arc::new(Semaphore::new(total_units as usize)), total_units, chains: Reloadable::default() };
         memory.set_chains(chains);
         memory
     }
 
     /// Gives each of these chains its limit. The total limit and its reservations do not change.
     pub(super) fn set_chains(&self, chains: Vec<String>) {
-        let per_chain = if chains.len() > 1 { self.all - self.all / 4 } else { self.all };
-        let before = self.chains.get();
-        let limit = |chain: String| {
-            let kept = before.by_name.get(&chain).filter(|_| before.per_chain == per_chain).cloned();
-            (chain, kept.unwrap_or_else(|| Arc::new(Semaphore::new(per_chain as usize))))
-        };
-        self.chains.set(ChainLimits { by_name: chains.into_iter().map(limit).collect(), per_chain });
+        let per_chain = if chains.len() > 1 { self.total_units - self.total_units / 4 } else { self.total_units };
+        let previous = self.chains.get();
+
+        let mut by_name = BTreeMap::new();
+        for chain in chains {
+            let semaphore = match previous.by_name.get(&chain) {
+                Some(semaphore) if previous.per_chain == per_chain => semaphore.clone(),
+                _ => Arc::new(Semaphore::new(per_chain as usize)),
+            };
+            by_name.insert(chain, semaphore);
+        }
+        self.chains.set(ChainLimits { by_name, per_chain });
     }
 
     /// Waits for the memory that a message with this size of stored content needs. A message larger than the limit gets
     /// all of it, so it is sent alone. `None` for an unknown chain.
     pub(super) async fn take(&self, chain: &str, size_bytes: u64) -> Option<ContentMemoryPermit> {
-        let (units, chains) = (self.units_of(size_bytes), self.chains.get());
+        let units = self.units_for(size_bytes);
+        let chains = self.chains.get();
+        let chain_limit = chains.by_name.get(chain)?.clone();
+
         // The semaphores are never closed.
-        let of_chain = chains.by_name.get(chain)?.clone().acquire_many_owned(units.min(chains.per_chain)).await.ok()?;
-        Some([of_chain, self.units.clone().acquire_many_owned(units).await.ok()?])
+        let chain_permit = chain_limit.acquire_many_owned(units.min(chains.per_chain)).await.ok()?;
+        let total_permit = self.units.clone().acquire_many_owned(units).await.ok()?;
+        Some([chain_permit, total_permit])
     }
 
     /// Reserves the memory only if it is available and nobody is waiting for it.
     pub(super) fn try_take(&self, chain: &str, size_bytes: u64) -> Option<ContentMemoryPermit> {
-        let (units, chains) = (self.units_of(size_bytes), self.chains.get());
-        let of_chain = chains.by_name.get(chain)?.clone().try_acquire_many_owned(units.min(chains.per_chain)).ok()?;
-        Some([of_chain, self.units.clone().try_acquire_many_owned(units).ok()?])
+        let units = self.units_for(size_bytes);
+        let chains = self.chains.get();
+        let chain_limit = chains.by_name.get(chain)?.clone();
+
+        let chain_permit = chain_limit.try_acquire_many_owned(units.min(chains.per_chain)).ok()?;
+        let total_permit = self.units.clone().try_acquire_many_owned(units).ok()?;
+        Some([chain_permit, total_permit])
     }
 
     /// The memory that a send needs: the content, and its MIME form with attachments in base64 (RFC 2045, section 6.8:
     /// four bytes for three, plus line ends).
-    fn units_of(&self, size_bytes: u64) -> u32 {
-        let bytes = size_bytes.saturating_add(size_bytes / 100 * 138).saturating_add(OVERHEAD_BYTES);
-        u32::try_from(bytes.div_ceil(UNIT_BYTES)).unwrap_or(u32::MAX).min(self.all)
+    fn units_for(&self, size_bytes: u64) -> u32 {
+        let mime_bytes = size_bytes / 100 * 138;
+        let bytes = size_bytes.saturating_add(mime_bytes).saturating_add(OVERHEAD_BYTES);
+        u32::try_from(bytes.div_ceil(UNIT_BYTES)).unwrap_or(u32::MAX).min(self.total_units)
     }
 }
 
 /// The send slots: how many messages this process sends concurrently. Clones share them.
 ///
-/// Message copies in `BULK` lanes may hold at most three quarters of the slots. A copy that avoids a provider does not
-/// count against that provider's capacity, so nothing else would stop copies from filling all slots while they wait for
-/// a slow backup.
+/// Copies in `BULK` lanes may hold at most three quarters of the slots. A copy that avoids a provider does not count
+/// against that provider's capacity. Without this limit, such copies could fill all slots while they wait for a slow
+/// backup provider.
 #[derive(Clone)]
 pub(super) struct SendSlots {
     permits: Arc<Semaphore>,
@@ -137,7 +152,13 @@ impl SendSlots {
 
     /// Reserves `count` slots, or as many as are free.
     pub(super) fn take(&self, count: usize) -> Vec<UnassignedSlot> {
-        (0..count).map_while(|_| self.permits.clone().try_acquire_owned().ok().map(UnassignedSlot)).collect()
+        let mut slots = Vec::new();
+        while slots.len() < count
+            && let Ok(permit) = self.permits.clone().try_acquire_owned()
+        {
+            slots.push(UnassignedSlot(permit));
+        }
+        slots
     }
 
     pub(super) fn assign(&self, UnassignedSlot(permit): UnassignedSlot) -> SendSlot {
@@ -195,11 +216,13 @@ pub(super) struct ChainCapacities {
 }
 
 impl ChainCapacities {
-    pub(super) fn of(chains: &BTreeMap<String, Chain>) -> Self {
+    pub(super) fn new(chains: &BTreeMap<String, Chain>) -> Self {
         let mut capacities = Self { open: BTreeMap::new(), check_at: None };
         for (name, chain) in chains {
             match chain.readiness() {
-                ChainCapacity::Ready(ready) => _ = capacities.open.insert(name.clone(), ready),
+                ChainCapacity::Ready(ready) => {
+                    capacities.open.insert(name.clone(), ready);
+                }
                 ChainCapacity::UnavailableUntil(until) => {
                     capacities.check_at = Some(capacities.check_at.map_or(until, |earlier| earlier.min(until)));
                 }

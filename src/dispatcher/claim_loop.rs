@@ -29,7 +29,7 @@ use crate::{
 const MIN_IDLE_DELAY: Duration = Duration::from_millis(5);
 
 /// How long the statement of a lost connection usually takes to end and release its locks.
-const LOST_STATEMENT_ENDS: Duration = Duration::from_secs(1);
+const LOST_STATEMENT_DURATION: Duration = Duration::from_secs(1);
 
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(2);
 
@@ -48,7 +48,7 @@ pub(super) struct ClaimLoop<'a> {
     poll_schedule: PollSchedule,
     /// Whether the last claim left due messages behind.
     has_backlog: bool,
-    /// Until then, a due time alone does not trigger a claim.
+    /// Before this time, a due time alone does not trigger a claim.
     quiet_until: Instant,
 }
 
@@ -105,24 +105,28 @@ impl<'a> ClaimLoop<'a> {
     }
 
     async fn step(&mut self) -> Result<LoopStep, StoreError> {
-        self.follow_chains();
+        self.refresh_chains();
         self.recover_after_outage().await?;
         if self.dispatcher.outbox.release_unconfirmed().await? > 0 {
             self.poll_schedule.scan_within(Duration::ZERO);
         }
+
         self.read_notifications();
         // Check the chains again, because one of the notifications just read may have announced a reload.
-        self.follow_chains();
+        self.refresh_chains();
         if self.poll_schedule.scan_at <= Instant::now() {
             self.scan_lanes().await?;
         }
+
         self.unblock_messages().await?;
         let unblocked = self.content_wait.unblock().await?;
         self.record_unblocked(unblocked);
+
         if !self.dispatcher.notifier.is_listening() && self.poll_schedule.poll_at <= Instant::now() {
             self.lane_index.lock().mark_all();
-            self.poll_schedule.polled();
+            self.poll_schedule.record_poll();
         }
+
         let capacities = self.capacities();
         if self.poll_schedule.expire_at <= Instant::now() && self.may_reclaim() {
             self.expire_unclaimed(&capacities).await?;
@@ -130,21 +134,27 @@ impl<'a> ClaimLoop<'a> {
         if self.claim(capacities).await? {
             return Ok(LoopStep::FoundWork);
         }
+
         let capacities = self.capacities();
-        self.ask_next_due(&capacities).await?;
+        self.query_next_due(&capacities).await?;
         Ok(LoopStep::IdleUntil(self.next_step_at(&capacities)))
     }
 
     /// Takes the current chains, and divides send slots and memory among them if they were replaced.
-    fn follow_chains(&mut self) {
+    fn refresh_chains(&mut self) {
         let chains = self.dispatcher.chains.get();
         if Arc::ptr_eq(&chains, &self.chains) {
             return;
         }
         // If a fast provider stops answering, its prefetched messages must not hold the send slots of other chains.
         let slots = self.dispatcher.settings.concurrency.saturating_sub(MAX_OVER_CAPACITY);
-        chains.values().for_each(Chain::forbid_prefetch);
-        chains.values().for_each(|chain| chain.allow_prefetch(slots / chains.len()));
+        for chain in chains.values() {
+            chain.forbid_prefetch();
+        }
+        for chain in chains.values() {
+            chain.allow_prefetch(slots / chains.len());
+        }
+
         self.sender.content_memory.set_chains(chains.keys().cloned().collect());
         self.poll_schedule.scan_within(Duration::ZERO);
         self.chains = chains;
@@ -156,8 +166,12 @@ impl<'a> ClaimLoop<'a> {
     async fn recover_after_outage(&mut self) -> Result<(), StoreError> {
         if !self.outage.take() {
             // Renewals can also be late without an outage: the database is slow, or all connections are in use.
-            return if self.sender.leases.has_expired_lease() { self.sender.leases.renew_all().await } else { Ok(()) };
+            if self.sender.leases.has_expired_lease() {
+                self.sender.leases.renew_all().await?;
+            }
+            return Ok(());
         }
+
         self.reclaim_from = Some(Instant::now() + self.dispatcher.settings.lease);
         self.sender.leases.renew_all().await?;
         // Notifications may have been lost meanwhile. The scan also shows whether the database is back.
@@ -177,21 +191,21 @@ impl<'a> ClaimLoop<'a> {
     fn read_notifications(&mut self) {
         let DueWork { now: due, later, rescan } = self.dispatcher.notifier.take();
         let now = self.now();
-        let mut knows_all = !rescan;
+        let mut are_lanes_known = !rescan;
         let mut lane_index = self.lane_index.lock();
         for (lane, due_at) in due {
-            knows_all &= lane_index.add_due(lane, due_at.min(now), now);
+            are_lanes_known &= lane_index.add_due(lane, due_at.min(now), now);
         }
         for (due_at, lane) in later {
-            knows_all &= lane_index.add_due(lane, due_at, now);
+            are_lanes_known &= lane_index.add_due(lane, due_at, now);
         }
         drop(lane_index);
-        if !knows_all {
+        if !are_lanes_known {
             self.poll_schedule.scan_soon();
         }
     }
 
-    fn processes(&self) -> usize {
+    fn process_count(&self) -> usize {
         self.dispatcher.notifier.others() + 1
     }
 
@@ -200,7 +214,7 @@ impl<'a> ClaimLoop<'a> {
     }
 
     fn capacities(&self) -> ChainCapacities {
-        ChainCapacities::of(&self.chains)
+        ChainCapacities::new(&self.chains)
     }
 
     /// Claims once if messages may be due and there is capacity. Returns whether it found any.
@@ -209,17 +223,20 @@ impl<'a> ClaimLoop<'a> {
             self.has_backlog = false;
             return Ok(false);
         }
+
         let capacities = self.wait_for_batch(capacities).await;
         let wanted = self.sender.slots.free().min(self.dispatcher.settings.claim_size).min(capacities.free());
         let slots = self.sender.slots.take(wanted);
         if slots.is_empty() {
             return Ok(false);
         }
+
         let max_bulk = self.sender.slots.max_bulk();
         let plan = self.lane_index.lock().plan(slots.len(), max_bulk, &capacities.open, self.now());
         if plan.lanes.is_empty() {
             return Ok(false);
         }
+
         let sent_at = self.now();
         let claims = self.dispatcher.outbox.claim(&self.request(&plan)).await?;
         telemetry::count_claim(claims.messages.len());
@@ -227,12 +244,14 @@ impl<'a> ClaimLoop<'a> {
         self.lane_index.lock().apply_claim(&plan, &claims);
         self.has_backlog = claims.has_rest();
         if claims.was_retried {
-            self.poll_schedule.scan_within(LOST_STATEMENT_ENDS);
+            self.poll_schedule.scan_within(LOST_STATEMENT_DURATION);
         }
+
         let found = claims.lanes.iter().any(|lane| lane.found > 0);
-        match found {
-            true => self.poll_schedule.found_something(),
-            false => self.quiet_until = Instant::now() + MIN_IDLE_DELAY,
+        if found {
+            self.poll_schedule.reset_poll_delay();
+        } else {
+            self.quiet_until = Instant::now() + MIN_IDLE_DELAY;
         }
         self.spawn(claims, slots);
         Ok(found)
@@ -266,7 +285,8 @@ impl<'a> ClaimLoop<'a> {
         for (message, slot) in claimed.messages.into_iter().zip(slots) {
             let priority = priorities.get(&message.lane).copied().unwrap_or(Priority::Normal);
             let jobs = by_chain.entry(message.chain.clone()).or_default();
-            jobs.push(self.sender.job(message, priority, self.sender.slots.assign_claimed(slot, priority)));
+            let slot = self.sender.slots.assign_claimed(slot, priority);
+            jobs.push(self.sender.job(message, priority, slot));
         }
         for jobs in by_chain.into_values() {
             let sender = self.sender.clone();
@@ -281,15 +301,16 @@ const CLOCK_TOLERANCE: Duration = Duration::from_millis(500);
 impl ClaimLoop<'_> {
     /// Reads the earliest due time of every lane.
     async fn scan_lanes(&mut self) -> Result<(), StoreError> {
-        let (began, now) = (Instant::now(), self.now());
-        let seen = self.dispatcher.outbox.list_lanes().await?;
+        let started_at = Instant::now();
+        let now = self.now();
+        let lanes = self.dispatcher.outbox.list_lanes().await?;
         // Blocked messages have a due time too, so if no lane has one, no message is blocked.
-        if seen.iter().any(|lane| lane.earliest.is_some()) {
-            self.block_reasons.learn(self.dispatcher.outbox.block_reasons().await?);
+        if lanes.iter().any(|lane| lane.earliest.is_some()) {
+            self.block_reasons.add_known(self.dispatcher.outbox.block_reasons().await?);
             self.content_wait.record_scan();
         }
-        self.poll_schedule.scanned(began.elapsed(), self.processes());
-        self.lane_index.lock().refresh(seen, now);
+        self.poll_schedule.record_scan(started_at.elapsed(), self.process_count());
+        self.lane_index.lock().refresh(lanes, now);
         Ok(())
     }
 
@@ -302,7 +323,8 @@ impl ClaimLoop<'_> {
         }
         for unblocked in self.block_reasons.take_unblocked(&self.chains, max) {
             let lanes = self.dispatcher.outbox.unblock(&unblocked.block_reason, unblocked.count).await?;
-            if lanes.iter().map(|lane| lane.count).sum::<usize>() < unblocked.count {
+            let unblocked_count: usize = lanes.iter().map(|lane| lane.count).sum();
+            if unblocked_count < unblocked.count {
                 self.block_reasons.forget(&unblocked);
             }
             self.record_unblocked(lanes);
@@ -318,22 +340,23 @@ impl ClaimLoop<'_> {
         }
     }
 
+    /// Ends the overdue messages of lanes that are not claimed from. In other lanes, the claim ends them.
     async fn expire_unclaimed(&mut self, capacities: &ChainCapacities) -> Result<(), StoreError> {
         // Without free capacity nothing is claimed, so all lanes count as closed.
-        let nothing = BTreeMap::new();
+        let no_chains = BTreeMap::new();
         let is_full = self.sender.slots.free() == 0 || capacities.free() == 0;
-        let open = if is_full { &nothing } else { &capacities.open };
+        let open = if is_full { &no_chains } else { &capacities.open };
         let closed = self.lane_index.lock().closed(&*self.chains, open, self.now());
-        let began = Instant::now();
+        let started_at = Instant::now();
         if !closed.is_empty() {
             self.dispatcher.outbox.end_overdue(&closed).await?;
         }
-        self.poll_schedule.expired(began.elapsed(), self.processes());
+        self.poll_schedule.record_expiry(started_at.elapsed(), self.process_count());
         Ok(())
     }
 
     /// Queries the next due time of the lanes for which it is unknown.
-    async fn ask_next_due(&mut self, capacities: &ChainCapacities) -> Result<(), StoreError> {
+    async fn query_next_due(&mut self, capacities: &ChainCapacities) -> Result<(), StoreError> {
         let unknown = self.lane_index.lock().unknown(&capacities.open, self.now());
         if !unknown.is_empty() {
             let answer = self.dispatcher.outbox.next_due(&unknown).await?;
@@ -376,10 +399,13 @@ impl ClaimLoop<'_> {
         }
         let settings = &self.dispatcher.settings;
         let prefetch = self.chains.values().map(Chain::prefetch).max().unwrap_or(0);
-        let until = Instant::now() + if prefetch > 0 { PREFETCH_BATCH_WAIT } else { BATCH_WAIT };
+        let max_wait = if prefetch > 0 { PREFETCH_BATCH_WAIT } else { BATCH_WAIT };
+        let until = Instant::now() + max_wait;
         loop {
             let free = self.sender.slots.free().min(capacities.free());
-            let wanted = settings.claim_size.min(capacities.when_idle()) / 4 + settings.claim_size.min(prefetch) / 2;
+            let quarter_claim = settings.claim_size.min(capacities.when_idle()) / 4;
+            let half_prefetch = settings.claim_size.min(prefetch) / 2;
+            let wanted = quarter_claim + half_prefetch;
             if free == 0 || free >= wanted || timeout_at(until, self.sender.slots.freed()).await.is_err() {
                 return capacities;
             }
@@ -395,9 +421,9 @@ impl ClaimLoop<'_> {
             next = next.min(self.poll_schedule.poll_at);
         }
         if let Some(until) = capacities.check_at {
-            next = next
-                .min(until.clamp(now + BATCH_WAIT, now + MAX_CHECK_DELAY))
-                .min(self.poll_schedule.expire_at.max(now + BATCH_WAIT));
+            let check_at = until.clamp(now + BATCH_WAIT, now + MAX_CHECK_DELAY);
+            let expire_at = self.poll_schedule.expire_at.max(now + BATCH_WAIT);
+            next = next.min(check_at).min(expire_at);
         }
         if !self.block_reasons.is_empty() {
             next = next.min(now + MAX_CHECK_DELAY);
@@ -410,8 +436,8 @@ impl ClaimLoop<'_> {
         }
         if let Some(due_at) = self.lane_index.lock().next_due(self.now()) {
             // One millisecond later, because the clocks are not more precise.
-            let in_time = Duration::try_from(due_at - self.now()).unwrap_or_default() + Duration::from_millis(1);
-            next = next.min((now + in_time).max(self.quiet_until));
+            let until_due = Duration::try_from(due_at - self.now()).unwrap_or_default() + Duration::from_millis(1);
+            next = next.min((now + until_due).max(self.quiet_until));
         }
         next
     }

@@ -7,15 +7,15 @@ use std::{
 
 use time::OffsetDateTime;
 
-use super::lane_index::{ClaimPlan, LaneClaimParams, LaneIndex, LaneState};
+use super::lane_index::{ClaimPlan, LaneClaimParams, LaneIndex};
 use crate::{
     chain::ReadyChain,
     message::Priority,
     store::{Lane, LaneClaim, LaneId},
 };
 
-/// How many further lanes a claim reads, in case the planned ones have fewer messages than expected.
-const MAX_FURTHER_LANES: usize = 1000;
+/// The most lanes that a claim reads besides the planned ones, in case those have fewer messages than expected.
+const MAX_FALLBACK_LANES: usize = 1000;
 
 impl LaneIndex {
     /// Distributes `messages` among the waiting lanes, up to the capacity of their chains, by stride scheduling: each
@@ -37,43 +37,46 @@ impl LaneIndex {
         if max_bulk == 0 {
             self.advance_bulk_lanes(&lanes);
         }
+
         let strides = strides(&lanes);
         let by_id: BTreeMap<LaneId, &Lane> = lanes.iter().map(|lane| (lane.id, lane)).collect();
         let mut builder = PlanBuilder::new(messages, max_bulk, capacities);
         for id in self.probe_lanes(&lanes, capacities) {
             builder.add(by_id[&id]);
         }
-        let pass_of =
-            |lane: &Lane| self.lanes[&lane.id].pass + strides[&lane.priority] * builder.count_of(lane.id) as u64;
-        let mut queue: BinaryHeap<_> = lanes.iter().map(|lane| Reverse((pass_of(lane), lane.id))).collect();
+
+        // The lane with the lowest pass gets the next message.
+        let mut queue = BinaryHeap::with_capacity(lanes.len());
+        for lane in &lanes {
+            let probes = builder.count_of(lane.id) as u64;
+            let pass = self.lanes[&lane.id].pass + strides[&lane.priority] * probes;
+            queue.push(Reverse((pass, lane.id)));
+        }
         while builder.has_more()
             && let Some(Reverse((pass, id))) = queue.pop()
         {
-            if builder.add(by_id[&id]) {
-                queue.push(Reverse((pass + strides[&by_id[&id].priority], id)));
+            let lane = by_id[&id];
+            if builder.add(lane) {
+                queue.push(Reverse((pass + strides[&lane.priority], id)));
             }
         }
-        let further: Vec<LaneId> = queue.into_sorted_vec().into_iter().rev().map(|Reverse((_, id))| id).collect();
-        // Further lanes may fill the whole claim.
+
+        // Fallback lanes may fill the whole claim.
         let allows_bulk = builder.planned.max(1) <= max_bulk;
-        let is_further = |id: &&LaneId| {
-            let lane = by_id[*id];
-            builder.count_of(lane.id) == 0
-                && builder.has_capacity(lane)
-                && (allows_bulk || lane.priority != Priority::Bulk)
-        };
-        let further = further.iter().filter(is_further).take(MAX_FURTHER_LANES);
+        let by_pass = queue.into_sorted_vec().into_iter().rev().map(|Reverse((_, id))| by_id[&id]);
+        let fallback = by_pass.filter(|lane| builder.may_be_fallback(lane, allows_bulk)).take(MAX_FALLBACK_LANES);
+
         let mut plan = ClaimPlan { messages: builder.planned, ..ClaimPlan::default() };
-        for id in builder.order.iter().chain(further) {
-            let (lane, entry) = (by_id[id], &self.lanes[id]);
+        for lane in builder.order.iter().map(|id| by_id[id]).chain(fallback) {
+            let entry = &self.lanes[&lane.id];
             let look_back = entry.look_back(now);
             plan.params.push(LaneClaimParams { stride: strides[&lane.priority], look_back });
             plan.lanes.push(LaneClaim {
-                lane: *id,
+                lane: lane.id,
                 chain: lane.chain.clone(),
                 provider: capacities[&lane.chain].provider.clone(),
                 since: entry.position.map(|position| position - look_back.duration()),
-                limit: builder.count_of(*id).max(1),
+                limit: builder.count_of(lane.id).max(1),
             });
         }
         plan
@@ -83,16 +86,18 @@ impl LaneIndex {
     /// chain. If so, charges one message to the lane's share. The express path calls this while that backlog takes all
     /// capacity.
     pub(super) fn take_turn(&mut self, id: LaneId) -> bool {
-        let Some(own) = self.lanes.get(&id) else { return false };
-        let has_backlog =
-            |other: &&LaneState| other.has_more && !other.lane.paused && other.lane.chain == own.lane.chain;
-        let others = self.lanes.values().filter(has_backlog);
-        let lowest = others.clone().map(|other| other.pass).min();
-        let Some(pass) = lowest.filter(|lowest| own.pass <= *lowest) else { return false };
+        let Some(entry) = self.lanes.get(&id) else { return false };
+        let backlogged = self.lanes.values().filter(|other| other.has_backlog_in(&entry.lane.chain));
+        let Some(lowest_pass) = backlogged.clone().map(|other| other.pass).min() else { return false };
+        if entry.pass > lowest_pass {
+            return false;
+        }
+
         // Charge the same stride as the backlogged lanes of this priority, if there are any.
-        let stride = strides(others.map(|other| &other.lane)).remove(&own.lane.priority);
-        let stride = stride.unwrap_or_else(|| strides([&own.lane])[&own.lane.priority]);
-        self.lanes.entry(id).and_modify(|own| own.pass = pass + stride);
+        let priority = entry.lane.priority;
+        let stride = strides(backlogged.map(|other| &other.lane)).remove(&priority);
+        let stride = stride.unwrap_or_else(|| base_stride(priority));
+        self.lanes.entry(id).and_modify(|entry| entry.pass = lowest_pass + stride);
         true
     }
 
@@ -110,30 +115,32 @@ impl LaneIndex {
     fn probe_lanes(&self, lanes: &[Lane], capacities: &BTreeMap<String, ReadyChain>) -> Vec<LaneId> {
         let mut chosen = Vec::new();
         for (chain, capacity) in capacities.iter().filter(|(_, chain)| chain.probes > 0) {
-            let of_chain = || lanes.iter().filter(|lane| lane.chain == *chain);
-            let Some(lowest) = of_chain().map(|lane| lane.priority).max() else { continue };
-            let mut lowest: Vec<LaneId> =
-                of_chain().filter(|lane| lane.priority == lowest).map(|lane| lane.id).collect();
-            lowest.sort_by_key(|id| (self.lanes[id].pass, *id));
-            chosen.extend(lowest.into_iter().cycle().take(capacity.probes));
+            let chain_lanes = lanes.iter().filter(|lane| lane.chain == *chain);
+            // `Priority` sorts the highest priority first.
+            let Some(lowest) = chain_lanes.clone().map(|lane| lane.priority).max() else { continue };
+            let mut candidates: Vec<LaneId> =
+                chain_lanes.filter(|lane| lane.priority == lowest).map(|lane| lane.id).collect();
+            candidates.sort_by_key(|id| (self.lanes[id].pass, *id));
+            chosen.extend(candidates.into_iter().cycle().take(capacity.probes));
         }
         chosen
     }
 
     /// The waiting lanes whose chains have capacity. A lane that was idle starts with the `pass` of the others.
     fn waiting_lanes(&mut self, capacities: &BTreeMap<String, ReadyChain>, now: OffsetDateTime) -> Vec<Lane> {
-        let stays = |entry: &&LaneState| entry.waits && entry.may_be_claimed(now);
-        if let Some(lowest) = self.lanes.values().filter(stays).map(|entry| entry.pass).min() {
+        let still_waiting = self.lanes.values().filter(|entry| entry.was_waiting && entry.may_be_claimed(now));
+        if let Some(lowest) = still_waiting.map(|entry| entry.pass).min() {
             self.pass = self.pass.max(lowest);
         }
+
         let mut lanes = Vec::new();
         for entry in self.lanes.values_mut() {
-            let waits = entry.may_be_claimed(now);
-            if waits && !entry.waits {
+            let is_waiting = entry.may_be_claimed(now);
+            if is_waiting && !entry.was_waiting {
                 entry.pass = entry.pass.max(self.pass);
             }
-            entry.waits = waits;
-            if waits && capacities.get(&entry.lane.chain).is_some_and(|capacity| capacity.free > 0) {
+            entry.was_waiting = is_waiting;
+            if is_waiting && capacities.get(&entry.lane.chain).is_some_and(|capacity| capacity.free > 0) {
                 lanes.push(entry.lane.clone());
             }
         }
@@ -141,18 +148,22 @@ impl LaneIndex {
     }
 }
 
-/// The stride of each priority: lower for a higher weight (HIGH 8, NORMAL 4, BULK 1), and higher the more lanes share
-/// it.
+/// The stride of each priority: its base stride, times the number of lanes that share its weight.
 fn strides<'a>(lanes: impl IntoIterator<Item = &'a Lane>) -> BTreeMap<Priority, u64> {
     let mut strides = BTreeMap::new();
     for lane in lanes {
-        *strides.entry(lane.priority).or_insert(0) += match lane.priority {
-            Priority::High => 1,
-            Priority::Normal => 2,
-            Priority::Bulk => 8,
-        };
+        *strides.entry(lane.priority).or_insert(0) += base_stride(lane.priority);
     }
     strides
+}
+
+/// The stride of a lane that is alone in its priority. It is inverse to the weight: HIGH 8, NORMAL 4, BULK 1.
+fn base_stride(priority: Priority) -> u64 {
+    match priority {
+        Priority::High => 1,
+        Priority::Normal => 2,
+        Priority::Bulk => 8,
+    }
 }
 
 pub(super) struct PlanBuilder<'a> {
@@ -161,8 +172,7 @@ pub(super) struct PlanBuilder<'a> {
     pub(super) planned: usize,
     /// How many more the `BULK` lanes may get.
     bulk_left: usize,
-    /// The remaining capacity of each chain.
-    left: BTreeMap<&'a str, usize>,
+    chain_capacity: BTreeMap<&'a str, usize>,
     shares: BTreeMap<LaneId, usize>,
     /// The lanes that got messages, ordered by when each got its first.
     pub(super) order: Vec<LaneId>,
@@ -170,8 +180,8 @@ pub(super) struct PlanBuilder<'a> {
 
 impl<'a> PlanBuilder<'a> {
     pub(super) fn new(messages: usize, max_bulk: usize, capacities: &'a BTreeMap<String, ReadyChain>) -> Self {
-        let left = capacities.iter().map(|(chain, capacity)| (chain.as_str(), capacity.free)).collect();
-        Self { messages, planned: 0, bulk_left: max_bulk, left, shares: BTreeMap::new(), order: Vec::new() }
+        let chain_capacity = capacities.iter().map(|(chain, capacity)| (chain.as_str(), capacity.free)).collect();
+        Self { messages, planned: 0, bulk_left: max_bulk, chain_capacity, shares: BTreeMap::new(), order: Vec::new() }
     }
 
     pub(super) fn has_more(&self) -> bool {
@@ -180,7 +190,12 @@ impl<'a> PlanBuilder<'a> {
 
     /// Whether the lane's chain has capacity left.
     pub(super) fn has_capacity(&self, lane: &Lane) -> bool {
-        self.left.get(lane.chain.as_str()).is_some_and(|free| *free > 0)
+        self.chain_capacity.get(lane.chain.as_str()).is_some_and(|free| *free > 0)
+    }
+
+    /// Whether a lane that got no messages may be read if the planned lanes have too few.
+    fn may_be_fallback(&self, lane: &Lane, allows_bulk: bool) -> bool {
+        self.count_of(lane.id) == 0 && self.has_capacity(lane) && (allows_bulk || lane.priority != Priority::Bulk)
     }
 
     pub(super) fn count_of(&self, lane: LaneId) -> usize {
@@ -189,7 +204,9 @@ impl<'a> PlanBuilder<'a> {
 
     /// Adds a message to a lane. Returns false if all are distributed, or the lane's chain or priority gets no more.
     pub(super) fn add(&mut self, lane: &Lane) -> bool {
-        let Some(free) = self.left.get_mut(lane.chain.as_str()).filter(|free| **free > 0) else { return false };
+        let Some(free) = self.chain_capacity.get_mut(lane.chain.as_str()).filter(|free| **free > 0) else {
+            return false;
+        };
         if self.planned == self.messages {
             return false;
         }

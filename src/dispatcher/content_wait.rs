@@ -16,13 +16,13 @@ use tokio::time::Instant;
 use crate::store::{ContentFault, Outbox, StoreError, UnblockedLane};
 
 /// After this long, a blocked message is due even if no process unblocks it.
-const BLOCKED_FOR: Duration = Duration::from_secs(60 * 60);
+const MAX_BLOCK_DURATION: Duration = Duration::from_secs(60 * 60);
 
 /// The delay after the first failed read of an object.
 const FIRST_DELAY: Duration = Duration::from_secs(1);
 
 /// How many messages one statement unblocks.
-const UNBLOCK_SIZE: usize = 1_000;
+const UNBLOCK_BATCH_SIZE: usize = 1_000;
 
 /// While the store cannot be read, one message is unblocked this often. It probes the store, and keeps the metric of
 /// postponed messages growing.
@@ -44,7 +44,7 @@ impl Postponement {
     /// rounded down to whole seconds, so that one statement postpones many messages.
     pub(super) fn after_read(failing_for: Option<Duration>, max_delay: Duration) -> Self {
         let Some(failing_for) = failing_for else {
-            return Self { fault: ContentFault::StoreUnavailable, delay: BLOCKED_FOR };
+            return Self { fault: ContentFault::StoreUnavailable, delay: MAX_BLOCK_DURATION };
         };
         let delay = Duration::from_secs(failing_for.as_secs()).max(FIRST_DELAY).min(max_delay);
         Self { fault: ContentFault::Other, delay }
@@ -83,7 +83,7 @@ impl ContentWait {
     /// Unblocks a batch of messages if the store can be read, and otherwise one if a probe is due.
     pub(super) async fn unblock(&mut self) -> Result<Vec<UnblockedLane>, StoreError> {
         let limit = match self.is_store_readable() {
-            Some(true) => UNBLOCK_SIZE,
+            Some(true) => UNBLOCK_BATCH_SIZE,
             Some(false) if self.probe_at <= Instant::now() => 1,
             Some(false) | None => return Ok(Vec::new()),
         };
@@ -91,7 +91,8 @@ impl ContentWait {
         // Cleared first, so that messages that are blocked during the statement are not forgotten.
         self.blocked.0.store(false, SeqCst);
         let lanes = self.outbox.unblock_for_store(limit).await.inspect_err(|_| self.blocked.record())?;
-        if lanes.iter().map(|lane| lane.count).sum::<usize>() == limit {
+        let unblocked_count: usize = lanes.iter().map(|lane| lane.count).sum();
+        if unblocked_count == limit {
             self.blocked.record();
         }
         Ok(lanes)
@@ -105,7 +106,11 @@ impl ContentWait {
 
     /// Returns `None` if no message waits for the content store, or the process has none.
     fn is_store_readable(&self) -> Option<bool> {
-        self.outbox.content_store().filter(|_| self.blocked.0.load(SeqCst)).map(|store| store.is_readable())
+        let store = self.outbox.content_store()?;
+        if !self.blocked.0.load(SeqCst) {
+            return None;
+        }
+        Some(store.is_readable())
     }
 }
 

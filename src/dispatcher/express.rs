@@ -21,14 +21,14 @@ use super::{
 use crate::{
     chain::{Chain, ChainCapacity, Chains, ReadyChain, Reservation},
     config::{self, Reloadable},
-    delivery::{ProviderName, SuppressedRecipients},
+    express_message::{ProviderName, SuppressedRecipients},
     message::Message,
     store::{ClaimedMessage, LaneDue, LaneId, Lease, NewMessage, Notifier},
 };
 
 /// An express message may overtake messages of its lane that have waited less than this, since those are about to be
-/// claimed. If they blocked the express path, the next message would have to be claimed as well, and under a steady
-/// load the path would never open again. The same limit applies to unread notifications for any lane.
+/// claimed. Otherwise one waiting message would force the next to wait too, and under a steady load the express path
+/// would stay closed. The same limit applies to unread notifications for any lane.
 const MAX_OVERTAKEN_WAIT: Duration = Duration::from_millis(50);
 
 /// How many express messages may exceed the capacity of their chains concurrently.
@@ -39,7 +39,7 @@ pub struct ExpressReceiver {
     pub(super) slots: SendSlots,
     pub(super) content_memory: ContentMemory,
     pub(super) lane_index: SharedLaneIndex,
-    delivered: UnboundedReceiver<ExpressMessage>,
+    receiver: UnboundedReceiver<ExpressMessage>,
 }
 
 /// A message that was stored already claimed. It has its send slot until it is dropped.
@@ -62,7 +62,7 @@ struct ExpressPermits {
 
 /// The sending end of the express path, which intake uses when it stores messages.
 pub struct ExpressPath {
-    is_on: bool,
+    is_enabled: bool,
     lease: Duration,
     stop: CancellationToken,
     chains: Reloadable<Chains>,
@@ -71,7 +71,7 @@ pub struct ExpressPath {
     lane_index: SharedLaneIndex,
     over_capacity: Arc<Semaphore>,
     notifier: Notifier,
-    deliveries: UnboundedSender<ExpressMessage>,
+    channel: UnboundedSender<ExpressMessage>,
 }
 
 /// A send slot for one message, which is about to be stored. It is released when it is dropped.
@@ -79,7 +79,7 @@ pub struct ExpressSlot {
     /// The provider to try first.
     pub provider: ProviderName,
     permits: ExpressPermits,
-    deliveries: UnboundedSender<ExpressMessage>,
+    channel: UnboundedSender<ExpressMessage>,
 }
 
 impl ExpressSlot {
@@ -90,8 +90,8 @@ impl ExpressSlot {
         message: Arc<Message>,
         suppressed: Option<SuppressedRecipients>,
     ) -> Result<(), Lease> {
-        let delivery = ExpressMessage { claimed, message, suppressed, permits: self.permits };
-        self.deliveries.send(delivery).map_err(|unsent| unsent.0.claimed.lease)
+        let express_message = ExpressMessage { claimed, message, suppressed, permits: self.permits };
+        self.channel.send(express_message).map_err(|unsent| unsent.0.claimed.lease)
     }
 }
 
@@ -104,12 +104,13 @@ impl ExpressPath {
     /// Reserves a send slot if a message of that lane can be sent immediately. Returns `None` if other messages have
     /// waited too long, or if no provider, slot or memory is available.
     pub fn reserve(&self, lane: LaneId, new: &NewMessage) -> Option<ExpressSlot> {
-        if !self.is_on || self.stop.is_cancelled() {
+        if !self.is_enabled || self.stop.is_cancelled() {
             return None;
         }
         if self.notifier.unread_since().is_some_and(|since| since.elapsed() >= MAX_OVERTAKEN_WAIT) {
             return None;
         }
+
         let chains = self.chains.get();
         let chain = chains.get(&new.chain)?;
         // Probes of a provider are left to the claim, which chooses the messages for them.
@@ -120,22 +121,25 @@ impl ExpressPath {
         if !self.lane_index.lock().allows_express(lane, new.send_at, MAX_OVERTAKEN_WAIT) {
             return None;
         }
+
         let memory = self.content_memory.try_take(&new.chain, new.message.email.content_bytes())?;
         let slot = self.slots.take(1).pop()?;
         let over_capacity = if free == 0 { Some(self.exceed_capacity(chain, lane)?) } else { None };
         let slot = self.slots.assign(slot);
-        let permits =
-            ExpressPermits { slot, reservation: chain.reserve(&provider, new.message.priority), memory, over_capacity };
-        Some(ExpressSlot { provider, permits, deliveries: self.deliveries.clone() })
+        let reservation = chain.reserve(&provider, new.message.priority);
+        let permits = ExpressPermits { slot, reservation, memory, over_capacity };
+        Some(ExpressSlot { provider, permits, channel: self.channel.clone() })
     }
 
+    /// Returns a permit to exceed the chain's capacity, if one is free and it is the lane's turn.
     fn exceed_capacity(&self, chain: &Chain, lane: LaneId) -> Option<OwnedSemaphorePermit> {
         // The last send slots are left to other chains, in case this one's provider has stopped answering.
         if self.chains.get().len() > 1 && self.slots.free() < MAX_OVER_CAPACITY {
             return None;
         }
         let permit = self.over_capacity.clone().try_acquire_owned().ok()?;
-        (chain.queues_messages() && self.lane_index.lock().take_turn(lane)).then_some(permit)
+        let may_exceed = chain.queues_messages() && self.lane_index.lock().take_turn(lane);
+        may_exceed.then_some(permit)
     }
 }
 
@@ -151,9 +155,9 @@ impl ExpressReceiver {
         let content_memory = ContentMemory::new(settings.content_bytes as u64, chains.get().keys().cloned().collect());
         // Starts empty: the express path is closed for unknown lanes, in which messages may be waiting.
         let lane_index = SharedLaneIndex::new(LaneIndex::default());
-        let (deliveries, delivered) = unbounded_channel();
+        let (channel, receiver) = unbounded_channel();
         let express_path = ExpressPath {
-            is_on: settings.express,
+            is_enabled: settings.express,
             lease: settings.lease,
             stop,
             chains: chains.clone(),
@@ -162,9 +166,9 @@ impl ExpressReceiver {
             lane_index: lane_index.clone(),
             over_capacity: Arc::new(Semaphore::new(MAX_OVER_CAPACITY)),
             notifier: notifier.clone(),
-            deliveries,
+            channel,
         };
-        (express_path, Self { slots, content_memory, lane_index, delivered })
+        (express_path, Self { slots, content_memory, lane_index, receiver })
     }
 
     /// Opens the express path for lanes in which nothing is waiting, as each scan of the dispatcher does.
@@ -174,21 +178,21 @@ impl ExpressReceiver {
 
     /// Receives the next stored message. Returns `None` once the channel is closed and empty.
     pub async fn next(&mut self) -> Option<ExpressMessage> {
-        self.delivered.recv().await
+        self.receiver.recv().await
     }
 
     /// Sends the messages that arrive, until `stop` is cancelled. Those that have arrived by then are still received,
     /// and released.
     pub(super) async fn run(mut self, sender: Arc<Sender>, stop: CancellationToken) {
         loop {
-            let delivery = tokio::select! {
-                delivery = self.next() => delivery,
+            let express_message = tokio::select! {
+                express_message = self.next() => express_message,
                 () = stop.cancelled() => {
-                    self.delivered.close();
+                    self.receiver.close();
                     self.next().await
                 }
             };
-            let Some(ExpressMessage { claimed, message, suppressed, permits }) = delivery else { return };
+            let Some(ExpressMessage { claimed, message, suppressed, permits }) = express_message else { return };
             let ExpressPermits { slot, reservation, memory, over_capacity } = permits;
             let job = sender.reserved_job(claimed, slot, reservation);
             let task = sender.clone();

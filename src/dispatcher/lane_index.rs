@@ -45,8 +45,8 @@ impl SharedLaneIndex {
 impl LaneIndex {
     /// Updates all lanes from a scan that began at `now`. A lane's position moves back if something is due before it,
     /// and is never later than `now`.
-    pub(super) fn refresh(&mut self, seen: Vec<LaneDue>, now: OffsetDateTime) {
-        for LaneDue { lane, earliest } in seen {
+    pub(super) fn refresh(&mut self, scanned_lanes: Vec<LaneDue>, now: OffsetDateTime) {
+        for LaneDue { lane, earliest } in scanned_lanes {
             let entry = self.lanes.entry(lane.id).or_insert_with(|| LaneState::new(lane.clone()));
             entry.lane = lane;
             entry.scanned = earliest.map_or(NextDue::Nothing, NextDue::At);
@@ -58,7 +58,7 @@ impl LaneIndex {
     pub(super) fn add_due(&mut self, lane: LaneId, due_at: OffsetDateTime, now: OffsetDateTime) -> bool {
         let Some(entry) = self.lanes.get_mut(&lane) else { return false };
         if due_at <= now {
-            entry.marked = true;
+            entry.may_have_due = true;
             entry.due_since.get_or_insert(now);
             // The message may have been committed long after it was due.
             entry.position = entry.position.map(|position| position.min(due_at));
@@ -75,27 +75,27 @@ impl LaneIndex {
     /// Whether a message may take the express path: no other message of the lane is known to have been waiting for
     /// longer than `max_wait`. Never for an unknown lane.
     pub(super) fn allows_express(&self, lane: LaneId, now: OffsetDateTime, max_wait: Duration) -> bool {
-        let is_open = |entry: &LaneState| {
-            let since = entry.waits_since(now);
-            !entry.lane.paused && !entry.has_more && since.is_none_or(|since| now - since < max_wait)
-        };
-        self.lanes.get(&lane).is_some_and(is_open)
+        let Some(entry) = self.lanes.get(&lane) else { return false };
+        if entry.lane.paused || entry.has_more {
+            return false;
+        }
+        entry.waiting_since(now).is_none_or(|since| now - since < max_wait)
     }
 
     pub(super) fn priorities(&self, lanes: impl IntoIterator<Item = LaneId>) -> BTreeMap<LaneId, Priority> {
         lanes.into_iter().filter_map(|lane| Some((lane, self.lanes.get(&lane)?.lane.priority))).collect()
     }
 
-    /// Marks all lanes: messages may be due in any of them.
+    /// Records that messages may be due in any lane.
     pub(super) fn mark_all(&mut self) {
-        self.lanes.values_mut().for_each(|entry| entry.marked = true);
+        for entry in self.lanes.values_mut() {
+            entry.may_have_due = true;
+        }
     }
 
     /// Whether messages may be due in a lane of these chains.
     pub(super) fn is_waiting<V>(&self, chains: &BTreeMap<String, V>, now: OffsetDateTime) -> bool {
-        self.lanes
-            .values()
-            .any(|entry| chains.contains_key(&entry.lane.chain) && !entry.lane.paused && entry.is_waiting(now))
+        self.lanes.values().any(|entry| chains.contains_key(&entry.lane.chain) && entry.may_be_claimed(now))
     }
 
     pub(super) fn next_due(&self, now: OffsetDateTime) -> Option<OffsetDateTime> {
@@ -108,17 +108,14 @@ impl LaneIndex {
         chains: &BTreeMap<String, V>,
         now: OffsetDateTime,
     ) -> Vec<(LaneId, OffsetDateTime)> {
-        let is_unknown = |entry: &&LaneState| {
-            entry.scanned == NextDue::Unknown
-                && chains.contains_key(&entry.lane.chain)
-                && !entry.lane.paused
-                && !entry.is_waiting(now)
-        };
-        self.lanes
-            .values()
-            .filter(is_unknown)
-            .map(|entry| (entry.lane.id, entry.position.unwrap_or(OffsetDateTime::UNIX_EPOCH)))
-            .collect()
+        let mut lanes = Vec::new();
+        for entry in self.lanes.values() {
+            let is_active = chains.contains_key(&entry.lane.chain) && !entry.lane.paused;
+            if is_active && entry.scanned == NextDue::Unknown && !entry.is_waiting(now) {
+                lanes.push((entry.lane.id, entry.position.unwrap_or(OffsetDateTime::UNIX_EPOCH)));
+            }
+        }
+        lanes
     }
 
     /// Stores the result of the query for the lanes from [`LaneIndex::unknown`].
@@ -147,26 +144,29 @@ impl LaneIndex {
         capacities: &BTreeMap<String, W>,
         now: OffsetDateTime,
     ) -> Vec<LaneId> {
-        let is_closed = |lane: &Lane| lane.paused || !capacities.contains_key(&lane.chain);
-        self.lanes
-            .values()
-            .filter(|entry| chains.contains_key(&entry.lane.chain) && is_closed(&entry.lane) && entry.is_waiting(now))
-            .map(|entry| entry.lane.id)
-            .collect()
+        let mut lanes = Vec::new();
+        for entry in self.lanes.values() {
+            let lane = &entry.lane;
+            let is_closed = lane.paused || !capacities.contains_key(&lane.chain);
+            if chains.contains_key(&lane.chain) && is_closed && entry.is_waiting(now) {
+                lanes.push(lane.id);
+            }
+        }
+        lanes
     }
 
     /// Applies the result of a claim. A lane that returned fewer messages than requested is empty; messages accepted
     /// during the claim must be reported with [`LaneIndex::add_due`] after it.
     pub(super) fn apply_claim(&mut self, plan: &ClaimPlan, claims: &ClaimResult) {
-        for (found, params) in claims.lanes.iter().zip(&plan.params) {
-            let Some(entry) = self.lanes.get_mut(&found.lane) else { continue };
-            entry.pass += params.stride * found.found as u64;
+        for (result, params) in claims.lanes.iter().zip(&plan.params) {
+            let Some(entry) = self.lanes.get_mut(&result.lane) else { continue };
+            entry.pass += params.stride * result.found as u64;
             if params.look_back == LookBack::Long {
                 entry.looked_back_at = Some(claims.at);
             }
-            match found.rest {
+            match result.rest {
                 Remaining::From(position) => {
-                    entry.marked = true;
+                    entry.may_have_due = true;
                     entry.has_more = true;
                     entry.position = Some(position);
                 }
@@ -203,7 +203,7 @@ pub(super) struct LaneState {
     /// When it was last read with [`LookBack::Long`].
     looked_back_at: Option<OffsetDateTime>,
     /// Whether messages may be due, because some were accepted or left behind since a claim last emptied the lane.
-    marked: bool,
+    may_have_due: bool,
     /// Since when a message is known to be due that no claim has looked for yet.
     due_since: Option<OffsetDateTime>,
     /// Whether the last claim left messages behind.
@@ -215,7 +215,7 @@ pub(super) struct LaneState {
     /// Stride scheduling: grows by the lane's stride with each message; the lane with the lowest value is next.
     pub(super) pass: u64,
     /// Whether it was waiting at the last claim plan.
-    pub(super) waits: bool,
+    pub(super) was_waiting: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -229,32 +229,37 @@ enum NextDue {
 
 impl LaneState {
     fn new(lane: Lane) -> Self {
-        let later = BTreeSet::new();
         Self {
             lane,
             position: None,
             looked_back_at: None,
-            marked: false,
+            may_have_due: false,
             due_since: None,
             has_more: false,
-            later,
+            later: BTreeSet::new(),
             scanned: NextDue::Nothing,
             pass: 0,
-            waits: false,
+            was_waiting: false,
         }
     }
 
     fn is_waiting(&self, now: OffsetDateTime) -> bool {
-        self.marked || self.next_due().is_some_and(|due| due <= now)
+        self.may_have_due || self.next_due().is_some_and(|due| due <= now)
     }
 
     /// Since when a message has been waiting, if any is known to be.
-    fn waits_since(&self, now: OffsetDateTime) -> Option<OffsetDateTime> {
-        self.due_since.into_iter().chain(self.next_due().filter(|due| *due <= now)).min()
+    fn waiting_since(&self, now: OffsetDateTime) -> Option<OffsetDateTime> {
+        let past_due = self.next_due().filter(|due| *due <= now);
+        earlier(self.due_since, past_due)
     }
 
     pub(super) fn may_be_claimed(&self, now: OffsetDateTime) -> bool {
         !self.lane.paused && self.is_waiting(now)
+    }
+
+    /// Whether the lane belongs to that chain, is not paused, and had more messages than the last claim took.
+    pub(super) fn has_backlog_in(&self, chain: &str) -> bool {
+        self.has_more && !self.lane.paused && self.lane.chain == chain
     }
 
     fn next_due(&self) -> Option<OffsetDateTime> {
@@ -262,7 +267,7 @@ impl LaneState {
             NextDue::At(due) => Some(due),
             NextDue::Unknown | NextDue::Nothing => None,
         };
-        self.later.first().copied().into_iter().chain(scanned).min()
+        earlier(self.later.first().copied(), scanned)
     }
 
     pub(super) fn look_back(&self, now: OffsetDateTime) -> LookBack {
@@ -274,19 +279,24 @@ impl LaneState {
 
     /// Records that the lane has no more messages due up to `at`, except messages committed late. After a short
     /// look-back, another claim is scheduled to find those.
-    fn record_nothing_left(&mut self, at: OffsetDateTime, looked_back: LookBack) {
-        self.marked = false;
+    fn record_nothing_left(&mut self, at: OffsetDateTime, look_back: LookBack) {
+        self.may_have_due = false;
         self.due_since = None;
         self.has_more = false;
         self.position = Some(at);
         self.later = self.later.split_off(&(at + Duration::from_nanos(1)));
-        if looked_back == LookBack::Short {
-            self.later.insert(at + looked_back.duration());
+        if look_back == LookBack::Short {
+            self.later.insert(at + look_back.duration());
         }
         if matches!(self.scanned, NextDue::At(due) if due <= at) {
             self.scanned = NextDue::Unknown;
         }
     }
+}
+
+/// The earlier of the times that are known.
+fn earlier(first: Option<OffsetDateTime>, second: Option<OffsetDateTime>) -> Option<OffsetDateTime> {
+    first.into_iter().chain(second).min()
 }
 
 /// What a claim asks for.

@@ -24,7 +24,7 @@ use crate::{
 pub(super) struct Leases {
     outbox: Outbox,
     outage: DatabaseOutage,
-    length: Duration,
+    duration: Duration,
     held: Arc<Mutex<HashMap<Lease, Arc<LeaseState>>>>,
 }
 
@@ -52,8 +52,12 @@ impl LeaseState {
 
     pub(super) fn apply(&self, status: LeaseStatus) {
         match status {
-            LeaseStatus::Lost if self.lost.swap(true, Ordering::Relaxed) => {}
-            LeaseStatus::Lost => telemetry::count_lease_lost(),
+            LeaseStatus::Lost => {
+                let was_lost = self.lost.swap(true, Ordering::Relaxed);
+                if !was_lost {
+                    telemetry::count_lease_lost();
+                }
+            }
             LeaseStatus::Held { cancel_requested: true } => self.cancel_requested.store(true, Ordering::Relaxed),
             LeaseStatus::Held { cancel_requested: false } => {}
         }
@@ -67,53 +71,56 @@ impl LeaseState {
 /// Keeps a lease in the list of those to renew until it is dropped.
 pub(super) struct RenewalGuard {
     leases: Leases,
-    held: Arc<LeaseState>,
+    state: Arc<LeaseState>,
 }
 
 impl RenewalGuard {
     pub(super) fn lease(&self) -> &Arc<LeaseState> {
-        &self.held
+        &self.state
     }
 }
 
 impl Drop for RenewalGuard {
     fn drop(&mut self) {
-        self.leases.held.lock().remove(&self.held.lease);
+        self.leases.held.lock().remove(&self.state.lease);
     }
 }
 
 impl Leases {
-    pub(super) fn new(outbox: Outbox, outage: DatabaseOutage, length: Duration) -> Self {
-        Self { outbox, outage, length, held: Arc::default() }
+    pub(super) fn new(outbox: Outbox, outage: DatabaseOutage, duration: Duration) -> Self {
+        Self { outbox, outage, duration, held: Arc::default() }
     }
 
     /// Adds a lease to the list of those to renew.
     pub(super) fn hold(&self, lease: Lease, until: OffsetDateTime) -> RenewalGuard {
-        let held = Arc::new(LeaseState {
+        let state = Arc::new(LeaseState {
             lease,
             until: Mutex::new(until),
             lost: AtomicBool::new(false),
             cancel_requested: AtomicBool::new(false),
         });
-        self.held.lock().insert(lease, held.clone());
-        RenewalGuard { leases: self.clone(), held }
+        self.held.lock().insert(lease, state.clone());
+        RenewalGuard { leases: self.clone(), state }
     }
 
-    /// Returns whether the lease has enough time left to start a send, and first tries to renew it if it has not.
-    /// Enough is more than a third of the lease's length, which allows for a late renewal.
-    pub(super) async fn ensure_time_left(&self, held: &LeaseState) -> bool {
-        let enough = |held: &LeaseState| held.until() - self.outbox.clock().now() > self.length / 3;
-        if enough(held) {
+    /// Returns whether the lease has enough time left to start a send. If it has not, this first tries to renew it.
+    pub(super) async fn ensure_time_left(&self, state: &LeaseState) -> bool {
+        if self.has_time_left(state) {
             return true;
         }
-        self.renew(&[held.lease]).await.is_ok() && enough(held) && !held.is_lost()
+        self.renew(&[state.lease]).await.is_ok() && self.has_time_left(state) && !state.is_lost()
+    }
+
+    /// Whether more than a third of the lease's duration is left, which allows for a late renewal.
+    fn has_time_left(&self, state: &LeaseState) -> bool {
+        state.until() - self.outbox.clock().now() > self.duration / 3
     }
 
     /// Renews all leases at an interval until aborted. After a failed renewal the send goes on and the next interval
     /// tries again; if the lease expires meanwhile, the outcome is recorded as late.
-    pub(super) fn spawn_renewal(self, every: Duration) -> JoinHandle<()> {
+    pub(super) fn spawn_renewal(self, interval: Duration) -> JoinHandle<()> {
         tokio::spawn(async move {
-            let mut ticks = tokio::time::interval(every);
+            let mut ticks = tokio::time::interval(interval);
             ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
             ticks.tick().await;
             loop {
@@ -128,7 +135,7 @@ impl Leases {
     pub(super) fn has_expired_lease(&self) -> bool {
         let now = self.outbox.clock().now();
         let held = self.held.lock();
-        held.values().any(|held| !held.is_lost() && held.until() <= now)
+        held.values().any(|state| !state.is_lost() && state.until() <= now)
     }
 
     pub(super) async fn renew_all(&self) -> Result<(), StoreError> {
@@ -138,17 +145,17 @@ impl Leases {
 
     async fn renew(&self, leases: &[Lease]) -> Result<(), StoreError> {
         // Measured before the statement, so that we never assume a longer lease than the database granted.
-        let until = self.outbox.clock().now() + self.length;
-        let renewed = self.outbox.renew(leases, self.length).await.inspect_err(|error| {
+        let until = self.outbox.clock().now() + self.duration;
+        let renewed = self.outbox.renew(leases, self.duration).await.inspect_err(|error| {
             self.outage.report(error);
             tracing::warn!(%error, leases = leases.len(), "leases could not be renewed");
         })?;
         let held = self.held.lock();
         for (lease, status) in renewed {
-            if let Some(held) = held.get(&lease) {
-                held.apply(status);
+            if let Some(state) = held.get(&lease) {
+                state.apply(status);
                 if status != LeaseStatus::Lost {
-                    held.extend(until);
+                    state.extend(until);
                 }
             }
         }

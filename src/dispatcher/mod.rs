@@ -52,7 +52,6 @@ pub const MIN_FINAL_WRITE_TIME: Duration = Duration::from_secs(5);
 
 /// The dispatcher's settings and connections.
 pub struct Dispatcher {
-    /// The outbox that messages are claimed from.
     pub outbox: Outbox,
     /// The addresses that get no email.
     pub suppressions: SuppressionList,
@@ -89,19 +88,20 @@ impl Dispatcher {
         let outage = DatabaseOutage::default();
         let leases = Leases::new(self.outbox.clone(), outage.clone(), self.settings.lease);
         let renewal = leases.clone().spawn_renewal(self.settings.lease_renewal);
+
         // Sending also stops if the settler ends: without it all outcomes would be lost, and sent messages would be
         // sent again.
         let stop_sending = stop.child_token();
-        let (outbox, notifier) = (self.outbox.clone(), self.notifier.clone());
         let block_reasons = BlockReasonTracker::default();
         let settler = Settler::spawn(
-            outbox,
+            self.outbox.clone(),
             outage.clone(),
-            notifier,
+            self.notifier.clone(),
             block_reasons.clone(),
             &self.settings,
             stop_sending.clone(),
         );
+
         let tasks = TaskTracker::new();
         let abandon = CancellationToken::new();
         let sender = Arc::new(Sender {
@@ -125,29 +125,36 @@ impl Dispatcher {
             stop: stop_sending.clone(),
             abandon: abandon.clone(),
         });
+
         let lane_index = express.lane_index.clone();
         let express = tokio::spawn(express.run(sender.clone(), stop_sending.clone()));
         let claims = ClaimLoop::new(&self, sender, outage, lane_index, block_reasons);
-        let stopped = stop_sending.cancelled().map(|()| Instant::now());
         // The drain limit counts from the stop signal, however long the last claim waits for the database.
-        let ((), stopped) = tokio::join!(claims.run(&stop_sending), stopped);
+        let stop_signal = stop_sending.cancelled().map(|()| Instant::now());
+        let ((), stopped_at) = tokio::join!(claims.run(&stop_sending), stop_signal);
 
         if let Err(error) = express.await {
             tracing::error!(%error, "the express path failed");
         }
 
-        tasks.close();
-        if tokio::time::timeout_at(stopped + self.settings.drain_limit, tasks.wait()).await.is_err() {
-            tracing::warn!(
-                sends = tasks.len(),
-                "drain limit reached; the outcome of sends in progress is recorded as unknown"
-            );
-            abandon.cancel();
-        }
+        drain(&tasks, stopped_at + self.settings.drain_limit, &abandon).await;
+
         // The settler keeps writing until every send has dropped its handle.
         if !settler.finish(self.settings.drain_limit.max(MIN_FINAL_WRITE_TIME)).await {
             tracing::error!("the database was unavailable; unwritten outcomes are lost and their messages reclaimed");
         }
         renewal.abort();
+    }
+}
+
+/// Waits for the sends in progress until `deadline`, then cancels `abandon`.
+async fn drain(tasks: &TaskTracker, deadline: Instant, abandon: &CancellationToken) {
+    tasks.close();
+    if tokio::time::timeout_at(deadline, tasks.wait()).await.is_err() {
+        tracing::warn!(
+            sends = tasks.len(),
+            "drain limit reached; the outcome of sends in progress is recorded as unknown"
+        );
+        abandon.cancel();
     }
 }

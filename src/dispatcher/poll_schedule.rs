@@ -17,7 +17,7 @@ const MAX_LOAD_DELAY: Duration = Duration::from_secs(30);
 const REQUESTED_SCAN_DELAY_FACTOR: u32 = 2;
 
 /// How often messages are expired in lanes that are not claimed from.
-const EXPIRE_EVERY: Duration = Duration::from_secs(1);
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 
 const MIN_SCAN_DELAY: Duration = Duration::from_millis(10);
 
@@ -27,7 +27,7 @@ pub(super) struct PollSchedule {
     /// When all lanes are scanned from their beginning.
     pub(super) scan_at: Instant,
     /// The earliest time for a scan that is requested with `scan_soon`.
-    may_scan_at: Instant,
+    earliest_scan_at: Instant,
     /// When all lanes are claimed from, in case a notification is missing.
     pub(super) poll_at: Instant,
     poll_delay: Duration,
@@ -42,7 +42,7 @@ impl PollSchedule {
             poll_shortest: settings.poll_shortest,
             poll_longest: settings.poll_longest,
             scan_at: now,
-            may_scan_at: now,
+            earliest_scan_at: now,
             poll_at: now + settings.poll_shortest,
             poll_delay: settings.poll_shortest,
             expire_at: now,
@@ -52,19 +52,19 @@ impl PollSchedule {
     /// Schedules the next scan after one that took this long. The delay grows with the number of processes and has
     /// jitter, so that together they scan about as often as one alone. That is enough, because any process can claim
     /// what a scan finds.
-    pub(super) fn scanned(&mut self, took: Duration, processes: usize) {
+    pub(super) fn record_scan(&mut self, elapsed: Duration, processes: usize) {
         let now = Instant::now();
         let processes = u32::try_from(processes).unwrap_or(u32::MAX);
-        let load_delay = took.saturating_mul(DELAY_FACTOR).min(MAX_LOAD_DELAY);
+        let load_delay = elapsed.saturating_mul(DELAY_FACTOR).min(MAX_LOAD_DELAY);
         let delay = self.poll_longest.max(load_delay).saturating_mul(processes);
         self.scan_at = now + delay.mul_f64(rand::random_range(1.0..1.5));
-        self.may_scan_at = now + MIN_SCAN_DELAY.max(took * REQUESTED_SCAN_DELAY_FACTOR);
+        self.earliest_scan_at = now + MIN_SCAN_DELAY.max(elapsed * REQUESTED_SCAN_DELAY_FACTOR);
         self.poll_at = now + self.poll_delay;
     }
 
     /// Schedules a scan as soon as the minimum delay allows.
     pub(super) fn scan_soon(&mut self) {
-        self.scan_at = self.scan_at.min(self.may_scan_at);
+        self.scan_at = self.scan_at.min(self.earliest_scan_at);
     }
 
     /// Schedules a scan after `delay` at the latest, regardless of the minimum delay.
@@ -73,21 +73,22 @@ impl PollSchedule {
     }
 
     /// Schedules the next poll. The delay doubles until a claim finds something.
-    pub(super) fn polled(&mut self) {
+    pub(super) fn record_poll(&mut self) {
         self.poll_delay = (self.poll_delay * 2).min(self.poll_longest);
         self.poll_at = Instant::now() + self.poll_delay;
     }
 
-    /// Resets the delay between polls, since more messages may follow.
-    pub(super) fn found_something(&mut self) {
+    /// Call this when a claim has found messages, since more may follow.
+    pub(super) fn reset_poll_delay(&mut self) {
         self.poll_delay = self.poll_shortest;
         self.poll_at = Instant::now() + self.poll_delay;
     }
 
     /// Schedules the next expiry after one that took this long.
-    pub(super) fn expired(&mut self, took: Duration, processes: usize) {
+    pub(super) fn record_expiry(&mut self, elapsed: Duration, processes: usize) {
         let processes = u32::try_from(processes).unwrap_or(u32::MAX);
-        self.expire_at = Instant::now() + EXPIRE_EVERY.max(took.saturating_mul(DELAY_FACTOR)).saturating_mul(processes);
+        let delay = EXPIRY_INTERVAL.max(elapsed.saturating_mul(DELAY_FACTOR));
+        self.expire_at = Instant::now() + delay.saturating_mul(processes);
     }
 }
 
@@ -109,16 +110,16 @@ mod tests {
         for (took_ms, processes, expected) in
             [(1, 1, 5.0), (200, 1, 20.0), (1, 4, 20.0), (200, 4, 80.0), (3000, 1, 30.0)]
         {
-            poll_schedule.scanned(Duration::from_millis(took_ms), processes);
+            poll_schedule.record_scan(Duration::from_millis(took_ms), processes);
             let delay = seconds_until(poll_schedule.scan_at);
             assert!((expected..1.5 * expected).contains(&delay), "{took_ms} {processes}: {delay}");
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_scan_with_a_reason_comes_earlier_but_after_a_minimum_delay() {
+    async fn a_requested_scan_comes_earlier_but_after_a_minimum_delay() {
         let mut poll_schedule = poll_schedule();
-        poll_schedule.scanned(Duration::from_millis(50), 1);
+        poll_schedule.record_scan(Duration::from_millis(50), 1);
         for _ in 0..2 {
             poll_schedule.scan_soon();
             assert_eq!(seconds_until(poll_schedule.scan_at), 0.1);
@@ -131,10 +132,10 @@ mod tests {
         let mut delays = Vec::new();
         for _ in 0..9 {
             delays.push((seconds_until(poll_schedule.poll_at) * 1000.0).round() as u64);
-            poll_schedule.polled();
+            poll_schedule.record_poll();
         }
         assert_eq!(delays, [50, 100, 200, 400, 800, 1600, 3200, 5000, 5000]);
-        poll_schedule.found_something();
+        poll_schedule.reset_poll_delay();
         assert_eq!(seconds_until(poll_schedule.poll_at), 0.05);
     }
 }

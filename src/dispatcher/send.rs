@@ -29,7 +29,6 @@ use crate::{
     telemetry,
 };
 
-/// Sends claimed messages.
 pub(super) struct Sender {
     pub(super) outbox: Outbox,
     pub(super) suppressions: SuppressionList,
@@ -72,8 +71,8 @@ impl Sender {
         let reservation = self.chains.get().get(&claimed.chain).and_then(|chain| {
             // The claim names the chain's first provider. If several providers share that position in the chain, the
             // message's id decides which is first.
-            let own = if claimed.ask_first { None } else { chain.first_for(claimed.lease.id) };
-            chain.reserve(own.as_ref().unwrap_or(&claimed.provider), priority)
+            let first_provider = if claimed.ask_first { None } else { chain.first_for(claimed.lease.id) };
+            chain.reserve(first_provider.as_ref().unwrap_or(&claimed.provider), priority)
         });
         self.reserved_job(claimed, slot, reservation)
     }
@@ -137,7 +136,7 @@ impl Sender {
     async fn read_and_send(&self, job: SendJob, content: MessageRead) {
         match self.stop.run_until_cancelled(content).await {
             Some(Ok((message, suppressed))) => self.send(job, Arc::new(message), suppressed).await,
-            Some(Err(error)) => self.handle_unread(&job.claimed, &error).await,
+            Some(Err(error)) => self.handle_read_error(&job.claimed, &error).await,
             None => self.release([job]).await,
         }
     }
@@ -150,9 +149,9 @@ impl Sender {
 
     /// Sends one message, in a span that lasts until its result is written.
     pub(super) async fn send(&self, job: SendJob, message: Arc<Message>, suppressed: Option<SuppressedRecipients>) {
-        let round = telemetry::dispatch_span(&message, &job.claimed.chain);
+        let span = telemetry::dispatch_span(&message, &job.claimed.chain);
         // Boxed, since the future is large and a task is moved several times before it runs.
-        Box::pin(self.offer(job, message, suppressed)).instrument(round).await;
+        Box::pin(self.offer(job, message, suppressed)).instrument(span).await;
     }
 
     /// Offers a message to its chain, without its rejected recipients, and hands the result to the settler.
@@ -161,35 +160,24 @@ impl Sender {
         if message.not_through.is_none() {
             slot.release_copy_permit();
         }
+
         let recipients = self.check_recipients(&claimed, &message, suppressed).await;
         // A reload may have removed the chain since the claim.
         let chain = self.chains.get().get(&claimed.chain).cloned();
         let (Some(chain), Some(recipients)) = (&chain, recipients) else {
             return self.settler.release(claimed.lease, claimed.lane).await;
         };
+
         let Some(window) = resend_window(chain, &claimed, self.outbox.clock().now()) else {
             return self.fail(&claimed, Status::FailedOutcomeUnknown, recipients.open).await;
         };
-        match self.is_account_replaced(chain, &claimed).await {
-            Ok(false) => {}
-            Ok(true) => {
-                tracing::warn!(
-                    message_id = %claimed.lease.id, provider = claimed.provider.as_str(),
-                    "the account that may have the message was replaced; the message fails"
-                );
-                return self.fail(&claimed, Status::FailedOutcomeUnknown, recipients.open).await;
-            }
-            Err(error) => {
-                tracing::warn!(
-                    message_id = %claimed.lease.id, %error,
-                    "the account of the last attempt could not be read; the message is released"
-                );
-                return self.settler.release(claimed.lease, claimed.lane).await;
-            }
+        if !self.check_account(chain, &claimed, &recipients.open).await {
+            return;
         }
-        if recipients.rejection.is_some() && may_not_duplicate(&claimed) {
+        if recipients.rejection.is_some() && must_not_duplicate(&claimed) {
             return self.hold_for_operator(&claimed, recipients).await;
         }
+
         let timing = self.timing(&claimed, &message);
         let attempt_log = Arc::new(self.attempt_log(chain, &claimed, &renewal, recipients.rejection.clone()));
         let offer = Offer {
@@ -198,7 +186,7 @@ impl Sender {
             accepted_before: claimed.state.accepted_before,
             ask_first: claimed.ask_first.then(|| claimed.provider.clone()),
             ask_last: claimed.state.ask_last(&self.retry).cloned(),
-            only_first: may_not_duplicate(&claimed),
+            only_first: must_not_duplicate(&claimed),
             expires: claimed.state.expire_at.is_some(),
             deadline: Instant::now() + self.round_timeout.min(window),
             attempt_log: attempt_log.clone(),
@@ -212,6 +200,7 @@ impl Sender {
         };
         // Suppress before settling, so that the caller cannot see the refusal and send to the address again first.
         self.suppress_refused(&message, &round).await;
+
         // Canceled messages are not claimed, so a cancel request can only have arrived during the send.
         let state = DeliveryState { cancel_requested: renewal.lease().cancel_requested(), ..claimed.state };
         let now = self.outbox.clock().now();
@@ -222,10 +211,32 @@ impl Sender {
         self.settler.settle(settlement, claimed.lane, Some(timing)).await;
     }
 
+    /// Returns whether the round may go on. If not, the message has been failed or released.
+    async fn check_account(&self, chain: &Chain, claimed: &ClaimedMessage, open: &[RecipientIndex]) -> bool {
+        match self.is_account_replaced(chain, claimed).await {
+            Ok(false) => return true,
+            Ok(true) => {
+                tracing::warn!(
+                    message_id = %claimed.lease.id, provider = claimed.provider.as_str(),
+                    "the account that may have the message was replaced; the message fails"
+                );
+                self.fail(claimed, Status::FailedOutcomeUnknown, open.to_vec()).await;
+            }
+            Err(error) => {
+                tracing::warn!(
+                    message_id = %claimed.lease.id, %error,
+                    "the account of the last attempt could not be read; the message is released"
+                );
+                self.settler.release(claimed.lease, claimed.lane).await;
+            }
+        }
+        false
+    }
+
     /// Whether the message must not be duplicated, and the provider that may have it has since been given a different
     /// account. That account does not know the idempotency key.
     async fn is_account_replaced(&self, chain: &Chain, claimed: &ClaimedMessage) -> Result<bool, StoreError> {
-        if !may_not_duplicate(claimed) {
+        if !must_not_duplicate(claimed) {
             return Ok(false);
         }
         let recorded = self.outbox.recorded_account(claimed.lease.id).await?;
@@ -242,9 +253,10 @@ impl Sender {
             round = service.call(offer) => round.unwrap_or_else(|never| match never {}),
             () = self.interrupted(progress) => progress.interrupted_round(chain, self.outbox.clock().now()),
         };
-        let is_released =
+
+        let was_interrupted =
             matches!(progress.stopped(), Some(StopReason::LeaseLost | StopReason::Draining | StopReason::NotWritten));
-        (!is_released || !round.attempts.is_empty()).then_some(round)
+        if was_interrupted && round.attempts.is_empty() { None } else { Some(round) }
     }
 
     fn timing(&self, claimed: &ClaimedMessage, message: &Message) -> SendTiming {
@@ -290,7 +302,7 @@ impl Sender {
     }
 
     /// Postpones a message that can be read later or by another process, without a round. A damaged one fails.
-    async fn handle_unread(&self, claimed: &ClaimedMessage, error: &StoreError) {
+    async fn handle_read_error(&self, claimed: &ClaimedMessage, error: &StoreError) {
         let message_id = claimed.lease.id;
         let delay = self.retry.base_delay;
         let postponement = match error {
@@ -302,7 +314,8 @@ impl Sender {
                 telemetry::count_content_missed("postponed");
                 tracing::warn!(%message_id, %error, "the content of a message was not found; it is postponed");
                 let has_store = self.outbox.content_store().is_some();
-                Postponement { fault: if has_store { ContentFault::Missing } else { ContentFault::Other }, delay }
+                let fault = if has_store { ContentFault::Missing } else { ContentFault::Other };
+                Postponement { fault, delay }
             }
             // Only at debug level: the store logs its own failures, without a line for each message.
             StoreError::ContentStoreUnavailable(failure) => {
@@ -331,16 +344,18 @@ impl Sender {
 }
 
 /// Whether a provider may have the message and the caller asked not to risk a duplicate.
-fn may_not_duplicate(claimed: &ClaimedMessage) -> bool {
+fn must_not_duplicate(claimed: &ClaimedMessage) -> bool {
     claimed.state.unknown_since.is_some() && claimed.state.unknown_outcome == UnknownOutcome::Hold
 }
 
 /// How long the provider that may have the message will still recognize its idempotency key; `None` if it will not.
 /// Unlimited if no provider may have the message, or the caller accepts duplicates.
 fn resend_window(chain: &Chain, claimed: &ClaimedMessage, now: OffsetDateTime) -> Option<Duration> {
-    let Some(since) = claimed.state.unknown_since.filter(|_| may_not_duplicate(claimed)) else {
-        return Some(Duration::MAX);
+    let since = match claimed.state.unknown_since {
+        Some(since) if must_not_duplicate(claimed) => since,
+        _ => return Some(Duration::MAX),
     };
     let window = chain.idempotency_window(&claimed.provider)?;
-    Duration::try_from(since + window - now).ok().filter(|left| !left.is_zero())
+    let remaining = Duration::try_from(since + window - now).ok()?;
+    if remaining.is_zero() { None } else { Some(remaining) }
 }

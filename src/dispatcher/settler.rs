@@ -1,4 +1,4 @@
-//! Writes the results of sends to the outbox in batches, and keeps them while the database is unavailable.
+//! Settles rounds: writes their results to the outbox in batches, and keeps them while the database is unavailable.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -22,13 +22,13 @@ use super::{
 use crate::{
     backoff::Backoff,
     config,
-    delivery::{Next, Status},
+    delivery::{BlockReason, Next, Status},
     message::Priority,
     store::{ContentFault, LaneId, Lease, Notifier, Outbox, SettleResult, Settlement, StoreError},
     telemetry,
 };
 
-/// The released target of one line. The others have the path of this module.
+/// The released log target of the warning about a failed postponement.
 const SEND_LOG_TARGET: &str = "postrider::dispatcher::send";
 
 /// Data for the metrics and logs about a sent message.
@@ -98,11 +98,19 @@ impl Settler {
     ) -> Self {
         let (sender, receiver) = mpsc::channel(settings.settle_size);
         let unwritten = Arc::<AtomicUsize>::default();
-        let (size, delay) = (settings.settle_size, settings.settle_delay);
         let blocked_by_store = BlockedByStore::default();
         let handle = SettlerHandle { sender, unwritten: unwritten.clone(), blocked_by_store: blocked_by_store.clone() };
-        let worker =
-            Worker { outbox, outage, notifier, block_reasons, blocked_by_store, receiver, unwritten, size, delay };
+        let worker = Worker {
+            outbox,
+            outage,
+            notifier,
+            block_reasons,
+            blocked_by_store,
+            receiver,
+            unwritten,
+            batch_size: settings.settle_size,
+            batch_delay: settings.settle_delay,
+        };
         Self { handle, task: tokio::spawn(worker.run(ended.drop_guard())) }
     }
 
@@ -137,57 +145,87 @@ struct Worker {
     blocked_by_store: BlockedByStore,
     receiver: mpsc::Receiver<PendingWrite>,
     unwritten: Arc<AtomicUsize>,
-    size: usize,
-    delay: Duration,
+    batch_size: usize,
+    /// How long the first write of a batch waits for more.
+    batch_delay: Duration,
+}
+
+/// Pending writes, sorted by the statement that writes them.
+#[derive(Default)]
+struct WriteBatch {
+    settlements: Vec<Settlement>,
+    releases: Vec<Lease>,
+    postponements: Vec<(Lease, LaneId, Postponement)>,
+    timings: HashMap<Lease, SendTiming>,
+    /// When the retried and released messages are due again.
+    due_times: Vec<(LaneId, OffsetDateTime)>,
+    block_reasons: Vec<BlockReason>,
+}
+
+impl WriteBatch {
+    fn add(&mut self, pending: PendingWrite) {
+        match pending {
+            PendingWrite::Settle(settlement, lane, timing) => {
+                if let Some(timing) = timing {
+                    self.timings.insert(settlement.lease, timing);
+                }
+                if let Next::Retry { due_at, block_reason, .. } = &settlement.next {
+                    self.due_times.push((lane, *due_at));
+                    self.block_reasons.extend(block_reason.clone());
+                }
+                self.settlements.push(*settlement);
+            }
+            PendingWrite::Release(lease, lane) => {
+                self.due_times.push((lane, OffsetDateTime::UNIX_EPOCH));
+                self.releases.push(lease);
+            }
+            PendingWrite::Postpone(lease, lane, postponement) => self.postponements.push((lease, lane, postponement)),
+        }
+    }
 }
 
 impl Worker {
     async fn run(mut self, _ended: DropGuard) {
         while let Some(first) = self.receiver.recv().await {
-            let mut settlements = Vec::new();
-            let mut releases = Vec::new();
-            let mut postponed = Vec::new();
-            let mut again = Vec::new();
-            let (mut timings, mut block_reasons) = (HashMap::new(), Vec::new());
-            let mut sort = |pending| match pending {
-                PendingWrite::Settle(settlement, lane, timing) => {
-                    timings.extend(timing.map(|timing| (settlement.lease, timing)));
-                    if let Next::Retry { due_at, block_reason, .. } = &settlement.next {
-                        again.push((lane, *due_at));
-                        block_reasons.extend(block_reason.clone());
-                    }
-                    settlements.push(*settlement);
-                }
-                PendingWrite::Release(lease, lane) => {
-                    again.push((lane, OffsetDateTime::UNIX_EPOCH));
-                    releases.push(lease);
-                }
-                PendingWrite::Postpone(lease, lane, postponement) => postponed.push((lease, lane, postponement)),
-            };
-            sort(first);
-            let deadline = tokio::time::Instant::now() + self.delay;
-            for _ in 1..self.size {
-                match tokio::time::timeout_at(deadline, self.receiver.recv()).await {
-                    Ok(Some(more)) => sort(more),
-                    Ok(None) | Err(_) => break,
-                }
-            }
-            let count = settlements.len() + releases.len() + postponed.len();
-            self.write(settlements, &timings).await;
-            self.release(releases).await;
-            self.postpone(postponed).await;
-            self.unwritten.fetch_sub(count, Ordering::SeqCst);
-            // Only after the write: before it, the outbox has no message with this block reason.
-            block_reasons.into_iter().for_each(|block_reason| self.block_reasons.record(block_reason));
-            for (lane, due_at) in again {
-                self.notifier.add_due(lane, due_at);
-            }
+            let batch = self.collect_batch(first).await;
+            self.write_batch(batch).await;
         }
     }
 
-    /// Writes a batch, retrying while the database is unavailable. A batch that the database rejects is halved until
-    /// the invalid settlement is alone, so that the others are still written.
-    async fn write(&self, settlements: Vec<Settlement>, timings: &HashMap<Lease, SendTiming>) {
+    /// Receives more writes until the batch is full or its delay has passed.
+    async fn collect_batch(&mut self, first: PendingWrite) -> WriteBatch {
+        let mut batch = WriteBatch::default();
+        batch.add(first);
+
+        let deadline = tokio::time::Instant::now() + self.batch_delay;
+        for _ in 1..self.batch_size {
+            match tokio::time::timeout_at(deadline, self.receiver.recv()).await {
+                Ok(Some(pending)) => batch.add(pending),
+                Ok(None) | Err(_) => break,
+            }
+        }
+        batch
+    }
+
+    async fn write_batch(&self, batch: WriteBatch) {
+        let count = batch.settlements.len() + batch.releases.len() + batch.postponements.len();
+        self.settle(batch.settlements, &batch.timings).await;
+        self.release(batch.releases).await;
+        self.postpone(batch.postponements).await;
+        self.unwritten.fetch_sub(count, Ordering::SeqCst);
+
+        // Only after the write: before it, the outbox has no message with this block reason.
+        for block_reason in batch.block_reasons {
+            self.block_reasons.record(block_reason);
+        }
+        for (lane, due_at) in batch.due_times {
+            self.notifier.add_due(lane, due_at);
+        }
+    }
+
+    /// Writes settlements, retrying while the database is unavailable. A batch that the database rejects is halved
+    /// until the invalid settlement is alone, so that the others are still written.
+    async fn settle(&self, settlements: Vec<Settlement>, timings: &HashMap<Lease, SendTiming>) {
         if !settlements.is_empty() {
             telemetry::count_settle(settlements.len());
         }
@@ -204,7 +242,7 @@ impl Worker {
                 }
                 Err(error) if batch.len() == 1 => {
                     let message_id = batch[0].lease.id;
-                    let _round = timings.get(&batch[0].lease).map(|timing| timing.span.enter());
+                    let _entered = timings.get(&batch[0].lease).map(|timing| timing.span.enter());
                     tracing::error!(
                         %message_id, %error,
                         "an outcome cannot be written; its lease will run out"
@@ -230,15 +268,17 @@ impl Worker {
         }
     }
 
-    /// One statement for all messages with the same fault and delay.
+    /// Postpones messages, with one statement for all that have the same fault and delay.
     async fn postpone(&self, messages: Vec<(Lease, LaneId, Postponement)>) {
         let mut groups: BTreeMap<Postponement, (Vec<Lease>, Vec<LaneId>)> = BTreeMap::new();
         for (lease, lane, postponement) in messages {
-            groups.entry(postponement).or_default().extend([(lease, lane)]);
+            let (leases, lanes) = groups.entry(postponement).or_default();
+            leases.push(lease);
+            lanes.push(lane);
         }
         for (Postponement { fault, delay }, (leases, lanes)) in groups {
-            let postpone = || self.outbox.postpone(&leases, delay, fault);
-            if let Err(error) = self.retry_while_unavailable("postpone", postpone).await {
+            let result = self.retry_while_unavailable("postpone", || self.outbox.postpone(&leases, delay, fault)).await;
+            if let Err(error) = result {
                 for lease in &leases {
                     tracing::warn!(
                         target: SEND_LOG_TARGET, message_id = %lease.id, %error,
@@ -250,7 +290,9 @@ impl Worker {
                 self.blocked_by_store.record();
             }
             let due_at = self.outbox.clock().now() + delay;
-            lanes.into_iter().for_each(|lane| self.notifier.add_due(lane, due_at));
+            for lane in lanes {
+                self.notifier.add_due(lane, due_at);
+            }
         }
     }
 
@@ -260,10 +302,10 @@ impl Worker {
     {
         let mut backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(2));
         loop {
-            let answer = call().await;
+            let result = call().await;
             // Also retries if an operator must fix the database: the messages have been sent, so their results must not
             // be lost.
-            let Err(error @ (StoreError::Unavailable(_) | StoreError::NotSetUp(_))) = answer else { return answer };
+            let Err(error @ (StoreError::Unavailable(_) | StoreError::NotSetUp(_))) = result else { return result };
             self.outage.report(&error);
             tracing::warn!(what, %error, "outcomes are kept until the database is back");
             tokio::time::sleep(backoff.next_delay()).await;
@@ -273,7 +315,7 @@ impl Worker {
 
 fn report(settlement: &Settlement, settled: SettleResult, timing: Option<&SendTiming>, now: OffsetDateTime) {
     let message_id = settlement.lease.id;
-    let _round = timing.map(|timing| timing.span.enter());
+    let _entered = timing.map(|timing| timing.span.enter());
     match settled {
         SettleResult::Done => {
             if let (Some(timing), Next::Finished(Status::SuccessSent)) = (timing, &settlement.next) {

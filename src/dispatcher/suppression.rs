@@ -42,7 +42,10 @@ impl CheckedRecipients {
             }
             _ => {}
         }
-        self.suppressed.0.iter().for_each(|&(_, reason)| telemetry::count_suppressed_recipient(reason));
+
+        for &(_, reason) in &self.suppressed.0 {
+            telemetry::count_suppressed_recipient(reason);
+        }
         settlement.attempts.insert(0, rejection);
     }
 }
@@ -56,16 +59,22 @@ impl Sender {
         message: &Message,
         known: Option<SuppressedRecipients>,
     ) -> Option<CheckedRecipients> {
-        let suppressed = match known {
-            _ if message.ignores_suppression => Ok(SuppressedRecipients::default()),
-            Some(known) => Ok(known),
-            None => self.suppressions.suppressed(message).await,
+        let suppressed = if message.ignores_suppression {
+            SuppressedRecipients::default()
+        } else if let Some(known) = known {
+            known
+        } else {
+            match self.suppressions.suppressed(message).await {
+                Ok(suppressed) => suppressed,
+                Err(error) => {
+                    tracing::warn!(message_id = %message.id, %error, "suppression list not read; the message is released");
+                    return None;
+                }
+            }
         };
-        let suppressed = suppressed.inspect_err(|error| {
-            tracing::warn!(message_id = %message.id, %error, "suppression list not read; the message is released");
-        });
+
         let open = claimed.open.clone().unwrap_or_else(|| message.email.recipients().map(|(index, _)| index).collect());
-        let (suppressed, mut allowed) = suppressed.ok()?.partition(&open);
+        let (suppressed, mut allowed) = suppressed.partition(&open);
         let forbidden = self.forbidden_recipients(message, &allowed);
         allowed.retain(|index| !forbidden.contains(index));
         Some(CheckedRecipients {
@@ -85,9 +94,14 @@ impl Sender {
         if !policy.limits_recipients() {
             return Vec::new();
         }
-        let recipients = message.email.recipients();
-        let forbidden = recipients.filter(|(_, mailbox)| !policy.allows_recipient(&mailbox.address));
-        forbidden.map(|(index, _)| index).filter(|index| open.contains(index)).collect()
+
+        let mut forbidden = Vec::new();
+        for (index, mailbox) in message.email.recipients() {
+            if !policy.allows_recipient(&mailbox.address) && open.contains(&index) {
+                forbidden.push(index);
+            }
+        }
+        forbidden
     }
 
     /// Fails a message with an unknown outcome, so that an operator decides. A provider may have the message, and it
@@ -118,17 +132,21 @@ impl Sender {
 fn unknown_addresses(message: &Message, round: &Round) -> Vec<SuppressionEntry> {
     let mut entries = Vec::new();
     for attempt in &round.attempts {
-        let verdicts = attempt.outcome.verdicts.iter();
-        for (index, verdict) in verdicts.filter(|(_, verdict)| verdict.class == OutcomeClass::RecipientRejected) {
-            let address = message.email.recipient(*index).map(|recipient| &recipient.address);
-            let unknown = address.filter(|_| is_unknown_address(&verdict.code, &verdict.detail, address));
-            entries.extend(unknown.map(|address| SuppressionEntry {
-                provider: attempt.provider.clone(),
-                message_id: Some(message.id),
-                code: verdict.code.clone(),
-                detail: verdict.detail.clone(),
-                ..SuppressionEntry::new(address, SuppressionReason::Bounce, attempt.started_at)
-            }));
+        for (index, verdict) in &attempt.outcome.verdicts {
+            if verdict.class != OutcomeClass::RecipientRejected {
+                continue;
+            }
+            let Some(recipient) = message.email.recipient(*index) else { continue };
+            if is_unknown_address(&verdict.code, &verdict.detail, Some(&recipient.address)) {
+                entries.push(SuppressionEntry {
+                    provider: attempt.provider.clone(),
+                    message_id: Some(message.id),
+                    code: verdict.code.clone(),
+                    detail: verdict.detail.clone(),
+                    ..SuppressionEntry::new(&recipient.address, SuppressionReason::Bounce, attempt.started_at)
+                });
+            }
+        }
         }
     }
     entries

@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// How long a message still counts as waiting after its next retry is due. A read may take that long to fail again.
-const GRACE: Duration = Duration::from_secs(30);
+const GRACE_PERIOD: Duration = Duration::from_secs(30);
 
 /// With this many waiting messages, the problem is critical even if other objects can be read.
 const MANY_MESSAGES: usize = 10;
@@ -23,9 +23,9 @@ const NEXT_STEP: &str = "Run `postrider check-config --connect`. If the store wo
 
 /// The messages that this process has postponed lately. Clones share them.
 #[derive(Clone, Default)]
-pub struct UnreadableContent(Arc<Mutex<Option<Waiting>>>);
+pub struct UnreadableContent(Arc<Mutex<Option<WaitingMessages>>>);
 
-struct Waiting {
+struct WaitingMessages {
     since: OffsetDateTime,
     /// Until when each message counts as waiting. Only the [`MANY_MESSAGES`] with the latest times are kept.
     messages: HashMap<MessageId, OffsetDateTime>,
@@ -41,14 +41,17 @@ impl UnreadableContent {
         // While reads are suspended, a probe tries one of the messages every second.
         let next_try = if is_suspended { now } else { now + postponement.delay };
         let mut waiting = self.0.lock();
-        let (since, mut messages) = waiting.take().map_or((now, HashMap::new()), |old| (old.since, old.messages));
-        messages.insert(id, next_try + GRACE);
+        let (since, mut messages) = match waiting.take() {
+            Some(previous) => (previous.since, previous.messages),
+            None => (now, HashMap::new()),
+        };
+        messages.insert(id, next_try + GRACE_PERIOD);
         if messages.len() > MANY_MESSAGES
             && let Some((&first_to_end, _)) = messages.iter().min_by_key(|(_, until)| **until)
         {
             messages.remove(&first_to_end);
         }
-        *waiting = Some(Waiting { since, messages, last: (id, error), is_suspended });
+        *waiting = Some(WaitingMessages { since, messages, last: (id, error), is_suspended });
     }
 }
 
@@ -59,11 +62,11 @@ impl ProblemSource for UnreadableContent {
             waiting.messages.retain(|_, until| *until > now);
         }
         waiting.take_if(|waiting| waiting.messages.is_empty());
-        waiting.iter().map(Waiting::problem).collect()
+        waiting.iter().map(WaitingMessages::problem).collect()
     }
 }
 
-impl Waiting {
+impl WaitingMessages {
     /// The problem has the same key as the one that the content store reports, so that one cause shows as one entry.
     fn problem(&self) -> Problem {
         let is_critical = self.is_suspended || self.messages.len() >= MANY_MESSAGES;

@@ -184,8 +184,9 @@ fn one_claim_reads_a_thousand_lanes_and_each_gets_its_turn() {
 #[test]
 fn a_claim_never_exceeds_the_capacity_of_a_chain() {
     let mut lane_index = LaneIndex::default();
-    let seen = |id, chain: &str| LaneDue { lane: lane(id, chain, Priority::Normal), earliest: Some(at(0)) };
-    lane_index.refresh(vec![seen(1, "slow"), seen(2, "slow"), seen(3, "quick"), seen(4, "away")], at(0));
+    let lane_due = |id, chain: &str| LaneDue { lane: lane(id, chain, Priority::Normal), earliest: Some(at(0)) };
+    lane_index
+        .refresh(vec![lane_due(1, "slow"), lane_due(2, "slow"), lane_due(3, "quick"), lane_due(4, "away")], at(0));
     let capacity = |free| ReadyChain { provider: ProviderName::new("its first"), free, probes: 0, capacity: free };
     let capacities = BTreeMap::from([("slow".to_owned(), capacity(3)), ("quick".to_owned(), capacity(50))]);
     let plan = lane_index.plan(20, usize::MAX, &capacities, at(1));
@@ -268,20 +269,20 @@ fn a_future_due_time_triggers_a_claim_and_is_then_forgotten() {
 fn the_next_due_time_is_queried_when_the_known_one_has_passed() {
     let mut test = TestLanes::new(&[Priority::Normal]);
     let capacities = chains(9, 0);
-    let seen = LaneDue { lane: lane(1, "default", Priority::Normal), earliest: Some(at(5)) };
-    test.lane_index.refresh(vec![seen], at(0));
+    let lane_due = LaneDue { lane: lane(1, "default", Priority::Normal), earliest: Some(at(5)) };
+    test.lane_index.refresh(vec![lane_due], at(0));
     assert_eq!(test.lane_index.next_due(test.now), Some(at(5)));
     assert!(test.lane_index.unknown(&capacities, test.now).is_empty());
     test.now = at(5);
     test.claim(1);
-    let claimed = test.lane_index.unknown(&capacities, test.now);
-    assert_eq!(claimed, [(LaneId::new(1), at(5))]);
-    test.lane_index.record_next_due(&claimed, vec![(LaneId::new(1), at(8))]);
+    let unknown = test.lane_index.unknown(&capacities, test.now);
+    assert_eq!(unknown, [(LaneId::new(1), at(5))]);
+    test.lane_index.record_next_due(&unknown, vec![(LaneId::new(1), at(8))]);
     assert_eq!(test.lane_index.next_due(test.now), Some(at(8)));
     test.now = at(8);
     test.claim(1);
-    let claimed = test.lane_index.unknown(&capacities, test.now);
-    test.lane_index.record_next_due(&claimed, Vec::new());
+    let unknown = test.lane_index.unknown(&capacities, test.now);
+    test.lane_index.record_next_due(&unknown, Vec::new());
     assert_eq!(
         (test.lane_index.next_due(test.now), test.lane_index.unknown(&capacities, test.now)),
         (None, Vec::new())
